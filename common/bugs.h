@@ -8,41 +8,50 @@
 #ifndef COMMON_BUGS_H
 #define COMMON_BUGS_H
 
+/* Each comment begins with the invariant (tests/sim/README.md) whose checker has to find the mistake. */
 enum bug {
     BUG_NONE,
-    BUG_SHORT_LOG_WINS,    /* A voter does not look at the candidate's log. */
-    BUG_VOTE_FORGOTTEN,    /* A vote is not written down before it is given. */
-    BUG_FORGETFUL_VOTE,    /* A voter that has lost records votes before it has them again. */
-    BUG_WATERMARK_TRUSTED, /* A follower believes the watermark before its log agrees. */
-    BUG_HEARSAY_COUNTS,    /* Being told of a leader counts as hearing him. */
-    BUG_PROPOSED_IGNORED,  /* A replica that may be in sync any moment does not count yet. */
-    BUG_CRASH_FORGIVEN,    /* After a crash a broker's replicas still count as complete. */
-    BUG_HISTORY_UNCHECKED, /* A leader does not notice that a follower has other records. */
-    BUG_ACK_TOO_EARLY,     /* acks=all is answered when the leader has the records. */
-    BUG_READ_TOO_FAR,      /* Consumers get what is not committed. */
-    BUG_REPEAT_WRITTEN,    /* What a producer sends twice is written twice. */
-    BUG_NAMES_UNSYNCED,    /* A flush brings bytes onto the platter, but no names. */
-    BUG_UNCOMMITTED_TOLD,  /* Coordinators answer before what they say is committed. */
-    BUG_OLD_OWNER_COMMITS, /* A group takes offsets from whoever was in it in an earlier generation. */
-    BUG_TWO_OWNERS,        /* A partition goes to its next reader before the last one has let go. */
-    BUG_TASK_TWICE,        /* A task of a Streams application goes to its next thread too early as well. */
-    BUG_TOPICS_UNNOTICED,  /* A group does not see that there are more partitions. */
-    BUG_OFFSETS_AT_ONCE,   /* Offsets of a transaction count before it is committed. */
-    BUG_ABORTED_SHOWN,     /* Readers of committed data are not told what was aborted. */
-    BUG_OPEN_SHOWN,        /* They get what is not decided yet. */
-    BUG_MARKERS_FORGOTTEN, /* A new coordinator does not finish what the last one had decided. */
-    BUG_ZOMBIES_WRITE,     /* Who was a producer in an earlier epoch still is one. */
-    BUG_EPOCHS_REPEATED,   /* A producer that has used up its epochs begins them anew. */
-    BUG_SWAP_ABANDONED, /* What a crash interrupts while a compacted segment takes its place is thrown away.
-                         */
-    BUG_ACCEPTED_UNWRITTEN, /* Members of share groups hear that a record is done with before it is written
-                               down. */
-    BUG_FENCED_LEAD,        /* A broker that is fenced keeps what it leads. */
-    BUG_CLEANED_UNSYNCED,   /* A compacted segment takes its place before it is on the platter. */
-    BUG_HOLD_IGNORED,       /* Batches overtake one that a helper is still looking at. */
-    BUG_MENDED_BLINDLY,     /* Over damaged records goes whatever another replica has at their offset. */
-    BUG_DAMAGED_COUNTS,     /* A replica that throws its damaged records away still counts as complete. */
-    BUG_FAILURE_FORGOTTEN,  /* After a sync that failed the next process believes the page cache. */
+
+    /* The quorum. */
+    BUG_VOTE_FORGOTTEN,    /* R1: a vote is not written down before it is given. */
+    BUG_SHORT_LOG_WINS,    /* R5: a voter does not look at the candidate's log. */
+    BUG_FORGETFUL_VOTE,    /* R5: a voter that has lost records votes before it has them again. */
+    BUG_WATERMARK_TRUSTED, /* R5: a follower believes the watermark before its log agrees. */
+    BUG_HEARSAY_COUNTS,    /* R12: being told of a leader counts as hearing him. */
+
+    /* Metadata and brokers. */
+    BUG_FENCED_LEAD, /* M3: a broker that is fenced keeps what it leads. */
+
+    /* Partitions. */
+    BUG_HISTORY_UNCHECKED, /* P1: a leader does not notice that a follower has other records. */
+    BUG_FAILURE_FORGOTTEN, /* P3: after a sync that failed the next process believes the page cache. */
+    BUG_PROPOSED_IGNORED,  /* P4: a replica that may be in sync any moment does not count yet. */
+    BUG_CRASH_FORGIVEN,    /* P4: after a crash a broker's replicas still count as complete. */
+    BUG_DAMAGED_COUNTS,    /* P4: a replica that throws its damaged records away counts as complete. */
+    BUG_NAMES_UNSYNCED,    /* P4: a flush brings bytes onto the platter, but no names. */
+    BUG_READ_TOO_FAR,      /* P11: consumers get what is not committed. */
+    BUG_ACK_TOO_EARLY,     /* P13: acks=all is answered when the leader has the records. */
+    BUG_MENDED_BLINDLY,    /* P15: over damaged records goes whatever another replica has at their offset. */
+
+    /* Idempotence and storage. */
+    BUG_REPEAT_WRITTEN,   /* I1: what a producer sends twice is written twice. */
+    BUG_HOLD_IGNORED,     /* I3: batches overtake one that a helper is still looking at. */
+    BUG_SWAP_ABANDONED,   /* S3: a compacted segment that a crash kept from its place is thrown away. */
+    BUG_CLEANED_UNSYNCED, /* S3: a compacted segment takes its place before it is on the platter. */
+
+    /* Groups and transactions. */
+    BUG_UNCOMMITTED_TOLD,   /* G1: coordinators answer before what they say is committed. */
+    BUG_OFFSETS_AT_ONCE,    /* G1: offsets of a transaction count before it is committed. */
+    BUG_OLD_OWNER_COMMITS,  /* G2: a group takes offsets from whoever was in it in an earlier generation. */
+    BUG_TWO_OWNERS,         /* G3: a partition goes to its next reader before the last one has let go. */
+    BUG_TASK_TWICE,         /* G3: so does a task of a Streams application to its next thread. */
+    BUG_TOPICS_UNNOTICED,   /* P15: a group does not see that there are more partitions. */
+    BUG_ABORTED_SHOWN,      /* T2: readers of committed data are not told what was aborted. */
+    BUG_OPEN_SHOWN,         /* T2: they get what is not decided yet. */
+    BUG_MARKERS_FORGOTTEN,  /* P15: a new coordinator does not finish what the last one had decided. */
+    BUG_ZOMBIES_WRITE,      /* T4: who was a producer in an earlier epoch still is one. */
+    BUG_EPOCHS_REPEATED,    /* T4: a producer that has used up its epochs begins them anew. */
+    BUG_ACCEPTED_UNWRITTEN, /* Q1: a record of a share group is done with before that is written down. */
 };
 
 #ifndef BUG

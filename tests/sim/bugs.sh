@@ -1,36 +1,37 @@
 #!/bin/bash
-# Proves that the simulator is not blind: tests/sim/bugs.sh BUILD [BUG...]
-# Builds the core with each mistake of common/bugs.h and runs seeds until one fails. Only the files that know the
-# mistake are compiled anew. CC, LINK and LIBS come from the Makefile (`make bugs`).
+# Proves that no checker of the simulator is blind: tests/sim/bugs.sh BUILD [BUG...]
+# Builds the core with each mistake of common/bugs.h and runs seeds until one breaks the invariant that stands
+# beside it. Only the files that know the mistake are compiled anew. CC, LINK and LIBS come from the Makefile.
 # A seed that fails without the mistake as well proves nothing: it is a bug of its own, and counts as a failure.
 set -u
 build=$1
 shift
-most=500 passed=0 failed=0
+most=2000 passed=0 failed=0
 [ $# -gt 0 ] || set -- $(grep -oE '^    BUG_[A-Z_]+' common/bugs.h | grep -v BUG_NONE)
-for bug; do
-    dir=$build/bugs/$bug
-    mkdir -p "$dir"
-    objects=()
-    for file in $(grep -rl --include='*.c' "has_bug($bug)" broker raft storage); do
-        objects+=("$dir/$(basename "$file" .c).o")
-        $CC -DBUG="$bug" -c -o "${objects[-1]}" "$file" || exit 2
+
+# BUG DIRECTORY
+plant() {
+    local objects=() file
+    for file in $(grep -rl --include='*.c' "has_bug($1)" broker common protocol raft storage); do
+        objects+=("$2/${file//\//_}.o")
+        $CC -g0 -DBUG="$1" -c -o "${objects[-1]}" "$file" || return 1
     done
     # What is named here comes before what the library has of the same name.
-    $LINK -o "$dir/sim" "$build"/tests/sim/*.o "${objects[@]}" "$build/libcairn.a" $LIBS || exit 2
-    "$dir/sim" --hunt $most >"$dir/log" 2>&1
-    found=$?
-    seed=$(grep -oE '^seed [0-9]+' "$dir/log" | head -n 1 | cut -d' ' -f2)
-    if [ $found -eq 0 ] && ! "$build/sim" "$seed" >>"$dir/log" 2>&1; then
+    $LINK -s -o "$2/sim" "$build"/tests/sim/*.o "${objects[@]}" "$build/libcairn.a" $LIBS
+}
+
+for bug; do
+    dir=$build/bugs/$bug
+    invariant=$(sed -nE "s|^    $bug, +/\* ([A-Z][0-9]+): .*|\1|p" common/bugs.h)
+    mkdir -p "$dir" && plant "$bug" "$dir" || exit 2
+    if ! verdict=$("$dir/sim" --hunt $most "$invariant" 2>"$dir/log"); then
         failed=$((failed + 1))
-        printf '%-24s not found: seed %s fails without it as well\n' "$bug" "$seed"
-    elif [ $found -eq 0 ]; then
-        passed=$((passed + 1))
-        printf '%-24s %s: %s\n' "$bug" "$(grep '^found' "$dir/log")" "$(grep -oE 'broke [A-Z0-9]+|ended with.*' "$dir/log" | head -n 1)"
+    elif ! "$build/sim" "${verdict##* }" >>"$dir/log" 2>&1; then
+        failed=$((failed + 1)) verdict="$verdict, which fails without it as well"
     else
-        failed=$((failed + 1))
-        printf '%-24s %s\n' "$bug" "$(tail -n 1 "$dir/log")"
+        passed=$((passed + 1))
     fi
+    printf '%-26s %s\n' "$bug" "$verdict"
 done
 echo "$passed passed, $failed failed"
 [ $failed -eq 0 ]

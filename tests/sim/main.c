@@ -5,7 +5,8 @@
  *   sim --list FILE        the seeds of a file, each twice: the second run must be the same as the first
  *   sim --scenarios COUNT  in each scenario so many disk operations fail, one at a time; 0: every one
  *   sim --swarm SECONDS    new seeds on every core; prints the command that replays each failure
- *   sim --hunt COUNT       seeds from 1 on, until one fails: for bugs that were planted
+ *   sim --first COUNT      the seeds from 1 on
+ *   sim --hunt COUNT ID    those until one breaks this invariant: for bugs that were planted
  *
  * Each seed runs in a process of its own, so that a broken invariant in the code under test ends that one
  * alone.
@@ -184,7 +185,8 @@ static void lose_joiner(struct world *world)
 struct result {
     uint64_t hash;
     int64_t simulated_us;
-    int64_t operations; /* Of the disk in a scenario. */
+    int64_t operations;          /* Of the disk in a scenario. */
+    char broken[INVARIANT_TEXT]; /* Empty: none, though a signal may have ended it. */
 };
 
 /* An operator wants to know why something does not work. What has gone by itself needs no words. */
@@ -202,6 +204,7 @@ static void run_trial(const struct trial *trial, bool trace, struct result *resu
     struct buf plan = {0};
     const struct scenario *scenario = trial->scenario < 0 ? NULL : &scenarios[trial->scenario];
     world_init(world, trial, trace);
+    world->broken = result->broken;
     plan_print(&world->plan, &plan);
     world_say(world, "%.*s", (int)plan.size, plan.data);
     buf_free(&plan);
@@ -237,7 +240,7 @@ static void run_trial(const struct trial *trial, bool trace, struct result *resu
         get_well(world);
     }
     check_told(world);
-    *result = (struct result){world->hash, world->now_us, world->machines[1].flaw.seen};
+    *result = (struct result){world->hash, world->now_us, world->machines[1].flaw.seen, ""};
     for (int i = 1; i <= world->machine_count; i++) {
         process_kill(&world->machines[i]);
         sim_disk_free(&world->machines[i].disk);
@@ -283,6 +286,7 @@ static void pool_start(struct pool *pool, const struct trial *trial, bool trace)
     int slot = 0;
     while (pool->children[slot])
         slot++;
+    pool->results[slot] = (struct result){0};
     fflush(NULL);
     pid_t child = fork();
     verify(child >= 0);
@@ -440,29 +444,34 @@ static int run_swarm(struct pool *pool, int limit)
     return report(pool);
 }
 
-/* The same ones each time, however fast the machine is; a hunt ends with the first that fails. */
-static void run_first(struct pool *pool, uint64_t count, bool hunt)
+/* The same ones each time, however fast the machine is. Ends with the first that breaks `hunted`, or 0. */
+static uint64_t run_first(struct pool *pool, uint64_t count, const char *hunted)
 {
     struct trial next = {.seed = 1, .scenario = -1}, trial;
     struct result result;
+    uint64_t found = 0;
     for (;;) {
-        bool more = next.seed <= count && !(hunt && pool->failed);
-        if (more && pool->busy < pool->cores) {
+        if (next.seed <= count && !found && pool->busy < pool->cores) {
             pool_start(pool, &next, false);
             next.seed++;
-        } else if (pool->busy) {
-            pool_wait(pool, &trial, &result);
-        } else {
-            return;
+        } else if (!pool->busy) {
+            return found;
+        } else if (!pool_wait(pool, &trial, &result) && hunted && strcmp(result.broken, hunted) == 0 &&
+                   (!found || trial.seed < found)) {
+            found = trial.seed;
         }
     }
 }
 
-static int run_hunt(struct pool *pool, uint64_t count)
+static int run_hunt(struct pool *pool, uint64_t count, const char *invariant)
 {
-    run_first(pool, count, true);
-    printf("%s %d seeds\n", pool->failed ? "found within" : "not found within", pool->passed + pool->failed);
-    return pool->failed == 0;
+    uint64_t seed = run_first(pool, count, invariant);
+    if (seed)
+        printf("%s found by seed %llu\n", invariant, (unsigned long long)seed);
+    else
+        printf("%s not found by %d seeds, of which %d failed in other ways\n", invariant,
+               pool->passed + pool->failed, pool->failed);
+    return !seed;
 }
 
 /* ---- every scenario ---- */
@@ -512,16 +521,16 @@ int main(int argc, char **argv)
     if (argc == 3 && strcmp(argv[1], "--swarm") == 0)
         return run_swarm(&pool, atoi(argv[2]));
     if (argc == 3 && strcmp(argv[1], "--first") == 0) {
-        run_first(&pool, strtoull(argv[2], NULL, 10), false);
+        run_first(&pool, strtoull(argv[2], NULL, 10), NULL);
         return report(&pool);
     }
-    if (argc == 3 && strcmp(argv[1], "--hunt") == 0)
-        return run_hunt(&pool, strtoull(argv[2], NULL, 10));
+    if (argc == 4 && strcmp(argv[1], "--hunt") == 0)
+        return run_hunt(&pool, strtoull(argv[2], NULL, 10), argv[3]);
     if (argc == 3 && strcmp(argv[1], "--scenarios") == 0)
         return run_scenarios(&pool, atoi(argv[2]));
     if (argc == 2 || (argc == 3 && strcmp(argv[2], "-v") == 0))
         return run_one(&pool, argv[1], argc == 3);
     fprintf(stderr, "usage: sim SEED [-v] | sim --list FILE | sim --swarm SECONDS | sim --first COUNT | sim "
-                    "--hunt COUNT | sim --scenarios COUNT\n");
+                    "--hunt COUNT ID | sim --scenarios COUNT\n");
     return 2;
 }

@@ -91,6 +91,7 @@ void world_fail(const struct world *world, const char *invariant, const char *fo
     va_end(args);
     buf_printf(&text, "seed %s broke %s after %.3f s: %s\n    make sim SEED=%s\n", world->name, invariant,
                (double)world->now_us / 1e6, what, world->name);
+    snprintf(world->broken, INVARIANT_TEXT, "%s", invariant);
     fflush(stdout);
     /* In one piece, since others may be writing too. */
     if (write(STDERR_FILENO, text.data, text.size) < 0)

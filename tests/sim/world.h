@@ -30,7 +30,7 @@
 #include "tests/sim/plan.h"
 #include "tests/sim/scenario.h"
 
-enum { MACHINES_MAX = 24, DOORS_MAX = 4, HOST_TEXT = 13 };
+enum { MACHINES_MAX = 24, DOORS_MAX = 4, HOST_TEXT = 13, INVARIANT_TEXT = 8 };
 
 struct world;
 struct truth;
@@ -108,6 +108,7 @@ struct world {
     int machine_count;
     struct link links[MACHINES_MAX + 1][MACHINES_MAX + 1];
     struct truth *truth;
+    char *broken;  /* Where world_fail() leaves the invariant's id for the parent process. */
     uint64_t hash; /* Of all that happened so far. */
     uint64_t turns, packets;
     bool trace;
