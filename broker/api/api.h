@@ -263,18 +263,18 @@ void sasl_greet(struct conn *conn); /* Somebody has come: does he have to prove 
 bool sasl_admits(struct request *request);
 
 /* ---- refusals.c: of batches of idempotent producers. The log must be there. ---- */
-/* It was not appended. */
-void refusals_note(struct refusals *refusals, const struct partition *partition,
-                   const struct record_batch *batch, int16_t error);
+struct offer {
+    const struct partition *partition;
+    struct record_batch batch;
+    uint64_t conn; /* The number of the one that has brought it; 0: that is gone. */
+};
+void refusals_note(struct refusals *refusals, const struct offer *offer, int16_t error); /* Not appended. */
 /* The error for one that is out of order. */
-int16_t refusals_explain(struct refusals *refusals, const struct partition *partition,
-                         const struct record_batch *batch);
+int16_t refusals_explain(struct refusals *refusals, const struct offer *offer);
 /* The partition does not know its producer, and one that stands in front of it was refused and is to come. */
-bool refusals_await_another(const struct refusals *refusals, const struct partition *partition,
-                            const struct record_batch *batch);
+bool refusals_await_another(const struct refusals *refusals, const struct offer *offer);
 /* It was refused before, and nothing that stands in front of it. */
-bool refusals_is_back(const struct refusals *refusals, const struct partition *partition,
-                      const struct record_batch *batch);
+bool refusals_is_back(const struct refusals *refusals, const struct offer *offer);
 void refusals_free(struct refusals *refusals);
 
 /* ---- tokens.c ---- */

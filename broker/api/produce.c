@@ -101,6 +101,18 @@ static void on_committed(struct commit_wait *wait, int16_t error)
     finish_if_done(produced->producing);
 }
 
+/* false: the batch is not numbered, or there is no log that could tell what its number means. */
+static bool view_offer(const struct produced *produced, const struct partition *partition,
+                       struct offer *offer)
+{
+    const struct records *records = &produced->asked->records;
+    const struct conn *conn = produced->producing->request->conn;
+    offer->partition = partition;
+    offer->conn = conn ? conn->number : 0;
+    return partition && partition->log && !batch_view(records->data, (size_t)records->size, &offer->batch) &&
+           offer->batch.producer_id >= 0;
+}
+
 /*
  * It was not appended. A producer takes a gap in its sequence for lost records and starts over, which makes
  * duplicates. But a leader that is cut off may only lack what its successor got: the producer shall look who
@@ -108,20 +120,17 @@ static void on_committed(struct commit_wait *wait, int16_t error)
  */
 static void refuse(struct node *node, const struct produced *produced, int16_t error)
 {
-    const struct records *records = &produced->asked->records;
-    struct record_batch batch;
-    const struct partition *partition =
-        replicas_find(&node->replicas, produced->topic_id, produced->asked->index);
+    struct offer offer;
     produced->result->error_code = error;
-    if (!partition || !partition->log || batch_view(records->data, (size_t)records->size, &batch) ||
-        batch.producer_id < 0)
+    if (!view_offer(produced, replicas_find(&node->replicas, produced->topic_id, produced->asked->index),
+                    &offer))
         return;
     if (error != KE_OUT_OF_ORDER_SEQUENCE_NUMBER)
-        refusals_note(&node->refusals, partition, &batch, error);
+        refusals_note(&node->refusals, &offer, error);
     else if (!quorum_is_fresh(&node->quorum))
         produced->result->error_code = KE_NOT_LEADER_OR_FOLLOWER;
     else
-        produced->result->error_code = refusals_explain(&node->refusals, partition, &batch);
+        produced->result->error_code = refusals_explain(&node->refusals, &offer);
 }
 
 static void on_timeout(struct timer *timer)
@@ -172,24 +181,6 @@ static void greet(struct node *node, struct conn *conn, int64_t newcomer, int64_
     conn_throttle(conn, expiry_pause_ms(&node->replicas, now));
 }
 
-/* To a partition that knows nothing of a producer any of his batches could be the first. */
-static bool has_overtaken(const struct node *node, const struct partition *partition,
-                          const struct records *records)
-{
-    struct record_batch batch;
-    return partition->log && !batch_view(records->data, (size_t)records->size, &batch) &&
-           refusals_await_another(&node->refusals, partition, &batch);
-}
-
-/* Nothing that the producer has to write before it is still to come. */
-static bool is_in_turn(const struct node *node, const struct partition *partition,
-                       const struct records *records)
-{
-    struct record_batch batch;
-    return !batch_view(records->data, (size_t)records->size, &batch) &&
-           refusals_is_back(&node->refusals, partition, &batch);
-}
-
 static void append(struct node *node, struct partition *partition, struct produced *produced)
 {
     struct producing *producing = produced->producing;
@@ -204,13 +195,16 @@ static void append(struct node *node, struct partition *partition, struct produc
     const struct records *records = &produced->asked->records;
     /* The frame is ours: the leader writes offset and epoch where the client left room for them. */
     uint8_t *data = (uint8_t *)(uintptr_t)records->data;
-    if (has_overtaken(node, partition, records)) {
+    struct offer offer;
+    bool numbered = view_offer(produced, partition, &offer);
+    /* To a partition that knows nothing of a producer any of his batches could be the first. */
+    if (numbered && refusals_await_another(&node->refusals, &offer)) {
         refuse(node, produced, KE_OUT_OF_ORDER_SEQUENCE_NUMBER);
         return;
     }
     int16_t error = partition_append(partition, &how, data, (size_t)records->size, &appended);
-    if (error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER && is_in_turn(node, partition, records)) {
-        how.in_turn = true;
+    if (error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER && numbered && refusals_is_back(&node->refusals, &offer)) {
+        how.in_turn = true; /* Nothing that he has to write before it is still to come. */
         error = partition_append(partition, &how, data, (size_t)records->size, &appended);
     }
     partition->traffic->produces++;

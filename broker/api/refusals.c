@@ -7,7 +7,8 @@
  * moments, so it would meet them often. Told the first one's error, they send both again, in order.
  *
  * That holds for those batches alone that were under way already. One whose transaction was aborted does not
- * come again: then only the truth about the gap lets the producer go on.
+ * come again: then only the truth about the gap lets the producer go on. They are counted for one connection:
+ * when a cut link is whole again, those that the producer has given up bring the same batches many times.
  *
  * There are producers of whom a partition knows nothing, and who do not begin with 0. Either their first
  * batch was overtaken and is still to come, or they are right: they wrote to an earlier topic of this name,
@@ -23,7 +24,8 @@ enum { KEY_SIZE = 16 + 4 + 8 + 2 };
 /* A producer has at most one for a partition: the first that it has to repeat. */
 struct refusal {
     int32_t sequence;
-    int32_t behind; /* So many may have been under way behind it. */
+    int32_t behind; /* So many more may have been under way behind it... */
+    uint64_t conn;  /* ...on this connection. */
     int16_t error;
 };
 
@@ -34,27 +36,38 @@ static bool may_pass(int16_t error)
            error == KE_REQUEST_TIMED_OUT || error == KE_KAFKA_STORAGE_ERROR;
 }
 
-static void make_key(const struct partition *partition, const struct record_batch *batch,
-                     uint8_t key[KEY_SIZE])
+static void make_key(const struct offer *offer, uint8_t key[KEY_SIZE])
 {
-    memcpy(key, partition->topic_id.bytes, 16);
-    put_be32(key + 16, (uint32_t)partition->index);
-    put_be64(key + 20, (uint64_t)batch->producer_id);
-    put_be16(key + 28, (uint16_t)batch->producer_epoch);
+    memcpy(key, offer->partition->topic_id.bytes, 16);
+    put_be32(key + 16, (uint32_t)offer->partition->index);
+    put_be64(key + 20, (uint64_t)offer->batch.producer_id);
+    put_be16(key + 28, (uint16_t)offer->batch.producer_epoch);
 }
 
-/* Is it another batch, and still the one that has to come next? */
-static bool is_awaited(const struct refusal *refusal, const struct partition *partition,
-                       const struct record_batch *batch)
+static struct refusal *find(const struct refusals *refusals, const struct offer *offer)
 {
-    const struct producers *producers = &partition->log->producers;
-    struct record_batch first = *batch;
-    const struct producer_batch *duplicate;
-    first.base_sequence = refusal->sequence;
-    if (refusal->sequence == batch->base_sequence)
+    uint8_t key[KEY_SIZE];
+    make_key(offer, key);
+    return map_get(&refusals->all, key, sizeof key);
+}
+
+static int32_t patience(const struct refusal *refusal, const struct offer *offer)
+{
+    return refusal->conn == offer->conn ? refusal->behind : IN_FLIGHT_MAX - 1;
+}
+
+/* Is there one of another batch, and is that still the one that has to come next? */
+static bool is_awaited(const struct refusal *refusal, const struct offer *offer)
+{
+    const struct producers *producers = &offer->partition->log->producers;
+    const struct record_batch *batch = &offer->batch;
+    if (!refusal || refusal->sequence == batch->base_sequence || patience(refusal, offer) == 0)
         return false;
     if (producers_lack(producers, batch)) /* The one in front. After the last number they begin anew. */
         return (((int64_t)batch->base_sequence - refusal->sequence) & INT32_MAX) < INT32_MAX / 2;
+    struct record_batch first = *batch;
+    const struct producer_batch *duplicate;
+    first.base_sequence = refusal->sequence;
     return !producers_check(producers, &first, &duplicate) && !duplicate;
 }
 
@@ -67,57 +80,46 @@ static void forget_oldest(struct refusals *refusals)
         mem_free(map_remove_str(&refusals->all, key));
 }
 
-void refusals_note(struct refusals *refusals, const struct partition *partition,
-                   const struct record_batch *batch, int16_t error)
+void refusals_note(struct refusals *refusals, const struct offer *offer, int16_t error)
 {
-    uint8_t key[KEY_SIZE];
-    make_key(partition, batch, key);
-    struct refusal *refusal = map_get(&refusals->all, key, sizeof key);
-    if (!may_pass(error) || (refusal && refusal->behind && is_awaited(refusal, partition, batch)))
+    struct refusal *refusal = find(refusals, offer);
+    if (!may_pass(error) || is_awaited(refusal, offer))
         return;
     if (!refusal) {
+        uint8_t key[KEY_SIZE];
         if (refusals->all.count == REFUSALS)
             forget_oldest(refusals);
+        make_key(offer, key);
         refusal = mem_alloc(sizeof *refusal);
         map_put(&refusals->all, key, sizeof key, refusal);
     }
-    *refusal = (struct refusal){batch->base_sequence, IN_FLIGHT_MAX - 1, error};
+    *refusal = (struct refusal){offer->batch.base_sequence, IN_FLIGHT_MAX - 1, offer->conn, error};
 }
 
-int16_t refusals_explain(struct refusals *refusals, const struct partition *partition,
-                         const struct record_batch *batch)
+int16_t refusals_explain(struct refusals *refusals, const struct offer *offer)
 {
-    uint8_t key[KEY_SIZE];
-    make_key(partition, batch, key);
-    struct refusal *refusal = map_get(&refusals->all, key, sizeof key);
-    if (refusal && refusal->behind > 0 && is_awaited(refusal, partition, batch)) {
-        refusal->behind--;
+    struct refusal *refusal = find(refusals, offer);
+    if (is_awaited(refusal, offer)) {
+        refusal->behind = patience(refusal, offer) - 1;
+        refusal->conn = offer->conn;
         return refusal->error;
     }
-    if (!producers_lack(&partition->log->producers, batch))
+    if (!producers_lack(&offer->partition->log->producers, &offer->batch))
         return KE_OUT_OF_ORDER_SEQUENCE_NUMBER;
-    refusals_note(refusals, partition, batch, KE_NOT_ENOUGH_REPLICAS);
+    refusals_note(refusals, offer, KE_NOT_ENOUGH_REPLICAS);
     return KE_NOT_ENOUGH_REPLICAS;
 }
 
-bool refusals_await_another(const struct refusals *refusals, const struct partition *partition,
-                            const struct record_batch *batch)
+bool refusals_await_another(const struct refusals *refusals, const struct offer *offer)
 {
-    uint8_t key[KEY_SIZE];
-    if (!refusals->all.count || batch->producer_id < 0 || !producers_lack(&partition->log->producers, batch))
-        return false;
-    make_key(partition, batch, key);
-    const struct refusal *refusal = map_get(&refusals->all, key, sizeof key);
-    return refusal && refusal->behind > 0 && is_awaited(refusal, partition, batch);
+    return refusals->all.count && producers_lack(&offer->partition->log->producers, &offer->batch) &&
+           is_awaited(find(refusals, offer), offer);
 }
 
-bool refusals_is_back(const struct refusals *refusals, const struct partition *partition,
-                      const struct record_batch *batch)
+bool refusals_is_back(const struct refusals *refusals, const struct offer *offer)
 {
-    uint8_t key[KEY_SIZE];
-    make_key(partition, batch, key);
-    const struct refusal *refusal = map_get(&refusals->all, key, sizeof key);
-    return refusal && refusal->sequence == batch->base_sequence;
+    const struct refusal *refusal = find(refusals, offer);
+    return refusal && refusal->sequence == offer->batch.base_sequence;
 }
 
 void refusals_free(struct refusals *refusals)

@@ -567,6 +567,7 @@ void server_accept(struct server *server, struct socket *socket, int listener, b
     }
     struct conn *conn = mem_zalloc(sizeof *conn);
     conn->server = server;
+    conn->number = ++server->accepted;
     conn->listener = listener;
     conn->controller = controller;
     conn->dearness = DEAR_FROM;

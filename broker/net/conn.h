@@ -49,6 +49,7 @@ struct server {
     struct list gathered;                 /* Have answers that leave together: server_flush(). */
     struct list dead;                     /* Freed when the node's turn is over. */
     struct map senders;                   /* Their ids -> the conn that counts. */
+    uint64_t accepted;                    /* So many connections. */
     struct admission admission;
     struct timer admission_timer; /* For a turn in which listeners are looked after again. */
     struct timer idle_timer;
@@ -64,6 +65,7 @@ struct conn {
     struct list link; /* First: in server->conns or dead. */
     struct server *server;
     struct stream stream;
+    uint64_t number;                   /* No other of this process has had it; from 1 on. */
     int listener;                      /* Number in the node's list of listeners. */
     bool controller;                   /* It came by a controller listener. */
     char *peer, *local;                /* Addresses without ports. */

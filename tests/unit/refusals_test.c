@@ -6,10 +6,18 @@
 static struct refusals refusals;
 static struct plog log_of_t;
 static struct partition partition = {.log = &log_of_t};
+static uint64_t conn = 1;
 
 static struct record_batch batch_of(int64_t producer, int32_t sequence)
 {
     return (struct record_batch){.producer_id = producer, .base_sequence = sequence, .count = 1};
+}
+
+static struct offer *offer_of(int64_t producer, int32_t sequence)
+{
+    static struct offer offer;
+    offer = (struct offer){&partition, batch_of(producer, sequence), conn};
+    return &offer;
 }
 
 static void write_one(int64_t producer, int32_t sequence)
@@ -21,14 +29,12 @@ static void write_one(int64_t producer, int32_t sequence)
 
 static void refuse_one(int64_t producer, int32_t sequence, int16_t error)
 {
-    struct record_batch batch = batch_of(producer, sequence);
-    refusals_note(&refusals, &partition, &batch, error);
+    refusals_note(&refusals, offer_of(producer, sequence), error);
 }
 
 static const char *explain(int64_t producer, int32_t sequence)
 {
-    struct record_batch batch = batch_of(producer, sequence);
-    return kafka_error_name(refusals_explain(&refusals, &partition, &batch));
+    return kafka_error_name(refusals_explain(&refusals, offer_of(producer, sequence)));
 }
 
 static void forget(void)
@@ -64,6 +70,20 @@ Test(refusals, the_gap_is_told_when_the_first_does_not_come_again, .fini = forge
     cr_expect_str_eq(explain(7, 3), "OUT_OF_ORDER_SEQUENCE_NUMBER");
 }
 
+/* A link was cut, and now it brings what the producer has sent on the connections that he gave up. */
+Test(refusals, late_repetitions_use_up_nobodys_patience, .fini = forget)
+{
+    write_one(7, 0);
+    refuse_one(7, 1, KE_NOT_ENOUGH_REPLICAS);
+    for (conn = 2; conn < 5; conn++)
+        for (int32_t sequence = 2; sequence < 6; sequence++)
+            cr_expect_str_eq(explain(7, sequence), "NOT_ENOUGH_REPLICAS");
+    conn = 1;
+    for (int32_t sequence = 2; sequence < 6; sequence++)
+        cr_expect_str_eq(explain(7, sequence), "NOT_ENOUGH_REPLICAS");
+    cr_expect_str_eq(explain(7, 2), "OUT_OF_ORDER_SEQUENCE_NUMBER");
+}
+
 Test(refusals, an_error_that_stays_explains_nothing, .fini = forget)
 {
     write_one(7, 0);
@@ -85,8 +105,7 @@ Test(refusals, many_producers_push_out_the_oldest_only, .fini = forget)
 
 static bool is_back(int64_t producer, int32_t sequence)
 {
-    struct record_batch batch = batch_of(producer, sequence);
-    return refusals_is_back(&refusals, &partition, &batch);
+    return refusals_is_back(&refusals, offer_of(producer, sequence));
 }
 
 /* It wrote to an earlier topic of this name, and five batches were under way. */
@@ -128,8 +147,7 @@ Test(refusals, of_two_that_are_not_known_the_first_goes_first, .fini = forget)
 
 static bool overtakes(int64_t producer, int32_t sequence)
 {
-    struct record_batch batch = batch_of(producer, sequence);
-    return refusals_await_another(&refusals, &partition, &batch);
+    return refusals_await_another(&refusals, offer_of(producer, sequence));
 }
 
 /* Where old records are compacted away, one that is not known may begin with any. */
