@@ -245,6 +245,8 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
     enum err err = OK;
     if (!partition->log || fetched->leader_epoch != partition->state.leader_epoch)
         return; /* The question was asked in another epoch. */
+    if (partition->dir->failed)
+        return; /* Perhaps just now, and its checkpoint has not come down: see lower_checkpoints(). */
     if (fetched->named_in > fetched->fetcher->answered || fetched->offset != partition->log->end_offset)
         return; /* Two requests were under way: the leader will hear, or has heard, of another offset. */
     switch (answer->error_code) {
