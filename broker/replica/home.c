@@ -158,8 +158,9 @@ void partition_reopen(struct partition *partition)
     if (partition->damaged && partition->role == PARTITION_FOLLOWER)
         partition_start_over(partition);
     partition->replicas->offline_changed |= partition->damaged; /* Until now it could only say: offline. */
-    if (!partition->log)
-        return;
+    if (!partition->log || !partition->replicas->settled)
+        return; /* Its topic's settings are not known yet: by the defaults it would delete what has to stay.
+                 */
     partition_configure(partition);
     if (partition->role == PARTITION_LEADER) {
         partition->role = PARTITION_IDLE;

@@ -1,4 +1,4 @@
-/* findings_test.c - a start that cannot see everything does not blame the disk. */
+/* findings_test.c - a start that cannot see or open everything. */
 #include "broker/replica/replicas.h"
 #include "tests/unit/disk.h"
 
@@ -6,7 +6,19 @@
 #include <stdio.h>
 
 static const struct disk_ops *real;
-static int left; /* Descriptors for partition.metadata. */
+static const char *scarce; /* The ending of files for which there are only... */
+static int left;           /* ...so many descriptors. */
+
+static struct {
+    struct env env;
+    struct disk_ops poor;
+    struct config config;
+    struct timers timers;
+    struct image *image;
+    struct settings settings;
+    struct replicas replicas;
+    struct buf why;
+} start;
 
 static int64_t get_time(struct env *env)
 {
@@ -16,47 +28,71 @@ static int64_t get_time(struct env *env)
 
 static enum err open_few(struct disk *disk, const char *path, int flags, struct file **file)
 {
-    return text_ends_with(path, "/partition.metadata") && left-- <= 0 ? ERR_SCARCE
-                                                                      : real->open(disk, path, flags, file);
+    return text_ends_with(path, scarce) && left-- <= 0 ? ERR_SCARCE : real->open(disk, path, flags, file);
 }
 
-Test(findings, a_disk_is_not_to_blame_for_a_want_of_descriptors)
+/* A broker that is about to look into a directory with three replicas. */
+static void begin(void)
 {
     static const struct env_ops env_ops = {.now_ms = get_time, .wall_ms = get_time};
     static const struct logger quiet;
     struct disk *disk = disk_begin(1);
-    struct env env = {&env_ops, disk};
-    struct config config = {0};
-    struct timers timers = {0};
-    struct image *image = image_new();
-    struct settings settings = {&config, image, 1};
-    struct replicas replicas = {.env = &env, .timers = &timers, .logger = &quiet, .settings = &settings};
-    struct buf why = {0};
-    bool trusted;
+    start.env = (struct env){&env_ops, disk};
+    start.image = image_new();
+    start.settings = (struct settings){&start.config, start.image, 1};
+    start.replicas = (struct replicas){
+        .env = &start.env, .timers = &start.timers, .logger = &quiet, .settings = &start.settings};
     for (int i = 0; i < 3; i++) {
         char path[20];
         snprintf(path, sizeof path, "/a/t-%d", i);
         cr_assert_eq(disk->ops->make_dir(disk, path), OK);
         cr_assert_eq(partition_metadata_write(disk, path, (struct uuid){{7}}), OK);
     }
-    cr_assert_eq(log_dir_open(disk, &quiet, "/a", 1, UUID_ZERO, vec_add(&replicas.dirs), &why), OK);
-    struct disk_ops poor = *disk->ops;
+    cr_assert_eq(log_dir_open(disk, &quiet, "/a", 1, UUID_ZERO, vec_add(&start.replicas.dirs), &start.why),
+                 OK);
     real = disk->ops;
-    poor.open = open_few;
-    disk->ops = &poor;
-    left = 2;
-    cr_expect_eq(replicas_init(&replicas, &trusted, &why), ERR_SCARCE);
-    buf_put_u8(&why, 0);
-    cr_expect(strstr((char *)why.data, "/a: ") && strstr((char *)why.data, "ulimit -n"));
-    cr_expect_not(trusted);
-    cr_expect_not(replicas.dirs.items[0]->failed);
+    start.poor = *real;
+    start.poor.open = open_few;
+    disk->ops = &start.poor;
+}
 
-    disk->ops = real;
-    replicas_free(&replicas);
-    log_dir_close(replicas.dirs.items[0]);
-    vec_free(&replicas.dirs);
-    vec_free(&timers.heap);
-    image_free(image);
-    buf_free(&why);
+static void end(void)
+{
+    start.env.disk->ops = real;
+    replicas_free(&start.replicas);
+    log_dir_close(start.replicas.dirs.items[0]);
+    vec_free(&start.replicas.dirs);
+    vec_free(&start.timers.heap);
+    image_free(start.image);
+    buf_free(&start.why);
     disk_end();
+}
+
+TestSuite(findings, .init = begin, .fini = end);
+
+Test(findings, a_disk_is_not_to_blame_for_a_want_of_descriptors)
+{
+    bool trusted;
+    scarce = "/partition.metadata";
+    left = 2;
+    cr_expect_eq(replicas_init(&start.replicas, &trusted, &start.why), ERR_SCARCE);
+    buf_put_u8(&start.why, 0);
+    cr_expect(strstr((char *)start.why.data, "/a: ") && strstr((char *)start.why.data, "ulimit -n"));
+    cr_expect_not(trusted);
+    cr_expect_not(start.replicas.dirs.items[0]->failed);
+}
+
+/* By the defaults it would keep records for a week, whatever its topic says. */
+Test(findings, a_log_that_is_opened_late_deletes_nothing_before_its_settings_are_known)
+{
+    bool trusted;
+    scarce = ".log";
+    cr_assert_eq(replicas_init(&start.replicas, &trusted, &start.why), OK);
+    struct partition *partition = replicas_find(&start.replicas, (struct uuid){{7}}, 0);
+    cr_assert(partition && !partition->log);
+    left = 100;
+    partition_reopen(partition);
+    cr_assert(partition->log);
+    cr_expect_eq(partition->log->config.retention_ms, -1);
+    cr_expect_not(partition->configured, "or the metadata would not be asked when it is there");
 }
