@@ -180,6 +180,7 @@ void plog_flush_end(struct plog *log, struct plog_flush *flush); /* `log` may be
 int64_t plog_size(const struct plog *log); /* Bytes in all segments. */
 /* Descriptors are scarce, and so is memory: what nobody used since the last call is closed and forgotten. */
 void plog_close_idle(struct plog *log);
+void plog_close_files(struct plog *log); /* The same with all, used or not. */
 void plog_check(const struct plog *log);
 
 /* ---- inside storage/ ---- */

@@ -327,3 +327,10 @@ void plog_close_idle(struct plog *log)
         segment->used = false;
     }
 }
+
+void plog_close_files(struct plog *log)
+{
+    for (size_t i = 0; i < log->segments.count; i++)
+        log->segments.items[i]->used = false;
+    plog_close_idle(log);
+}

@@ -57,8 +57,8 @@ static void note_unseen(struct finding *finding, enum err err)
  */
 static void put_down(struct partition *partition)
 {
-    for (int i = 0; i < 2 && partition->log && partition->dir->clean; i++)
-        plog_close_idle(partition->log);
+    if (partition->log && partition->dir->clean)
+        plog_close_files(partition->log);
 }
 
 static void find_partition(void *context, const char *name)

@@ -17,15 +17,14 @@ struct saving {
     enum err err;
 };
 
-struct saved_log {
+struct unsaved {
     struct plog *log;
-    struct plog_flush flush;
+    int64_t recovery_point; /* As it was. */
 };
 
-typedef VEC(struct saved_log) saved_list;
+typedef VEC(struct unsaved) unsaved_list;
 
-/* Writes what the next start would have to find out otherwise. */
-static void write_logs(struct saving *saving, saved_list *list)
+static void find_unsaved(struct saving *saving, unsaved_list *list)
 {
     struct partition *partition;
     for (size_t at = 0; map_next(&saving->replicas->partitions, &at, &partition);) {
@@ -33,44 +32,52 @@ static void write_logs(struct saving *saving, saved_list *list)
         if (partition->dir != saving->dir)
             continue;
         saving->known &= log || partition->is_new || saving->dir->clean;
-        if (!log || plog_is_saved(log))
-            continue;
-        enum err err = plog_save(log);
-        struct saved_log *saved = vec_add(list);
-        saved->log = log;
-        plog_flush_begin(log, &saved->flush, true);
-        saved->flush.err = err_worse(err, saved->flush.err);
+        if (log && !plog_is_saved(log))
+            vec_push(list, ((struct unsaved){log, log->recovery_point}));
     }
+}
+
+/*
+ * Writes what the next start would have to find out otherwise, and gives its descriptors back: all logs
+ * together need more than there are. Without `sync` it counts as flushed before it is.
+ */
+static enum err save_log(struct plog *log, bool sync)
+{
+    struct plog_flush flush;
+    enum err err = plog_save(log);
+    plog_flush_begin(log, &flush, true);
+    flush.err = err_worse(err, flush.err);
+    if (sync)
+        plog_flush_work(&flush);
+    err = flush.err;
+    plog_flush_end(log, &flush);
+    plog_close_files(log);
+    return err;
 }
 
 /*
  * Everything to the platter: in one go when it is much, since a thousand syncs take their time, and one by
  * one when it is little, since one go includes what other processes have written.
  */
-static enum err sync_logs(const struct saving *saving, saved_list *list)
+static enum err save_logs(const struct log_dir *dir, const unsaved_list *list)
 {
-    struct disk *disk = saving->dir->disk;
-    bool at_once = disk->ops->sync_all && list->count > MANY_LOGS;
-    enum err all = at_once ? disk->ops->sync_all(disk, saving->dir->path) : OK, worst = all;
-    for (size_t i = 0; i < list->count; i++) {
-        struct plog_flush *flush = &list->items[i].flush;
-        if (at_once)
-            flush->err = err_worse(flush->err, all);
-        else
-            plog_flush_work(flush);
-        worst = err_worse(worst, flush->err);
-        plog_flush_end(list->items[i].log, flush);
-    }
-    return worst;
+    bool at_once = dir->disk->ops->sync_all && list->count > MANY_LOGS;
+    enum err worst = OK;
+    for (size_t i = 0; i < list->count; i++)
+        worst = err_worse(worst, save_log(list->items[i].log, !at_once));
+    enum err err = at_once ? dir->disk->ops->sync_all(dir->disk, dir->path) : OK;
+    for (size_t i = 0; err && i < list->count; i++)
+        list->items[i].log->recovery_point = list->items[i].recovery_point;
+    return err_worse(worst, err);
 }
 
 static void save_work(struct job *job)
 {
     struct saving *saving = (struct saving *)(void *)job;
     struct log_dir *dir = saving->dir;
-    saved_list list = {0};
-    write_logs(saving, &list);
-    saving->err = sync_logs(saving, &list);
+    unsaved_list list = {0};
+    find_unsaved(saving, &list);
+    saving->err = save_logs(dir, &list);
     vec_free(&list);
     if (saving->err != ERR_IO)
         saving->err = err_worse(saving->err, replicas_checkpoint_dir(saving->replicas, dir, true));

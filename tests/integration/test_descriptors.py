@@ -76,3 +76,18 @@ def test_a_broker_starts_with_more_replicas_than_descriptors(clusters):
     cluster.wait_ready()
     assert "level=error" not in node.log()
     assert [kcat(cluster, "-C", "-t", "t", "-p", partition, "-e", "-q") for partition in (0, 199)] == ["x\n"] * 2
+
+
+def test_a_broker_ends_in_order_with_few_descriptors_to_spare(clusters):
+    """Each log has five files to write then."""
+    cluster = clusters(nodes=1, start=False)
+    node = cluster.nodes[1]
+    node.command = lambda properties: ["prlimit", "--nofile=300", CAIRN, "server", properties]
+    cluster.start()
+    cluster.create("t", partitions=200)
+    writer = Writer(cluster, "t")
+    for partition in range(200):
+        writer.write("x", partition=partition)
+    writer.finish()
+    assert node.stop() == 0
+    assert os.path.exists(os.path.join(node.disks[0], ".kafka_cleanshutdown")), node.log()[-500:]
