@@ -6,6 +6,9 @@
  * crash the move begins anew; if that left two whole logs, the start keeps the one that knows more.
  *
  * Pieces are read and synced on helper threads. When the first log is cut, the second one starts over.
+ *
+ * Where there is no room the move is given up. To wait for some would keep that disk full with half a copy,
+ * and the first log from being compacted.
  */
 #include "broker/replica/replicas.h"
 
@@ -76,20 +79,25 @@ static void come_again(struct move *move)
     timer_set(replicas->timers, &move->timer, env_now(replicas->env) + AGAIN_MS);
 }
 
-static void fail(struct move *move, struct log_dir *dir, enum err err)
+static void give_up(struct move *move, struct log_dir *dir, enum err err)
 {
     struct partition *partition = move->partition;
     struct replicas *replicas = partition->replicas;
-    if (err_may_pass(err)) {
-        come_again(move);
-        return;
-    }
     log_event(replicas->logger, LOG_ERROR, "replica", "cannot move a replica; it stays where it is",
               "topic=%s partition=%d to=%s error=\"%s\"", partition->topic, partition->index, move->dir->path,
               err_text(err));
     partition_stop_move(partition);
     if (err == ERR_IO)
         replicas_dir_failed(replicas, dir, err);
+}
+
+static void fail(struct move *move, struct log_dir *dir, enum err err)
+{
+    bool no_room = err == ERR_FULL && dir == move->dir;
+    if (err_may_pass(err) && !no_room)
+        come_again(move);
+    else
+        give_up(move, dir, err);
 }
 
 static enum err take_piece(struct move *move)
@@ -172,7 +180,7 @@ static void finish(struct move *move)
     move->log = NULL;
     err = partition_change_dir(partition, move->dir, move->path);
     if (err) { /* With its log closed there is no second try. */
-        fail(move, move->dir, err == ERR_IO ? ERR_IO : ERR_CORRUPT);
+        give_up(move, move->dir, err);
         return;
     }
     mem_free(move->path); /* It has another name now. */
@@ -280,7 +288,7 @@ void partition_start_move(struct partition *partition, struct log_dir *dir)
     if (!err)
         err = partition_metadata_write(dir->disk, path, partition->topic_id);
     if (err)
-        fail(move, dir, err == ERR_IO ? ERR_IO : ERR_CORRUPT);
+        give_up(move, dir, err);
     else
         go_on(move);
 }

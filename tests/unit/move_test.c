@@ -212,3 +212,63 @@ Test(move, leaves_behind_what_compaction_takes_away)
     move_and_compact(false);
     move_and_compact(true);
 }
+
+/* ---- to a disk that is full ---- */
+
+static void count_future(void *context, const char *name)
+{
+    *(int *)context += text_ends_with(name, "-future");
+}
+
+static int count_copies(const struct log_dir *dir)
+{
+    int count = 0;
+    cr_assert_eq(dir->disk->ops->list(dir->disk, dir->path, count_future, &count), OK);
+    return count;
+}
+
+static const char *full_path;
+static enum err (*get_space)(struct disk *disk, const char *path, int64_t *total, int64_t *free_bytes);
+
+static enum err get_no_space(struct disk *disk, const char *path, int64_t *total, int64_t *free_bytes)
+{
+    enum err err = get_space(disk, path, total, free_bytes);
+    if (strcmp(path, full_path) == 0)
+        *free_bytes = 0;
+    return err;
+}
+
+Test(move, is_given_up_where_there_is_no_room)
+{
+    struct log_dir *next;
+    struct partition *partition = begin(&next);
+    struct log_dir *home = partition->dir;
+    struct plog *log = partition->log;
+    log->config.compact = true;
+    log->config.min_dirty_ratio = 0;
+    for (int i = 0; i < 3; i++)
+        write_key(log, 'a');
+    cr_assert_eq(plog_roll(log), OK);
+    write_key(log, 'b');
+    partition->isr.high_watermark = log->end_offset;
+    struct disk_ops poor = *next->disk->ops;
+    get_space = poor.space;
+    poor.space = get_no_space;
+    next->disk->ops = &poor;
+    full_path = next->path;
+    next->room = 3 * plog_size(log) / 4; /* For the first segment. */
+
+    partition_start_move(partition, next);
+    cr_assert_eq(count_copies(next), 1);
+    for (int i = 0; i < 40; i++) {
+        work();
+        timers_fire(&world.timers, now_ms += 1000);
+    }
+    work();
+    cr_expect_null(partition->move);
+    cr_expect_eq(count_copies(next), 0);
+    cr_expect(partition->dir == home && !next->failed);
+    cr_expect_eq(count_key(partition->log, 'a'), 1, "it is not compacted");
+    cr_expect_eq(count_key(partition->log, 'b'), 1);
+    end();
+}
