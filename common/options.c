@@ -299,6 +299,8 @@ const struct option broker_options[] = {
      .doc = "The longest pause after a lost election."},
     {.name = "metadata.log.max.record.bytes.between.snapshots", .type = OPTION_LONG, .scope = OPTION_STATIC, .value = "20971520", .min = 1, .max = INT64_MAX,
      .doc = "How much is written between two snapshots of the metadata."},
+    {.name = "metadata.max.retention.bytes", .type = OPTION_LONG, .scope = OPTION_STATIC, .value = "104857600", .min = -1, .max = INT64_MAX,
+     .doc = "How large the metadata log may grow while the next snapshot waits for a node that catches up by the last one. -1: no limit."},
     {.name = "auto.leader.rebalance.enable", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC, .value = "true",
      .doc = "Give leadership back to preferred replicas by and by."},
     {.name = "leader.imbalance.check.interval.seconds", .type = OPTION_LONG, .scope = OPTION_STATIC, .value = "300", .min = 1, .max = INT64_MAX,

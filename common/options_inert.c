@@ -36,7 +36,6 @@ const struct option inert_options[] = {
     DYNAMIC("log.local.retention.ms", LONG, "-2", "There is no remote storage."),
     DYNAMIC("log.local.retention.bytes", LONG, "-2", "There is no remote storage."),
     INERT("controller.quorum.append.linger.ms", INT, "25", "Metadata is written at once."),
-    INERT("metadata.max.retention.bytes", LONG, "104857600", "The metadata log is cut at its snapshots."),
     INERT("metadata.max.retention.ms", LONG, "604800000", "The metadata log is cut at its snapshots."),
     INERT("metadata.max.idle.interval.ms", INT, "500", "No idle records are written."),
     INERT("request.timeout.ms", INT, "30000", "Time-out of requests between brokers."),

@@ -102,6 +102,7 @@ struct quorum {
     int64_t snapshot_ms;       /* Not before is there another attempt: the last one failed. */
     int64_t snapshot_bytes;    /* The log may grow so much before there is a new one. */
     struct incoming *incoming; /* A snapshot that is being fetched; NULL: none. */
+    struct map latecomers;     /* Node id -> until when it counts as catching up by this node's snapshot. */
     int next_server;           /* Whom an observer without a leader asks next. */
     int64_t seek_ms;           /* When to ask somebody else who leads: */
     size_t next_told;          /* first the peers, then... */
@@ -187,6 +188,9 @@ void quorum_caught_up(struct quorum *quorum); /* It has all that the leader has.
 /* The latest good one, at the start. An error: it may be good, and could not be read. */
 NODISCARD enum err snapshot_load(struct quorum *quorum);
 void snapshot_make_if_due(struct quorum *quorum);
+/* The leader hears who needs its snapshot, and how far he has come in the log behind it. */
+void snapshot_note_fetch(struct quorum *quorum, const struct raft_fetch *fetch,
+                         const struct raft_fetch_answer *answer);
 void snapshot_path(const struct quorum *quorum, struct metadata_snapshot id, char path[SEGMENT_PATH_MAX]);
 void snapshot_fetch(struct quorum *quorum, struct metadata_snapshot id);
 void quorum_scrub_start(struct quorum *quorum);

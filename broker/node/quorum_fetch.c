@@ -34,6 +34,7 @@ static bool answer(struct node *node, struct request *request, bool now)
     struct waiting *waiting = request->context;
     struct raft_fetch_answer answer;
     raft_on_fetch(raft, env_now(node->env), &waiting->fetch, &answer);
+    snapshot_note_fetch(quorum, &waiting->fetch, &answer);
     bool news = answer.verdict || answer.diverged || answer.snapshot ||
                 waiting->fetch.offset < quorum->log->end_offset ||
                 waiting->known_watermark < raft->high_watermark;

@@ -371,5 +371,6 @@ void quorum_close(struct quorum *quorum)
         plog_close(quorum->log);
     raft_free(&quorum->raft);
     map_free(&quorum->known);
+    map_free(&quorum->latecomers);
     mem_free(quorum->dir);
 }

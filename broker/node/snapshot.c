@@ -4,6 +4,10 @@
  * OFFSET-EPOCH.checkpoint holds the same records as the log, as few as describe the state below OFFSET.
  * It is written beside its name, synced and renamed: a file with the right name is whole. Its batches have
  * checksums; a rotten one is passed over for an older one, or fetched again.
+ *
+ * A new one ends the old one and the log behind that. So a leader puts it off while somebody catches up by
+ * those two, or a slow one would begin anew for ever; but not for one who is silent, and not beyond
+ * metadata.max.retention.bytes of log.
  */
 #include "broker/node/node.h"
 
@@ -12,6 +16,8 @@
 
 enum { BATCH_BYTES = 512 * 1024, FETCH_BYTES = 1024 * 1024 };
 enum { MAKE_AGAIN_MS = 10000 }; /* After a failure: all metadata is written each time. */
+/* A piece may take the first. Who asks for nothing for the second does not catch up any more. */
+enum { PART_MS = 10000, SILENT_MS = PART_MS + 5000 };
 
 static void path_of(const struct quorum *quorum, struct metadata_snapshot id, const char *ending,
                     char path[SEGMENT_PATH_MAX])
@@ -134,6 +140,36 @@ static void cut_log(struct quorum *quorum)
     remove_older(quorum);
 }
 
+/* ---- those who catch up ---- */
+
+static void wait_for(struct quorum *quorum, int32_t id)
+{
+    if (id >= 0)
+        map_put_int(&quorum->latecomers, id, (void *)(intptr_t)(env_now(quorum->node->env) + SILENT_MS));
+}
+
+void snapshot_note_fetch(struct quorum *quorum, const struct raft_fetch *fetch,
+                         const struct raft_fetch_answer *answer)
+{
+    if (answer->verdict || answer->diverged)
+        return;
+    if (!answer->snapshot && fetch->offset >= quorum->raft.high_watermark) /* No snapshot goes further. */
+        map_remove_int(&quorum->latecomers, fetch->id);
+    else if (answer->snapshot || map_get_int(&quorum->latecomers, fetch->id))
+        wait_for(quorum, fetch->id);
+}
+
+static bool is_put_off(struct quorum *quorum)
+{
+    int64_t most = config_int(quorum->node->config, "metadata.max.retention.bytes");
+    void *until_ms;
+    for (size_t at = 0; quorum->raft.role == RAFT_LEADER && map_next(&quorum->latecomers, &at, &until_ms);)
+        if (env_now(quorum->node->env) < (intptr_t)until_ms)
+            return most < 0 || plog_size(quorum->log) < most;
+    map_free(&quorum->latecomers);
+    return false;
+}
+
 /* ---- making ---- */
 
 struct making {
@@ -225,11 +261,16 @@ void snapshot_make_if_due(struct quorum *quorum)
 {
     struct node *node = quorum->node;
     const struct image *image = node->image;
-    bool due =
-        image->next_offset > quorum->snapshot.offset && plog_size(quorum->log) >= quorum->snapshot_bytes;
+    bool due = image->next_offset > quorum->snapshot.offset &&
+               plog_size(quorum->log) >= quorum->snapshot_bytes && !is_put_off(quorum);
     if (quorum->making_snapshot || quorum->incoming || !(due || quorum_wants_snapshot(quorum)) ||
         env_now(node->env) < quorum->snapshot_ms)
         return;
+    if (due && quorum->latecomers.count)
+        log_event(&node->logger, LOG_WARN, "raft",
+                  "the metadata log has outgrown metadata.max.retention.bytes; nodes that still catch up "
+                  "begin anew",
+                  "bytes=%lld", (long long)plog_size(quorum->log));
     struct making *making = mem_zalloc(sizeof *making);
     making->job = (struct job){.work = write_work, .done = write_done};
     making->quorum = quorum;
@@ -295,6 +336,7 @@ void quorum_on_fetch_snapshot(struct node *node, struct request *request)
         partition->error_code = KE_POSITION_OUT_OF_RANGE;
     if (!partition->error_code) {
         int64_t left = file->ops->size(file) - want->position;
+        wait_for(&node->quorum, asked->replica_id);
         partition->size = file->ops->size(file);
         partition->position = want->position;
         if (left > 0)
@@ -449,7 +491,7 @@ static void fetch_part(struct incoming *incoming)
                              .context = incoming,
                              .key = API_FETCH_SNAPSHOT,
                              .version = 1,
-                             .timeout_ms = 10000},
+                             .timeout_ms = PART_MS},
               request);
     arena_free(&arena);
 }

@@ -37,11 +37,13 @@ static void fill(int node)
 
 static void create_topics(int node)
 {
+    static int next;
     for (int i = 0; i < TOPICS; i++) {
         char name[16];
-        struct create_topics_request_topic topic = {.name = {name, snprintf(name, sizeof name, "t%d", i)},
-                                                    .num_partitions = 1,
-                                                    .replication_factor = 1};
+        struct create_topics_request_topic topic = {
+            .name = {name, snprintf(name, sizeof name, "t%d", next++)},
+            .num_partitions = 1,
+            .replication_factor = 1};
         lab_ask(node, API_CREATE_TOPICS, 7, &(struct create_topics_request){.topics = {&topic, 1}}, NULL);
     }
 }
@@ -119,6 +121,107 @@ Test(snapshot, is_taken_by_a_voter_in_its_time_and_the_leader_stays, .timeout = 
     cr_expect(leads);
     take_slowly(epoch - 1); /* That is no word for this leader. */
     cr_expect_not(leads);
+    lab_end();
+}
+
+/* ---- an observer that is slower than the leader ---- */
+
+enum { OBSERVER = 9 };
+
+static struct metadata_snapshot offered; /* In the last answer; epoch -1: none. */
+static int64_t watermark;
+static int16_t error;
+
+static void take_fetched(const void *body)
+{
+    const struct fetch_response *response = body;
+    const struct fetch_response_partition *partition = response->topics.items[0].partitions.items;
+    cr_assert_eq(partition->error_code, KE_NONE);
+    offered = (struct metadata_snapshot){partition->snapshot_id.end_offset, partition->snapshot_id.epoch};
+    watermark = partition->high_watermark;
+}
+
+/* false: it is told to take a snapshot. */
+static bool fetch_log(int64_t offset)
+{
+    struct fetch_request_partition partition = {.current_leader_epoch = -1,
+                                                .fetch_offset = offset,
+                                                .last_fetched_epoch = -1,
+                                                .partition_max_bytes = 100};
+    struct fetch_request_topic topic = {.topic_id = METADATA_TOPIC_ID, .partitions = {&partition, 1}};
+    struct fetch_request request = {
+        .cluster_id = STR_NULL, .replica_state.replica_id = OBSERVER, .topics = {&topic, 1}};
+    lab_ask(-1, API_FETCH, 18, &request, take_fetched);
+    return offered.epoch < 0;
+}
+
+static void take_piece(const void *body)
+{
+    error = ((const struct fetch_snapshot_response *)body)->topics.items[0].partitions.items[0].error_code;
+}
+
+static int16_t fetch_piece(struct metadata_snapshot id, int64_t position)
+{
+    struct fetch_snapshot_request_partition part = {
+        .snapshot_id = {.end_offset = id.offset, .epoch = id.epoch}, .position = position};
+    struct fetch_snapshot_request_topic topic = {STR(METADATA_TOPIC), {&part, 1}};
+    struct fetch_snapshot_request request = {
+        .cluster_id = STR_NULL, .replica_id = OBSERVER, .topics = {&topic, 1}};
+    lab_ask(-1, API_FETCH_SNAPSHOT, 1, &request, take_piece);
+    return error;
+}
+
+static struct metadata_snapshot begin_behind(const char *with)
+{
+    lab_begin_with(1, with);
+    create_topics(1);
+    lab_wait_ms(100);
+    cr_assert_not(fetch_log(0));
+    return offered;
+}
+
+/* Enough for several snapshots. */
+static void go_ahead(void)
+{
+    create_topics(1);
+    lab_wait_ms(WAIT_MS);
+}
+
+Test(snapshot, stays_with_the_log_behind_it_until_a_slow_one_has_caught_up, .timeout = 30)
+{
+    struct metadata_snapshot id = begin_behind(settings);
+    for (int i = 0; i < 4; i++) {
+        go_ahead();
+        cr_assert_eq(fetch_piece(id, i), KE_NONE, "piece %d", i);
+    }
+    for (int i = 0; i < 4; i++) {
+        go_ahead();
+        cr_assert(fetch_log(id.offset + i), "record %d", i);
+    }
+    cr_assert(fetch_log(watermark));
+    lab_wait_ms(100);
+    cr_expect_eq(fetch_piece(id, 0), KE_SNAPSHOT_NOT_FOUND, "nobody needs it any more");
+    lab_end();
+}
+
+Test(snapshot, does_not_stay_for_one_that_has_gone_silent, .timeout = 30)
+{
+    struct metadata_snapshot id = begin_behind(settings);
+    cr_assert_eq(fetch_piece(id, 0), KE_NONE);
+    go_ahead();
+    lab_wait_ms(3 * WAIT_MS);
+    cr_expect_eq(fetch_piece(id, 1), KE_SNAPSHOT_NOT_FOUND);
+    lab_end();
+}
+
+Test(snapshot, does_not_stay_when_the_log_has_grown_too_long, .timeout = 30)
+{
+    struct metadata_snapshot id = begin_behind(
+        "metadata.log.max.record.bytes.between.snapshots=3000\nmetadata.max.retention.bytes=50000\n");
+    int rounds = 0;
+    for (; rounds < 10 && fetch_piece(id, rounds) == KE_NONE; rounds++)
+        go_ahead();
+    cr_expect(rounds > 1 && rounds < 10, "%d", rounds);
     lab_end();
 }
 
