@@ -228,7 +228,7 @@ static enum err copy_records(struct clean_filter *filter, const struct record_ba
         err = ERR_CORRUPT;
     /* The time runs from when the older records of the key are gone, which the map must have seen to. */
     set_horizon |= tombstones && batch_last_offset(batch) < filter->keys_end;
-    set_horizon &= !(batch->attributes & BATCH_DELETE_HORIZON);
+    set_horizon &= !(batch->attributes & BATCH_DELETE_HORIZON) && !filter->wall_doubted;
     if (!err && filter->kept.count == (size_t)batch->count && !set_horizon)
         buf_put(out, batch->data, (size_t)batch->size);
     else if (!err && filter->kept.count)

@@ -42,6 +42,7 @@ struct clean_filter {
     struct key_map keys;
     int64_t keys_end; /* Records from here on are in no map yet, and so all of them stay. */
     int64_t wall_ms, delete_retention_ms;
+    bool wall_doubted;                /* No horizon is set by it. */
     VEC(struct last_word) last_words; /* By producer and offset. */
     VEC(struct clean_txn) aborted;    /* By first offset. */
     size_t aborted_next;              /* The first that has not begun where we are. */

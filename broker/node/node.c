@@ -63,6 +63,9 @@ void node_apply(struct node *node, const struct meta_record *record)
         node_join_cluster(node);
     if (record->type == META_BROKER)
         meet(node, &record->broker);
+    /* Only a record about this very process is sure to be new. The first comes before it is published. */
+    if (record->type == META_BROKER && uuid_eq(record->broker.incarnation, node->incarnation))
+        replicas_compare_wall(&node->replicas, node->decided_ms);
     if (record->type == META_FEATURE ||
         (record->type == META_CONFIG && record->config.type == RESOURCE_BROKER))
         dirs_note_cordons(node);

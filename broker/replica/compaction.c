@@ -136,6 +136,7 @@ static void begin(struct replicas *replicas, struct partition *partition, const 
     int64_t map_bytes = broker_setting_int(replicas->settings, "log.cleaner.dedupe.buffer.size") / threads;
     struct clean_how how = {
         .wall_ms = replicas_wall(replicas),
+        .wall_doubted = replicas_doubt_wall(replicas),
         .map_bytes = (size_t)(map_bytes < MAP_BYTES_MIN ? MAP_BYTES_MIN : map_bytes),
         .map_load = setting_double(replicas, "log.cleaner.io.buffer.load.factor"),
         .write_bytes =

@@ -75,6 +75,7 @@ struct replicas {
                               last... */
     int64_t leapt_ms;      /* ...and since when it is not, plus one; 0: it is. */
     bool wall_known;
+    bool wall_compared;   /* With that of the controller. */
     bool settled;         /* The metadata of the time before this start has been gone through... */
     bool offline_changed; /* ...and says something else about which replicas can be used. */
     void *owner;
@@ -111,6 +112,12 @@ void replicas_broker_back(struct replicas *replicas, int32_t id);
  * is not believed for a day, and this goes on from what it showed before.
  */
 int64_t replicas_wall(const struct replicas *replicas);
+bool replicas_doubt_wall(const struct replicas *replicas); /* Is that so now? */
+/*
+ * What the controller's clock showed a moment ago. A process has seen no leap that was before its start, so
+ * it takes the first of these for what its own clock showed before. That can only put deletions off.
+ */
+void replicas_compare_wall(struct replicas *replicas, int64_t wall_ms);
 /* At the end of each turn. */
 void replicas_settle(struct replicas *replicas);
 /*

@@ -433,11 +433,36 @@ static void look_at_clock(struct replicas *replicas, int64_t now)
     }
 }
 
+static bool has_leapt(const struct replicas *replicas, int64_t ahead_ms)
+{
+    return replicas->wall_known && ahead_ms - replicas->wall_ahead_ms > DAY_MS;
+}
+
+bool replicas_doubt_wall(const struct replicas *replicas)
+{
+    return has_leapt(replicas, env_wall(replicas->env) - env_now(replicas->env));
+}
+
 int64_t replicas_wall(const struct replicas *replicas)
 {
     int64_t now = env_now(replicas->env), ahead = env_wall(replicas->env) - now;
-    bool leapt = replicas->wall_known && ahead - replicas->wall_ahead_ms > DAY_MS;
-    return now + (leapt ? replicas->wall_ahead_ms : ahead);
+    return now + (has_leapt(replicas, ahead) ? replicas->wall_ahead_ms : ahead);
+}
+
+void replicas_compare_wall(struct replicas *replicas, int64_t wall_ms)
+{
+    int64_t now = env_now(replicas->env), wall = replicas_wall(replicas);
+    bool first = !replicas->wall_compared;
+    replicas->wall_compared = true;
+    if (!first || wall_ms < 0 || wall - DAY_MS <= wall_ms)
+        return;
+    replicas->wall_ahead_ms = wall_ms - now;
+    replicas->wall_known = true;
+    replicas->leapt_ms = now + 1;
+    log_event(
+        replicas->logger, LOG_ERROR, "replica",
+        "the clock of this machine is far ahead of the controller's: nothing is deleted by it for a day",
+        "hours=%lld", (long long)(wall - wall_ms) / (60 * 60 * 1000));
 }
 
 static void apply_retention(struct timer *timer)

@@ -38,7 +38,7 @@ struct place {              /* Where a node runs; the first one is the client's.
 static struct {
     struct place places[1 + NODES_MAX];
     int nodes;
-    int64_t now_ms, clock_ms;
+    int64_t now_ms, clock_ms[1 + NODES_MAX];
     struct timers timers; /* The client's. */
     struct scratch scratch;
     struct peer peers[1 + NODES_MAX]; /* The first one for controllers. */
@@ -180,7 +180,7 @@ static struct socket *tube_connect(struct env *env, const char *host, int port, 
         return &near->socket;
     }
     server_accept(&place->node->server, &far->socket, port == PORT ? 0 : 1, port != PORT, "lab", host);
-    if (lab.user)
+    if (lab.user && far->socket.owner) /* One that was not admitted has none. */
         conn_set_user(far->socket.owner, str_of(near->asks ? lab.user : "node"));
     return &near->socket;
 }
@@ -195,8 +195,7 @@ static int64_t now_ms(struct env *env)
 
 static int64_t wall_ms(struct env *env)
 {
-    (void)env;
-    return 1800000000000 + lab.now_ms + lab.clock_ms;
+    return 1800000000000 + lab.now_ms + lab.clock_ms[(struct place *)(void *)env - lab.places];
 }
 
 static void random_bytes(struct env *env, void *data, size_t size)
@@ -332,9 +331,9 @@ int64_t lab_now_ms(void)
     return lab.now_ms;
 }
 
-void lab_turn_clock(int64_t ms)
+void lab_turn_clock(int node, int64_t ms)
 {
-    lab.clock_ms = ms;
+    lab.clock_ms[node] = ms;
 }
 
 void lab_kill(int node)

@@ -29,9 +29,10 @@ void lab_ask_ahead(int node, int16_t key, int16_t version, const void *request,
 void lab_repeat(int node, int times);
 void lab_wait_ms(int64_t ms);
 int64_t lab_now_ms(void);
-void lab_turn_clock(int64_t ms); /* All wall clocks show that much more than when the lab was opened. */
-void lab_kill(int node);         /* Its connections end, and nobody listens there any more. */
-void lab_stop(int node);         /* The same in good order. */
+/* Its wall clock shows that much more than the true time. */
+void lab_turn_clock(int node, int64_t ms);
+void lab_kill(int node); /* Its connections end, and nobody listens there any more. */
+void lab_stop(int node); /* The same in good order. */
 void lab_cut_power(int node,
                    uint64_t seed); /* The same, and chance decides what of its page cache is left. */
 void lab_start(int node);          /* Another process finds what the last one left, and serves. */

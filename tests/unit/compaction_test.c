@@ -94,10 +94,13 @@ static void check_producers(struct world *world)
 
 /* ---- compaction ---- */
 
+static bool wall_doubted;
+
 static enum err clean(struct world *world, size_t keys, void (*between)(struct world *world))
 {
     struct clean_need need;
     struct clean_how how = {.wall_ms = world->wall_ms,
+                            .wall_doubted = wall_doubted,
                             .map_bytes = (keys + 1) * sizeof(struct key_slot),
                             .map_load = 1,
                             .write_bytes = (size_t)draw(world, 2000),
@@ -419,6 +422,26 @@ Test(compaction, waits_for_dirt_and_for_age)
     cr_assert_eq(cleaner_look(world.log, need.from, world.wall_ms + 100200, &need), OK);
     cr_assert(!need.due && need.to <= need.from);
     end_world(&world);
+}
+
+/* That time may be long past, and readers would not get theirs. */
+Test(compaction, does_not_count_the_time_of_tombstones_from_one_that_is_in_doubt)
+{
+    for (uint64_t seed = 0; seed < 20; seed++) {
+        struct world world;
+        begin_world(&world, seed);
+        write_some(&world, 300);
+        settle(&world);
+        wall_doubted = true;
+        clean_all(&world, KEYS);
+        wall_doubted = false;
+        world.wall_ms += 2 * world.log->config.delete_retention_ms;
+        write_some(&world, 1);
+        settle(&world);
+        clean_all(&world, KEYS);
+        check_log(&world, TOMBSTONES);
+        end_world(&world);
+    }
 }
 
 Test(siphash, gives_the_published_values)

@@ -259,7 +259,7 @@ Test(halted, what_a_group_has_committed_outlives_a_leap_of_the_clock)
                                                 .topics = {&topic, 1}},
                 take_committed);
     lab_wait_ms(3000);
-    lab_turn_clock(30LL * 24 * 60 * 60 * 1000);
+    lab_turn_clock(1, 30LL * 24 * 60 * 60 * 1000);
     lab_wait_ms(3000);
     lab_ask(1, API_OFFSET_FETCH, 8, &(struct offset_fetch_request){.groups = {&group, 1}}, take_offset);
     cr_expect_eq(offset, 7);
@@ -275,7 +275,7 @@ Test(halted, a_transactional_id_outlives_a_leap_of_the_clock)
         lab_ask(1, API_INIT_PRODUCER_ID, 4, &init, take_producer);
     int64_t first = producer_id;
     lab_wait_ms(3000);
-    lab_turn_clock(30LL * 24 * 60 * 60 * 1000);
+    lab_turn_clock(1, 30LL * 24 * 60 * 60 * 1000);
     lab_wait_ms(3000);
     lab_ask(1, API_INIT_PRODUCER_ID, 4, &init, take_producer);
     cr_expect(producer_id == first && epoch == 1, "nobody knows what it did before");

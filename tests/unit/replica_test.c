@@ -314,11 +314,29 @@ Test(replica, a_clock_that_leaps_ahead_deletes_nothing)
     create(one, 1);
     produce(1, 3, NOW_MS);
     lab_wait_ms(2000);
-    lab_turn_clock(10000 * hour_ms);
+    lab_turn_clock(1, 10000 * hour_ms);
     lab_wait_ms(5000);
     cr_expect_eq(offset_of(1, -2), 0, "by that clock they are a year old");
-    lab_turn_clock(13 * hour_ms);
+    lab_turn_clock(1, 13 * hour_ms);
     lab_wait_ms(5000);
     cr_expect_eq(offset_of(1, -2), 3, "time does pass");
+    lab_end();
+}
+
+Test(replica, a_clock_that_is_far_ahead_from_the_start_deletes_nothing)
+{
+    static const int64_t hour_ms = 3600000;
+    int32_t three[] = {3};
+    lab_begin_with(3, "log.retention.hours=12\nlog.retention.check.interval.ms=1000\n");
+    create(three, 1);
+    produce(3, 3, NOW_MS);
+    lab_stop(3);
+    lab_turn_clock(3, 10000 * hour_ms);
+    lab_start(3);
+    lab_wait_ms(5000);
+    cr_expect_eq(offset_of(3, -2), 0, "by that clock they are a year old");
+    lab_turn_clock(3, 13 * hour_ms);
+    lab_wait_ms(5000);
+    cr_expect_eq(offset_of(3, -2), 3, "time does pass");
     lab_end();
 }
