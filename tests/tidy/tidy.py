@@ -77,7 +77,7 @@ class Report:
 
 
 def files_of(root):
-    if os.path.isdir(os.path.join(root, ".git")):
+    if os.path.exists(os.path.join(root, ".git")):
         listed = subprocess.run(["git", "ls-files", "--cached", "--others", "--exclude-standard"], cwd=root,
                                 check=True, capture_output=True, text=True).stdout.splitlines()
         return [path for path in listed if os.path.exists(os.path.join(root, path))]
