@@ -76,9 +76,9 @@ void option_explain_unknown(const char *name, struct buf *why)
                    name);
         return;
     }
-    struct guess guess = {.best = todays_name(name)};
+    struct guess guess = {.best = todays_name(name)}; /* Nothing is less far away than that. */
     const struct option *option;
-    for (size_t i = 0; !guess.best && (option = broker_option_at(i)); i++)
+    for (size_t i = 0; (option = broker_option_at(i)); i++)
         guess_try(&guess, name, option->name);
     buf_printf(why, "%s: unknown setting%s%s%s", name, guess.best ? "; did you mean " : "",
                guess.best ? guess.best : "", guess.best ? "?" : "");

@@ -184,6 +184,7 @@ Test(config, says_what_was_meant)
         const char *line, *hint;
     } cases[] = {
         {"nod.id=7", "did you mean node.id?"},
+        {"log.retension.hours=1", "did you mean log.retention.hours?"}, /* The nearest, not the first. */
         {"log.dir s=7", NULL}, /* That is log.dir with the value "s=7". */
         {"zookeeper.connect=a:2181", "no ZooKeeper"},
         {"qqqqqqqqqqqqqqqqqqqqqqqqqq=1", "unknown setting"},
