@@ -289,6 +289,20 @@ static const struct describe_quorum_response_partition *look_at_quorum(struct do
     }
 }
 
+/* An observer with the id of this voter and another directory was heard after it. */
+static bool has_new_disk(const struct describe_quorum_response_partition *quorum,
+                         const struct describe_quorum_response_current_voter *voter)
+{
+    for (int32_t i = 0; i < quorum->observers.count; i++) {
+        const struct describe_quorum_response_observer *observer = &quorum->observers.items[i];
+        if (observer->replica_id == voter->replica_id && !uuid_is_zero(voter->replica_directory_id) &&
+            !uuid_eq(observer->replica_directory_id, voter->replica_directory_id) &&
+            observer->last_fetch_timestamp > voter->last_fetch_timestamp)
+            return true;
+    }
+    return false;
+}
+
 static void check_quorum(struct doctor *doctor)
 {
     int64_t asked, there = 0;
@@ -305,7 +319,13 @@ static void check_quorum(struct doctor *doctor)
             there = quorum->current_voters.items[i].last_fetch_timestamp;
     for (int32_t i = 0; i < quorum->current_voters.count; i++) {
         const struct describe_quorum_response_current_voter *voter = &quorum->current_voters.items[i];
-        if (voter->log_end_offset < 0 || voter->last_fetch_timestamp < there - BEHIND_MS)
+        if (has_new_disk(quorum, voter))
+            find(
+                doctor, TEXT(doctor, "controller %d has lost its disk and only observes", voter->replica_id),
+                "It counts as a voter and cannot vote. One more that fails may stop all changes of metadata.",
+                TEXT(doctor, "cairn quorum remove %d, then cairn quorum add %d@HOST:PORT", voter->replica_id,
+                     voter->replica_id));
+        else if (voter->log_end_offset < 0 || voter->last_fetch_timestamp < there - BEHIND_MS)
             find(doctor, TEXT(doctor, "controller %d does not take part in the quorum", voter->replica_id),
                  "It counts as a voter. One more that fails may stop all changes of metadata.",
                  TEXT(doctor, "start it; if it is gone for good: cairn quorum remove %d", voter->replica_id));

@@ -78,6 +78,7 @@ struct quorum {
     VEC(struct voter_set) voter_sets; /* Of the log, oldest first. */
     bool asking;                      /* This node has asked for a change of the voters... */
     int64_t ask_ms;                   /* ...and does not ask again before. */
+    bool told_of_disk;                /* That the quorum knows this node by another directory. */
     bool has_others;                  /* There were other voters when this node last ended. */
     bool place_known;                 /* servers[] has where this very node listens, by its own account. */
     enum raft_role seen_role;         /* As of the end of the last turn. */

@@ -507,6 +507,22 @@ static void ask_to_note_place(struct quorum *quorum, const struct quorum_server 
     ask(quorum, API_UPDATE_RAFT_VOTER, request);
 }
 
+/* All seems well to an operator, but the quorum bears one failure less than he thinks. */
+static void tell_of_lost_disk(struct quorum *quorum, const struct raft_voter *known)
+{
+    struct uuid own = quorum->raft.config.directory;
+    char known_text[UUID_TEXT], own_text[UUID_TEXT];
+    if (quorum->told_of_disk || uuid_is_zero(known->directory) || uuid_eq(known->directory, own))
+        return;
+    quorum->told_of_disk = true;
+    log_event(
+        &quorum->node->logger, LOG_WARN, "raft",
+        "this voter has lost its disk and is an observer now; `cairn quorum remove` and `cairn quorum add` "
+        "give it its vote back, or controller.quorum.auto.join.enable does",
+        "dir=%s directory_id=%s known_as=%s", quorum->dir, uuid_print(own, own_text),
+        uuid_print(known->directory, known_text));
+}
+
 void voters_ask(struct quorum *quorum)
 {
     struct node *node = quorum->node;
@@ -517,6 +533,8 @@ void voters_ask(struct quorum *quorum)
     struct arena arena = {0};
     const struct voter_set *set = quorum->voter_sets.count ? &vec_last(&quorum->voter_sets) : NULL;
     int index = set ? index_of(set, node->id) : -1;
+    if (index >= 0)
+        tell_of_lost_disk(quorum, &set->voters[index]);
     if (raft_is_voter(raft)) {
         const struct quorum_server *own = quorum_server_of(quorum, node->id);
         if (index >= 0 && uuid_eq(set->voters[index].directory, raft->config.directory) &&

@@ -102,6 +102,9 @@ def test_a_voter_is_replaced_by_hand(cluster):
     shutil.rmtree(victim.directory + "/data")
     victim.start()
     cluster.wait_ready()
+    wait_for(lambda: "has lost its disk and is an observer" in victim.log(), "it to say so")
+    assert not any("lost its disk" in node.log() for node in cluster.nodes.values() if node is not victim)
+    wait_for(lambda: "controller %d has lost its disk" % victim.id in cluster.run("doctor").stdout, "the doctor to see it")
     assert "already" in cluster.cairn("quorum", "add", "%d@%s" % (victim.id, home(victim)), status=1)
     cluster.cairn("quorum", "remove", victim.id)
     for i in range(100):
