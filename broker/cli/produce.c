@@ -72,6 +72,7 @@ int cli_produce(const struct args *args)
     struct routes routes;
     routes_init(&routes, client);
     routes.writing = true;
+    routes.find_ms = how.give_up_ms < CALL_MS ? how.give_up_ms : CALL_MS;
     struct routed_topic *topic = routes_find(&routes, arg_operand(args, &at), true);
     if (shape.partition >= topic->count) {
         fprintf(stderr, "cairn: %s has partitions 0 to %d\n", topic->name, topic->count - 1);

@@ -12,7 +12,7 @@ static void ask(struct timer *timer);
 
 void routes_init(struct routes *routes, struct client *client)
 {
-    *routes = (struct routes){.client = client, .timer = {.fire = ask}};
+    *routes = (struct routes){.client = client, .timer = {.fire = ask}, .find_ms = CALL_MS};
     list_init(&routes->watches);
 }
 
@@ -252,7 +252,7 @@ struct routed_topic *routes_find(struct routes *routes, const char *name, bool c
         topic->create = create;
         map_put_str(&routes->topics, str_of(name), topic);
     }
-    int64_t start = client_now(routes->client), until = start + CALL_MS;
+    int64_t start = client_now(routes->client), until = start + routes->find_ms;
     bool said = false;
     if (routes->answers == 0)
         wait_for_anybody(routes, until);

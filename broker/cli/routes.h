@@ -37,8 +37,9 @@ struct routes {
     struct timer timer; /* The next question. */
     bool asking; /* The last question has no answer yet. If that takes long, the next broker is asked. */
     int64_t pause_ms, answered_ms, answers;
-    bool partial; /* Do without partitions that have no leader and get none: their offsets are -1. */
-    bool writing; /* One partition with a leader is enough to begin: the writer waits for the others. */
+    int64_t find_ms; /* So long routes_find() waits. */
+    bool partial;    /* Do without partitions that have no leader and get none: their offsets are -1. */
+    bool writing;    /* One partition with a leader is enough to begin: the writer waits for the others. */
 };
 
 void routes_init(struct routes *routes, struct client *client);
