@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -486,6 +487,7 @@ int cli_server(int argc, char **argv)
     struct buf why = {0};
     struct process process = {.timer_ms = -1};
     struct admin_listeners admin_listeners;
+    prctl(PR_SET_NAME, "cairn"); /* `cairn dev` starts it by /proc/self/exe, and top would show "exe". */
     enum err err = read_settings(&config, argc, argv, &why);
     if (!err)
         err = admin_listeners_parse(&config, &admin_listeners, &why);

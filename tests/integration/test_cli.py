@@ -375,6 +375,15 @@ def is_alive(process):
         return False
 
 
+def test_a_node_has_its_name_however_it_was_started(clusters, tmp_path):
+    """As ps and top show it. `cairn dev` starts its nodes by /proc/self/exe."""
+    os.symlink(CAIRN, tmp_path / "exe")
+    cluster = clusters(nodes=1, start=False)
+    cluster.nodes[1].command = lambda properties: [str(tmp_path / "exe"), "server", properties]
+    with open("/proc/%d/comm" % cluster.start().nodes[1].process.pid) as file:
+        assert file.read() == "cairn\n"
+
+
 def test_a_drill_counts_and_brings_everybody_back(tmp_path):
     host = own_address()
     place = ["--dir", str(tmp_path)]
