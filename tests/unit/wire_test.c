@@ -139,8 +139,9 @@ Test(wire, every_message_of_every_version_comes_back)
 {
     int messages = 0;
     for (int key = 0; key < WIRE_API_COUNT; key++) {
-        if (!wire_apis[key].name)
+        if (key >= 4 && key <= 7) /* They ended with ZooKeeper. */
             continue;
+        cr_assert(wire_apis[key].name, "API %d has no schema", key);
         const struct wire_message *both[] = {wire_apis[key].request, wire_apis[key].response};
         for (size_t i = 0; i < countof(both); i++)
             for (int16_t version = both[i]->min_version; version <= both[i]->max_version;
