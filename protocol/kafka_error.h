@@ -147,7 +147,10 @@
     X(STREAMS_INVALID_TOPOLOGY, 130)                                                              \
     X(STREAMS_INVALID_TOPOLOGY_EPOCH, 131)                                                        \
     X(STREAMS_TOPOLOGY_FENCED, 132)                                                               \
-    X(SHARE_SESSION_LIMIT_REACHED, 133)
+    X(SHARE_SESSION_LIMIT_REACHED, 133)                                                           \
+    X(GROUP_DELETION_FAILED, 134)                                                                 \
+    X(STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED, 135)                                            \
+    X(CONTROLLER_ID_NOT_REGISTERED, 136)
 /* clang-format on */
 
 enum kafka_error {

@@ -87,7 +87,7 @@ struct wire_api {
     const struct wire_message *request, *response;
 };
 
-enum { WIRE_API_COUNT = 94 };
+enum { WIRE_API_COUNT = 95 };
 
 /* By API key; `name` is NULL where there is none. */
 extern const struct wire_api wire_apis[WIRE_API_COUNT];

@@ -205,7 +205,7 @@ def babble(address):
     while True:
         noises = [b"GET / HTTP/1.1\r\n\r\n", b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03", bytes(4), b"\xff\xff\xff\xff",
                   struct.pack(">i", len(lying)) + lying, struct.pack(">ihhih", 10, 999, 0, 1, -1), struct.pack(">ihhih", 10, 3, 99, 1, -1)]
-        for key in range(94):
+        for key in range(95):
             body = struct.pack(">hhih", key, dice.randrange(14), 1, -1) + dice.randbytes(dice.randrange(300))
             noises.append(struct.pack(">i", len(body)) + body)
         for noise in noises:

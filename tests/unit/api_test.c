@@ -264,7 +264,7 @@ Test(groups, who_asks_for_his_share_while_a_shard_loads_joins_again)
 Test(offsets, a_transaction_takes_them_in)
 {
     struct txn_offset_commit_request_partition partition = {0, 5, -1, STR("")};
-    struct txn_offset_commit_request_topic topic = {STR("t"), {&partition, 1}};
+    struct txn_offset_commit_request_topic topic = {.name = STR("t"), .partitions = {&partition, 1}};
     struct init_producer_id_request producer = {.transactional_id = STR("x"),
                                                 .transaction_timeout_ms = 1000,
                                                 .producer_id = -1,

@@ -20,17 +20,24 @@ static void print_name(const char *name)
 /* Only clients' requests are missed when a broker lacks them: not those among brokers and controllers. */
 static bool is_for_clients(int16_t key)
 {
-    static const int16_t others[] = {4, 5, 6, 7, 52, 53, 54, 56, 58, 59, 62, 63, 67, 70, 73, 82, 93};
+    static const int16_t others[] = {4, 5, 6, 7, 52, 53, 54, 56, 58, 59, 62, 63, 67, 70, 73, 82, 93, 94};
     for (size_t i = 0; i < countof(others); i++)
         if (others[i] == key)
             return false;
     return wire_apis[key].name != NULL;
 }
 
-/* The newest version that Kafka 4.3 speaks by default. */
+/* The newest version that Kafka 4.3 speaks by default; the schemas go on to 4.4. */
 static int16_t newest(int16_t key)
 {
-    return key == API_API_VERSIONS ? 4 : wire_apis[key].request->max_version;
+    switch (key) {
+    case API_API_VERSIONS: return 4;
+    case API_TXN_OFFSET_COMMIT: return 5;
+    case API_DELETE_GROUPS: return 2;
+    case API_STREAMS_GROUP_HEARTBEAT:
+    case API_STREAMS_GROUP_DESCRIBE: return 0;
+    default: return wire_apis[key].request->max_version;
+    }
 }
 
 static void print_versions(const struct api_versions_response *response)
