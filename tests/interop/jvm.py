@@ -10,11 +10,11 @@ from cluster import GUARD_S, ROOT
 BUILT = os.path.join(ROOT, "build", "interop")
 FLAGS = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-Xmx1g", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
 HOSTED = ("kafka-tools-", "kafka_2.13-")  # Loaded afresh for each command.
-NEW, OLD = "4.3.0", ("2.1.1", "2.8.2", "3.9.2")  # As in pom.xml.
+NEXT, NEW, OLD = "4.4.0", "4.3.0", ("2.1.1", "2.8.2", "3.9.2")  # As in pom.xml.
 
 
 def class_path(hosted=True, version=NEW):
-    """Ours and those of the tools; of an old version there are only clients."""
+    """Ours and those of the tools; of another version there are only clients."""
     jars = sorted(glob.glob(os.path.join(BUILT, "jars", "*.jar")))
     if version != NEW:
         others = [jar for jar in jars if not os.path.basename(jar).startswith(("kafka", "connect"))]

@@ -1,5 +1,5 @@
 <!-- What the Java side of `make interop` runs on: Apache Kafka's clients, tools, Streams and Connect,
-     and old clients, which go to jars/old. -->
+     and clients of other versions, which go to jars/old. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>cairn</groupId>
@@ -26,6 +26,7 @@
         <artifactItem><groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>2.1.1</version><outputDirectory>${old}</outputDirectory></artifactItem>
         <artifactItem><groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>2.8.2</version><outputDirectory>${old}</outputDirectory></artifactItem>
         <artifactItem><groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>3.9.2</version><outputDirectory>${old}</outputDirectory></artifactItem>
+        <artifactItem><groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>4.4.0</version><outputDirectory>${old}</outputDirectory></artifactItem>
       </artifactItems>
     </configuration>
   </plugin></plugins></build>

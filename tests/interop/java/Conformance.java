@@ -25,7 +25,10 @@ import org.apache.kafka.common.protocol.types.TaggedFields;
 import org.apache.kafka.common.protocol.types.Type;
 import org.apache.kafka.common.record.internal.MemoryRecords;
 
-/** Takes the path of the program that speaks for Cairn (echo.c) and the number of messages for each version and direction. */
+/**
+ * Takes the path of the program that speaks for Cairn (echo.c) and the number of messages for each version and direction.
+ * With "apis" after them it leaves out the coordinators' records, whose classes do not come with the clients.
+ */
 public class Conformance {
     private static final int ECHO = 0, FILL = 1, LIST = 2;
     private static final List<String> PACKAGES = List.of("org.apache.kafka.common.message.", "org.apache.kafka.coordinator.group.generated.",
@@ -188,7 +191,7 @@ public class Conformance {
         return api.name.replaceAll("([a-z])([A-Z])", "$1_$2").toLowerCase() + "_" + part;
     }
 
-    private void run() throws Exception {
+    private void checkApis() throws Exception {
         for (ApiMessageType api : ApiMessageType.values()) {
             int min = api.lowestSupportedVersion(), max = api.highestSupportedVersion(false);
             if (max < min)
@@ -196,6 +199,9 @@ public class Conformance {
             check(snake(api, "request"), api.newRequest().getClass(), api.requestSchemas(), min, max, 0);
             check(snake(api, "response"), api.newResponse().getClass(), api.responseSchemas(), min, max, 0);
         }
+    }
+
+    private void checkData() throws Exception {
         ask(LIST, 0, "", new byte[0]);
         to.flush();
         for (String line : new String(answer(), StandardCharsets.UTF_8).split("\n")) {
@@ -208,6 +214,12 @@ public class Conformance {
             Clients.check(max - type == highest, "%s goes to version %d, Kafka's to %d", words[0], max, highest);
             check(words[0], message, (Schema[]) message.getField("SCHEMAS").get(null), Math.max(min - type, lowest), highest, type);
         }
+    }
+
+    private void run(boolean onlyApis) throws Exception {
+        checkApis();
+        if (!onlyApis)
+            checkData();
         writer.shutdown();
         System.out.printf("%d messages in %d versions, %d differ%n", messages, versions, failures);
         Clients.check(failures == 0, "not every message is the same");
@@ -216,7 +228,7 @@ public class Conformance {
     public static void main(String[] args) throws Exception {
         Process cairn = new ProcessBuilder(args[0]).redirectError(ProcessBuilder.Redirect.INHERIT).start();
         try {
-            new Conformance(cairn, Integer.parseInt(args[1])).run();
+            new Conformance(cairn, Integer.parseInt(args[1])).run(args.length > 2 && args[2].equals("apis"));
         } finally {
             cairn.destroy();
         }
