@@ -318,7 +318,16 @@ int cli_quorum_remove(const struct args *args)
 
 /* ---- ready ---- */
 
-static const char *find_lack(struct client *client, int64_t brokers, struct arena *arena)
+/* Those that are not fenced; -1 if the answer does not tell. */
+static int32_t count_in_service(const struct describe_cluster_response *cluster)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < cluster->brokers.count; i++)
+        count += !cluster->brokers.items[i].is_fenced;
+    return cluster->error_code ? -1 : count;
+}
+
+static const char *quorum_lacks(struct client *client, struct arena *arena)
 {
     void *response;
     if (client_ask(client, ANY_BROKER, API_DESCRIBE_QUORUM, 2, quorum_request(arena), arena, &response))
@@ -332,11 +341,22 @@ static const char *find_lack(struct client *client, int64_t brokers, struct aren
     for (int32_t i = 0; quorum && i < quorum->current_voters.count; i++)
         if (quorum->current_voters.items[i].log_end_offset < 0)
             return "a voter of the quorum has not been heard";
+    return NULL;
+}
+
+/* `in_service` is left alone unless the brokers were asked for. */
+static const char *find_lack(struct client *client, int64_t brokers, struct arena *arena, int32_t *in_service)
+{
+    const char *lack = quorum_lacks(client, arena);
+    if (lack)
+        return lack;
+    void *response;
     struct describe_cluster_request *request = wire_new(arena, describe_cluster_request);
     request->include_fenced_brokers = true;
     if (client_ask(client, ANY_BROKER, API_DESCRIBE_CLUSTER, 2, request, arena, &response))
         return client_silence(client);
     const struct describe_cluster_response *cluster = response;
+    *in_service = count_in_service(cluster);
     if (cluster->error_code == KE_MISMATCHED_ENDPOINT_TYPE)
         return "this is a listener of a controller; ask a broker's";
     for (int32_t i = 0; i < cluster->brokers.count; i++)
@@ -348,7 +368,8 @@ static const char *find_lack(struct client *client, int64_t brokers, struct aren
 const char *cluster_lacks(struct client *client, int64_t brokers)
 {
     struct arena arena = {0};
-    const char *lack = find_lack(client, brokers, &arena);
+    int32_t in_service;
+    const char *lack = find_lack(client, brokers, &arena, &in_service);
     arena_free(&arena);
     return lack;
 }
@@ -361,28 +382,61 @@ void cluster_pause(struct client *client, int64_t ms)
 }
 
 /* A node lets clients in only when it can serve them: that it answers is enough. */
-static const char *self_lacks(struct client *client)
+static const char *self_lacks(struct client *client, struct arena *arena, int32_t *in_service)
+{
+    void *response;
+    struct describe_cluster_request *request = wire_new(arena, describe_cluster_request);
+    if (client_ask(client, ANY_BROKER, API_DESCRIBE_CLUSTER, 2, request, arena, &response))
+        return client_silence(client);
+    *in_service = count_in_service(response);
+    return NULL;
+}
+
+struct readiness {
+    const char *lack;   /* NULL: ready. */
+    int32_t in_service; /* Brokers; -1: not known. */
+};
+
+static struct readiness look(struct client *client, bool self, int64_t brokers)
 {
     struct arena arena = {0};
-    void *response;
-    struct describe_cluster_request *request = wire_new(&arena, describe_cluster_request);
-    enum err err = client_ask(client, ANY_BROKER, API_DESCRIBE_CLUSTER, 2, request, &arena, &response);
+    struct readiness found = {.in_service = -1};
+    found.lack = self ? self_lacks(client, &arena, &found.in_service)
+                      : find_lack(client, brokers, &arena, &found.in_service);
     arena_free(&arena);
-    return err ? client_silence(client) : NULL;
+    return found;
+}
+
+static void print_readiness(struct readiness found)
+{
+    struct buf out = {0};
+    buf_printf(&out, "{\"ready\":%s,\"brokers_in_service\":", found.lack ? "false" : "true");
+    if (found.in_service < 0)
+        buf_printf(&out, "null");
+    else
+        buf_printf(&out, "%d", found.in_service);
+    buf_printf(&out, ",\"reason\":");
+    if (found.lack)
+        buf_put_json(&out, str_of(found.lack));
+    else
+        buf_printf(&out, "null");
+    printf("%.*s}\n", (int)out.size, (const char *)out.data);
+    buf_free(&out);
 }
 
 int cli_ready(const struct args *args)
 {
+    bool self = arg_flag(args, "--self"), json = arg_json(args);
     struct client *client = client_open(args);
-    bool self = arg_flag(args, "--self");
     int64_t until = client_now(client) + arg_int(args, "--wait", 0, 0, 86400) * 1000;
     int64_t brokers = arg_int(args, "--brokers", 1, 1, 100000);
-    const char *missing;
-    while ((missing = self ? self_lacks(client) : cluster_lacks(client, brokers)) &&
-           client_now(client) < until)
+    struct readiness found;
+    while ((found = look(client, self, brokers)).lack && client_now(client) < until)
         cluster_pause(client, 20);
-    if (missing)
-        fprintf(stderr, "cairn: not ready: %s\n", missing);
+    if (json)
+        print_readiness(found);
+    if (found.lack)
+        fprintf(stderr, "cairn: not ready: %s\n", found.lack);
     client_close(client);
-    return missing != NULL;
+    return found.lack != NULL;
 }

@@ -242,6 +242,20 @@ def test_the_doctor_finds_what_is_wrong(cluster):
     wait_for(lambda: findings() == {}, "the doctor to find nothing any more")
 
 
+def test_ready_answers_in_json(cluster):
+    def ready(*options):
+        done = cluster.run("ready", "-o", "json", *options)
+        return done.returncode, json.loads(done.stdout)
+
+    assert cluster.cairn("ready") == "", "for people the status is enough"
+    assert ready() == ready("--self") == (0, {"ready": True, "brokers_in_service": 3, "reason": None})
+    assert ready("--brokers", 4) == (1, {"ready": False, "brokers_in_service": 3, "reason": "some brokers have not registered"})
+    done = subprocess.run([CAIRN, "ready", "-o", "json", "--bootstrap-server", own_address() + ":1"], stdout=subprocess.PIPE)
+    silent = json.loads(done.stdout)
+    assert (done.returncode, silent["ready"], silent["brokers_in_service"]) == (1, False, None)
+    assert "nobody listens there" in silent["reason"]
+
+
 def test_the_doctor_sees_readers_that_fall_behind(clusters):
     cluster = clusters(nodes=1)
     cluster.create("t")
