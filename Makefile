@@ -136,7 +136,7 @@ SECONDS ?= 60
 $(B)/sim: $(SIM_O) $(B)/libcairn.a
 	$(SIM_LINK) -o $@ $^ $(LIBS)
 
-.PHONY: sim swarm faults bugs
+.PHONY: sim swarm faults bugs hashes
 sim: ## Simulate a whole cluster from a seed (SEED=1); V=-v prints all that happens in it
 	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
 	@$(B)/sim $(SEED) $(V)
@@ -144,6 +144,14 @@ sim: ## Simulate a whole cluster from a seed (SEED=1); V=-v prints all that happ
 bugs: ## Plant one mistake after the other in the core; the seeds have to find each (BUGS="BUG_ACK_TOO_EARLY")
 	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
 	@CC="$(CC) $(CPPFLAGS) $(CFLAGS)" LINK="$(SIM_LINK)" LIBS="$(LIBS)" tests/sim/bugs.sh $(B) $(BUGS)
+
+COMPILERS := clang-O2 clang-O0 gcc-O0
+hashes: ## The first seeds have the same hashes by gcc and clang, with and without optimisation (COUNT=50)
+	@deploy/deps.sh gates
+	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
+	@for one in $(COMPILERS); do $(MAKE) --no-print-directory -s -j$$(nproc) B=build/$$one CC=$${one%-*} \
+		CFLAGS_$(MODE)=-$${one#*-} build/$$one/sim || exit; done
+	@tests/sim/hashes.sh $(or $(COUNT),50) $(B)/sim $(COMPILERS:%=build/%/sim)
 
 swarm: ## Simulate clusters from new seeds on every core (SECONDS=60), or the first ones (COUNT=500)
 	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
