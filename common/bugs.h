@@ -13,11 +13,23 @@ enum bug {
     BUG_NONE,
 
     /* The quorum. */
-    BUG_VOTE_FORGOTTEN,    /* R1: a vote is not written down before it is given. */
+    BUG_MESSENGER_LEADS,   /* R1: who tells of a leader is taken for him. */
+    BUG_VOTE_FORGOTTEN,    /* R2: a vote is not written down before it is given. */
+    BUG_LEADER_TIDIES,     /* R3: a new leader drops what it does not know to be committed. */
+    BUG_LENGTHS_COMPARED,  /* R4: a follower's log is taken to agree unless it is longer. */
     BUG_SHORT_LOG_WINS,    /* R5: a voter does not look at the candidate's log. */
     BUG_FORGETFUL_VOTE,    /* R5: a voter that has lost records votes before it has them again. */
     BUG_WATERMARK_TRUSTED, /* R5: a follower believes the watermark before its log agrees. */
+    BUG_IDS_PASSED_OVER,   /* R6: who does not give out producer ids does not note which are taken. */
+    BUG_FLUSH_OVERRATED,   /* R7: what was appended during a flush counts as flushed. */
+    BUG_FICKLE_FOLLOWER,   /* R8: a follower that hears its leader would vote for another. */
+    BUG_LONELY_LEADER,     /* R8: a leader stays, though a majority has left it. */
+    BUG_SNAPSHOT_AHEAD,    /* R9: a leader's snapshot has what is decided and not committed. */
+    BUG_SNAPSHOT_UNSYNCED, /* R9: a snapshot gets its name before it is on the platter. */
+    BUG_CONTROLLER_STAYS,  /* R10: a controller ends with its epoch, and not when its node steps down. */
+    BUG_VOTER_SWAPPED,     /* R11: a voter's new disk takes the place of the lost one in one step. */
     BUG_HEARSAY_COUNTS,    /* R12: being told of a leader counts as hearing him. */
+    BUG_ANY_DISK_VOTES,    /* R13: a voter does not look by which directory it is asked. */
 
     /* Metadata and brokers. */
     BUG_FENCED_LEAD, /* M3: a broker that is fenced keeps what it leads. */

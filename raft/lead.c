@@ -1,6 +1,7 @@
 /* lead.c - what a leader owes its followers, and when its records are safe; see raft.h. */
 #include "raft/raft.h"
 
+#include "common/bugs.h"
 #include "common/check.h"
 
 static struct raft_voter *find_replica(struct raft *raft, const struct raft_fetch *fetch)
@@ -79,7 +80,8 @@ void raft_on_fetch(struct raft *raft, int64_t now_ms, const struct raft_fetch *f
     } else if (fetch->offset > start && fetch->last_epoch >= 0) {
         /* KIP-595: compare the ends of the follower's last epoch. */
         struct epoch_start common = epochs_end_of(raft->config.log.epochs, fetch->last_epoch, end);
-        if (common.epoch != fetch->last_epoch || common.offset < fetch->offset) {
+        bool differs = common.epoch != fetch->last_epoch || common.offset < fetch->offset;
+        if (has_bug(BUG_LENGTHS_COMPARED) ? fetch->offset > end : differs) {
             answer->diverged = true;
             /* Elected in this very turn, the leader has no record of an epoch as late as the follower's yet.
              */
@@ -131,7 +133,7 @@ void raft_lead_tick(struct raft *raft, int64_t now_ms)
         /* It may have gone on to an epoch of its own. Only when it is asked it can tell, and be followed. */
         voter->begun &= !silent;
     }
-    if (present < raft_majority(raft))
+    if (present < (has_bug(BUG_LONELY_LEADER) ? 1 : raft_majority(raft)))
         raft_become(raft, RAFT_UNATTACHED, raft->durable.epoch, -1, now_ms);
     else
         raft->deadline_ms = now_ms + (late ? raft->config.fetch_ms : raft->config.fetch_ms / 4);

@@ -35,7 +35,8 @@ enum raft_verdict raft_on_vote(struct raft *raft, int64_t now_ms, const struct r
      * directory has that from a record of the quorum, and the one that lets him stand, or lets this node
      * vote, may not have come here. Together they may be all that is left of a majority.
      */
-    bool named = !uuid_is_zero(vote->to_directory) && uuid_eq(vote->to_directory, raft->config.directory);
+    bool named = !uuid_is_zero(vote->to_directory) &&
+                 (has_bug(BUG_ANY_DISK_VOTES) || uuid_eq(vote->to_directory, raft->config.directory));
     if (raft_has_forgotten(raft) ||
         (!named && (!uuid_is_zero(vote->to_directory) || !raft_is_voter(raft) || !may_stand(raft, vote))))
         return RAFT_NOT_VOTER;
@@ -46,7 +47,8 @@ enum raft_verdict raft_on_vote(struct raft *raft, int64_t now_ms, const struct r
     bool led = raft->role == RAFT_LEADER || (raft->role == RAFT_FOLLOWER && raft->heard_ms != INT64_MIN &&
                                              now_ms - raft->heard_ms < raft->config.fetch_ms);
     if (vote->pre_vote) {
-        *granted = !led && has_enough(raft, vote);
+        *granted =
+            (has_bug(BUG_FICKLE_FOLLOWER) ? raft->role != RAFT_LEADER : !led) && has_enough(raft, vote);
         return RAFT_OK;
     }
     if (vote->epoch > raft->durable.epoch)

@@ -1,6 +1,8 @@
 /* node.c - putting the parts together; see node.h. */
 #include "broker/node/node.h"
 
+#include "common/bugs.h"
+
 #include "broker/admin/admin.h"
 #include "broker/api/api.h"
 #include "broker/group/group.h"
@@ -58,7 +60,8 @@ void node_apply(struct node *node, const struct meta_record *record)
     if (gone)
         topic_ref(gone);
     admin_on_record(node->admin, record);
-    image_apply(node->image, record);
+    if (!has_bug(BUG_IDS_PASSED_OVER) || record->type != META_PRODUCER_IDS || node->controller)
+        image_apply(node->image, record);
     if (record->type == META_CLUSTER)
         node_join_cluster(node);
     if (record->type == META_BROKER)

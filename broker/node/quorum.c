@@ -3,6 +3,7 @@
 
 #include "broker/admin/admin.h"
 #include "broker/node/node.h"
+#include "common/bugs.h"
 #include "protocol/record_iter.h"
 
 #include <stdio.h>
@@ -43,7 +44,8 @@ static void flush_done(struct job *job)
         quorum->flush_ms = env_now(quorum->node->env) + FLUSH_AGAIN_MS;
         raft_resign(&quorum->raft, env_now(quorum->node->env));
     } else {
-        raft_on_flushed(&quorum->raft, quorum->log->recovery_point);
+        raft_on_flushed(&quorum->raft,
+                        has_bug(BUG_FLUSH_OVERRATED) ? quorum->log->end_offset : quorum->log->recovery_point);
     }
     mem_free(done);
 }
@@ -175,9 +177,10 @@ static void note_role(struct quorum *quorum)
               raft->durable.leader_id);
     if (raft->role == RAFT_LEADER || raft->role == RAFT_FOLLOWER)
         admin_on_leader(quorum->node->admin, raft->durable.leader_id, raft->durable.epoch);
+    if (!has_bug(BUG_CONTROLLER_STAYS) || raft->durable.epoch != quorum->seen_epoch)
+        end_controller(quorum);
     quorum->seen_role = raft->role;
     quorum->seen_epoch = raft->durable.epoch;
-    end_controller(quorum);
     quorum->seen_end = -1; /* Whoever waits for records here must look elsewhere. */
     timer_cancel(&quorum->node->timers, &quorum->fetch_timer); /* The pause was for the last leader... */
     quorum->fetching = NULL; /* ...and so was the question: if he hangs, it would hold up the next one. */
@@ -185,6 +188,9 @@ static void note_role(struct quorum *quorum)
     if (raft->role == RAFT_LEADER) {
         quorum->controller_due = true;
         map_free(&quorum->known);
+        if (has_bug(BUG_LEADER_TIDIES) && raft->high_watermark > 0 &&
+            plog_cut_end(quorum->log, raft->high_watermark))
+            return;
         append_leader_change(quorum);
     }
     channel_follow(quorum->node);

@@ -1,6 +1,8 @@
 /* quorum_rpc.c - raft's messages as Kafka's requests, both ways; see quorum.h. */
 #include "broker/node/node.h"
 
+#include "common/bugs.h"
+
 static int16_t error_of(enum raft_verdict verdict)
 {
     switch (verdict) {
@@ -46,7 +48,8 @@ static void on_vote_reply(void *context, enum err err, void *response, struct ar
         raft->silent_id = -1; /* He is back. */
     if (!err && vote->topics.count == 1 && vote->topics.items[0].partitions.count == 1) {
         const struct vote_response_partition *partition = &vote->topics.items[0].partitions.items[0];
-        raft_on_epoch(raft, now, partition->leader_epoch, partition->leader_id);
+        bool mistaken = has_bug(BUG_MESSENGER_LEADS) && partition->leader_id >= 0;
+        raft_on_epoch(raft, now, partition->leader_epoch, mistaken ? sent->message.to : partition->leader_id);
         granted = partition->vote_granted;
     }
     raft_on_vote_reply(raft, now, sent->message.to, sent->message.epoch, granted, sent->message.pre_vote);

@@ -11,6 +11,8 @@
  */
 #include "broker/node/node.h"
 
+#include "common/bugs.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -226,7 +228,7 @@ static void write_work(struct job *job)
     making->err = file->ops->truncate(file, 0);
     if (!making->err)
         making->err = file->ops->write(file, 0, making->bytes.data, making->bytes.size);
-    if (!making->err)
+    if (!making->err && !has_bug(BUG_SNAPSHOT_UNSYNCED))
         making->err = file->ops->sync(file);
     if (!making->err)
         making->err = disk->ops->rename(disk, part, making->path);
@@ -280,7 +282,8 @@ void snapshot_make_if_due(struct quorum *quorum)
     snprintf(making->dir, sizeof making->dir, "%s", quorum->dir);
     voters_add_record(quorum, &making->writer, making->id.offset);
     finish_batch(making, BATCH_CONTROL);
-    image_each_record(image, put_record, making);
+    image_each_record(has_bug(BUG_SNAPSHOT_AHEAD) && node->controller ? node->controller->image : image,
+                      put_record, making);
     finish_batch(making, 0);
     buf_free(&making->writer.records);
     quorum->making_snapshot = true;

@@ -6,6 +6,7 @@
  * goes at a time: then two majorities always share a node, whichever of the two sets each of them goes by.
  */
 #include "broker/node/node.h"
+#include "common/bugs.h"
 #include "protocol/record_iter.h"
 
 #include <stdio.h>
@@ -327,6 +328,11 @@ void quorum_on_remove_voter(struct node *node, struct request *request)
     } else if (!why && next.count == 0) {
         error = KE_INVALID_REQUEST;
         why = "The last voter cannot be removed.";
+    }
+    for (size_t i = 0; has_bug(BUG_VOTER_SWAPPED) && i < quorum->raft.observers.count; i++) {
+        const struct raft_voter *heir = &quorum->raft.observers.items[i];
+        if (heir->id == body->voter_id)
+            add_voter(&next, heir->id, heir->directory, STR_NULL, 0);
     }
     if (why)
         answer(request, error, why);

@@ -4,6 +4,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/keys.h"
 #include "tests/sim/ledger.h"
+#include "tests/sim/quorum.h"
 #include "tests/sim/shares.h"
 #include "tests/sim/takings.h"
 
@@ -25,6 +26,7 @@ void truth_init(struct world *world)
 {
     world->truth = mem_zalloc(sizeof *world->truth);
     init_history(&world->truth->metadata);
+    quorum_truth_init(world);
     snprintf(world->truth->metadata.name, sizeof world->truth->metadata.name, "%s", METADATA_TOPIC);
 }
 
@@ -54,6 +56,7 @@ void truth_free(struct world *world)
     for (int i = 0; i <= MACHINES_MAX; i++)
         vec_free(&world->truth->seen[i]);
     free_history(&world->truth->metadata);
+    quorum_truth_free(world);
     shares_free(world);
     takings_free(world);
     void *next;
@@ -238,6 +241,7 @@ static void watch_quorum(struct world *world, struct machine *machine, struct qu
     bool leads = raft->role == RAFT_LEADER, led = history->leads[machine->number] >= 0;
     raft_check(raft);
     plog_check(quorum->log);
+    quorum_watch_before(world, machine, quorum);
     if (leads)
         note_leader(world, machine, history, raft->durable.epoch, quorum->log->end_offset);
     else
@@ -246,15 +250,7 @@ static void watch_quorum(struct world *world, struct machine *machine, struct qu
         agree(world, machine, quorum->log, history, raft->high_watermark, leads || led);
     if (leads && raft->high_watermark > raft->epoch_start)
         history->unseen = false;
-    /* Voters come and go one at a time, so all sets but the last one are committed, or that of the file. */
-    size_t sets = quorum->voter_sets.count;
-    int64_t before = sets > 1 ? quorum->voter_sets.items[sets - 2].offset : 0;
-    if (before > 0 && before >= history->end && !is_unseen(world, history))
-        world_fail(world, "R4", "%s has two sets of voters that are not committed", machine->host);
-    /* ...and of those that it knows to be committed only the last one still counts. */
-    if (sets > 1 && broker_node(machine)->image->next_offset >= raft->high_watermark &&
-        quorum->voter_sets.items[1].offset < raft->high_watermark)
-        world_fail(world, "R4", "%s remembers %zu sets of voters", machine->host, sets);
+    quorum_watch_after(world, machine, quorum);
 }
 
 /* Might the controller let this broker lead the partition, by the latest metadata that anybody has? */
@@ -360,6 +356,7 @@ void truth_watch(struct world *world, struct machine *machine)
 void truth_restart(struct world *world, struct machine *machine)
 {
     struct history *history = &world->truth->metadata;
+    quorum_truth_restart(world, machine);
     for (size_t at = 0; history;) {
         history->unseen |= machine->blown && history->leads[machine->number] >= 0;
         history->agreed[machine->number] = 0;

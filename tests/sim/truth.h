@@ -84,6 +84,7 @@ struct reign {        /* Over a transactional id; see reign.h. */
 
 struct truth {
     struct history metadata;
+    struct quorum_truth *quorum;                  /* See quorum.h. */
     struct map partitions;                        /* struct place -> struct history */
     VEC(struct history *) seen[MACHINES_MAX + 1]; /* Of each node's partitions, as they came the last time. */
     int64_t applied[MACHINES_MAX + 1];            /* Up to where each node had the metadata then. */
