@@ -100,7 +100,13 @@ static enum err open_log(struct quorum *quorum, int64_t recovery_point)
                            .config = &config,
                            .recovery_point = recovery_point,
                            .start_offset = quorum->snapshot.offset};
-    return plog_open(&how, &quorum->log);
+    enum err err = plog_open(&how, &quorum->log);
+    /* A crash has left the log that a leader's snapshot was to replace: nobody committed what it has beyond.
+     */
+    if (!err && quorum->log->end_offset > quorum->snapshot.offset &&
+        epochs_last(&quorum->log->epochs) < quorum->snapshot.epoch)
+        err = plog_restart(quorum->log, quorum->snapshot.offset);
+    return err;
 }
 
 /*

@@ -390,6 +390,8 @@ static enum err install(struct quorum *quorum)
     path_of(quorum, id, ".part", part);
     path_of(quorum, id, "", path);
     enum err err = quorum->incoming->file->ops->sync(quorum->incoming->file);
+    if (!err) /* Once it has its name the old log goes, be it at the next start: see open_log(). */
+        err = quorum_lower_flushed(quorum, id.offset);
     if (!err)
         err = disk->ops->rename(disk, part, path);
     if (!err)
@@ -400,9 +402,7 @@ static enum err install(struct quorum *quorum)
     if (err)
         return err;
     /* Only now, with the state safe, does the old log go. */
-    err = quorum_lower_flushed(quorum, id.offset);
-    if (!err)
-        err = plog_restart(quorum->log, id.offset);
+    err = plog_restart(quorum->log, id.offset);
     if (err) {
         image_free(image);
         return err;

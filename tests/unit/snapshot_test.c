@@ -225,6 +225,36 @@ Test(snapshot, does_not_stay_when_the_log_has_grown_too_long, .timeout = 30)
     lab_end();
 }
 
+static void take_created(const void *body)
+{
+    error = ((const struct create_topics_response *)body)->topics.items[0].error_code;
+}
+
+static int16_t create_late(void)
+{
+    struct create_topics_request_topic topic = {
+        .name = STR("late"), .num_partitions = 1, .replication_factor = 1};
+    lab_ask(1, API_CREATE_TOPICS, 7, &(struct create_topics_request){.topics = {&topic, 1}}, take_created);
+    return error;
+}
+
+/* A node died when it had taken a later leader's snapshot, and had not yet dropped its own log. */
+Test(snapshot, is_not_followed_by_records_of_an_earlier_epoch, .timeout = 30)
+{
+    char old[100], later[100];
+    struct metadata_snapshot id = begin_behind(settings);
+    cr_assert_eq(create_late(), KE_NONE); /* The observer keeps the next snapshot from being made. */
+    lab_stop(1);
+    static const char name[] = "/data/__cluster_metadata-0/%020lld-%010d.checkpoint";
+    snprintf(old, sizeof old, name, (long long)id.offset, id.epoch);
+    snprintf(later, sizeof later, name, (long long)id.offset, id.epoch + 1);
+    struct disk *disk = lab_disk(1);
+    cr_assert_eq(disk->ops->rename(disk, old, later), OK);
+    lab_start(1);
+    cr_expect_eq(create_late(), KE_NONE, "what no leader had committed counts");
+    lab_end();
+}
+
 static struct image *image_with(const char *topic, uint8_t id)
 {
     struct image *image = image_new();
