@@ -35,15 +35,27 @@ enum bug {
     BUG_FENCED_LEAD, /* M3: a broker that is fenced keeps what it leads. */
 
     /* Partitions. */
-    BUG_HISTORY_UNCHECKED, /* P1: a leader does not notice that a follower has other records. */
+    BUG_ACK_TOO_EARLY,     /* P1: acks=all is answered when the leader has the records. */
+    BUG_DAMAGED_COUNTS,    /* P2: a replica that throws its damaged records away counts as complete. */
+    BUG_NAMES_UNSYNCED,    /* P2: a flush brings bytes onto the platter, but no names. */
     BUG_FAILURE_FORGOTTEN, /* P3: after a sync that failed the next process believes the page cache. */
     BUG_PROPOSED_IGNORED,  /* P4: a replica that may be in sync any moment does not count yet. */
-    BUG_CRASH_FORGIVEN,    /* P4: after a crash a broker's replicas still count as complete. */
-    BUG_DAMAGED_COUNTS,    /* P4: a replica that throws its damaged records away counts as complete. */
-    BUG_NAMES_UNSYNCED,    /* P4: a flush brings bytes onto the platter, but no names. */
+    BUG_TOO_FEW_COMMIT,    /* P4: the watermark moves while too few replicas are in sync. */
+    BUG_END_GUESSED,       /* P5: a new leader says where a partition ends before he knows. */
+    BUG_JOINS_BEHIND,      /* P6: a follower that keeps up is proposed before it has all that is committed. */
+    BUG_LATE_PROPOSAL,     /* P7: the controller takes a proposal that was made for an earlier state. */
+    BUG_EPOCH_INHERITED,   /* P8: a leader who follows on none gets no epoch of his own. */
+    BUG_OLD_EPOCH_SERVED,  /* P8: a leader serves those who ask in an earlier epoch. */
+    BUG_CUT_TO_WATERMARK,  /* P9: a follower with other records than the leader's cuts back to its watermark.
+                            */
+    BUG_EPOCH_UNSAVED,     /* P9: an epoch that a follower learns from the records is not written down. */
+    BUG_HISTORY_UNCHECKED, /* P10: a leader does not notice that a follower has other records. */
     BUG_READ_TOO_FAR,      /* P11: consumers get what is not committed. */
-    BUG_ACK_TOO_EARLY,     /* P13: acks=all is answered when the leader has the records. */
+    BUG_ANYBODY_LEADS,     /* P12: elections are unclean though nobody has allowed that. */
+    BUG_CRASH_FORGIVEN,    /* P12: after a crash a broker's replicas still count as complete. */
+    BUG_TOO_FEW_TAKE,      /* P13: records with acks=all are taken while too few replicas are in sync. */
     BUG_MENDED_BLINDLY,    /* P15: over damaged records goes whatever another replica has at their offset. */
+    BUG_NOTHING_FLUSHED,   /* P16: a log whose settings are not known yet is flushed again and again. */
 
     /* Idempotence and storage. */
     BUG_REPEAT_WRITTEN,   /* I1: what a producer sends twice is written twice. */

@@ -1,6 +1,8 @@
 /* plog.c - appending and rolling; see plog.h. */
 #include "storage/plog.h"
 
+#include "common/bugs.h"
+
 #include <stdio.h>
 
 struct segment *plog_active(const struct plog *log)
@@ -354,7 +356,7 @@ static void note_batches(struct plog *log, struct segment *segment, const uint8_
             plog_note_aborted(log, segment, &ended);
         log->end_offset = batch_next_offset(&batch);
     }
-    log->epochs_unsaved |= new_epoch || log->epochs_stale;
+    log->epochs_unsaved |= (new_epoch && !has_bug(BUG_EPOCH_UNSAVED)) || log->epochs_stale;
 }
 
 enum err plog_append(struct plog *log, const uint8_t *data, size_t size, int64_t now_ms)

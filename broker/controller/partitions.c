@@ -91,7 +91,7 @@ static void elect(const struct controller *controller, struct meta_partition *ne
         lead_alone(next, eligible, false);
     else if (nobody_knows && last >= 0 && can_lead(controller, next, last))
         lead_alone(next, last, true);
-    else if ((unclean_ok || how == ELECT_UNCLEAN) && any >= 0) {
+    else if ((unclean_ok || how == ELECT_UNCLEAN || has_bug(BUG_ANYBODY_LEADS)) && any >= 0) {
         next->eligible.count = 0;
         lead_alone(next, any, true);
     } else if (how == ELECT_UNCLEAN && next->damaged && image_broker_alive(controller->image, preferred)) {
@@ -197,8 +197,8 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
     bool asked = next->leader_epoch > old.leader_epoch;
     if (!asked && next->partition_epoch == old.partition_epoch && same(&old, next))
         return false;
-    next->leader_epoch =
-        old.leader_epoch + (next->leader != old.leader || has_left(&old.replicas, &next->replicas) || asked);
+    bool replaced = next->leader != old.leader && !(old.leader < 0 && has_bug(BUG_EPOCH_INHERITED));
+    next->leader_epoch = old.leader_epoch + (replaced || has_left(&old.replicas, &next->replicas) || asked);
     next->partition_epoch = old.partition_epoch + 1;
     if (next->recovering && !old.recovering)
         log_event(controller->logger, LOG_WARN, "controller", "unclean election: records may be lost",
@@ -233,7 +233,7 @@ static int16_t check_isr(struct controller *controller, const struct alter_parti
         return KE_FENCED_LEADER_EPOCH;
     if (now->leader != request->broker_id)
         return KE_INVALID_REQUEST;
-    if (asked->partition_epoch < now->partition_epoch)
+    if (asked->partition_epoch < now->partition_epoch && !has_bug(BUG_LATE_PROPOSAL))
         return KE_INVALID_UPDATE_VERSION;
     int32_t count =
         asked->new_isr_with_epochs.count > 0 ? asked->new_isr_with_epochs.count : asked->new_isr.count;

@@ -13,6 +13,8 @@
  */
 #include "broker/node/node.h"
 
+#include "common/bugs.h"
+
 #include <stdio.h>
 
 enum { RETRY_FIRST_MS = 2, RETRY_MS = 50, STORAGE_RETRY_MS = 1000 };
@@ -224,7 +226,8 @@ static int64_t common_end(const struct plog *log, int32_t epoch, int64_t leader_
 static enum err cut_back(struct partition *partition, int32_t epoch, int64_t leader_end)
 {
     struct plog *log = partition->log;
-    int64_t end = common_end(log, epoch, leader_end);
+    int64_t end =
+        has_bug(BUG_CUT_TO_WATERMARK) ? partition->isr.high_watermark : common_end(log, epoch, leader_end);
     log_event(partition->replicas->logger, LOG_INFO, "replica", "cut records that the leader does not have",
               "topic=%s partition=%d from=%lld to=%lld watermark=%lld", partition->topic, partition->index,
               (long long)log->end_offset, (long long)end, (long long)partition->isr.high_watermark);

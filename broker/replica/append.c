@@ -124,7 +124,7 @@ int16_t partition_append(struct partition *partition, const struct append_how *h
         return error;
     if (how->all && !how->internal && partition->stuck)
         return refuse(result, KE_NOT_LEADER_OR_FOLLOWER, "this broker is cut off, and another one may lead");
-    if (how->all && !isr_suffices(&partition->isr))
+    if (how->all && !isr_suffices(&partition->isr) && !has_bug(BUG_TOO_FEW_TAKE))
         return refuse(result, KE_NOT_ENOUGH_REPLICAS, "fewer replicas are in sync than min.insync.replicas");
     if (how->internal)
         return write_batch(partition, how, data, size, result);

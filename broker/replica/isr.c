@@ -114,7 +114,7 @@ bool isr_suffices(const struct isr *isr)
 
 bool isr_advance(struct isr *isr, int64_t leader_end)
 {
-    if (!isr_suffices(isr))
+    if (!isr_suffices(isr) && !has_bug(BUG_TOO_FEW_COMMIT))
         return false;
     int64_t safe = leader_end;
     for (int32_t i = 0; i < isr->count; i++) {
@@ -147,9 +147,11 @@ bool isr_propose(struct isr *isr, const struct isr_moment *moment, struct isr_pr
          * are in sync nothing more is committed (KIP-966), so that alone would let in who is far behind, and
          * the next look would send it away again.
          */
+        bool has_all =
+            (follower->end_offset >= isr->high_watermark && follower->end_offset >= isr->epoch_start) ||
+            has_bug(BUG_JOINS_BEHIND);
         if (!member)
-            member = keeps_up && follower->end_offset >= 0 && follower->end_offset >= isr->high_watermark &&
-                     follower->end_offset >= isr->epoch_start && ids_has(moment->able, follower->id);
+            member = keeps_up && follower->end_offset >= 0 && has_all && ids_has(moment->able, follower->id);
         else
             member = keeps_up;
         changed |= member != follower->member || (follower->proposed && !member);

@@ -42,7 +42,8 @@ int16_t partition_check_leader(const struct partition *partition, int32_t leader
 {
     if (!partition->log)
         return KE_KAFKA_STORAGE_ERROR;
-    if (leader_epoch >= 0 && leader_epoch != partition->state.leader_epoch)
+    if (leader_epoch >= 0 && leader_epoch != partition->state.leader_epoch &&
+        !(leader_epoch < partition->state.leader_epoch && has_bug(BUG_OLD_EPOCH_SERVED)))
         return leader_epoch < partition->state.leader_epoch ? KE_FENCED_LEADER_EPOCH
                                                             : KE_UNKNOWN_LEADER_EPOCH;
     return partition->role == PARTITION_LEADER ? KE_NONE : KE_NOT_LEADER_OR_FOLLOWER;
@@ -199,8 +200,9 @@ void partition_settle(struct partition *partition)
     }
     producers_replicated(&partition->log->producers, partition->isr.high_watermark);
     int64_t unflushed = partition->log->end_offset - partition->log->recovery_point;
-    if (partition->durable ? partition->flushed_end < partition->log->end_offset
-                           : unflushed > 0 && unflushed >= partition->flush_messages)
+    if (partition->durable
+            ? partition->flushed_end < partition->log->end_offset
+            : (unflushed > 0 || has_bug(BUG_NOTHING_FLUSHED)) && unflushed >= partition->flush_messages)
         replicas_flush(partition->replicas, partition, true);
     if (partition->role == PARTITION_LEADER) {
         complete_waits(partition);

@@ -141,7 +141,7 @@ int16_t partition_find_offset(struct partition *partition, const struct offset_w
     int64_t limit = want->replica_id >= 0  ? log->end_offset
                     : want->committed_only ? partition_stable_offset(partition)
                                            : watermark;
-    bool unsure = want->replica_id == -1 && partition_is_unsure(partition);
+    bool unsure = want->replica_id == -1 && partition_is_unsure(partition) && !has_bug(BUG_END_GUESSED);
     enum err err = OK;
     switch (want->timestamp) {
     case OFFSET_EARLIEST:

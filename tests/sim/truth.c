@@ -2,9 +2,11 @@
 #include "tests/sim/truth.h"
 
 #include "tests/sim/broker.h"
+#include "tests/sim/decisions.h"
 #include "tests/sim/keys.h"
 #include "tests/sim/ledger.h"
 #include "tests/sim/quorum.h"
+#include "tests/sim/replication.h"
 #include "tests/sim/shares.h"
 #include "tests/sim/takings.h"
 
@@ -27,6 +29,7 @@ void truth_init(struct world *world)
     world->truth = mem_zalloc(sizeof *world->truth);
     init_history(&world->truth->metadata);
     quorum_truth_init(world);
+    decisions_init(world);
     snprintf(world->truth->metadata.name, sizeof world->truth->metadata.name, "%s", METADATA_TOPIC);
 }
 
@@ -38,6 +41,7 @@ static void free_history(struct history *history)
     map_free(&history->producers);
     keys_free(history);
     ledger_free(history);
+    mem_free(history->watched);
     vec_free(&history->batches);
     vec_free(&history->leaders);
 }
@@ -57,6 +61,7 @@ void truth_free(struct world *world)
         vec_free(&world->truth->seen[i]);
     free_history(&world->truth->metadata);
     quorum_truth_free(world);
+    decisions_free(world);
     shares_free(world);
     takings_free(world);
     void *next;
@@ -144,6 +149,8 @@ static void extend(struct world *world, struct history *history, int64_t start_o
     if (history->compacted)
         keys_note(history, batch);
     ledger_note(world, history, batch);
+    if (history == &world->truth->metadata)
+        decisions_note(world, batch);
 }
 
 /*
@@ -170,7 +177,7 @@ static bool is_unseen(const struct world *world, const struct history *history)
 static void agree(struct world *world, const struct machine *machine, const struct plog *log,
                   struct history *history, int64_t watermark, bool leads)
 {
-    const char *broken = history == &world->truth->metadata ? "R5" : "P1";
+    const char *broken = history == &world->truth->metadata ? "R5" : leads ? "P1" : "P10";
     int64_t from = history->agreed[machine->number];
     if (watermark <= from) {
         history->agreed[machine->number] = watermark;
@@ -184,15 +191,17 @@ static void agree(struct world *world, const struct machine *machine, const stru
         from = log->start_offset;
     struct log_walk walk;
     log_walk_init(&walk, machine, log, from > log->start_offset ? from : log->start_offset);
-    while (log_walk_next(&walk) && walk.batch.base_offset < watermark) {
+    for (; log_walk_next(&walk) && walk.batch.base_offset < watermark;
+         from = batch_next_offset(&walk.batch)) {
         const struct record_batch *batch = &walk.batch;
+        if (history != &world->truth->metadata)
+            replication_check_batch(world, machine, history, &walk, from);
         if (batch->base_offset >= history->end) {
             extend(world, history, log->start_offset, batch);
             continue;
         }
         if (history->compacted) {
             keys_check(world, history, from, batch, machine->host);
-            from = batch_next_offset(batch);
             continue;
         }
         const struct committed *known = find_committed(history, batch->base_offset);
@@ -221,7 +230,7 @@ static void note_leader(const struct world *world, const struct machine *machine
         vec_push(&history->leaders, 0);
     int32_t *leader = &history->leaders.items[epoch];
     if (*leader && *leader != machine->number)
-        world_fail(world, metadata ? "R1" : "P2", "%s: n%d and %s both lead in epoch %d", history->name,
+        world_fail(world, metadata ? "R1" : "P8", "%s: n%d and %s both lead in epoch %d", history->name,
                    *leader, machine->host, epoch);
     *leader = machine->number;
     world_say(world, "%s leads %s in epoch %d from %lld on; %lld are committed", machine->host, history->name,
@@ -253,25 +262,6 @@ static void watch_quorum(struct world *world, struct machine *machine, struct qu
     quorum_watch_after(world, machine, quorum);
 }
 
-/* Might the controller let this broker lead the partition, by the latest metadata that anybody has? */
-static bool is_candidate(const struct world *world, const struct node *node,
-                         const struct partition *partition)
-{
-    const struct image *image = node->image;
-    for (int i = 1; i <= world->plan.nodes; i++) {
-        const struct node *other = broker_node(&world->machines[i]);
-        if (other && other->image->next_offset > image->next_offset)
-            image = other->image;
-    }
-    if (image->next_offset < world->truth->metadata.end)
-        return false; /* Who knows more is down, and there is no controller without him. */
-    const struct topic *topic = image_topic_by_id(image, partition->topic_id);
-    const struct meta_broker *broker = image_broker(image, node->id);
-    return topic && broker && !broker->fenced && broker->epoch == node->broker_epoch &&
-           (ids_has(&topic->partitions[partition->index].isr, node->id) ||
-            ids_has(&topic->partitions[partition->index].eligible, node->id));
-}
-
 static void watch_partition(struct world *world, struct machine *machine, const struct partition *partition,
                             struct history *history)
 {
@@ -284,15 +274,9 @@ static void watch_partition(struct world *world, struct machine *machine, const 
         note_leader(world, machine, history, partition->state.leader_epoch, partition->log->end_offset);
     else
         history->leads[machine->number] = -1;
-    if (watermark < seen && leads && led == partition->state.leader_epoch)
-        world_fail(world, "P5", "%s: the watermark of %s fell from %lld to %lld", history->name,
-                   machine->host, (long long)seen, (long long)watermark);
     if (watermark != seen)
         agree(world, machine, partition->log, history, watermark, leads || led >= 0);
-    if (partition->log->end_offset < history->end && is_candidate(world, broker_node(machine), partition))
-        world_fail(world, "P4", "%s: %s may lead any time, and has %lld of %lld committed records",
-                   history->name, machine->host, (long long)partition->log->end_offset,
-                   (long long)history->end);
+    replication_watch(world, machine, partition, history);
     if (leads && watermark >= partition->isr.epoch_start)
         history->unseen = false; /* It has all that earlier leaders committed. */
 }
@@ -340,6 +324,7 @@ void truth_watch(struct world *world, struct machine *machine)
     if (node->replicas.rot_found && !world->truth->rotted.count)
         world_fail(world, "S3", "%s takes good records for damaged", machine->host);
     watch_metadata(world, machine, node->image);
+    decisions_watch(world, node);
     for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition); i++) {
         if (world->truth->seen[machine->number].count == i)
             vec_push(&world->truth->seen[machine->number], &world->truth->metadata);
@@ -357,7 +342,9 @@ void truth_restart(struct world *world, struct machine *machine)
 {
     struct history *history = &world->truth->metadata;
     quorum_truth_restart(world, machine);
+    decisions_restart(world, machine);
     for (size_t at = 0; history;) {
+        replication_forget(history, machine);
         history->unseen |= machine->blown && history->leads[machine->number] >= 0;
         history->agreed[machine->number] = 0;
         history->leads[machine->number] = -1;
@@ -421,7 +408,7 @@ void truth_acknowledged(struct world *world, struct place place, int64_t base,
     struct promise promise = {
         place, {.base = base, .next = base + batch->last_offset_delta + 1, .epoch = -1, .crc = batch->crc}};
     const struct history *history = find_history(world, place.topic_id, place.index);
-    if (!check_batch(world, history, &promise.batch, "P13", "a producer was promised records"))
+    if (!check_batch(world, history, &promise.batch, "P1", "a producer was promised records"))
         vec_push(&world->truth->promises, promise);
 }
 

@@ -41,7 +41,9 @@ struct committed { /* One batch: all replicas have it. */
 };
 
 struct copy;
+struct decisions;
 struct keyed;
+struct watched;
 
 struct history {
     char name[80]; /* "TOPIC-N" */
@@ -53,6 +55,7 @@ struct history {
     struct map producers;             /* Id -> epoch and next sequence. */
     int64_t agreed[MACHINES_MAX + 1]; /* Up to where each machine's log was compared. */
     int32_t leads[MACHINES_MAX + 1];  /* The epoch in which it was last seen to lead; -1: none. */
+    struct watched *watched;          /* By machine; see replication.h. */
     VEC(size_t) open;                 /* Batches whose transactions have not ended; see ledger.h. */
     VEC(struct copy) copies;
     size_t settled; /* Of them. */
@@ -92,6 +95,7 @@ struct truth {
     int64_t topics_at;                            /* ...up to here in the metadata. */
     struct map deleted;                           /* Topic ids -> when, in µs. */
     VEC(struct promise) promises;
+    struct decisions *decisions;             /* See decisions.h. */
     struct map shares;                       /* See shares.h. */
     int64_t counted_on_us[MACHINES_MAX + 1]; /* Until then a group waits for this member. */
     uint64_t commits;

@@ -1,0 +1,24 @@
+/*
+ * decisions.h - whether the controller may do to a partition what it does.
+ *
+ * WHY. Nodes take in many records in one turn, and so hide the states between. Here the committed metadata is
+ * read once more, and each state of a partition is compared with the one before it: who may join those in
+ * sync (P6, P7), how the epochs go on (P8), and who may lead (P12).
+ *
+ * No operator of the simulator asks for an unclean election, and no topic allows them.
+ */
+#ifndef TESTS_SIM_DECISIONS_H
+#define TESTS_SIM_DECISIONS_H
+
+#include "broker/node/node.h"
+#include "tests/sim/truth.h"
+
+void decisions_init(struct world *world);
+void decisions_free(struct world *world);
+void decisions_note(const struct world *world, const struct record_batch *batch); /* It is committed. */
+void decisions_watch(const struct world *world, const struct node *node); /* After each of its turns. */
+void decisions_restart(const struct world *world, const struct machine *machine); /* Its process is gone. */
+/* As it is committed; NULL: it is gone, or that is not known at the moment. */
+const struct meta_partition *decisions_partition(const struct world *world, struct place place);
+
+#endif
