@@ -170,15 +170,18 @@ static void check_election(const struct step *step, bool joins)
     }
 }
 
-static void check_partition(const struct decisions *decisions, const struct meta_partition *next)
+static void check_partition(struct decisions *decisions, const struct meta_partition *next)
 {
     const struct topic *topic = image_topic_by_id(decisions->image, next->topic_id);
     struct step step = {decisions, topic_partition(topic, next->index), next, ""};
     const struct meta_partition *old = step.old;
     snprintf(step.name, sizeof step.name, "%s-%d", topic->name, next->index);
     check_members(&step);
-    if (!old)
+    if (!old) { /* Who is fenced may be eligible for a new one: no crash has taken anything of that. */
+        for (int32_t i = 0; i < next->eligible.count; i++)
+            decisions->lives[next->eligible.ids[i]].doubtful = false;
         return;
+    }
     check_epochs(&step);
     check_asked(&step);
     /* Who completes a move by joining may have to lead at once. */
