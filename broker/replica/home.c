@@ -113,10 +113,16 @@ static enum err make_way(struct partition *partition, const char *name)
         if (err_may_pass(err))
             return err;
         struct partition *left = there && !err ? replicas_find(replicas, old, partition->index) : NULL;
-        if (left && left != partition)
+        if (!there || left == partition)
+            continue;
+        if (left)
             partition_remove(left);
-        else if (there && !left)
+        else
             replicas_set_aside(replicas, dir, name, err != OK);
+        /* If it would not go, its records must not pass for those of this topic (M5). */
+        err = dir == partition->dir ? dir->disk->ops->list(dir->disk, path, skip_name, NULL) : ERR_MISSING;
+        if (err != ERR_MISSING)
+            return err ? err : ERR_IO;
     }
     return OK;
 }
