@@ -32,13 +32,21 @@ enum bug {
     BUG_ANY_DISK_VOTES,    /* R13: a voter does not look by which directory it is asked. */
 
     /* Metadata and brokers. */
-    BUG_FENCED_LEAD, /* M3: a broker that is fenced keeps what it leads. */
+    BUG_SNAPSHOT_UNTOLD,  /* M1: replicas do not hear of what has come with a snapshot of the metadata. */
+    BUG_REGISTERED_OVER,  /* M2: a new process is registered while the last one is not fenced. */
+    BUG_TWIN_ADMITTED,    /* M2: a second process may have the id of a broker that is in service. */
+    BUG_FENCED_LEAD,      /* M3: a broker that is fenced keeps what it leads. */
+    BUG_UNFENCED_EARLY,   /* M3: it is let in again before it has heard that it was out. */
+    BUG_FENCED_LISTED,    /* M3: clients are told of it for ever. */
+    BUG_OLD_EPOCH_HEARD,  /* M4: a heartbeat of a broker's earlier process counts. */
+    BUG_REPLICA_SURVIVES, /* M5: the first partition of a deleted topic stays. */
+    BUG_NAME_INHERITS,    /* M5: a new topic gets the directory of a deleted one with its name. */
+    BUG_NEWS_UNSPREAD,    /* A1: a topic is said to be there before all brokers have heard of it. */
 
     /* Partitions. */
     BUG_ACK_TOO_EARLY,     /* P1: acks=all is answered when the leader has the records. */
     BUG_DAMAGED_COUNTS,    /* P2: a replica that throws its damaged records away counts as complete. */
-    BUG_NAMES_UNSYNCED,    /* P2: a flush brings bytes onto the platter, but no names. */
-    BUG_FAILURE_FORGOTTEN, /* P3: after a sync that failed the next process believes the page cache. */
+    BUG_LAGGARD_ELECTED,   /* P3: when no replica in sync is left, another one passes for an eligible one. */
     BUG_PROPOSED_IGNORED,  /* P4: a replica that may be in sync any moment does not count yet. */
     BUG_TOO_FEW_COMMIT,    /* P4: the watermark moves while too few replicas are in sync. */
     BUG_END_GUESSED,       /* P5: a new leader says where a partition ends before he knows. */
@@ -46,8 +54,7 @@ enum bug {
     BUG_LATE_PROPOSAL,     /* P7: the controller takes a proposal that was made for an earlier state. */
     BUG_EPOCH_INHERITED,   /* P8: a leader who follows on none gets no epoch of his own. */
     BUG_OLD_EPOCH_SERVED,  /* P8: a leader serves those who ask in an earlier epoch. */
-    BUG_CUT_TO_WATERMARK,  /* P9: a follower with other records than the leader's cuts back to its watermark.
-                            */
+    BUG_CUT_TO_WATERMARK,  /* P9: a follower with other records cuts back to its watermark. */
     BUG_EPOCH_UNSAVED,     /* P9: an epoch that a follower learns from the records is not written down. */
     BUG_HISTORY_UNCHECKED, /* P10: a leader does not notice that a follower has other records. */
     BUG_READ_TOO_FAR,      /* P11: consumers get what is not committed. */
@@ -58,10 +65,24 @@ enum bug {
     BUG_NOTHING_FLUSHED,   /* P16: a log whose settings are not known yet is flushed again and again. */
 
     /* Idempotence and storage. */
-    BUG_REPEAT_WRITTEN,   /* I1: what a producer sends twice is written twice. */
-    BUG_HOLD_IGNORED,     /* I3: batches overtake one that a helper is still looking at. */
-    BUG_SWAP_ABANDONED,   /* S3: a compacted segment that a crash kept from its place is thrown away. */
-    BUG_CLEANED_UNSYNCED, /* S3: a compacted segment takes its place before it is on the platter. */
+    BUG_REPEAT_WRITTEN,    /* I1: what a producer sends twice is written twice. */
+    BUG_PRODUCERS_UNCUT,   /* I2: a log that is cut remembers the batches that it has lost. */
+    BUG_ONE_BATCH_LOADED,  /* I2: of each producer in a snapshot only one batch is read. */
+    BUG_HOLD_IGNORED,      /* I3: batches overtake one that a helper is still looking at. */
+    BUG_GAP_ACCEPTED,      /* I4: any later sequence number is taken for the next one. */
+    BUG_IDENTITY_UNSYNCED, /* S0: the file that says whose directory it is takes its place unsynced. */
+    BUG_OWN_UNFLUSHED,     /* S1: with flush.messages=1 a leader counts what it has not flushed itself. */
+    BUG_FAILURE_FORGOTTEN, /* S1: after a sync that failed the next process believes the page cache. */
+    BUG_NAMES_UNSYNCED,    /* S1: a flush brings bytes onto the platter, but no names. */
+    BUG_TORN_END_KEPT,     /* S2: after a crash nobody looks at the checksums. */
+    BUG_EPOCHS_LOST,       /* S3: a list of epochs that cannot be read is not made anew. */
+    BUG_INDEX_TRUSTED,     /* S3: nobody looks whether an index leads to the right batch. */
+    BUG_DAMAGE_CUT,        /* S4: damage in what was flushed is cut away like a torn end. */
+    BUG_LATEST_CLEANED,    /* C1: compaction takes the last record of a key, too. */
+    BUG_KEPT_RENUMBERED,   /* C2: records that it keeps move up to the beginning of their batch. */
+    BUG_FULL_UNTOLD,       /* S5: a disk is full, and the log does not say so. */
+    BUG_SWAP_ABANDONED,    /* S6: a compacted segment that a crash kept from its place is thrown away. */
+    BUG_CLEANED_UNSYNCED,  /* S6: a compacted segment takes its place before it is on the platter. */
 
     /* Groups and transactions. */
     BUG_UNCOMMITTED_TOLD,   /* G1: coordinators answer before what they say is committed. */

@@ -1,6 +1,8 @@
 /* clean_filter.c - see clean_filter.h. */
 #include "storage/clean_filter.h"
 
+#include "common/bugs.h"
+
 #include <stdlib.h>
 
 static int by_producer(const void *a, const void *b)
@@ -160,7 +162,7 @@ static bool stays(const struct clean_filter *filter, const struct record_batch *
         return true;
     if (record->key.size < 0) /* From the time before the topic was compacted. */
         return false;
-    return record->offset >= key_map_get(&filter->keys, record->key) &&
+    return record->offset - has_bug(BUG_LATEST_CLEANED) >= key_map_get(&filter->keys, record->key) &&
            (record->value.size >= 0 || !horizon_passed(filter, batch));
 }
 
@@ -197,7 +199,7 @@ static void put_kept(struct clean_filter *filter, const struct record_batch *bat
         head->size = 0;
         buf_put_u8(head, 0);
         buf_put_varint(head, (int64_t)((uint64_t)record->timestamp - (uint64_t)change.base_timestamp));
-        buf_put_varint(head, record->offset_delta);
+        buf_put_varint(head, has_bug(BUG_KEPT_RENUMBERED) ? (int64_t)i : record->offset_delta);
         buf_put_varint(&filter->records, (int64_t)head->size + record->rest.size);
         buf_put(&filter->records, head->data, head->size);
         buf_put(&filter->records, record->rest.data, (size_t)record->rest.size);

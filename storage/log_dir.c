@@ -1,6 +1,7 @@
 /* log_dir.c - see log_dir.h. */
 #include "storage/log_dir.h"
 
+#include "common/bugs.h"
 #include "storage/plog.h"
 
 #include <stdio.h>
@@ -49,7 +50,9 @@ static enum err write_meta(struct log_dir *dir)
     buf_printf(&text, "version=1\nnode.id=%d\ndirectory.id=%s\n", dir->node_id, uuid_print(dir->id, id));
     if (dir->cluster_id)
         buf_printf(&text, "cluster.id=%s\n", dir->cluster_id);
-    enum err err = plog_write_safely(dir->disk, path, text.data, text.size);
+    enum err err = has_bug(BUG_IDENTITY_UNSYNCED)
+                       ? plog_write_file(dir->disk, path, text.data, text.size, NULL)
+                       : plog_write_safely(dir->disk, path, text.data, text.size);
     buf_free(&text);
     return err;
 }
@@ -317,7 +320,7 @@ void log_dir_measure(struct log_dir *dir)
     bool full = free_bytes <= reserve + (dir->full ? reserve / 8 : 0);
     dir->room = free_bytes - reserve;
     dir->reserve = reserve;
-    if (full != dir->full)
+    if (full != dir->full && !has_bug(BUG_FULL_UNTOLD))
         log_event(dir->logger, full ? LOG_ERROR : LOG_INFO, "storage",
                   full ? "a disk is full: no records are taken in until there is room"
                        : "there is room again: records are taken in",

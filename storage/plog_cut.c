@@ -1,6 +1,8 @@
 /* plog_cut.c - taking records away, at the end after a change of leader and at the start with age. */
 #include "storage/plog.h"
 
+#include "common/bugs.h"
+
 enum err plog_set_aside(struct plog *log, const char *path)
 {
     char to[SEGMENT_PATH_MAX + 16];
@@ -149,7 +151,8 @@ enum err plog_cut_end(struct plog *log, int64_t offset)
     /* The producers of the new end come first: if they cannot be had, the log stays as it is. */
     struct producers producers = {0};
     if (!err)
-        err = plog_replay_producers(log, end, INT64_MAX, &producers);
+        err = plog_replay_producers(log, has_bug(BUG_PRODUCERS_UNCUT) ? log->end_offset : end, INT64_MAX,
+                                    &producers);
     if (!err)
         keep_unreplicated(&log->producers, end, &producers);
     if (!err)

@@ -144,7 +144,7 @@ static enum err recover_segment(struct plog *log, size_t number, const struct ep
 {
     struct segment *segment = log->segments.items[number];
     int64_t end, next, size = segment->size;
-    enum err err = examine(log, segment, listed, true, &end, &next);
+    enum err err = examine(log, segment, listed, !has_bug(BUG_TORN_END_KEPT), &end, &next);
     if (err)
         return err;
     log->end_offset = next;
@@ -307,7 +307,8 @@ static enum err find_records(struct plog *log, const struct plog_how *how, int64
         have_epochs = false;
     }
     enum err err = OK;
-    for (size_t i = 0; !have_epochs && !err && i < log->segments.count; i++) {
+    bool rebuild = !have_epochs && !has_bug(BUG_EPOCHS_LOST);
+    for (size_t i = 0; rebuild && !err && i < log->segments.count; i++) {
         int64_t end, next;
         err = examine(log, log->segments.items[i], &listed, false, &end, &next);
     }

@@ -1,6 +1,7 @@
 /* producers.c - see producers.h. */
 #include "storage/producers.h"
 
+#include "common/bugs.h"
 #include "protocol/kafka_error.h"
 #include "protocol/record_iter.h"
 
@@ -11,6 +12,8 @@ struct producer *producers_find(const struct producers *producers, int64_t id)
 
 static bool follows(int32_t last, int32_t next)
 {
+    if (has_bug(BUG_GAP_ACCEPTED))
+        return next > last;
     return next == (last == INT32_MAX ? 0 : last + 1);
 }
 

@@ -11,6 +11,7 @@
  */
 #include "storage/producers.h"
 
+#include "common/bugs.h"
 #include "common/crc32c.h"
 #include "common/cursor.h"
 
@@ -63,7 +64,7 @@ static void take_line(struct producers *producers, const struct producer *read, 
         if (txn_first_offset >= 0)
             producers_open_txn(producers, producer, txn_first_offset);
     } else if (read->epoch == producer->epoch && read->batch_count &&
-               producer->batch_count < PRODUCER_WINDOW) {
+               producer->batch_count < PRODUCER_WINDOW && !has_bug(BUG_ONE_BATCH_LOADED)) {
         producer->batches[producer->batch_count++] = read->batches[0];
         producer->last_ms = read->last_ms;
     }

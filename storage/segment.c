@@ -1,6 +1,8 @@
 /* segment.c - see segment.h. */
 #include "storage/segment.h"
 
+#include "common/bugs.h"
+
 #include <stdio.h>
 
 enum { INDEX_ENTRY = 8, TIME_ENTRY = 12 };
@@ -311,8 +313,9 @@ enum err segment_scan(struct segment *segment, int64_t offset, int64_t index_int
     const struct index_entry *entry = find_entry(segment, offset);
     scan_init(scan, file, entry ? entry->pos : 0, segment->size, false);
     struct record_batch batch;
-    if (entry && (scan_next(scan, &batch) || batch.base_offset < segment->base ||
-                  batch.base_offset > segment->base + entry->offset)) {
+    if (entry && !has_bug(BUG_INDEX_TRUSTED) &&
+        (scan_next(scan, &batch) || batch.base_offset < segment->base ||
+         batch.base_offset > segment->base + entry->offset)) {
         err = segment_rebuild_index(segment, index_interval);
         entry = find_entry(segment, offset);
     }

@@ -1,6 +1,8 @@
 /* metadata.c - Metadata, DescribeCluster and DescribeTopicPartitions: where everything is. */
 #include "broker/api/api.h"
 
+#include "common/bugs.h"
+
 #include <stdlib.h>
 
 bool broker_endpoint(const struct node *node, const struct conn *conn, const struct meta_broker *broker,
@@ -20,7 +22,7 @@ bool broker_endpoint(const struct node *node, const struct conn *conn, const str
 
 bool broker_is_listed(const struct node *node, const struct meta_broker *broker)
 {
-    if (!broker->fenced)
+    if (!broker->fenced || has_bug(BUG_FENCED_LISTED))
         return true;
     /* librdkafka forgets a broker that is missing here, coordinator or not, and does not always find back. */
     intptr_t since = (intptr_t)map_get_int(&node->fenced_since, broker->id);

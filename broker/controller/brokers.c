@@ -206,7 +206,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     }
     /* M2: two processes with one id. The older one must be gone before the newer one may come. */
     if (old && !old->fenced && !old->in_shutdown && now_ms - live->heard_ms < controller->session_ms &&
-        live->applied_offset > 0 && !live->cut_off)
+        live->applied_offset > 0 && !live->cut_off && !has_bug(BUG_TWIN_ADMITTED))
         return KE_DUPLICATE_BROKER_REGISTRATION;
 
     struct endpoint endpoints[BROKER_ENDPOINTS_MAX];
@@ -234,7 +234,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
                  has_bug(BUG_CRASH_FORGIVEN);
     struct uuid former = !old ? UUID_ZERO : disks >= DISKS_NEW ? old->directories[0] : old->former;
     bool known = old != NULL, cordoned = known && old->cordoned; /* Fencing it frees `old`. */
-    if (old)
+    if (old && !has_bug(BUG_REGISTERED_OVER))
         controller_fence(controller, request->broker_id, "it was started again");
     *epoch = controller->image->next_offset;
     struct meta_record record = {
@@ -316,7 +316,8 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
     const struct meta_broker *broker = image_broker(controller->image, id);
     if (!broker)
         return KE_BROKER_ID_NOT_REGISTERED;
-    if (broker->epoch != request->broker_epoch)
+    if (has_bug(BUG_OLD_EPOCH_HEARD) ? broker->epoch < request->broker_epoch
+                                     : broker->epoch != request->broker_epoch)
         return KE_STALE_BROKER_EPOCH;
     struct live_broker *live = live_broker(controller, id);
     live->heard_ms = now_ms;
@@ -324,8 +325,8 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
     live->cut_off = false;
     live->applied_offset = request->current_metadata_offset;
     /* Who has not heard yet that others lead would go on as before: it has to know that it was fenced. */
-    response->is_caught_up =
-        live->applied_offset >= broker->epoch && live->applied_offset >= live->fenced_offset;
+    response->is_caught_up = live->applied_offset >= broker->epoch &&
+                             (live->applied_offset >= live->fenced_offset || has_bug(BUG_UNFENCED_EARLY));
     note_cordoned(controller, broker, request);
     broker = image_broker(controller->image, id);
     if (request->want_shut_down && !broker->fenced) {

@@ -7,6 +7,7 @@
 #include "broker/api/api.h"
 #include "broker/group/group.h"
 #include "broker/share/ledger.h"
+#include "common/bugs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -126,7 +127,7 @@ void node_adopt(struct node *node, struct image *image)
                 ledgers_topic_gone(&node->coordinators, topic->id);
             }
         for (size_t at = 0; map_next(&image->topics, &at, &topic);)
-            for (int32_t i = 0; i < topic->partition_count; i++)
+            for (int32_t i = 0; i < topic->partition_count && !has_bug(BUG_SNAPSHOT_UNTOLD); i++)
                 replicas_update(&node->replicas, &topic->partitions[i]);
         configure(node);
         node->telemetry.subscriptions.stale = true;

@@ -358,7 +358,8 @@ void quorum_wait_for(struct quorum *quorum, struct quorum_wait *wait, int64_t of
 {
     wait->offset = offset;
     wait->epoch = quorum->raft.durable.epoch;
-    wait->spread_until_ms = spread_ms ? env_now(quorum->node->env) + spread_ms : 0;
+    wait->spread_until_ms =
+        spread_ms && !has_bug(BUG_NEWS_UNSPREAD) ? env_now(quorum->node->env) + spread_ms : 0;
     list_push(&quorum->waits, &wait->link);
 }
 

@@ -2,6 +2,8 @@
  */
 #include "broker/replica/replicas.h"
 
+#include "common/bugs.h"
+
 #include <stdio.h>
 
 static void path_of(const struct partition *partition, char path[SEGMENT_PATH_MAX])
@@ -66,6 +68,8 @@ enum err partition_open_log(struct partition *partition)
                            .recovery_point = log_dir_offset(dir, CHECKPOINT_RECOVERY, name, 0),
                            .start_offset = log_dir_offset(dir, CHECKPOINT_START, name, 0),
                            .clean = dir->clean && !partition->damaged};
+    if (has_bug(BUG_DAMAGE_CUT))
+        how.recovery_point = 0;
     enum err err = plog_open(&how, &partition->log);
     if (!err) {
         partition->isr.high_watermark = known_watermark(dir, name, partition->log);
@@ -115,6 +119,10 @@ static enum err make_way(struct partition *partition, const char *name)
         struct partition *left = there && !err ? replicas_find(replicas, old, partition->index) : NULL;
         if (!there || left == partition)
             continue;
+        if (left && has_bug(BUG_NAME_INHERITS)) {
+            partition_close(left);
+            continue;
+        }
         if (left)
             partition_remove(left);
         else

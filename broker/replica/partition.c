@@ -6,7 +6,8 @@
 
 int64_t partition_own_end(const struct partition *partition)
 {
-    return partition->durable ? partition->flushed_end : partition->log->end_offset;
+    return partition->durable && !has_bug(BUG_OWN_UNFLUSHED) ? partition->flushed_end
+                                                             : partition->log->end_offset;
 }
 
 int64_t partition_stable_offset(const struct partition *partition)

@@ -151,7 +151,7 @@ void replicas_update(struct replicas *replicas, const struct meta_partition *sta
 
 void replicas_topic_gone(struct replicas *replicas, const struct topic *topic)
 {
-    for (int32_t i = 0; i < topic->partition_count; i++) {
+    for (int32_t i = has_bug(BUG_REPLICA_SURVIVES); i < topic->partition_count; i++) {
         struct partition *partition = replicas_find(replicas, topic->id, i);
         if (partition)
             partition_remove(partition);

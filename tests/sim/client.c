@@ -2,6 +2,7 @@
 #include "tests/sim/client.h"
 
 #include "tests/sim/broker.h"
+#include "tests/sim/brokers.h"
 
 #include <stdio.h>
 
@@ -79,6 +80,8 @@ static void on_metadata(void *context, enum err err, void *body, struct arena *a
     client->asking = false;
     if (client->process.dead)
         return;
+    if (!err)
+        brokers_told(client->process.world, client->asked, client->asked_us, response);
     for (int32_t i = 0; !err && i < response->topics.count; i++)
         if (!response->topics.items[i].is_internal && response->topics.items[i].name.size > 0 &&
             plan_has_topic(response->topics.items[i].name.data))
@@ -94,7 +97,9 @@ static void on_refresh(struct timer *timer)
     request->topics.count = -1;
     request->allow_auto_topic_creation = false;
     client->asking = true;
-    peer_call(client_peer(client, client_any_node(client)),
+    client->asked = client_any_node(client);
+    client->asked_us = client->process.world->now_us;
+    peer_call(client_peer(client, client->asked),
               &(struct call){on_metadata, client, API_METADATA, 12, CALL_MS}, request);
     arena_free(&arena);
 }

@@ -36,7 +36,9 @@ struct client {
     struct peer peers[MACHINES_MAX + 1]; /* By node; port 0: not used yet. */
     VEC(struct known *) partitions;
     struct timer refresh;
-    bool asking;
+    bool asking;      /* For the metadata... */
+    int32_t asked;    /* ...this node... */
+    int64_t asked_us; /* ...since then. */
 };
 
 void client_start(struct client *client, struct machine *machine, const struct client_ops *ops);

@@ -8,6 +8,15 @@ void log_walk_init(struct log_walk *walk, const struct machine *machine, const s
     const struct segment *segment = log->segments.items[walk->segment];
     if (segment->indexed)
         walk->pos = segment_floor(segment, offset);
+    /* An index may have been spoiled, and its log finds that out only when it goes by it. */
+    size_t number = walk->segment;
+    int64_t pos = walk->pos;
+    if (pos && !(log_walk_next(walk) && walk->segment == number && walk->batch.base_offset >= segment->base &&
+                 walk->batch.base_offset <= offset))
+        pos = 0;
+    walk->bytes = walk->segment == number ? walk->bytes : NULL;
+    walk->segment = number;
+    walk->pos = pos;
     while (log_walk_next(walk))
         if (batch_last_offset(&walk->batch) >= offset) {
             walk->pos -= walk->batch.size;

@@ -14,8 +14,10 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/ghost.h"
 #include "tests/sim/ledger.h"
 #include "tests/sim/shares.h"
+#include "tests/sim/spoil.h"
 
 #include <malloc.h>
 #include <signal.h>
@@ -182,6 +184,21 @@ static void lose_joiner(struct world *world)
     timer_set(&world->events, &joiner->start, world->now_us + 1);
 }
 
+/* What the faults of a plan do not bring about. It comes last, so that it changes no seed's story. */
+static void do_mischief(struct world *world)
+{
+    struct machine *machine =
+        &world->machines[world->plan.nodes - (int)world_draw(world, (uint64_t)world->plan.brokers)];
+    if (world_draw(world, 6) == 0 && rot_is_mended(world, true)) {
+        spoil_derived(world, machine);
+        get_well(world);
+        if (spoil_flushed(world, machine))
+            get_well(world);
+    }
+    if (world_draw(world, 8) == 0)
+        ghost_visit(world, find_leader(world), machine);
+}
+
 struct result {
     uint64_t hash;
     int64_t simulated_us;
@@ -195,7 +212,7 @@ static void check_told(struct world *world)
     const struct machine *machine = &world->machines[1];
     const struct flaw *flaw = &machine->flaw;
     if (flaw->struck && flaw->lasts && !machine->told)
-        world_fail(world, "S1", "%s does not say that this failed: %s", machine->host, flaw->first);
+        world_fail(world, "S5", "%s does not say that this failed: %s", machine->host, flaw->first);
 }
 
 static void run_trial(const struct trial *trial, bool trace, struct result *result)
@@ -239,6 +256,8 @@ static void run_trial(const struct trial *trial, bool trace, struct result *resu
         world_run(world, world->now_us + STEP_US);
         get_well(world);
     }
+    if (!scenario)
+        do_mischief(world);
     check_told(world);
     *result = (struct result){world->hash, world->now_us, world->machines[1].flaw.seen, ""};
     for (int i = 1; i <= world->machine_count; i++) {
@@ -463,8 +482,29 @@ static uint64_t run_first(struct pool *pool, uint64_t count, const char *hunted)
     }
 }
 
+/* Only in scenarios does a disk fail for long. */
+static int hunt_untold(struct pool *pool)
+{
+    struct trial trial = {.lasts = true, .at = 30}, ended;
+    struct result result;
+    char name[TRIAL_TEXT];
+    for (trial.scenario = 0; trial.scenario < scenario_count; trial.scenario++)
+        for (trial.kind = FLAW_DEVICE; trial.kind < FLAW_KINDS; trial.kind++) {
+            pool_start(pool, &trial, false);
+            if (pool_wait(pool, &ended, &result) || strcmp(result.broken, "S5") != 0)
+                continue;
+            trial_print(&trial, name);
+            printf("S5 found by seed %s\n", name);
+            return 0;
+        }
+    printf("S5 not found by %d scenarios\n", pool->passed + pool->failed);
+    return 1;
+}
+
 static int run_hunt(struct pool *pool, uint64_t count, const char *invariant)
 {
+    if (strcmp(invariant, "S5") == 0)
+        return hunt_untold(pool);
     uint64_t seed = run_first(pool, count, invariant);
     if (seed)
         printf("%s found by seed %llu\n", invariant, (unsigned long long)seed);

@@ -2,9 +2,11 @@
 #include "tests/sim/truth.h"
 
 #include "tests/sim/broker.h"
+#include "tests/sim/brokers.h"
 #include "tests/sim/decisions.h"
 #include "tests/sim/keys.h"
 #include "tests/sim/ledger.h"
+#include "tests/sim/platter.h"
 #include "tests/sim/quorum.h"
 #include "tests/sim/replication.h"
 #include "tests/sim/shares.h"
@@ -31,6 +33,8 @@ void truth_init(struct world *world)
     quorum_truth_init(world);
     decisions_init(world);
     snprintf(world->truth->metadata.name, sizeof world->truth->metadata.name, "%s", METADATA_TOPIC);
+    brokers_init(world);
+    platter_init(world);
 }
 
 static void free_history(struct history *history)
@@ -62,6 +66,8 @@ void truth_free(struct world *world)
     free_history(&world->truth->metadata);
     quorum_truth_free(world);
     decisions_free(world);
+    brokers_free(world);
+    platter_free(world);
     shares_free(world);
     takings_free(world);
     void *next;
@@ -140,6 +146,9 @@ static void note_producer(const struct world *world, struct history *history, in
 static void extend(struct world *world, struct history *history, int64_t start_offset,
                    const struct record_batch *batch)
 {
+    if (history == &world->truth->metadata)
+        brokers_note(world, batch);
+    writer_committed(world, history->place, batch);
     note_producer(world, history, start_offset, batch);
     vec_push(&history->batches, ((struct committed){.base = batch->base_offset,
                                                     .next = batch_next_offset(batch),
@@ -293,22 +302,6 @@ static void note_topics(const struct world *world, const struct image *image)
     }
 }
 
-static void watch_metadata(struct world *world, const struct machine *machine, const struct image *image)
-{
-    struct topic *topic;
-    if (world->truth->applied[machine->number] == image->next_offset)
-        return;
-    world->truth->applied[machine->number] = image->next_offset;
-    note_topics(world, image);
-    for (size_t at = 0; map_next(&image->topics, &at, &topic);)
-        for (int32_t i = 0; i < topic->partition_count; i++) {
-            int32_t leader = topic->partitions[i].leader;
-            if (leader >= 0 && !image_broker_alive(image, leader))
-                world_fail(world, "M3", "%s has heard that %d leads %s-%d, and that it is fenced",
-                           machine->host, leader, topic->name, i);
-        }
-}
-
 static bool is_of(const struct history *history, const struct partition *partition)
 {
     return history->place.index == partition->index &&
@@ -320,10 +313,12 @@ void truth_watch(struct world *world, struct machine *machine)
     struct node *node = broker_node(machine);
     struct partition *partition;
     size_t i = 0;
+    platter_watch(world, machine); /* First: a log that was opened wrongly breaks much else. */
     watch_quorum(world, machine, &node->quorum);
     if (node->replicas.rot_found && !world->truth->rotted.count)
-        world_fail(world, "S3", "%s takes good records for damaged", machine->host);
-    watch_metadata(world, machine, node->image);
+        world_fail(world, "S6", "%s takes good records for damaged", machine->host);
+    note_topics(world, node->image);
+    brokers_watch(world, machine);
     decisions_watch(world, node);
     for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition); i++) {
         if (world->truth->seen[machine->number].count == i)
@@ -343,6 +338,8 @@ void truth_restart(struct world *world, struct machine *machine)
     struct history *history = &world->truth->metadata;
     quorum_truth_restart(world, machine);
     decisions_restart(world, machine);
+    brokers_restart(world, machine);
+    platter_restart(world, machine);
     for (size_t at = 0; history;) {
         replication_forget(history, machine);
         history->unseen |= machine->blown && history->leads[machine->number] >= 0;

@@ -5,17 +5,7 @@
  * record makes it history. From then on every log below its watermark, every leader, every acknowledgement
  * and every record that a reader gets has to agree with it. The metadata log is held to the same.
  *
- * Invariants by the ids that failures are reported under:
- *   R1  one leader of the quorum in an epoch              P1  what is committed stays, at its offset
- *   R5  what is committed there stays                     P2  one leader of a partition in an epoch
- *   R6  nodes agree on what the records add up to         P3  a new leader has all that is committed
- *   M3  who is fenced leads nothing                       I3  a correct producer gets no fatal error
- *   S0  a node with a good disk starts, and runs          P5  watermarks do not fall under one leader
- *   S3  good records are not taken for damaged            P11 readers see just what is committed
- *   A1  what an administrator is told is so               P13 what is acknowledged is committed
- *   I1  batches of a producer stand there once, in order  P15 a healed cluster gets well
- *   P4  who may lead any time has it, too                 R12 a majority finds a leader in time
- *   P16 who hears nothing does not work in circles
+ * README.md lists all invariants, by the ids that failures are reported under.
  */
 #ifndef TESTS_SIM_TRUTH_H
 #define TESTS_SIM_TRUTH_H
@@ -102,7 +92,9 @@ struct truth {
     struct reign reigns[MACHINES_MAX + 1]; /* By the machine that the id is named after. */
     struct map takings;                    /* See takings.h. */
     int lost_takings;
-    struct map progress; /* How far each partition was copied; see ledger.h. */
+    struct map progress;      /* How far each partition was copied; see ledger.h. */
+    struct brokers *brokers;  /* See brokers.h. */
+    struct platter *platters; /* By machine; see platter.h. */
     struct spot rot;
     VEC(struct place) rotted; /* Wherever that was the case. */
 };
@@ -145,6 +137,9 @@ bool truth_has_changed(const struct world *world, const char *topic, int64_t sin
 bool truth_is_well(struct world *world, struct buf *why);
 int64_t truth_stored(struct world *world);    /* Records in all logs, as a measure of progress. */
 bool truth_is_redundant(struct world *world); /* Every node runs, and every replica is in sync. */
+
+/* writer.c. I4: all that its producer has written to this partition before it is committed, too. */
+void writer_committed(const struct world *world, struct place place, const struct record_batch *batch);
 
 /* ---- rot.c ---- */
 void rot_strike(struct world *world, struct machine *machine); /* If the others have all that it has. */

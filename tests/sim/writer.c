@@ -18,6 +18,7 @@ struct entry { /* A batch that is not acknowledged yet. */
     int64_t number; /* Of all batches for its partition. */
     bool in_flight;
     bool doubtful; /* Its connection broke once: it may be written. */
+    bool committed;
     int tries;
 };
 
@@ -100,6 +101,39 @@ static void acknowledge(struct writer *writer, struct lane *lane, struct entry *
               lane->known->place.index, entry->tries, (long long)base);
     vec_remove(&lane->entries, place_in(lane, entry));
     free_entry(entry);
+}
+
+/* By the order in which he made them, whatever their sequence numbers say. */
+static void note_committed(const struct writer *writer, struct lane *lane, const struct record_batch *batch)
+{
+    const struct entry *missing = NULL;
+    for (size_t i = 0; i < lane->entries.count; i++) {
+        struct entry *entry = lane->entries.items[i];
+        if (get_be32(entry->bytes.data + BATCH_CRC_AT) != batch->crc) {
+            missing = missing || entry->committed ? missing : entry;
+            continue;
+        }
+        if (missing)
+            world_fail(writer->client.process.world, "I4",
+                       "%s-%d: batch %lld of %s is committed at %lld, and has overtaken his batch %lld",
+                       lane->known->topic, lane->known->place.index, (long long)entry->number,
+                       writer->client.process.machine->host, (long long)batch->base_offset,
+                       (long long)missing->number);
+        entry->committed = true;
+        return;
+    }
+}
+
+void writer_committed(const struct world *world, struct place place, const struct record_batch *batch)
+{
+    for (int i = 1; i <= world->plan.producers && batch->producer_id >= 0; i++) {
+        struct writer *writer = (struct writer *)(void *)world->machines[world->plan.nodes + i].process;
+        struct lane *lane = writer && writer->id == batch->producer_id
+                                ? find_lane(writer, &(struct sent){place, NULL})
+                                : NULL;
+        if (lane && !truth_is_deleted(world, place))
+            note_committed(writer, lane, batch);
+    }
 }
 
 /*

@@ -1,0 +1,164 @@
+/* spoil.c - see spoil.h. */
+#include "tests/sim/spoil.h"
+
+#include "tests/sim/broker.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { STEP_US = 20000, PATIENCE_US = 60000000, READS_MAX = 40 };
+enum harm { HARM_NONE, HARM_REMOVED, HARM_CUT, HARM_GARBAGE, HARM_BIT, HARM_COUNT };
+
+static bool ends_with(struct str name, const char *ending)
+{
+    size_t size = strlen(ending);
+    return (size_t)name.size >= size && memcmp(name.data + name.size - size, ending, size) == 0;
+}
+
+/*
+ * Kafka's text files have no checksum, so with one digit for another they are as good as any. Nor has its
+ * .txnindex, which is only made anew behind the recovery point.
+ */
+static enum harm draw_harm(struct world *world, struct str name)
+{
+    if (ends_with(name, ".index") || ends_with(name, ".timeindex") || ends_with(name, ".snapshot"))
+        return (enum harm)world_draw(world, HARM_COUNT);
+    if (str_is(name, "leader-epoch-checkpoint") || str_is(name, "replication-offset-checkpoint"))
+        return (enum harm)world_draw(world, HARM_BIT);
+    return HARM_NONE;
+}
+
+static void spoil_file(struct world *world, struct inode *file, enum harm harm)
+{
+    struct buf *bytes = &file->cache;
+    if (bytes->size == 0)
+        return;
+    size_t pos = (size_t)world_draw(world, bytes->size);
+    if (harm == HARM_CUT)
+        bytes->size = pos;
+    if (harm == HARM_BIT && (pos | 3) < bytes->size)
+        pos |= 3; /* A number that is nearly right is the hardest to tell. */
+    if (harm == HARM_BIT)
+        bytes->data[pos] ^= (uint8_t)(1 << world_draw(world, 8));
+    for (size_t at = 0; harm == HARM_GARBAGE && at < bytes->size; at++)
+        bytes->data[at] = (uint8_t)world_draw(world, 256);
+    file->platter.size = file->changes.count = file->changed.size = 0;
+    buf_put(&file->platter, bytes->data, bytes->size);
+}
+
+static void spoil_dir(struct world *world, struct inode *dir)
+{
+    struct str name;
+    struct inode *inode;
+    for (size_t at = 0; map_next_key(&dir->names, &at, &name, &inode);) {
+        enum harm harm = inode->is_dir ? HARM_NONE : draw_harm(world, name);
+        if (inode->is_dir)
+            spoil_dir(world, inode);
+        if (harm == HARM_REMOVED) {
+            map_remove_str(&dir->platter_names, name);
+            map_remove_str(&dir->names, name);
+        } else if (harm) {
+            spoil_file(world, inode, harm);
+        }
+    }
+}
+
+/* As for a consumer: the log has to lead to the very batch that a walk through its files finds. */
+static void check_reads(struct world *world, const struct machine *machine, struct plog *log)
+{
+    uint64_t every = 1 + (uint64_t)plog_size(log) / (READS_MAX * 200);
+    struct buf bytes = {0};
+    struct log_walk walk;
+    log_walk_init(&walk, machine, log, log->start_offset);
+    while (log_walk_next(&walk)) {
+        struct record_batch read;
+        int64_t offset = batch_last_offset(&walk.batch);
+        if (world_draw(world, every))
+            continue;
+        bytes.size = 0;
+        enum err err = plog_read_into(log, &(struct plog_want){offset, log->end_offset, 1, true}, &bytes);
+        if (err || batch_view(bytes.data, bytes.size, &read) || read.base_offset != walk.batch.base_offset)
+            world_fail(world, "S3", "%s does not find the record %lld of %s (%s)", machine->host,
+                       (long long)offset, log->dir, err ? err_text(err) : "it reads another");
+    }
+    buf_free(&bytes);
+}
+
+static void stay_down(struct machine *machine)
+{
+    truth_restart(machine->world, machine);
+}
+
+static void take_down(struct world *world, struct machine *machine, bool in_order)
+{
+    void (*on_end)(struct machine *) = machine->on_end;
+    machine->on_end = stay_down;
+    if (in_order)
+        broker_stop(machine);
+    for (int64_t until = world->now_us + PATIENCE_US; in_order && machine->process && world->now_us < until;)
+        world_run(world, world->now_us + STEP_US);
+    process_kill(machine);
+    machine->on_end = on_end;
+}
+
+void spoil_derived(struct world *world, struct machine *machine)
+{
+    struct partition *partition;
+    take_down(world, machine, world_draw(world, 3) > 0);
+    world_say(world, "--- what %s can make anew is spoiled", machine->host);
+    spoil_dir(world, machine->disk.root);
+    broker_start(machine);
+    const struct node *node = broker_node(machine);
+    for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);) {
+        if (truth_is_deleted(world, (struct place){partition->topic_id, partition->index}))
+            continue;
+        if (!partition->log)
+            world_fail(world, "S3", "%s cannot open %s-%d, and its records are good", machine->host,
+                       partition->topic, partition->index);
+        check_reads(world, machine, partition->log);
+    }
+}
+
+/* What the next process will find written of it; 0: nothing. */
+static int64_t noted_recovery_point(const struct machine *machine, const struct partition *partition)
+{
+    char path[SEGMENT_PATH_MAX], line[PARTITION_NAME];
+    struct buf text = {0};
+    snprintf(path, sizeof path, "%s/recovery-point-offset-checkpoint", partition->dir->path);
+    snprintf(line, sizeof line, "\n%s %d ", partition->topic, partition->index);
+    const struct buf *file = sim_disk_peek(&machine->disk, path);
+    if (file)
+        buf_put(&text, file->data, file->size);
+    buf_put_u8(&text, 0);
+    const char *found = strstr((char *)text.data, line);
+    int64_t offset = found ? strtoll(found + strlen(line), NULL, 10) : 0;
+    buf_free(&text);
+    return offset;
+}
+
+/* In a last segment: earlier ones are not read at a start, and left to scrubbing (rot.c). */
+bool spoil_flushed(struct world *world, struct machine *machine)
+{
+    const struct partition *partition;
+    if (world->plan.replicas < 3 || world->plan.faults[FAULT_ROT])
+        return false;
+    for (size_t at = 0; map_next(&broker_node(machine)->replicas.partitions, &at, &partition);) {
+        struct place place = {partition->topic_id, partition->index};
+        const struct plog *log = partition->log;
+        const struct segment *last = vec_last(&log->segments);
+        struct log_walk walk;
+        log_walk_init(&walk, machine, log, last->base > log->start_offset ? last->base : log->start_offset);
+        if (!log_walk_next(&walk) ||
+            batch_next_offset(&walk.batch) > noted_recovery_point(machine, partition))
+            continue;
+        struct inode *file = (struct inode *)(uintptr_t)sim_disk_find(&machine->disk, last->path);
+        world_say(world, "--- a bit flips in %s, and %s is killed", last->path, machine->host);
+        file->cache.data[walk.pos - 1] ^= 1;
+        file->platter.data[walk.pos - 1] ^= 1;
+        world->truth->rot = (struct spot){machine->number, place};
+        vec_push(&world->truth->rotted, place);
+        process_kill(machine);
+        return true;
+    }
+    return false;
+}

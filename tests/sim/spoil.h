@@ -1,0 +1,21 @@
+/*
+ * spoil.h - files that go bad while their node is down.
+ *
+ * Both are done to a cluster that is well, and it has to become so again. What the next process makes of its
+ * logs is for platter.h to judge.
+ */
+#ifndef TESTS_SIM_SPOIL_H
+#define TESTS_SIM_SPOIL_H
+
+#include "tests/sim/truth.h"
+
+/*
+ * S3: a node ends, in order or not, and comes back to indexes, lists of epochs, snapshots of producers and
+ * watermarks that are missing or wrong. It has to find every record all the same.
+ */
+void spoil_derived(struct world *world, struct machine *machine);
+/* S4: it is killed, and a bit flips below a recovery point. false: there is no such place, or no other copy.
+ */
+bool spoil_flushed(struct world *world, struct machine *machine);
+
+#endif
