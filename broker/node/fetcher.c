@@ -308,6 +308,8 @@ static enum err lower_checkpoints(struct fetcher *fetcher, const struct fetch_re
                           : diverged ? common_end(log, answer->diverging_epoch.epoch,
                                                   answer->diverging_epoch.end_offset)
                                      : answer->log_start_offset;
+            if (log && !diverged && end > log->end_offset)
+                end = 0; /* All of it goes, and the power may fail before its new start is written down. */
             if (!log || end < 0 || end >= log->recovery_point)
                 continue;
             log->recovery_point = end;
