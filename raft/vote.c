@@ -73,7 +73,10 @@ static void lead(struct raft *raft, int64_t now_ms)
     raft->failed_elections = 0;
     for (size_t i = 0; i < raft->voters.count; i++) {
         struct raft_voter *voter = &raft->voters.items[i];
-        voter->end_offset = voter->id == raft->config.node_id ? raft->flushed_offset : -1;
+        bool self = voter->id == raft->config.node_id;
+        if (self) /* Others tell theirs when they fetch, if the quorum was founded without it. */
+            voter->directory = raft->config.directory;
+        voter->end_offset = self ? raft->flushed_offset : -1;
         voter->fetched_ms = now_ms;
         voter->caught_up_ms = -1;
         voter->begun = false;

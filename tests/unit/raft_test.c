@@ -339,6 +339,20 @@ Test(raft, who_was_counted_in_counts_nobody_in_from_hearsay)
     raft_free(&raft);
 }
 
+/* Nobody else can tell it, and as long as it is not written down any disk would pass for this one. */
+Test(raft, a_leader_names_its_own_directory_where_the_founder_did_not)
+{
+    struct raft raft = {0};
+    struct raft_voter voters[] = {{.id = 1}, {.id = 2, .directory = disks[2]}, {.id = 3}};
+    begin(&raft, (struct setup){5, 4, 10, 0});
+    raft_set_voters(&raft, voters, 3, 0);
+    raft_campaign(&raft, 10, false);
+    raft_on_vote_reply(&raft, 20, 2, 6, true, false);
+    cr_assert_eq(raft.role, RAFT_LEADER);
+    cr_expect(uuid_eq(raft_voter_of(&raft, SELF)->directory, disks[SELF]));
+    raft_free(&raft);
+}
+
 Test(raft, who_has_lost_records_votes_for_nobody_whoever_names_it)
 {
     struct raft raft = {0};
