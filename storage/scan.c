@@ -45,14 +45,14 @@ enum err scan_next(struct batch_scan *scan, struct record_batch *batch)
         return err;
     if (batch->size > scan->end - scan->pos)
         return ERR_RANGE;
-    if (scan->whole) {
+    if (scan->whole || (batch->attributes & BATCH_CONTROL)) {
         err = fill(scan, (size_t)batch->size, &have);
         if (err)
             return err;
         err = batch_view(scan->window.data + (scan->pos - scan->window_pos), have, batch);
         if (err)
             return err;
-        if (batch_next_offset(batch) > scan->needed_from && !batch_crc_ok(batch))
+        if (scan->whole && batch_next_offset(batch) > scan->needed_from && !batch_crc_ok(batch))
             return ERR_CORRUPT;
     }
     scan->pos += batch->size;

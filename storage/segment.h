@@ -122,7 +122,8 @@ struct batch_scan {
 
 void scan_init(struct batch_scan *scan, struct file *file, int64_t pos, int64_t end, bool whole);
 /*
- * The next batch, which began at scan->pos before the call. *batch->data is valid until the next one.
+ * The next batch, which began at scan->pos before the call. *batch->data is valid until the next one. Of a
+ * control batch all is there in any case: its record says what it ends.
  * ERR_RANGE: the end, or a batch that is cut short by it. ERR_CORRUPT: damage at scan->pos.
  */
 NODISCARD enum err scan_next(struct batch_scan *scan, struct record_batch *batch);

@@ -501,6 +501,30 @@ Test(plog, a_piece_comes_with_its_own_aborted_transactions)
     disk_end();
 }
 
+/* A log is read piece by piece, and the edge of one may lie between a marker's header and what it says. */
+Test(plog, a_start_misses_no_end_of_a_transaction)
+{
+    enum { COUNT = 500 };
+    config.segment_bytes = 1 << 30;
+    for (int32_t shift = 1; shift <= 30; shift++) {
+        struct disk *disk = disk_begin(1);
+        struct plog *log;
+        aborted_list aborted = {0};
+        cr_assert_eq(open_log(disk, 0, false, &log), OK);
+        append_at(log, 0, 1, shift);
+        for (int64_t id = 1; id <= COUNT; id++)
+            abort_transaction(log, id);
+        plog_close(log);
+        cr_assert_eq(open_log(disk, 0, false, &log), OK);
+        cr_assert_eq(log->producers.open.count, 0, "behind %d records", shift);
+        cr_assert_eq(plog_aborted(log, 0, log->end_offset, &aborted), OK);
+        cr_assert_eq(aborted.count, COUNT);
+        vec_free(&aborted);
+        plog_close(log);
+        disk_end();
+    }
+}
+
 /* A marker that is not replicated may be cut away again, and what it ended is open then. */
 Test(plog, readers_wait_for_ends_that_are_not_replicated)
 {
