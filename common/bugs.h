@@ -46,7 +46,7 @@ enum bug {
     /* Partitions. */
     BUG_ACK_TOO_EARLY,     /* P1: acks=all is answered when the leader has the records. */
     BUG_DAMAGED_COUNTS,    /* P2: a replica that throws its damaged records away counts as complete. */
-    BUG_LAGGARD_ELECTED,   /* P3: when no replica in sync is left, another one passes for an eligible one. */
+    BUG_LEADER_CUTS,       /* P3: a new leader drops what he does not know to be committed. */
     BUG_PROPOSED_IGNORED,  /* P4: a replica that may be in sync any moment does not count yet. */
     BUG_TOO_FEW_COMMIT,    /* P4: the watermark moves while too few replicas are in sync. */
     BUG_END_GUESSED,       /* P5: a new leader says where a partition ends before he knows. */
@@ -77,6 +77,7 @@ enum bug {
     BUG_TORN_END_KEPT,     /* S2: after a crash nobody looks at the checksums. */
     BUG_EPOCHS_LOST,       /* S3: a list of epochs that cannot be read is not made anew. */
     BUG_INDEX_TRUSTED,     /* S3: nobody looks whether an index leads to the right batch. */
+    BUG_ABORTED_FORGOTTEN, /* S3: lists of aborted transactions are not made anew with the other indexes. */
     BUG_DAMAGE_CUT,        /* S4: damage in what was flushed is cut away like a torn end. */
     BUG_LATEST_CLEANED,    /* C1: compaction takes the last record of a key, too. */
     BUG_KEPT_RENUMBERED,   /* C2: records that it keeps move up to the beginning of their batch. */

@@ -19,6 +19,7 @@
 struct listing {
     struct plog *log;
     VEC(int64_t) bases;
+    VEC(int64_t) indexed; /* Those of them that have an .index. */
     enum err err;
 };
 
@@ -30,32 +31,42 @@ static void sort_name(void *context, const char *name)
     int size = snprintf(path, sizeof path, "%s/%s", log->dir, name);
     if (strlen(name) == 24 && text_ends_with(name, ".log"))
         vec_push(&listing->bases, (int64_t)strtoll(name, NULL, 10));
+    else if (strlen(name) == 26 && text_ends_with(name, ".index"))
+        vec_push(&listing->indexed, (int64_t)strtoll(name, NULL, 10));
     else if (text_ends_with(name, ".deleted"))
         vec_push(&log->garbage, mem_copy_text(path, (size_t)size));
     else if (text_ends_with(name, ".tmp")) /* Under its own name it could be in use when it is removed. */
         listing->err = plog_set_aside(log, path);
 }
 
-static enum err add_segments(struct plog *log, int64_t start)
+/* *bare: the base of the first one with records and without an index; INT64_MAX: there is none. */
+static enum err add_segments(struct plog *log, int64_t start, int64_t *bare)
 {
     struct listing listing = {.log = log};
     enum err err = plog_finish_swap(log);
     if (!err)
         err = log->disk->ops->list(log->disk, log->dir, sort_name, &listing);
     err = err ? err : listing.err;
-    for (size_t i = 0; !err && i < listing.bases.count; i++) {
+    *bare = INT64_MAX;
+    for (size_t i = 0, at = 0; !err && i < listing.bases.count; i++) {
         struct segment *segment = segment_new(log->disk, log->dir, listing.bases.items[i]);
         vec_push(&log->segments, segment);
         struct file *file;
         err = segment_file(segment, false, &file);
         if (!err)
             segment->size = file->ops->size(file);
+        while (at < listing.indexed.count && listing.indexed.items[at] < segment->base)
+            at++;
+        bool indexed = at < listing.indexed.count && listing.indexed.items[at] == segment->base;
+        if (!indexed && segment->size > 0 && *bare == INT64_MAX)
+            *bare = segment->base;
         if (i + 1 < listing.bases.count) {
             file_unref(segment->file);
             segment->file = NULL;
         }
     }
     vec_free(&listing.bases);
+    vec_free(&listing.indexed);
     if (!err && log->segments.count == 0) {
         struct segment *segment = segment_new(log->disk, log->dir, start);
         vec_push(&log->segments, segment);
@@ -320,15 +331,39 @@ static enum err find_records(struct plog *log, const struct plog_how *how, int64
     return err;
 }
 
+/*
+ * Who removes indexes, as one does when Kafka complains of them, takes the lists of aborted transactions
+ * along. Most segments have none, so only the missing .index tells: it is written again after them.
+ */
+static enum err restore_indexes(struct plog *log, int64_t bare, int64_t index_from)
+{
+    size_t first = plog_segment_at(log, bare);
+    log_event(log->logger, LOG_INFO, "storage", "indexes are missing, and are made anew from the records",
+              "dir=%s from=%lld", log->dir, (long long)bare);
+    for (size_t i = first; i < log->segments.count; i++) {
+        log->segments.items[i]->aborted_loaded = true;
+        log->segments.items[i]->aborted.count = 0;
+    }
+    enum err err = plog_replay_producers(log, log->end_offset, bare, &log->producers);
+    for (size_t i = first; !err && i < log->segments.count && log->segments.items[i]->base < index_from;
+         i++) {
+        struct segment *segment = log->segments.items[i];
+        err = segment_load_index(segment, log->config.index_interval_bytes);
+        if (!err && !segment->index_saved)
+            err = plog_save_index(log, segment);
+    }
+    return err;
+}
+
 static enum err load(struct plog *log, const struct plog_how *how)
 {
     /* What lies in front of the start is needed no more: of a log that began anew there may be old remains.
      */
     int64_t recovery_point = how->recovery_point > how->start_offset ? how->recovery_point : 0;
-    int64_t index_from = INT64_MAX;
+    int64_t index_from = INT64_MAX, bare = INT64_MAX;
     enum err err = how->clean || has_bug(BUG_FAILURE_FORGOTTEN) ? OK : plog_doubt_read(log);
     if (!err)
-        err = add_segments(log, how->start_offset);
+        err = add_segments(log, how->start_offset, &bare);
     log->start_offset = how->start_offset;
     if (!err)
         err = find_records(log, how, recovery_point, &index_from);
@@ -346,6 +381,8 @@ static enum err load(struct plog *log, const struct plog_how *how)
         return err;
     if (!how->clean) /* Later ones may tell of records that were cut away before they were flushed. */
         plog_keep_snapshots(log, 0, index_from);
+    if (bare < index_from && !has_bug(BUG_ABORTED_FORGOTTEN))
+        return restore_indexes(log, bare, index_from);
     return plog_replay_producers(log, log->end_offset, index_from, &log->producers);
 }
 

@@ -54,6 +54,8 @@ void partition_lead(struct partition *partition)
                      partition->isr.epoch_start < 0;
     partition->role = PARTITION_LEADER;
     if (new_epoch && partition->log) {
+        if (has_bug(BUG_LEADER_CUTS) && plog_cut_end(partition->log, partition->isr.high_watermark))
+            return;
         partition->isr.epoch_start = partition->log->end_offset;
         plog_begin_epoch(partition->log, partition->state.leader_epoch);
     }

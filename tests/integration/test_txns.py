@@ -1,4 +1,7 @@
 """Transactions: all of it or nothing, once, whatever dies."""
+import glob
+import os
+
 import confluent_kafka
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource
 
@@ -76,6 +79,31 @@ def test_a_forgotten_transaction_ends_by_itself(cluster):
     seen = values(read_all(cluster, "t", **COMMITTED))
     assert not seen or cluster.ask("txn", "list")[0]["state"] != "Ongoing", "a reader got past an open transaction"
     wait_for(lambda: values(read_all(cluster, "t", **COMMITTED)) == [b"after"], "the transaction to time out")
+
+
+def test_what_was_aborted_stays_hidden_when_an_operator_removes_all_indexes(clusters):
+    cluster = clusters(nodes=1)
+    node = cluster.nodes[1]
+    cluster.create("t", segment_bytes=1000)
+    producer = producer_of(cluster, "x")
+    for number in range(21):
+        producer.begin_transaction()
+        producer.produce("t", b"%02d" % number)
+        producer.flush(GUARD_S)
+        (producer.abort_transaction if number % 2 else producer.commit_transaction)(GUARD_S)
+    wanted = [b"%02d" % number for number in range(0, 21, 2)]
+    assert read_committed(cluster, "t", len(wanted)) == wanted
+    node.stop()
+    indexes = glob.glob(node.disks[0] + "/t-0/*index")
+    assert sum(path.endswith(".txnindex") for path in indexes) > 1
+    for path in indexes:
+        os.remove(path)
+    for _ in range(2):
+        node.start()
+        cluster.wait_ready()
+        assert values(read_all(cluster, "t", **COMMITTED)) == wanted
+        node.stop()
+    assert node.log().count("indexes are missing") == 1
 
 
 def test_who_took_too_long_aborts_and_goes_on(cluster):

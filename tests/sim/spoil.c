@@ -17,7 +17,7 @@ static bool ends_with(struct str name, const char *ending)
 
 /*
  * Kafka's text files have no checksum, so with one digit for another they are as good as any. Nor has its
- * .txnindex, which is only made anew behind the recovery point.
+ * .txnindex, which goes together with its .index or not at all.
  */
 static enum harm draw_harm(struct world *world, struct str name)
 {
@@ -46,6 +46,12 @@ static void spoil_file(struct world *world, struct inode *file, enum harm harm)
     buf_put(&file->platter, bytes->data, bytes->size);
 }
 
+static void remove_file(struct inode *dir, struct str name)
+{
+    map_remove_str(&dir->platter_names, name);
+    map_remove_str(&dir->names, name);
+}
+
 static void spoil_dir(struct world *world, struct inode *dir)
 {
     struct str name;
@@ -55,17 +61,40 @@ static void spoil_dir(struct world *world, struct inode *dir)
         if (inode->is_dir)
             spoil_dir(world, inode);
         if (harm == HARM_REMOVED) {
-            map_remove_str(&dir->platter_names, name);
-            map_remove_str(&dir->names, name);
+            char aborted[40];
+            if (ends_with(name, ".index")) {
+                snprintf(aborted, sizeof aborted, "%.20s.txnindex", name.data);
+                remove_file(dir, str_of(aborted));
+            }
+            remove_file(dir, name);
         } else if (harm) {
             spoil_file(world, inode, harm);
         }
     }
 }
 
-/* As for a consumer: the log has to lead to the very batch that a walk through its files finds. */
-static void check_reads(struct world *world, const struct machine *machine, struct plog *log)
+static void check_hidden(struct world *world, const struct machine *machine,
+                         const struct partition *partition, const struct record_batch *batch)
 {
+    const struct committed *known =
+        truth_batch(world, (struct place){partition->topic_id, partition->index}, batch->base_offset);
+    aborted_list list = {0};
+    bool hidden = false;
+    if (!known || known->fate != FATE_ABORTED || batch->count == 0)
+        return;
+    enum err err = plog_aborted(partition->log, batch->base_offset, batch_next_offset(batch), &list);
+    for (size_t i = 0; i < list.count; i++)
+        hidden |= list.items[i].producer_id == batch->producer_id;
+    if (err || !hidden)
+        world_fail(world, "S3", "%s has forgotten that the record %lld of %s was aborted", machine->host,
+                   (long long)batch->base_offset, partition->log->dir);
+    vec_free(&list);
+}
+
+/* As for a consumer: the log has to lead to the very batch that a walk through its files finds. */
+static void check_reads(struct world *world, const struct machine *machine, const struct partition *partition)
+{
+    struct plog *log = partition->log;
     uint64_t every = 1 + (uint64_t)plog_size(log) / (READS_MAX * 200);
     struct buf bytes = {0};
     struct log_walk walk;
@@ -75,6 +104,7 @@ static void check_reads(struct world *world, const struct machine *machine, stru
         int64_t offset = batch_last_offset(&walk.batch);
         if (world_draw(world, every))
             continue;
+        check_hidden(world, machine, partition, &walk.batch);
         bytes.size = 0;
         enum err err = plog_read_into(log, &(struct plog_want){offset, log->end_offset, 1, true}, &bytes);
         if (err || batch_view(bytes.data, bytes.size, &read) || read.base_offset != walk.batch.base_offset)
@@ -115,7 +145,7 @@ void spoil_derived(struct world *world, struct machine *machine)
         if (!partition->log)
             world_fail(world, "S3", "%s cannot open %s-%d, and its records are good", machine->host,
                        partition->topic, partition->index);
-        check_reads(world, machine, partition->log);
+        check_reads(world, machine, partition);
     }
 }
 
