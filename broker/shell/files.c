@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -103,33 +104,49 @@ static bool file_peek(struct file *file, int64_t pos, void *data, size_t size)
     return preadv2(fd_of(file), &part, 1, pos, RWF_NOWAIT) == (ssize_t)size;
 }
 
-static void forget(struct file *file, int64_t from, int64_t to)
+enum { PASSING_PAGES = 64 };
+
+/*
+ * Which pages from `pos` on are in memory. A read that must not wait cannot tell: it sends for them all the
+ * same, and a quick disk has brought them before it looks again. false: this file system does not say.
+ */
+static bool find_resident(struct file *file, int64_t pos, size_t size, unsigned char resident[PASSING_PAGES])
 {
-    enum { PAGE = 4096 };
-    from = from / PAGE * PAGE;
-    to = (to + PAGE - 1) / PAGE * PAGE;
-    posix_fadvise(fd_of(file), from, to - from, POSIX_FADV_DONTNEED);
+    void *map = mmap(NULL, size, PROT_READ, MAP_SHARED, fd_of(file), pos);
+    if (map == MAP_FAILED)
+        return false;
+    bool told = mincore(map, size, resident) == 0;
+    munmap(map, size);
+    return told;
+}
+
+static void forget_new(struct file *file, int64_t pos, int64_t page, const unsigned char *resident, int count)
+{
+    for (int first = 0, end; first < count; first = end + 1) {
+        for (end = first; end < count && !(resident[end] & 1);)
+            end++;
+        if (end > first)
+            posix_fadvise(fd_of(file), pos + first * page, (end - first) * page, POSIX_FADV_DONTNEED);
+    }
 }
 
 /* A piece at a time. What of it is in memory stays there, and the rest is read and forgotten again. */
 static enum err passing_read(struct file *file, int64_t pos, void *data, size_t size, size_t *got)
 {
-    enum { PIECE = 256 * 1024 };
+    const int64_t page = sysconf(_SC_PAGESIZE);
     enum err err = OK;
     bool more = true;
     for (*got = 0; *got < size && more && !err;) {
-        char *to = (char *)data + *got;
-        size_t piece = size - *got < PIECE ? size - *got : PIECE, read;
-        struct iovec part = {to, piece};
-        int64_t at = pos + (int64_t)*got;
-        ssize_t there = preadv2(fd_of(file), &part, 1, at, RWF_NOWAIT);
-        bool told = there >= 0 || errno == EAGAIN; /* Some file systems cannot tell. */
-        there = there > 0 ? there : 0;
-        err = file_read(file, at + there, to + there, piece - (size_t)there, &read);
-        if (read > 0 && told)
-            forget(file, at + there, at + there + (int64_t)read);
-        *got += (size_t)there + read;
-        more = (size_t)there + read == piece;
+        unsigned char resident[PASSING_PAGES];
+        int64_t at = pos + (int64_t)*got, before = at % page;
+        size_t most = (size_t)(PASSING_PAGES * page - before);
+        size_t piece = size - *got < most ? size - *got : most, read;
+        bool told = find_resident(file, at - before, piece + (size_t)before, resident);
+        err = file_read(file, at, (char *)data + *got, piece, &read);
+        if (told)
+            forget_new(file, at - before, page, resident, (int)((before + (int64_t)read + page - 1) / page));
+        *got += read;
+        more = read == piece;
     }
     return err;
 }
