@@ -26,8 +26,17 @@ void codec_pack(enum codec codec, int32_t level, const void *data, size_t size, 
 
 struct unpacker;
 
-/* `data` is borrowed until unpacker_close(). NULL: not a codec. */
-struct unpacker *unpacker_open(enum codec codec, const void *data, size_t size);
+/*
+ * What one unpacker leaves for the next of the same thread. Each new context of zstd asks the processor what
+ * it can do, and in a virtual machine that takes longer than all else that is done with a small batch.
+ */
+struct codec_spare {
+    void *zstd;
+};
+void codec_spare_free(struct codec_spare *spare);
+
+/* `data` and `spare`, which may be NULL, are borrowed until unpacker_close(). NULL: not a codec. */
+struct unpacker *unpacker_open(enum codec codec, const void *data, size_t size, struct codec_spare *spare);
 /* *got == 0 at the end. ERR_CORRUPT: damaged or cut short. */
 NODISCARD enum err unpacker_read(struct unpacker *unpacker, void *out, size_t cap, size_t *got);
 void unpacker_close(struct unpacker *unpacker);

@@ -11,6 +11,7 @@
 struct unpacker {
     enum codec codec;
     struct cursor in;
+    struct codec_spare *spare;
     bool ended;
     union {
         z_stream gzip;
@@ -26,20 +27,46 @@ struct unpacker {
 
 static const uint8_t snappy_magic[8] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
 
-struct unpacker *unpacker_open(enum codec codec, const void *data, size_t size)
+void codec_spare_free(struct codec_spare *spare)
+{
+    ZSTD_freeDStream(spare->zstd);
+    spare->zstd = NULL;
+}
+
+static ZSTD_DStream *take_zstd(struct codec_spare *spare)
+{
+    ZSTD_DStream *zstd = spare && spare->zstd ? spare->zstd : ZSTD_createDStream();
+    mem_require(zstd != NULL);
+    if (spare)
+        spare->zstd = NULL;
+    return zstd;
+}
+
+/* It is as large as the window that the last frame has asked for. */
+static void leave_zstd(struct codec_spare *spare, ZSTD_DStream *zstd)
+{
+    enum { KEPT_MOST = 4 << 20 };
+    if (spare && !spare->zstd && ZSTD_sizeof_DStream(zstd) <= KEPT_MOST &&
+        !ZSTD_isError(ZSTD_DCtx_reset(zstd, ZSTD_reset_session_only)))
+        spare->zstd = zstd;
+    else
+        ZSTD_freeDStream(zstd);
+}
+
+struct unpacker *unpacker_open(enum codec codec, const void *data, size_t size, struct codec_spare *spare)
 {
     if ((unsigned)codec >= CODEC_COUNT)
         return NULL;
     struct unpacker *unpacker = mem_zalloc(sizeof *unpacker);
     unpacker->codec = codec;
     unpacker->in = cursor_of(data, size);
+    unpacker->spare = spare;
     if (codec == CODEC_GZIP) {
         mem_require(inflateInit2(&unpacker->gzip, 15 + 16) == Z_OK);
     } else if (codec == CODEC_LZ4) {
         mem_require(!LZ4F_isError(LZ4F_createDecompressionContext(&unpacker->lz4, LZ4F_VERSION)));
     } else if (codec == CODEC_ZSTD) {
-        unpacker->zstd = ZSTD_createDStream();
-        mem_require(unpacker->zstd != NULL);
+        unpacker->zstd = take_zstd(spare);
     } else if (codec == CODEC_SNAPPY && size >= 16 && memcmp(data, snappy_magic, 8) == 0) {
         unpacker->snappy.framed = true;
         unpacker->in.at += 16;
@@ -56,7 +83,7 @@ void unpacker_close(struct unpacker *unpacker)
     else if (unpacker->codec == CODEC_LZ4)
         LZ4F_freeDecompressionContext(unpacker->lz4);
     else if (unpacker->codec == CODEC_ZSTD)
-        ZSTD_freeDStream(unpacker->zstd);
+        leave_zstd(unpacker->spare, unpacker->zstd);
     else if (unpacker->codec == CODEC_SNAPPY)
         buf_free(&unpacker->snappy.block);
     mem_free(unpacker);
@@ -178,7 +205,7 @@ enum err unpacker_read(struct unpacker *unpacker, void *out, size_t cap, size_t 
 
 enum err codec_unpack(enum codec codec, const void *data, size_t size, size_t limit, struct buf *out)
 {
-    struct unpacker *unpacker = unpacker_open(codec, data, size);
+    struct unpacker *unpacker = unpacker_open(codec, data, size, NULL);
     if (!unpacker)
         return ERR_UNSUPPORTED;
     size_t start = out->size, got = 1;

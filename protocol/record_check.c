@@ -165,7 +165,7 @@ void records_check(const struct record_batch *batch, const struct record_rules *
     w.at = w.end = records;
     if (batch_codec(batch) == CODEC_NONE) {
         w.end = records + size;
-    } else if (!(w.unpacker = unpacker_open(batch_codec(batch), records, size))) {
+    } else if (!(w.unpacker = unpacker_open(batch_codec(batch), records, size, rules->spare))) {
         refuse(report, KE_UNSUPPORTED_COMPRESSION_TYPE, -1, "unknown compression");
         return;
     }

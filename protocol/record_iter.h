@@ -38,6 +38,7 @@ void record_iter_free(struct record_iter *iter);
 struct record_rules {
     bool keys_required;                   /* The topic is compacted. */
     int64_t min_timestamp, max_timestamp; /* Of CreateTime records. */
+    struct codec_spare *spare;            /* Of the thread that checks; may be NULL. */
 };
 
 struct record_report {

@@ -231,6 +231,7 @@ void api_free(struct node *node)
     fetch_free(node);
     offsets_free(node);
     refusals_free(&node->refusals);
+    codec_spare_free(&node->codec_spare);
     unmade_free(node);
     seekers_free(node);
     listings_free(node);

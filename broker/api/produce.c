@@ -357,8 +357,10 @@ static bool review(struct node *node, const struct partition *partition, struct 
         return false; /* What is wrong with it the log finds out. */
     produced->reviewing = reviewing;
     review_begin(&reviewing->review, partition, batch, env_wall(node->env));
+    reviewing->review.rules.spare = &node->codec_spare;
     if (batch->size <= PACKED_MOST && review_work(&reviewing->review, node->review_most))
         return false;
+    reviewing->review.rules.spare = NULL;
     reviewing->job = (struct job){.work = work, .done = on_reviewed, .lane = &node->reviews};
     reviewing->produced = produced;
     produced->producing->waiting++;

@@ -111,15 +111,16 @@ struct node {
     struct telemetry telemetry;
     struct admin *admin; /* Answers over HTTP. */
     struct acl_rules acl_rules;
-    struct map fenced_since;   /* Broker id -> when it went out of service, plus one. */
-    struct list id_waits;      /* Producers without an id, in api/producer_ids.c. */
-    struct list seekers;       /* Who wants to know a leader or coordinator, in api/seekers.c. */
-    struct list listings;      /* Who asks for transactions by a pattern, in api/txn_list.c. */
-    struct list reviews;       /* Batches that wait for a helper, in api/produce.c... */
-    int reviewing;             /* ...and how many of them have one. */
-    size_t review_most;        /* Batches that unfold to more bytes need one. */
-    struct list findings;      /* Who looks for a time in many partitions, in api/offsets.c... */
-    struct timer finding_turn; /* ...and when one of them goes on. */
+    struct map fenced_since;        /* Broker id -> when it went out of service, plus one. */
+    struct list id_waits;           /* Producers without an id, in api/producer_ids.c. */
+    struct list seekers;            /* Who wants to know a leader or coordinator, in api/seekers.c. */
+    struct list listings;           /* Who asks for transactions by a pattern, in api/txn_list.c. */
+    struct list reviews;            /* Batches that wait for a helper, in api/produce.c... */
+    int reviewing;                  /* ...and how many of them have one. */
+    size_t review_most;             /* Batches that unfold to more bytes need one. */
+    struct codec_spare codec_spare; /* For the others. */
+    struct list findings;           /* Who looks for a time in many partitions, in api/offsets.c... */
+    struct timer finding_turn;      /* ...and when one of them goes on. */
     struct refusals refusals;
     struct map unmade; /* Topics that clients miss -> why they could not be made, in api/admin.c. */
     uint64_t unheard;  /* So often nobody said what became of such topics. */

@@ -13,7 +13,7 @@ void review_begin(struct review *review, const struct partition *partition, cons
     review->codec_level = partition->codec_level;
     review->size_max = partition->max_message_bytes;
     review->repacked = (struct buf){0};
-    *rules = (struct record_rules){partition->keys_required, INT64_MIN, INT64_MAX};
+    *rules = (struct record_rules){partition->keys_required, INT64_MIN, INT64_MAX, NULL};
     if (partition->append_time)
         return;
     if (partition->before_max_ms < wall_ms)

@@ -139,7 +139,7 @@ void fuzz_unpack(const uint8_t *data, size_t size)
     size_t piece = 1 + data[1], at = 0, got = 1;
     struct buf whole = {0};
     enum err err = codec_unpack(codec, data + 2, size - 2, UNPACKED_MAX, &whole), part = OK;
-    struct unpacker *unpacker = unpacker_open(codec, data + 2, size - 2);
+    struct unpacker *unpacker = unpacker_open(codec, data + 2, size - 2, NULL);
     while (!part && got && at < whole.size) {
         uint8_t bytes[256];
         part = unpacker_read(unpacker, bytes, piece, &got);

@@ -198,3 +198,28 @@ Test(records, any_damage_is_noticed)
         buf_free(&bytes);
     }
 }
+
+/* One client's bytes must not change what becomes of the next one's. */
+Test(records, a_spare_context_remembers_nothing_of_a_frame_that_was_given_up)
+{
+    static char text[100000], back[sizeof text];
+    struct codec_spare spare = {0};
+    struct buf packed = {0};
+    for (size_t i = 0; i < sizeof text; i++)
+        text[i] = (char)(i * i / 7);
+    codec_pack(CODEC_ZSTD, CODEC_LEVEL_DEFAULT, text, sizeof text, &packed);
+    for (size_t wanted = 10; wanted <= sizeof text; wanted *= 100) {
+        size_t got;
+        struct unpacker *broken = unpacker_open(CODEC_ZSTD, packed.data, packed.size / 2, &spare);
+        cr_expect_eq(unpacker_read(broken, back, sizeof back, &got), ERR_CORRUPT);
+        unpacker_close(broken);
+        void *left = spare.zstd;
+        struct unpacker *next = unpacker_open(CODEC_ZSTD, packed.data, packed.size, &spare);
+        cr_assert_eq(unpacker_read(next, back, wanted, &got), OK);
+        cr_expect(got == wanted && memcmp(back, text, got) == 0);
+        unpacker_close(next);
+        cr_expect(left && spare.zstd == left);
+    }
+    codec_spare_free(&spare);
+    buf_free(&packed);
+}
