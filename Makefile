@@ -127,7 +127,8 @@ fresh: ## Follow the README on a bare Debian 12 of its own (needs root)
 # ---- tests ----
 
 # Functions in whose place tests/sim/heap.c stands; a sanitizer needs its own.
-SIM_HEAP := $(if $(filter asan tsan fuzz,$(MODE)),,malloc calloc realloc free)
+SIM_HEAP := $(if $(filter asan tsan fuzz,$(MODE)),,malloc calloc realloc free \
+	ZSTD_createDStream ZSTD_freeDStream ZSTD_compress)
 SIM_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(if $(SIM_HEAP),,%/heap.c),$(wildcard tests/sim/*.c)))
 SIM_LINK := $(CC) $(LDFLAGS) $(SIM_HEAP:%=-Wl,--wrap=%)
 SEED ?= 1

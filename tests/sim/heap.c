@@ -6,6 +6,8 @@
  * from there. The linker puts these functions in the place of the real ones (Makefile), except where a
  * sanitizer watches.
  *
+ * Contexts of zstd are kept as well: to make new ones for writers and checkers took a tenth of the time.
+ *
  * A piece that is freed twice ends the process, as it does with the C library.
  */
 #include "common/check.h"
@@ -13,6 +15,7 @@
 #include <stdint.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <zstd.h>
 
 enum { STEP = 16, SIZES = 128, SLAB = 32 * 1024, SLABS = 64 * 1024 };
 
@@ -120,4 +123,36 @@ void *__wrap_realloc(void *old, size_t size)
         memcpy(memory, old, had);
     __wrap_free(old);
     return memory;
+}
+
+/* ---- zstd ---- */
+
+ZSTD_DStream *__real_ZSTD_createDStream(void);
+size_t __real_ZSTD_freeDStream(ZSTD_DStream *stream);
+ZSTD_DStream *__wrap_ZSTD_createDStream(void);
+size_t __wrap_ZSTD_freeDStream(ZSTD_DStream *stream);
+size_t __wrap_ZSTD_compress(void *out, size_t cap, const void *data, size_t size, int level);
+
+static ZSTD_DStream *spare_stream;
+
+ZSTD_DStream *__wrap_ZSTD_createDStream(void)
+{
+    ZSTD_DStream *stream = spare_stream;
+    spare_stream = NULL;
+    return stream ? stream : __real_ZSTD_createDStream();
+}
+
+size_t __wrap_ZSTD_freeDStream(ZSTD_DStream *stream)
+{
+    if (spare_stream || !stream)
+        return __real_ZSTD_freeDStream(stream);
+    spare_stream = stream;
+    return ZSTD_DCtx_reset(stream, ZSTD_reset_session_only);
+}
+
+size_t __wrap_ZSTD_compress(void *out, size_t cap, const void *data, size_t size, int level)
+{
+    static ZSTD_CCtx *context;
+    context = context ? context : ZSTD_createCCtx();
+    return ZSTD_compressCCtx(context, out, cap, data, size, level);
 }
