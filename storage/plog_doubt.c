@@ -81,8 +81,9 @@ enum err plog_clear_doubt(struct plog *log, struct segment *segment, int64_t rec
     int64_t pos = 0;
     int32_t size;
     struct file *file;
-    /* What is written to since then was not part of it. */
-    if ((uint64_t)segment->base + 1 >= (uint64_t)log->doubt)
+    /* Later segments were not part of it. One that was empty then may have been filled before its turn came.
+     */
+    if ((uint64_t)segment->base >= (uint64_t)log->doubt)
         return OK;
     enum err err =
         recovery_point > segment->base ? plog_locate(log, segment, recovery_point, &pos, &size) : OK;
