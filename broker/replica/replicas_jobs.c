@@ -10,7 +10,11 @@ void replicas_complain(const struct partition *partition, enum err err)
     enum { AGAIN_MS = 10000 };
     struct replicas *replicas = partition->replicas;
     int64_t now = env_now(replicas->env);
-    if (err != ERR_SCARCE || now < replicas->complain_ms)
+    if (!err_may_pass(err) || now < replicas->complain_ms || (err == ERR_FULL && partition->dir->full))
+        return;
+    if (err == ERR_FULL) /* It says so if the disk is. Of a quota that is used up it knows nothing. */
+        log_dir_measure(partition->dir);
+    if (err == ERR_FULL && partition->dir->full)
         return;
     replicas->complain_ms = now + AGAIN_MS;
     log_event(replicas->logger, LOG_ERROR, "replica", "records cannot be written or flushed",
