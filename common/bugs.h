@@ -21,7 +21,7 @@ enum bug {
     BUG_FORGETFUL_VOTE,    /* R5: a voter that has lost records votes before it has them again. */
     BUG_WATERMARK_TRUSTED, /* R5: a follower believes the watermark before its log agrees. */
     BUG_IDS_PASSED_OVER,   /* R6: who does not give out producer ids does not note which are taken. */
-    BUG_FLUSH_OVERRATED,   /* R7: what was appended during a flush counts as flushed. */
+    BUG_MINORITY_COMMITS,  /* R7: half of the voters, rounded down, pass for a majority. */
     BUG_FICKLE_FOLLOWER,   /* R8: a follower that hears its leader would vote for another. */
     BUG_LONELY_LEADER,     /* R8: a leader stays, though a majority has left it. */
     BUG_SNAPSHOT_AHEAD,    /* R9: a leader's snapshot has what is decided and not committed. */
@@ -55,7 +55,6 @@ enum bug {
     BUG_EPOCH_INHERITED,   /* P8: a leader who follows on none gets no epoch of his own. */
     BUG_OLD_EPOCH_SERVED,  /* P8: a leader serves those who ask in an earlier epoch. */
     BUG_CUT_TO_WATERMARK,  /* P9: a follower with other records cuts back to its watermark. */
-    BUG_EPOCH_UNSAVED,     /* P9: an epoch that a follower learns from the records is not written down. */
     BUG_HISTORY_UNCHECKED, /* P10: a leader does not notice that a follower has other records. */
     BUG_READ_TOO_FAR,      /* P11: consumers get what is not committed. */
     BUG_ANYBODY_LEADS,     /* P12: elections are unclean though nobody has allowed that. */
@@ -74,8 +73,10 @@ enum bug {
     BUG_OWN_UNFLUSHED,     /* S1: with flush.messages=1 a leader counts what it has not flushed itself. */
     BUG_FAILURE_FORGOTTEN, /* S1: after a sync that failed the next process believes the page cache. */
     BUG_NAMES_UNSYNCED,    /* S1: a flush brings bytes onto the platter, but no names. */
+    BUG_FLUSH_OVERRATED,   /* S1: metadata that was appended during a flush counts as flushed. */
     BUG_TORN_END_KEPT,     /* S2: after a crash nobody looks at the checksums. */
     BUG_EPOCHS_LOST,       /* S3: a list of epochs that cannot be read is not made anew. */
+    BUG_EPOCH_UNSAVED,     /* S3: an epoch that a follower learns from the records is not written down. */
     BUG_INDEX_TRUSTED,     /* S3: nobody looks whether an index leads to the right batch. */
     BUG_ABORTED_FORGOTTEN, /* S3: lists of aborted transactions are not made anew with the other indexes. */
     BUG_DAMAGE_CUT,        /* S4: damage in what was flushed is cut away like a torn end. */

@@ -36,7 +36,7 @@ static void advance(struct raft *raft)
         size_t holders = 0;
         for (size_t j = 0; j < raft->voters.count; j++)
             holders += raft->voters.items[j].end_offset >= offset;
-        if (holders >= raft_majority(raft) && offset > best)
+        if (holders + has_bug(BUG_MINORITY_COMMITS) >= raft_majority(raft) && offset > best)
             best = offset;
     }
     if (best > raft->epoch_start && best > raft->high_watermark)

@@ -166,7 +166,7 @@ static int64_t noted_recovery_point(const struct machine *machine, const struct 
     return offset;
 }
 
-/* In a last segment: earlier ones are not read at a start, and left to scrubbing (rot.c). */
+/* For S4. In a last segment: earlier ones are not read at a start, and left to scrubbing (rot.c). */
 bool spoil_flushed(struct world *world, struct machine *machine)
 {
     const struct partition *partition;

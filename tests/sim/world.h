@@ -10,10 +10,9 @@
  *   disk.c     page cache and platter           broker.c    a node as a process
  *   net.c      connections                      client.c, feed.c, writer.c, reader.c, admin.c
  *   process.c  turns, jobs, life and death      member.c    readers in groups, by three protocols
- *   faults.c   what goes wrong, and when        truth.c, logs.c, shares.c   what must hold
+ *   faults.c   what goes wrong, and when        truth.c     what must hold; README.md names the rest
  *   main.c     one seed, or a swarm of them     heap.c      memory, quickly
- *   spoil.c    files that go bad                brokers.c, platter.c, replay.c   more of that
- *   ghost.c    processes that should not be
+ *   spoil.c    files that go bad                ghost.c     processes that should not be
  *   scenario.c, flaw.c   a disk that fails at each of its operations, one after the other
  *
  * DEATH IN THE MIDDLE OF A TURN. A fuse can freeze a process at any of its disk operations. What the code
