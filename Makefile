@@ -197,7 +197,7 @@ tests-built: $(B)/cairn $(B)/unit $(B)/fuzz $(B)/sim
 
 build/release/load: tests/bench/load.c
 	@mkdir -p $(@D)
-	gcc -O2 -Wall -Wextra -Werror -o $@ $< -lrdkafka
+	gcc -O2 -Wall -Wextra -Werror -o $@ $< -pthread -lrdkafka
 
 CROWD_O := $(patsubst %.c,build/release/%.o,broker/cli/client.c broker/cli/args.c broker/cli/secure.c $(wildcard broker/shell/*.c))
 build/release/crowd: build/release/tests/bench/crowd.o $(CROWD_O) build/release/libcairn.a

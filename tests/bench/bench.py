@@ -2,14 +2,16 @@
 
 Each workload runs on a cluster of its own, in pairs whose order alternates, one system at a time. What counts
 is the median of the pairs' ratios; absolute figures depend on the machine. Records are counted in every run,
-so a figure without its work cannot appear.
+so a figure without its work cannot appear. Where an aim is missed and `perf` works, Cairn runs once more under it,
+and the report says where the time went.
 
     W=P1,L1     some workloads only        PAIRS=3     how often each is measured
-    PEER=none   Cairn alone                build/bench/ has results.jsonl and report.html
+    PEER=none   Cairn alone                build/bench/ has results.csv and report.html
     W=growth    what partitions, connections, readers and old records cost, from few to many (growth.py)
     W=threads   what 1, 2 and 4 network threads bring
 """
-import json
+import contextlib
+import csv
 import os
 import statistics
 import sys
@@ -19,29 +21,52 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "..", "integration"), os.path.join(HERE, "..", "interop")]
 
 import growth  # noqa: E402
+import machine  # noqa: E402
 from cluster import ROOT, Cluster  # noqa: E402
 from report import write_report  # noqa: E402
 from targets import aim_text, verdict  # noqa: E402
-from workloads import WORKLOADS  # noqa: E402
+from workloads import WORKLOADS, wait_ready  # noqa: E402
 
 OUT = os.path.join(ROOT, "build", "bench")
+COLUMNS = ("workload", "figure", "cairn", "kafka", "ratio", "least", "most", "aim", "reached", "stolen %", "profile")
 # For both systems. Fixed buffers would slow Apache Kafka down, and old segments have to go soon: see FLOWING.
 SETTINGS = {"auto.create.topics.enable": "false", "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1,
             "replica.socket.receive.buffer.bytes": -1, "log.retention.check.interval.ms": 300,
             "log.segment.delete.delay.ms": 0}
 
 
-def measure(system, workload):
+@contextlib.contextmanager
+def started(system, workload):
     cluster = system(workload.nodes, **SETTINGS)
+    cluster.window = None
     try:
         if workload.prepare:
             workload.prepare(cluster)
+        os.sync()  # What the last run has left to write is not this one's work.
+        commands = {node: node.configure() for node in cluster.nodes.values()}  # Kafka's disks are formatted here.
         begin = time.monotonic()
-        cluster.start()
+        for node, command in commands.items():
+            node.launch(command)
+        wait_ready(cluster)
         cluster.started_ms = (time.monotonic() - begin) * 1000
-        return workload.run(cluster)
+        yield cluster
     finally:
         cluster.close()
+
+
+def measure(system, workload):
+    with started(system, workload) as cluster:
+        return workload.run(cluster)
+
+
+def profile(workload):
+    with started(Cluster, workload) as cluster:
+        samples = machine.Profile()
+        try:
+            workload.run(cluster)
+        finally:
+            samples.end()
+    return samples.tell(cluster.window)
 
 
 def measure_pairs(systems, workload, pairs):
@@ -72,7 +97,7 @@ def compare(name, runs):
 
 
 def show(row):
-    text = "%-4s %-24s %10.2f" % (row["workload"], row["figure"], row["cairn"])
+    text = "%-4s %-28s %10.2f" % (row["workload"], row["figure"], row["cairn"])
     if "ratio" in row:
         text += "   Kafka %10.2f   ratio %7.3f (%.3f to %.3f)" % (row["kafka"], row["ratio"], row["least"], row["most"])
     if row["aim"]:
@@ -80,10 +105,20 @@ def show(row):
     print(text, flush=True)
 
 
+def keep(rows, pairs):
+    with open(os.path.join(OUT, "results.csv"), "w", newline="") as file:
+        table = csv.DictWriter(file, COLUMNS, extrasaction="ignore")
+        table.writeheader()
+        table.writerows(rows)
+    write_report(os.path.join(OUT, "report.html"), rows, pairs)
+
+
 def main():
+    machine.enter_room()
     wanted = [name for name in os.environ.get("W", "").split(",") if name] or list(WORKLOADS)
     pairs, peer = int(os.environ.get("PAIRS") or 1), os.environ.get("PEER") or "kafka"
     os.makedirs(OUT, exist_ok=True)
+    print(machine.describe(), flush=True)
     tables = {"growth": growth.main, "threads": growth.threads}
     if len(wanted) == 1 and wanted[0] in tables:
         tables[wanted[0]]()
@@ -92,20 +127,23 @@ def main():
     if peer == "kafka":
         from referee import SwiftKafkaCluster
         systems["kafka"] = SwiftKafkaCluster
-    rows, failed = [], []
+    rows, failed, can_profile = [], [], machine.Profile.is_possible()
     for name in wanted:
         try:
-            runs = measure_pairs(systems, WORKLOADS[name], pairs)
+            theft = machine.Theft()
+            found = compare(name, measure_pairs(systems, WORKLOADS[name], pairs))
+            notes = {"stolen %": round(theft.percent(), 1)}
+            for row in found:
+                show(row)
+            if can_profile and any(row["reached"] is False for row in found):
+                notes["profile"] = profile(WORKLOADS[name])
+                print("     " + notes["profile"], flush=True)
         except Exception as error:  # One that fails spoils no hour of others.
             failed.append(name)
             print("%-4s FAILED: %s" % (name, str(error)[:1000]), flush=True)
             continue
-        rows += compare(name, runs)
-        for row in rows[-len(runs["cairn"][0]):]:
-            show(row)
-        with open(os.path.join(OUT, "results.jsonl"), "w") as file:
-            file.writelines(json.dumps(row) + "\n" for row in rows)
-        write_report(os.path.join(OUT, "report.html"), rows, pairs)
+        rows += [{**row, **notes} for row in found]
+        keep(rows, pairs)
     promised = [row["reached"] for row in rows if row["reached"] is not None]
     print("%d of %d aims reached; build/bench/report.html" % (sum(promised), len(promised)))
     if failed:

@@ -1,24 +1,24 @@
 /*
  * load.c - the client of `make bench`: librdkafka driven as hard, or as steadily, as wanted.
  *
- *   load produce BROKERS TOPIC COUNT SIZE [RATE] [NAME=VALUE...]    acknowledged records and how long each
- * took load consume BROKERS TOPIC COUNT [NAME=VALUE...]                all partitions from their beginning
- *   load travel  BROKERS TOPIC COUNT SIZE RATE [NAME=VALUE...]      from the producer's hand to the
- * consumer's
+ *   load produce BROKERS TOPIC COUNT SIZE RATE            acknowledged records, and how long each took
+ *   load consume BROKERS TOPIC COUNT                      all partitions from their beginning
+ *   load travel  BROKERS TOPIC COUNT SIZE RATE READERS    from the producer's hand to each consumer's
+ *   load commit  BROKERS TOPIC COUNT SIZE RECORDS         COUNT transactions, and how long each commit took
  *
- *   load commit  BROKERS TOPIC COUNT SIZE RECORDS [NAME=VALUE...]    COUNT transactions, how long each commit
- * took
- *
+ * Settings of the client may follow as NAME=VALUE; p:NAME and c:NAME are for producers or consumers alone.
  * RATE is records a second, 0 as fast as possible. Times count from when a record was due, not from when the
  * client got round to it, so that a stall is not hidden by what it held up. Prints one JSON object. An error
  * of any record ends it with status 1.
  */
 #include <errno.h>
 #include <librdkafka/rdkafka.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -27,6 +27,8 @@ struct run {
     long count, size, rate;
     uint32_t *times_us; /* One for each record. */
     long timed, failed;
+    rd_kafka_t *client;
+    pthread_t listener; /* Who sleeps until a record is due would hear of earlier ones too late. */
     int64_t start_ns, end_ns;
 };
 
@@ -75,6 +77,8 @@ static rd_kafka_t *client_of(rd_kafka_type_t type, const char *brokers, char **s
         rd_kafka_conf_set_dr_msg_cb(conf, on_delivered);
     else
         rd_kafka_conf_set(conf, "group.id", "load", why, sizeof why);
+    if (type == RD_KAFKA_CONSUMER) /* Unlike Java's it would take any bytes for records. */
+        rd_kafka_conf_set(conf, "check.crcs", "true", why, sizeof why);
     for (int i = 0; i < setting_count; i++) {
         char name[128];
         const char *value = strchr(settings[i], '=');
@@ -93,7 +97,9 @@ static rd_kafka_t *client_of(rd_kafka_type_t type, const char *brokers, char **s
     return client;
 }
 
-static void send_one(rd_kafka_t *producer, const struct run *run, const char *payload, int64_t due_ns)
+/* `polls`: no other thread takes the acknowledgements. */
+static void send_one(rd_kafka_t *producer, const struct run *run, const char *payload, int64_t due_ns,
+                     bool polls)
 {
     rd_kafka_resp_err_t err;
     while ((err = rd_kafka_producev(producer, RD_KAFKA_V_TOPIC(run->topic),
@@ -101,7 +107,10 @@ static void send_one(rd_kafka_t *producer, const struct run *run, const char *pa
                                     RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
                                     RD_KAFKA_V_OPAQUE((void *)(intptr_t)due_ns), RD_KAFKA_V_END)) ==
            RD_KAFKA_RESP_ERR__QUEUE_FULL)
-        rd_kafka_poll(producer, 10);
+        if (polls)
+            rd_kafka_poll(producer, 10);
+        else
+            usleep(1000);
     if (err)
         fail("produce", rd_kafka_err2str(err));
 }
@@ -131,10 +140,17 @@ static int report(struct run *run)
     return run->failed || run->timed != run->count;
 }
 
-/* Sends what is due and yields when the next one will be. */
-static void produce(rd_kafka_t *producer, struct run *run, rd_kafka_t *consumer,
-                    void (*between)(rd_kafka_t *, struct run *))
+static void *hear_acks(void *context)
 {
+    struct run *run = context;
+    while (run->timed + run->failed < run->count)
+        rd_kafka_poll(run->client, 100);
+    return NULL;
+}
+
+static void produce(struct run *run)
+{
+    rd_kafka_t *producer = run->client;
     char *payload = calloc(1, (size_t)run->size + 8);
     uint64_t state = 88172645463325252ULL;
     for (long i = 8; i < run->size; i++) { /* Half random: neither trivial nor impossible to compress. */
@@ -143,24 +159,27 @@ static void produce(rd_kafka_t *producer, struct run *run, rd_kafka_t *consumer,
         state ^= state << 17;
         payload[i] = (char)(i % 2 ? 'a' : 'a' + state % 26);
     }
-    send_one(producer, run, payload, 0); /* Finds the leader and connects; is not counted. */
+    send_one(producer, run, payload, 0, true); /* Finds the leader and connects; is not counted. */
     rd_kafka_flush(producer, 60000);
     run->start_ns = now_ns();
+    if (run->rate)
+        pthread_create(&run->listener, NULL, hear_acks, run);
+    prctl(PR_SET_TIMERSLACK, 1); /* Or each record would be 50 microseconds late before it is sent. */
     for (long i = 0; i < run->count; i++) {
-        int64_t due = run->rate ? run->start_ns + i * 1000000000 / run->rate : now_ns(), left;
-        while (run->rate && (left = due - now_ns()) > 0) {
-            if (between)
-                between(consumer, run);
-            rd_kafka_poll(producer, 0);
-            struct timespec pause = {0, left < 50000 ? left : 50000};
-            nanosleep(&pause, NULL);
-        }
+        int64_t due = run->rate ? run->start_ns + i * 1000000000 / run->rate : now_ns();
+        if (run->rate && due > now_ns())
+            clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME,
+                            &(struct timespec){due / 1000000000, due % 1000000000}, NULL);
         memcpy(payload, &due, run->size >= 8 ? 8 : 0);
-        send_one(producer, run, payload, due);
-        if (i % 64 == 0)
+        send_one(producer, run, payload, due, !run->rate);
+        if (!run->rate && i % 64 == 0)
             rd_kafka_poll(producer, 0);
     }
     free(payload);
+    if (run->rate)
+        pthread_join(run->listener, NULL);
+    else if (rd_kafka_flush(producer, 120000))
+        fail("flush", "records are still on their way");
 }
 
 static rd_kafka_topic_partition_list_t *all_partitions(rd_kafka_t *client, const char *name, int64_t offset)
@@ -193,9 +212,44 @@ static void take_one(rd_kafka_t *consumer, struct run *run, int wait_ms)
     rd_kafka_message_destroy(message);
 }
 
-static void take_all(rd_kafka_t *consumer, struct run *run)
+static void *take_all(void *context)
 {
-    take_one(consumer, run, 0);
+    struct run *run = context;
+    while (run->timed < run->count)
+        take_one(run->client, run, 1000);
+    return NULL;
+}
+
+/* The times of all readers stand one behind the other. */
+static int travel(const char *brokers, struct run *run, long count, char **settings, int setting_count)
+{
+    struct run *readers = calloc((size_t)count, sizeof *readers);
+    struct run all = *run;
+    all.count *= count;
+    all.times_us = malloc((size_t)all.count * sizeof all.times_us[0]);
+    for (long i = 0; i < count; i++) {
+        struct run *reader = &readers[i];
+        *reader = *run;
+        reader->times_us = all.times_us + i * run->count;
+        reader->client = client_of(RD_KAFKA_CONSUMER, brokers, settings, setting_count, reader);
+        int64_t start, end; /* Named, the end is where they begin however late they get there. */
+        if (rd_kafka_query_watermark_offsets(reader->client, run->topic, 0, &start, &end, 60000))
+            fail(run->topic, "nobody tells where it ends");
+        rd_kafka_assign(reader->client, all_partitions(reader->client, run->topic, end));
+        pthread_create(&reader->listener, NULL, take_all, reader);
+    }
+    sleep(2); /* Their first fetch is not what is measured. */
+    run->client = client_of(RD_KAFKA_PRODUCER, brokers, settings, setting_count, run);
+    produce(run);
+    if (run->failed)
+        return report(run);
+    for (long i = 0; i < count; i++) {
+        pthread_join(readers[i].listener, NULL);
+        all.timed += readers[i].timed;
+    }
+    all.start_ns = run->start_ns;
+    all.end_ns = now_ns();
+    return report(&all);
 }
 
 static int consume(const char *brokers, struct run *run, char **settings, int setting_count)
@@ -220,8 +274,7 @@ static int consume(const char *brokers, struct run *run, char **settings, int se
     double seconds = (double)(run->end_ns - run->start_ns) / 1e9;
     printf("{\"records\":%ld,\"seconds\":%.3f,\"records_s\":%.0f,\"mb_s\":%.2f}\n", run->timed, seconds,
            (double)run->timed / seconds, (double)run->timed * (double)run->size / 1e6 / seconds);
-    fflush(stdout);
-    _exit(0); /* Nobody waits for a consumer to say good-bye. */
+    return 0;
 }
 
 static void must(rd_kafka_error_t *error, const char *what)
@@ -234,32 +287,30 @@ static void must(rd_kafka_error_t *error, const char *what)
 static int commit(const char *brokers, struct run *run, char **settings, int setting_count)
 {
     char *payload = calloc(1, (size_t)run->size + 8);
-    struct run acks = {.topic = run->topic, .size = run->size};
+    static struct run acks; /* The client outlives this function. */
     rd_kafka_t *producer = client_of(RD_KAFKA_PRODUCER, brokers, settings, setting_count, &acks);
     must(rd_kafka_init_transactions(producer, 60000), "init_transactions");
     run->start_ns = now_ns();
     for (long i = 0; i < run->count; i++) {
         must(rd_kafka_begin_transaction(producer), "begin_transaction");
         for (long r = 0; r < run->rate; r++)
-            send_one(producer, run, payload, 0);
+            send_one(producer, run, payload, 0, true);
         rd_kafka_flush(producer, 60000);
         int64_t begin = now_ns();
         must(rd_kafka_commit_transaction(producer, 60000), "commit_transaction");
         note_time(run, begin);
     }
     run->failed = acks.failed;
-    int status = report(run);
-    fflush(stdout);
-    _exit(status);
+    return report(run);
 }
 
 int main(int argc, char **argv)
 {
-    bool reads = argc > 1 && strcmp(argv[1], "consume") == 0,
-         travels = argc > 1 && strcmp(argv[1], "travel") == 0;
-    bool commits = argc > 1 && strcmp(argv[1], "commit") == 0;
-    int fixed = reads ? 5 : 7;
-    if (argc < fixed || (!reads && !travels && !commits && strcmp(argv[1], "produce") != 0)) {
+    const char *mode = argc > 1 ? argv[1] : "";
+    bool reads = strcmp(mode, "consume") == 0, travels = strcmp(mode, "travel") == 0;
+    bool commits = strcmp(mode, "commit") == 0;
+    int fixed = reads ? 5 : travels ? 8 : 7, status;
+    if (argc < fixed || (!reads && !travels && !commits && strcmp(mode, "produce") != 0)) {
         fprintf(stderr, "usage: see the head of load.c\n");
         return 2;
     }
@@ -268,27 +319,17 @@ int main(int argc, char **argv)
                       .size = reads ? 1 : atol(argv[5]),
                       .rate = reads ? 0 : atol(argv[6])};
     run.times_us = malloc((size_t)run.count * sizeof run.times_us[0]);
-    if (commits)
-        return commit(argv[2], &run, argv + fixed, argc - fixed);
-    if (reads)
-        return consume(argv[2], &run, argv + fixed, argc - fixed);
-    rd_kafka_t *consumer = NULL;
-    struct run acks = run; /* Acknowledgements are not what is timed then. */
-    if (travels) {
-        acks.times_us = malloc((size_t)run.count * sizeof run.times_us[0]);
-        consumer = client_of(RD_KAFKA_CONSUMER, argv[2], argv + fixed, argc - fixed, &run);
-        rd_kafka_assign(consumer, all_partitions(consumer, run.topic, RD_KAFKA_OFFSET_END));
-        take_one(consumer, &run, 2000); /* It has to stand at the end before the first record comes. */
+    if (commits) {
+        status = commit(argv[2], &run, argv + fixed, argc - fixed);
+    } else if (reads) {
+        status = consume(argv[2], &run, argv + fixed, argc - fixed);
+    } else if (travels) {
+        status = travel(argv[2], &run, atol(argv[7]), argv + fixed, argc - fixed);
+    } else {
+        run.client = client_of(RD_KAFKA_PRODUCER, argv[2], argv + fixed, argc - fixed, &run);
+        produce(&run);
+        status = report(&run);
     }
-    rd_kafka_t *producer =
-        client_of(RD_KAFKA_PRODUCER, argv[2], argv + fixed, argc - fixed, travels ? &acks : &run);
-    produce(producer, &run, consumer, travels ? take_all : NULL);
-    while (travels && run.timed < run.count)
-        take_one(consumer, &run, 1000);
-    if (rd_kafka_flush(producer, 120000))
-        fail("flush", "records are still on their way");
-    run.failed += travels ? acks.failed : 0;
-    int status = report(&run);
     fflush(stdout);
-    _exit(status);
+    _exit(status); /* Nobody waits for a client to say good-bye. */
 }

@@ -1,10 +1,9 @@
 """The figures of a run as one page that needs nothing else."""
 import html
-import os
-import platform
 import time
 
-from targets import LIMITS
+import machine
+from targets import TRIED
 
 STYLE = """
 body { font: 16px/1.5 system-ui, sans-serif; max-width: 52rem; margin: 3rem auto; padding: 0 1rem; color: #1c2430; background: #fbfbf9 }
@@ -15,12 +14,6 @@ p { color: #5a6472; margin-top: .3rem } .row { display: grid; grid-template-colu
 .aim { grid-column: 2 / 4; color: #2f7d6b; margin: 0 0 .6rem } .aim.missed { color: #b4532a }
 small { color: #5a6472; font-variant-numeric: tabular-nums } @media (max-width: 40rem) { .row { grid-template-columns: 1fr } .ratio { text-align: left } }
 """
-
-
-def machine():
-    with open("/proc/cpuinfo") as file:
-        names = [line.split(":", 1)[1].strip() for line in file if line.startswith("model name")]
-    return "%d cores (%s), Linux %s" % (os.cpu_count(), names[0] if names else platform.machine(), platform.release())
 
 
 def number(value):
@@ -55,14 +48,18 @@ def write_report(path, rows, pairs):
     parts = ["<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport content='width=device-width'><title>Cairn, measured</title>",
              "<style>%s</style><h1>Cairn, measured</h1>" % STYLE,
              "<p>%s, %s. Each figure is the median of %d run%s; a ratio is that of runs side by side.</p>" % (
-                 time.strftime("%Y-%m-%d"), html.escape(machine()), pairs, "s" if pairs > 1 else "")]
+                 time.strftime("%Y-%m-%d"), html.escape(machine.describe()), pairs, "s" if pairs > 1 else "")]
     last = None
     missed = {row["workload"] for row in rows if row["reached"] is False}
     for row in rows:
         if row["workload"] != last:
             parts.append("<h2>%s: %s</h2>" % (row["workload"], html.escape(row["about"])))
-            if row["workload"] in missed and row["workload"] in LIMITS:
-                parts.append("<p>What limits it: %s</p>" % html.escape(LIMITS[row["workload"]]))
+            if row["stolen %"] > 3:
+                parts.append("<p class=worse>The host took %g %% of the time: measure it again.</p>" % row["stolen %"])
+            if "profile" in row:
+                parts.append("<p><b>What limits it.</b> %s</p>" % html.escape(row["profile"]))
+            if row["workload"] in missed and row["workload"] in TRIED:
+                parts.append("<p><b>What was tried.</b> %s</p>" % html.escape(TRIED[row["workload"]]))
             last = row["workload"]
         parts.append('<div class="row"><div>%s</div><div>%s</div>%s%s</div>' % (html.escape(row["figure"]), bars(row), ratio(row), aim(row)))
     with open(path, "w") as file:

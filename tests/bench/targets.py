@@ -3,11 +3,15 @@
 Numbers are for a quiet machine; None: only the other one counts.
 """
 TARGETS = {  # (workload, figure): (ratio, number)
-    ("S1", "empty ms"): (None, 50),
+    ("S1", "empty ms"): (None, 20),
     ("S1", "1,000 partitions ms"): (None, 1000),
-    ("M1", "idle CPU % of a core"): (0.01, 0.5),
+    ("M1", "ready ms"): (None, 500),
+    ("M1", "idle CPU % of a core"): (0.01, 0.3),
+    ("M1", "1,000: idle CPU % of a core"): (0.01, 0.5),
     ("M1", "idle RSS MB"): (None, 8),
     ("N1", "RSS KB each"): (None, 1),
+    ("N2", "RSS MB"): (None, 64),
+    ("N2", "restart ms"): (None, 300),
     ("P1", "MB/s"): (2.0, None),
     ("P1", "CPU-s/GB"): (0.28, 0.6),
     ("P1", "peak RSS MB"): (None, 32),
@@ -29,20 +33,10 @@ TARGETS = {  # (workload, figure): (ratio, number)
     ("F1", "gap ms"): (None, 200),
     ("F1h", "gap ms"): (None, 1500),
     ("F2", "gap ms"): (None, 300),
+    ("F2h", "gap ms"): (None, 1000),
 }
 
-# What stands between a figure and its aim, by `perf record -g` of the brokers: on 2 virtual cores that give memory back
-# to their host, with the client beside them.
-LIMITS = {
-    "P1": "48 % of the time goes into write(). To copy into new pages of the page cache takes 30 % alone, three times what the "
-          "same bytes take out of the socket. The client has what is left of the cores.",
-    "P1s": "40 % is write(), a page of 4 KB at a time. Answers that leave together took 20 % off.",
-    "P2": "as P1s, in a thousand files",
-    "P3": "54 % is write(): three logs are written on two cores, and to copy into new pages takes 42 %.",
-    "P3s": "48 % is write(), as with P3; reading sockets takes 16 %.",
-    "C1": "sendfile() is nearly all of it, and the client reads no faster.",
-    "L1r": "Four processes wake each other on two cores: a record goes to the leader and to two followers, and is "
-           "acknowledged on the same way.",
+TRIED = {
 }
 
 

@@ -15,6 +15,7 @@ import subprocess
 import time
 
 from cluster import CAIRN, GUARD_S, ROOT, wait_for
+from jvm import FLAGS, class_path
 
 LOAD, CROWD = (os.path.join(ROOT, "build", "release", name) for name in ("load", "crowd"))
 QUEUE = {"queue.buffering.max.kbytes": 1000000}
@@ -29,13 +30,14 @@ class Meter:
 
     def __init__(self, cluster):
         self.pids = [node.process.pid for node in cluster.nodes.values() if node.process]
-        self.start_cpu = self.cpu_s()
+        self.cluster, self.begin, self.start_cpu = cluster, time.monotonic(), self.cpu_s()
 
     def cpu_s(self):
         # The clock of another process, as clock_getcpuclockid() names it: /proc counts in hundredths of a second.
         return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.pids)
 
     def used_cpu_s(self):
+        self.cluster.window = (self.begin, time.monotonic())  # What a profile is to be about.
         return self.cpu_s() - self.start_cpu
 
     def memory_mb(self, field="VmRSS"):
@@ -64,6 +66,14 @@ def load(*arguments, **settings):
     return result_of(start_load(*arguments, **settings))
 
 
+def check_stored(cluster, topic, records):
+    """Each `load produce` writes one more than it counts. With acks=1 the end is told a moment after the last word."""
+    def stored():
+        return sum(int(line.rpartition(":")[2]) for line in cluster.cairn("kafka-get-offsets", "--topic", topic).split())
+    wait_for(lambda: stored() >= records, "%d records in %s" % (records, topic))
+    assert stored() == records, "%s has %d records, and %d were written" % (topic, stored(), records)
+
+
 # ---- writing ----
 
 def produce(cluster, batch, count, size=1024, partitions=1, replicas=1, acks="1", config=None, **settings):
@@ -73,7 +83,9 @@ def produce(cluster, batch, count, size=1024, partitions=1, replicas=1, acks="1"
     load("produce", cluster, "t", count, size, 0, **options)
     meter = Meter(cluster)
     result = load("produce", cluster, "t", count, size, 0, **options)
-    return {"MB/s": result["mb_s"], "CPU-s/GB": meter.used_cpu_s() / (count * size / 1e9), "peak RSS MB": meter.memory_mb("VmHWM")}
+    figures = {"MB/s": result["mb_s"], "CPU-s/GB": meter.used_cpu_s() / (count * size / 1e9), "peak RSS MB": meter.memory_mb("VmHWM")}
+    check_stored(cluster, "t", 2 * (count + 1))
+    return figures
 
 
 def p1_large(cluster):
@@ -91,6 +103,11 @@ def p1_tiny(cluster):
     return produce(cluster, 1000000, 5000000, size=100)
 
 
+def p1_fat(cluster):
+    """10 KiB records, batches of 64 KB, acks=1, one replica"""
+    return produce(cluster, 65536, 100000, size=10240)
+
+
 def p2(cluster):
     """1 KiB records over 1,000 partitions, acks=1, one replica"""
     return produce(cluster, 65536, 500000, partitions=1000)
@@ -106,9 +123,19 @@ def p3_small(cluster):
     return produce(cluster, 16384, 200000, partitions=3, replicas=3, acks="all")
 
 
+def p3_wide(cluster):
+    """1 KiB records over 48 partitions, batches of 16 KB, acks=all, three replicas"""
+    return produce(cluster, 16384, 200000, partitions=48, replicas=3, acks="all")
+
+
 def p4(cluster):
     """1 KiB records, batches of 1 MB that the client packs with lz4"""
     return produce(cluster, 1000000, 1000000, compression_codec="lz4")
+
+
+def p4_small(cluster):
+    """1 KiB records, batches of 4 KB that the client packs with zstd"""
+    return produce(cluster, 4096, 100000, compression_codec="zstd")
 
 
 def p5(cluster):
@@ -146,11 +173,44 @@ def p6(cluster):
     return {"transactions/s": result["records_s"], "commit p50 ms": result["p50_ms"], "commit p99 ms": result["p99_ms"]}
 
 
+def java_tool(name, cluster, *arguments):
+    command = ["java", "-Xmx1g", *FLAGS[-1:], "-cp", class_path(hosted=False), "org.apache.kafka.tools." + name,
+               "--bootstrap-server", cluster.bootstrap, *map(str, arguments)]
+    return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=900).stdout.splitlines()[-1]
+
+
+def j1(cluster):
+    """kafka-producer-perf-test and kafka-consumer-perf-test: 1 KiB records, batches of 64 KB, one replica"""
+    count, gigabytes = 1000000, 1.024
+    fill(cluster, "warm", count, **FLOWING)
+    cluster.create("t", replicas=1)
+    meter = Meter(cluster)
+    said = java_tool("ProducerPerformance", cluster, "--topic", "t", "--num-records", count, "--record-size", 1024,
+                     "--throughput", -1, "--command-property", "acks=1", "batch.size=65536", "linger.ms=5")
+    assert said.startswith("%d records sent" % count), said
+    figures = {"MB/s": float(said.split()[3]) * 1024 / 1e6, "CPU-s/GB": meter.used_cpu_s() / gigabytes}
+    meter = Meter(cluster)
+    said = java_tool("ConsumerPerformance", cluster, "--topic", "t", "--num-records", count, "--timeout", 60000).split(", ")
+    assert int(said[4]) == count, said
+    return {**figures, "read MB/s": float(said[-1]) * 1024 / 1e6, "read CPU-s/GB": meter.used_cpu_s() / gigabytes}
+
+
+def e1(cluster):
+    """20 MB/s for SOAK_SECONDS (40), acks=all, three replicas, old segments going: the last quarter against the second"""
+    rate, seconds = 20000, int(os.environ.get("SOAK_SECONDS") or 40)
+    cluster.create("t", partitions=3, replicas=3, retention_bytes=32 << 20, segment_bytes=16 << 20)
+    quarters = [(load("produce", cluster, "t", rate * seconds // 4, 1024, rate, acks="all", linger_ms=5)["p99_ms"],
+                 Meter(cluster).memory_mb()) for _ in range(4)]
+    return {"early ack p99 ms": quarters[1][0], "late ack p99 ms": quarters[3][0],
+            "early RSS MB": quarters[1][1], "late RSS MB": quarters[3][1]}
+
+
 # ---- reading ----
 
-def fill(cluster, topic, records, **settings):
-    cluster.create(topic, replicas=1)
-    load("produce", cluster, topic, records, 1024, 0, acks=1, batch_size=1000000, linger_ms=5, **QUEUE, **settings)
+def fill(cluster, topic, records, **config):
+    cluster.create(topic, replicas=1, **config)
+    load("produce", cluster, topic, records, 1024, 0, acks=1, batch_size=1000000, linger_ms=5, **QUEUE)
+    check_stored(cluster, topic, records + 1)
 
 
 READ_MUCH = {"fetch_message_max_bytes": 10000000, "queued_max_messages_kbytes": 1000000}
@@ -184,7 +244,7 @@ def latency(cluster, replicas, acks, rate):
     cluster.create("t", replicas=replicas)
     load("produce", cluster, "t", rate * 5, 1024, rate, acks=acks, linger_ms=0)
     result = load("produce", cluster, "t", rate * 10, 1024, rate, acks=acks, linger_ms=0)
-    travel = load("travel", cluster, "t", rate * 5, 1024, rate, linger_ms=0, **{"p:acks": acks, "c:fetch.wait.max.ms": 500})
+    travel = load("travel", cluster, "t", rate * 5, 1024, rate, 1, **{"p:linger.ms": 0, "p:acks": acks, "c:fetch.wait.max.ms": 500})
     return {**{"ack %s ms" % part: result[part + "_ms"] for part in ("p50", "p99", "p999")},
             **{"end to end %s ms" % part: travel[part + "_ms"] for part in ("p50", "p99")}}
 
@@ -206,24 +266,58 @@ def l1_fast(cluster):
     return {"ack p50 ms": result["p50_ms"], "ack p99 ms": result["p99_ms"]}
 
 
+def l2(cluster):
+    """1,000 records a second to 100 consumers of one partition"""
+    cluster.create("t", replicas=1)
+    settings = {"p:linger.ms": 0, "p:acks": 1, "c:fetch.wait.max.ms": 500}
+    load("travel", cluster, "t", 3000, 1024, 1000, 100, **settings)
+    meter = Meter(cluster)
+    result = load("travel", cluster, "t", 5000, 1024, 1000, 100, **settings)
+    return {"end to end p50 ms": result["p50_ms"], "end to end p99 ms": result["p99_ms"], "CPU-s": meter.used_cpu_s()}
+
+
 # ---- being there ----
 
 def wait_idle(cluster):
-    """What the creation of topics leaves to do, new files to sync above all, is not idleness."""
+    """What the creation of topics leaves to do, new files to sync above all, is not idleness.
+
+    Some never rest: they are idle when a second has cost about as much as the one before it, and those before that.
+    """
+    costs = []
+
     def is_idle():
         meter = Meter(cluster)
         time.sleep(1)
-        return meter.used_cpu_s() < 0.02
+        costs.append(meter.used_cpu_s())
+        return costs[-1] < 0.01 or (len(costs) > 10 and costs[-1] > 0.9 * min(costs[:-3]))
     wait_for(is_idle, "an idle cluster")
 
 
+def idle_percent(cluster, seconds=10):
+    meter = Meter(cluster)
+    time.sleep(seconds)
+    return meter.used_cpu_s() * 100 / seconds
+
+
 def idle(cluster):
-    """nothing to do, 100 partitions on three nodes"""
+    """three nodes start, and have nothing to do with 100 partitions, then with 1,000"""
     cluster.create("t", partitions=100, replicas=3)
     wait_idle(cluster)
-    meter = Meter(cluster)
-    time.sleep(10)
-    return {"idle CPU % of a core": meter.used_cpu_s() * 10, "idle RSS MB": meter.memory_mb()}
+    figures = {"ready ms": cluster.started_ms, "idle CPU % of a core": idle_percent(cluster), "idle RSS MB": Meter(cluster).memory_mb()}
+    cluster.create("more", partitions=900, replicas=3)
+    wait_idle(cluster)
+    return {**figures, "1,000: idle CPU % of a core": idle_percent(cluster)}
+
+
+def many_partitions(cluster):
+    """10,000 partitions on one node"""
+    begin = time.monotonic()
+    cluster.create("t", partitions=10000, replicas=1)
+    check_stored(cluster, "t", 0)
+    figures = {"made in ms": (time.monotonic() - begin) * 1000}
+    wait_idle(cluster)
+    figures.update({"RSS MB": Meter(cluster).memory_mb(), "idle CPU % of a core": idle_percent(cluster)})
+    return {**figures, "restart ms": restarted_ms(cluster, lambda node: node.stop())}
 
 
 class Visitors:
@@ -256,17 +350,22 @@ class Visitors:
 
 
 def visitors(cluster):
-    """5,000 connections that say nothing"""
+    """10,000 connections that say nothing"""
     Visitors(cluster.nodes[1], 100).close()
     meter = Meter(cluster)
     before = meter.memory_mb()
-    guests = Visitors(cluster.nodes[1], 5000)
-    figures = {"RSS KB each": (meter.memory_mb() - before) * 1024 / 5000}
-    meter = Meter(cluster)
-    time.sleep(5)
-    figures["idle CPU % of a core"] = meter.used_cpu_s() * 20
+    guests = Visitors(cluster.nodes[1], 10000)
+    figures = {"RSS KB each": (meter.memory_mb() - before) * 1024 / 10000, "idle CPU % of a core": idle_percent(cluster, 5)}
     guests.close()
     return figures
+
+
+def wait_ready(cluster):
+    """As cluster.wait_ready(), which looks too seldom for who is ready within milliseconds."""
+    begin = time.monotonic()
+    while not all(node.answers() for node in cluster.nodes.values()) and time.monotonic() < begin + 1:
+        time.sleep(0.001)
+    cluster.wait_ready()
 
 
 def start(cluster):
@@ -282,7 +381,8 @@ def restarted_ms(cluster, end):
     end(node)
     begin = time.monotonic()
     node.start()
-    cluster.wait_ready()
+    wait_ready(cluster)
+    cluster.window = (begin, time.monotonic())
     return (time.monotonic() - begin) * 1000
 
 
@@ -292,8 +392,9 @@ def recovery(cluster):
     cluster.nodes[1].kill()
     begin = time.monotonic()
     cluster.nodes[1].start()
-    cluster.wait_ready()  # A client that is refused looks again after a second only.
+    wait_ready(cluster)  # A client that is refused looks again after a second only.
     load("produce", cluster, "t", 1, 100, 0, acks=1)
+    cluster.window = (begin, time.monotonic())
     return {"back after ms": (time.monotonic() - begin) * 1000}
 
 
@@ -349,13 +450,30 @@ def f1_hang(cluster):
     return gap(cluster, lambda cluster: cluster.leader("t").signal(signal.SIGSTOP), socket_timeout_ms=500)
 
 
+def without_controller(cluster, strike):
+    """Whoever asks may be sent to the victim: he tries again after half a second."""
+    cluster.create("before", replicas=3)
+    victim = cluster.controller()
+    others = ",".join(node.address for node in cluster.nodes.values() if node != victim)
+    strike(victim)
+    begin = time.monotonic()
+    command = ["timeout", "0.5", CAIRN, "topic", "create", "after", "--replication-factor", "1", "--bootstrap-server", others]
+
+    def is_made():
+        done = subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+        return done.returncode == 0 or "already exists" in done.stderr
+    wait_for(is_made, "a controller")
+    return {"gap ms": (time.monotonic() - begin) * 1000}
+
+
 def f2(cluster):
     """kill -9 of the active controller, until a topic can be made"""
-    cluster.create("before", replicas=3)
-    cluster.controller().kill()
-    begin = time.monotonic()
-    wait_for(lambda: cluster.run("topic", "create", "after", "--replication-factor", 2).returncode == 0, "a controller")
-    return {"gap ms": (time.monotonic() - begin) * 1000}
+    return without_controller(cluster, lambda node: node.kill())
+
+
+def f2_hang(cluster):
+    """the active controller hangs (SIGSTOP), until a topic can be made"""
+    return without_controller(cluster, lambda node: node.signal(signal.SIGSTOP))
 
 
 def f3(cluster):
@@ -398,6 +516,11 @@ def with_tls(cluster):
     cluster.client = {"security.protocol": "ssl", "ssl.ca.location": os.path.join(keys, "ca.crt")}
 
 
+def with_groups(cluster):
+    """Alone, Apache Kafka has no coordinator otherwise."""
+    cluster.settings["offsets.topic.replication.factor"] = 1
+
+
 def with_usual_cleaning(cluster):
     """Three looks for old segments a second are for logs that flow."""
     del cluster.settings["log.retention.check.interval.ms"]
@@ -414,22 +537,29 @@ WORKLOADS = {
     "S1": Workload(start),
     "M1": Workload(idle, 3, prepare=with_usual_cleaning),
     "N1": Workload(visitors),
+    "N2": Workload(many_partitions, prepare=with_usual_cleaning),
     "P1": Workload(p1_large),
     "P1s": Workload(p1_small),
     "P1t": Workload(p1_tiny),
+    "P1f": Workload(p1_fat),
     "P2": Workload(p2),
     "P3": Workload(p3_large, 3),
     "P3s": Workload(p3_small, 3),
+    "P3w": Workload(p3_wide, 3),
     "P4": Workload(p4),
+    "P4z": Workload(p4_small),
     "P5": Workload(p5, prepare=with_tls),
     "P6": Workload(p6, 3),
     "P7": Workload(p7),
     "P8": Workload(p8),
+    "J1": Workload(j1, prepare=with_groups),
+    "E1": Workload(e1, 3),
     "C1": Workload(c1),
     "C2": Workload(c2),
     "L1": Workload(l1_one),
     "L1r": Workload(l1_all, 3),
     "L1f": Workload(l1_fast, 3, alone=True),
+    "L2": Workload(l2),
     "G1": Workload(groups, 3),
     "R1": Workload(recovery),
     "F1": Workload(f1, 3),
@@ -437,5 +567,6 @@ WORKLOADS = {
     "F1b": Workload(f1_both, 3),
     "F1h": Workload(f1_hang, 3),
     "F2": Workload(f2, 3),
+    "F2h": Workload(f2_hang, 3),
     "F3": Workload(f3, 3),
 }

@@ -69,6 +69,10 @@ class Node:
         return self.start(listeners="PLAINTEXT://:%d,CONTROLLER://%s:%d" % (self.port, self.host, CONTROLLER_PORT))
 
     def start(self, **settings):
+        return self.launch(self.configure(**settings))
+
+    def configure(self, **settings):
+        """Writes its server.properties; yields the command that starts it."""
         os.makedirs(self.directory, exist_ok=True)
         properties = {
             "node.id": self.id,
@@ -88,8 +92,11 @@ class Node:
         path = os.path.join(self.directory, "server.properties")
         with open(path, "w") as file:
             file.writelines("%s=%s\n" % item for item in properties.items())
+        return self.command(path)
+
+    def launch(self, command):
         log = open(os.path.join(self.directory, "log"), "a")
-        self.process = subprocess.Popen(self.command(path), stdout=log, stderr=log, stdin=subprocess.DEVNULL,
+        self.process = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
                                         env={**os.environ, **self.cluster.environment})
         log.close()
         return self

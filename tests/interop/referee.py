@@ -10,8 +10,8 @@ from jvm import FLAGS, class_path
 class KafkaNode(Node):
     flags = FLAGS
 
-    def start(self, **settings):
-        return super().start(**{"controller.listener.names": "CONTROLLER", "log.cleaner.dedupe.buffer.size": 4 << 20, **settings})
+    def configure(self, **settings):
+        return super().configure(**{"controller.listener.names": "CONTROLLER", "log.cleaner.dedupe.buffer.size": 4 << 20, **settings})
 
     def command(self, properties):
         java = ["java", *self.flags, "-cp", class_path(hosted=False)]
@@ -35,8 +35,8 @@ class SwiftKafkaNode(KafkaNode):
     flags = ["-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
              "-XX:+ExplicitGCInvokesConcurrent", "-Xmx1g", "-Xms1g", *FLAGS[-1:]]
 
-    def start(self, **settings):
-        return super().start(**{"log.initial.task.delay.ms": 500, **settings})  # It cleans up from the beginning, as ours does.
+    def configure(self, **settings):
+        return super().configure(**{"log.initial.task.delay.ms": 500, **settings})  # It cleans up from the beginning, as ours does.
 
 
 class SwiftKafkaCluster(KafkaCluster):
