@@ -185,15 +185,27 @@ static void note_role(struct quorum *quorum)
     timer_cancel(&quorum->node->timers, &quorum->fetch_timer); /* The pause was for the last leader... */
     quorum->fetching = NULL; /* ...and so was the question: if he hangs, it would hold up the next one. */
     quorum->incoming = NULL;
+    quorum->change_due = raft->role == RAFT_LEADER;
     if (raft->role == RAFT_LEADER) {
         quorum->controller_due = true;
         map_free(&quorum->known);
-        if (has_bug(BUG_LEADER_TIDIES) && raft->high_watermark > 0 &&
-            plog_cut_end(quorum->log, raft->high_watermark))
-            return;
-        append_leader_change(quorum);
     }
     channel_follow(quorum->node);
+}
+
+/*
+ * The only voter leads without having asked anybody, and so before its epoch is written down. After a power
+ * failure it would take that epoch again, and write other records in it (R4).
+ */
+static void begin_epoch(struct quorum *quorum)
+{
+    int64_t watermark = quorum->raft.high_watermark;
+    if (!quorum->change_due || !quorum_keeps_its_word(quorum))
+        return;
+    quorum->change_due = false;
+    if (has_bug(BUG_LEADER_TIDIES) && watermark > 0 && plog_cut_end(quorum->log, watermark))
+        return;
+    append_leader_change(quorum);
 }
 
 enum err quorum_replay(struct image *image, const struct record_batch *batch,
@@ -412,6 +424,7 @@ void quorum_settle(struct quorum *quorum)
     struct raft *raft = &quorum->raft;
     quorum_scrub_settle(quorum);
     note_role(quorum);
+    begin_epoch(quorum);
     if (!quorum_keeps_its_word(quorum))
         return;
     voters_complete(quorum);

@@ -85,6 +85,7 @@ struct quorum {
     int32_t seen_epoch;
     int64_t seen_watermark, seen_end;
     bool flushing, controller_due;
+    bool change_due;           /* It leads, and the first record of its epoch is still to be written. */
     struct fetching *fetching; /* The question for records that counts; NULL: none is under way. */
     struct map known;          /* Node id -> the watermark that it has heard of, plus one. */
     int64_t saved_flush;       /* What the state file says is on the platter. */
