@@ -290,25 +290,45 @@ def test_replicas_move_between_disks_under_load(clusters):
         cluster.wait_in_sync("t")
 
 
-def test_a_move_that_is_under_way_shows_and_can_be_called_back(clusters, layer):
+def test_a_move_that_is_under_way_shows_and_can_be_called_back(clusters):
+    rate = "replica.alter.log.dirs.io.max.bytes.per.second"
+    cluster = clusters(nodes=1, disks=2)
+    cluster.create("t", segment_bytes=2000)
+    node = cluster.nodes[1]
+    writer = Writer(cluster, "t", batch_num_messages=10)
+    write_to_all(writer, 1, 1000, "x")
+    writer.finish()
+    home = home_of(node, "t")
+    other = next(disk for disk in node.disks if disk != home)
+    size = describe_dirs(node, "t")[home][0]
+    cluster.cairn("config", "set", rate + "=1", "--broker", 1)  # One piece is copied, and no more for half an hour.
+    assert move_replica(node, "t", other) == 0
+    wait_for(lambda: describe_dirs(node, "t")[other][0] > 0, "the first piece")
+    there = describe_dirs(node, "t")
+    assert there[home] == (size, 0, False) and there[other][0] <= 2000 and 0 < there[other][1] < 1000 and there[other][2]
+    assert move_replica(node, "t", home) == 0
+    assert describe_dirs(node, "t") == {home: (size, 0, False)}
+    assert move_replica(node, "t", other) == 0
+    assert describe_dirs(node, "t") == {home: (size, 0, False), other: (0, 1000, True)}
+    cluster.cairn("config", "unset", rate, "--broker", 1)
+    wait_for(lambda: describe_dirs(node, "t") == {other: (size, 0, False)}, "the move")
+    check_complete(cluster, "t", writer)
+
+
+def test_a_move_to_a_full_disk_is_given_up(clusters, layer):
     cluster = clusters(nodes=1, disks=2, environment=layer)
     cluster.create("t")
     node = cluster.nodes[1]
     writer = Writer(cluster, "t")
     write_to_all(writer, 1, 1000, "x")
     writer.finish()
-    home = home_of(node, "t")
-    other = next(disk for disk in node.disks if disk != home)
-    break_disk(other, "little")  # There is no room yet.
+    before = describe_dirs(node, "t")
+    other = next(disk for disk in node.disks if disk != home_of(node, "t"))
+    break_disk(other, "little")
     wait_for(lambda: "a disk is full" in node.log(), "the broker to look")
     assert move_replica(node, "t", other) == 0
-    size = describe_dirs(node, "t")[home][0]
-    assert describe_dirs(node, "t") == {home: (size, 0, False), other: (0, 1000, True)}
-    assert move_replica(node, "t", home) == 0
-    assert describe_dirs(node, "t") == {home: (size, 0, False)}
-    assert move_replica(node, "t", other) == 0
-    mend_disk(other)
-    wait_for(lambda: describe_dirs(node, "t") == {other: (size, 0, False)}, "the move")
+    wait_for(lambda: "cannot move a replica; it stays where it is" in node.log(), "the move to end")
+    assert describe_dirs(node, "t") == before
     check_complete(cluster, "t", writer)
 
 

@@ -47,7 +47,8 @@ def test_takers_get_everything_while_leaders_die(cluster, takers):
 
     for victim in list(cluster.nodes.values()):
         for alive in True, False:
-            cluster.cairn("produce", "t", text="".join("%d\n" % number for number in range(sent, sent + 500)))
+            # With keys, or chance may leave a partition without records.
+            cluster.cairn("produce", "t", "--key-separator", ":", text="".join("%d:%d\n" % (n, n) for n in range(sent, sent + 500)))
             sent += 500
             if alive:
                 victim.kill()
