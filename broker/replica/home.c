@@ -125,12 +125,10 @@ static enum err make_way(struct partition *partition, const char *name)
         }
         if (left)
             partition_remove(left);
-        else
-            replicas_set_aside(replicas, dir, name, err != OK);
-        /* If it would not go, its records must not pass for those of this topic (M5). */
-        err = dir == partition->dir ? dir->disk->ops->list(dir->disk, path, skip_name, NULL) : ERR_MISSING;
-        if (err != ERR_MISSING)
-            return err ? err : ERR_IO;
+        bool gone = left && dir->disk->ops->list(dir->disk, path, skip_name, NULL) == ERR_MISSING;
+        err = gone ? OK : replicas_set_aside(replicas, dir, name, err != OK);
+        if (err && dir == partition->dir) /* Its records must not pass for those of this topic (M5). */
+            return err_may_pass(err) ? err : ERR_IO;
     }
     return OK;
 }
@@ -209,7 +207,7 @@ void partition_close(struct partition *partition)
 }
 
 /* Out of the way first, so that no restart finds it; the bytes go later. */
-void replicas_set_aside(struct replicas *replicas, struct log_dir *dir, const char *name, bool keep)
+enum err replicas_set_aside(struct replicas *replicas, struct log_dir *dir, const char *name, bool keep)
 {
     char from[SEGMENT_PATH_MAX], to[SEGMENT_PATH_MAX];
     uint64_t random;
@@ -227,6 +225,7 @@ void replicas_set_aside(struct replicas *replicas, struct log_dir *dir, const ch
     else
         replicas_remove_later(replicas, to,
                               broker_setting_int(replicas->settings, "log.segment.delete.delay.ms"));
+    return err;
 }
 
 /*

@@ -189,7 +189,7 @@ enum err partition_open_log(struct partition *partition);
 void partition_begin_log(struct partition *partition, bool anew);
 void partition_remove(struct partition *partition); /* With its records. */
 /* Out of the way first, so that no restart finds it; the bytes go later, unless they are kept. */
-void replicas_set_aside(struct replicas *replicas, struct log_dir *dir, const char *name, bool keep);
+enum err replicas_set_aside(struct replicas *replicas, struct log_dir *dir, const char *name, bool keep);
 /* move.c: replicas change their directory. */
 void partition_start_move(struct partition *partition, struct log_dir *dir); /* Its own: ends another move. */
 void partition_stop_move(struct partition *partition);
