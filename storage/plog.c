@@ -299,7 +299,16 @@ void plog_note_aborted(struct plog *log, struct segment *segment, const struct e
     }
     vec_push(&segment->aborted, ((struct aborted_txn){ended->producer_id, ended->first_offset,
                                                       ended->last_offset, ended->stable_offset}));
-    plog_save_aborted(log, segment);
+    if (segment->aborted_unsaved) /* All of the list is written when the log catches up. */
+        return;
+    err = segment_append_aborted(segment);
+    segment->aborted_unsaved = err != OK;
+    log->behind = err ? err : log->behind;
+    for (size_t i = 0; i < log->dirty.count; i++)
+        if (log->dirty.items[i] == segment->aborted_file)
+            return;
+    if (!err)
+        vec_push(&log->dirty, file_ref(segment->aborted_file));
 }
 
 /* ---- appending ---- */

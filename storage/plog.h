@@ -175,7 +175,8 @@ struct plog_flush {
 /* `active`: the segment that is being written as well; otherwise what was completed before it. */
 void plog_flush_begin(struct plog *log, struct plog_flush *flush, bool active);
 void plog_flush_work(struct plog_flush *flush);
-void plog_flush_end(struct plog *log, struct plog_flush *flush); /* `log` may be NULL: it is gone. */
+void plog_flush_end(struct plog *log, struct plog_flush *flush);  /* `log` may be NULL: it is gone. */
+NODISCARD enum err plog_flush_now(struct plog *log, bool active); /* All three, on this thread. */
 
 int64_t plog_size(const struct plog *log); /* Bytes in all segments. */
 /* Descriptors are scarce, and so is memory: what nobody used since the last call is closed and forgotten. */

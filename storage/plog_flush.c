@@ -102,6 +102,16 @@ void plog_flush_work(struct plog_flush *flush)
         flush->err = plog_sync_parent(flush->disk, flush->dir);
 }
 
+enum err plog_flush_now(struct plog *log, bool active)
+{
+    struct plog_flush flush;
+    plog_flush_begin(log, &flush, active);
+    plog_flush_work(&flush);
+    enum err err = flush.err;
+    plog_flush_end(log, &flush);
+    return err;
+}
+
 void plog_flush_end(struct plog *log, struct plog_flush *flush)
 {
     for (size_t i = 0; i < flush->files.count; i++)

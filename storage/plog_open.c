@@ -333,7 +333,7 @@ static enum err find_records(struct plog *log, const struct plog_how *how, int64
 
 /*
  * Who removes indexes, as one does when Kafka complains of them, takes the lists of aborted transactions
- * along. Most segments have none, so only the missing .index tells: it is written again after them.
+ * along. Most segments have none, so only the missing .index tells: it is written again when they are safe.
  */
 static enum err restore_indexes(struct plog *log, int64_t bare, int64_t index_from)
 {
@@ -345,12 +345,17 @@ static enum err restore_indexes(struct plog *log, int64_t bare, int64_t index_fr
         log->segments.items[i]->aborted.count = 0;
     }
     enum err err = plog_replay_producers(log, log->end_offset, bare, &log->producers);
+    log->names_unsynced = true;
+    if (!err)
+        err = plog_flush_now(log, false);
     for (size_t i = first; !err && i < log->segments.count && log->segments.items[i]->base < index_from;
          i++) {
         struct segment *segment = log->segments.items[i];
         err = segment_load_index(segment, log->config.index_interval_bytes);
         if (!err && !segment->index_saved)
             err = plog_save_index(log, segment);
+        if (!err) /* Or all logs together would hold more descriptors than there are. */
+            err = plog_flush_now(log, false);
     }
     return err;
 }

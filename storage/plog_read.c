@@ -319,8 +319,7 @@ void plog_close_idle(struct plog *log)
     for (size_t i = 0; i < log->segments.count; i++) {
         struct segment *segment = log->segments.items[i];
         if (!segment->used) {
-            file_unref(segment->file);
-            segment->file = NULL;
+            segment_close_files(segment);
             if (segment != plog_active(log))
                 forget_index(log, segment);
         }

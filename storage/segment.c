@@ -23,9 +23,16 @@ struct segment *segment_new(struct disk *disk, const char *dir, int64_t base)
     return segment;
 }
 
-void segment_free(struct segment *segment)
+void segment_close_files(struct segment *segment)
 {
     file_unref(segment->file);
+    file_unref(segment->aborted_file);
+    segment->file = segment->aborted_file = NULL;
+}
+
+void segment_free(struct segment *segment)
+{
+    segment_close_files(segment);
     vec_free(&segment->index);
     vec_free(&segment->times);
     vec_free(&segment->aborted);
@@ -440,16 +447,37 @@ enum err segment_load_aborted(struct segment *segment)
     return segment->aborted_loaded ? OK : err;
 }
 
+static void put_aborted(const struct aborted_txn *txn, struct buf *out)
+{
+    buf_put_u16(out, 0);
+    buf_put_u64(out, (uint64_t)txn->producer_id);
+    buf_put_u64(out, (uint64_t)txn->first_offset);
+    buf_put_u64(out, (uint64_t)txn->last_offset);
+    buf_put_u64(out, (uint64_t)txn->stable_offset);
+}
+
 void segment_put_aborted(const struct segment *segment, struct buf *out)
 {
-    for (size_t i = 0; i < segment->aborted.count; i++) {
-        const struct aborted_txn *txn = &segment->aborted.items[i];
-        buf_put_u16(out, 0);
-        buf_put_u64(out, (uint64_t)txn->producer_id);
-        buf_put_u64(out, (uint64_t)txn->first_offset);
-        buf_put_u64(out, (uint64_t)txn->last_offset);
-        buf_put_u64(out, (uint64_t)txn->stable_offset);
-    }
+    for (size_t i = 0; i < segment->aborted.count; i++)
+        put_aborted(&segment->aborted.items[i], out);
+}
+
+enum err segment_append_aborted(struct segment *segment)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct buf bytes = {0};
+    segment_path(segment, ".txnindex", path);
+    enum err err = segment->aborted_file
+                       ? OK
+                       : segment->disk->ops->open(segment->disk, path, FILE_CREATE, &segment->aborted_file);
+    if (err)
+        return err;
+    struct file *file = segment->aborted_file;
+    put_aborted(&vec_last(&segment->aborted), &bytes);
+    err =
+        file->ops->write(file, (int64_t)(segment->aborted.count - 1) * ABORTED_ENTRY, bytes.data, bytes.size);
+    buf_free(&bytes);
+    return err;
 }
 
 enum err segment_save_aborted(struct segment *segment, struct file **file)

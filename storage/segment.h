@@ -39,9 +39,10 @@ struct segment {
     char *path; /* Of the .log file; the others differ in their ending. */
     int64_t base;
     int64_t size;
-    struct file *file;     /* NULL: not open. */
-    bool used;             /* Since plog_close_idle() last looked. */
-    int64_t max_timestamp; /* -1: no record has one. */
+    struct file *file;         /* NULL: not open. */
+    struct file *aborted_file; /* Its .txnindex, while that is added to. */
+    bool used;                 /* Since plog_close_idle() last looked. */
+    int64_t max_timestamp;     /* -1: no record has one. */
     int64_t max_timestamp_offset;
     int64_t first_timestamp; /* Of the first batch; -1: none. Known once it is indexed. */
     int64_t begun_ms;        /* When this process first wrote to it, by the monotonic clock, plus one. */
@@ -100,6 +101,9 @@ NODISCARD enum err segment_save_index(struct segment *segment, struct file **ind
 
 NODISCARD enum err segment_load_aborted(struct segment *segment);
 NODISCARD enum err segment_save_aborted(struct segment *segment, struct file **file);
+/* Adds the last one to segment->aborted_file, which must have all the others. */
+NODISCARD enum err segment_append_aborted(struct segment *segment);
+void segment_close_files(struct segment *segment); /* They are opened again when they are needed. */
 
 /* What the three files consist of. */
 void segment_put_index(const struct segment *segment, struct buf *out);

@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 enum { PIECE_BYTES = 1024 * 1024, AGAIN_MS = 1000 };
+enum { DIRTY_MOST = 16 }; /* Files: each holds a descriptor until it is flushed. */
 
 struct move {
     struct job job;              /* First. */
@@ -24,6 +25,7 @@ struct move {
     struct plog *log;
     struct timer timer;
     bool working, begun;
+    bool level;    /* The flush under way began when it had all records. */
     bool flushed;  /* All but the last few records are on the platter. */
     uint32_t cuts; /* Of the first log, when this one began. */
     struct plog_slice slice;
@@ -136,7 +138,9 @@ static void done(struct job *job)
         return;
     }
     enum err err = !file ? move->flush.err : still_good ? take_piece(move) : OK;
-    move->flushed |= !file && !err;
+    move->flushed |= !file && !err && move->level;
+    if (!file && !err)
+        plog_close_files(move->log);
     if (err)
         fail(move, move->dir, err);
     else
@@ -157,14 +161,7 @@ static enum err finish_log(struct move *move)
     enum err err = plog_save(to);
     to->producers = producers;
     to->epochs = epochs;
-    if (err)
-        return err;
-    struct plog_flush flush;
-    plog_flush_begin(to, &flush, true);
-    plog_flush_work(&flush); /* Here and now: it is little. */
-    err = flush.err;
-    plog_flush_end(to, &flush);
-    return err;
+    return err ? err : plog_flush_now(to, true); /* It is little. */
 }
 
 static void finish(struct move *move)
@@ -238,14 +235,15 @@ static void go_on(struct move *move)
         move->cuts = from->cuts;
         err = plog_restart(to, from->start_offset);
     }
+    move->level = to->end_offset >= from->end_offset;
     if (err) {
         fail(move, move->dir, err);
-    } else if (to->end_offset < from->end_offset) {
+    } else if (!move->level && to->dirty.count <= DIRTY_MOST) {
         err = read_piece(move);
         if (err)
             fail(move, move->partition->dir, err);
-    } else if (!move->flushed) {
-        plog_flush_begin(to, &move->flush, true);
+    } else if (!move->level || !move->flushed) {
+        plog_flush_begin(to, &move->flush, move->level);
         submit(move);
     } else {
         finish(move);

@@ -272,3 +272,36 @@ Test(move, is_given_up_where_there_is_no_room)
     cr_expect_eq(count_key(partition->log, 'b'), 1);
     end();
 }
+
+Test(move, of_many_segments_holds_few_descriptors)
+{
+    enum { SEGMENTS = 200 };
+    struct log_dir *next;
+    struct partition *partition = begin(&next);
+    size_t most = 0;
+    partition->log->config.segment_bytes = 100;
+    for (int i = 0; i < SEGMENTS; i++) {
+        struct batch_writer writer = {0};
+        struct batch_meta meta = BATCH_META_NONE;
+        struct buf batch = {0};
+        meta.base_offset = i;
+        meta.leader_epoch = 1;
+        batch_add(&writer, &(struct record_data){.key = {NULL, -1}, .value = {(uint8_t *)"value", 5}});
+        batch_finish(&writer, &meta, &batch);
+        cr_assert_eq(plog_append(partition->log, batch.data, batch.size, 1), OK);
+        buf_free(&writer.records);
+        buf_free(&batch);
+    }
+    partition_start_move(partition, next);
+    for (size_t i = 0; i < jobs.count; i++) {
+        const struct plog *copy = partition_moving_to(partition, next);
+        struct job *job = jobs.items[i];
+        most = copy && copy->dirty.count > most ? copy->dirty.count : most;
+        job->work(job);
+        job->done(job);
+    }
+    cr_expect_eq(partition->dir, next);
+    cr_expect_eq(partition->log->segments.count, SEGMENTS);
+    cr_expect(most > 0 && most < 30, "%zu", most);
+    end();
+}

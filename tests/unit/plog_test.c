@@ -486,6 +486,7 @@ Test(plog, a_piece_comes_with_its_own_aborted_transactions)
     cr_assert_eq(open_log(disk, 0, false, &log), OK);
     for (int64_t id = 1; id <= COUNT; id++)
         abort_transaction(log, id);
+    cr_expect_leq(log->dirty.count, 5 * log->segments.count, "each abort holds a descriptor");
     for (int64_t offset = 0; offset < log->end_offset; offset += 7) {
         struct plog_slice slice;
         aborted_list aborted = {0};
