@@ -65,3 +65,12 @@ void epochs_free(struct epochs *epochs)
 {
     vec_free(&epochs->list);
 }
+
+bool epochs_eq(const struct epochs *a, const struct epochs *b)
+{
+    bool same = a->list.count == b->list.count;
+    for (size_t i = 0; same && i < a->list.count; i++)
+        same = a->list.items[i].epoch == b->list.items[i].epoch &&
+               a->list.items[i].offset == b->list.items[i].offset;
+    return same;
+}

@@ -38,6 +38,7 @@ bool epochs_cut_end(struct epochs *epochs, int64_t end);        /* true: somethi
 /* The last one that begins there or before stays as it is: of which epoch the deleted records were still
  * counts. */
 bool epochs_cut_start(struct epochs *epochs, int64_t start);
+bool epochs_eq(const struct epochs *a, const struct epochs *b);
 void epochs_free(struct epochs *epochs);
 
 #endif

@@ -289,10 +289,8 @@ static void settle_epochs(struct plog *log, struct epochs *listed, bool have_fil
 {
     log->epochs_stale = epochs_cut_end(&log->epochs, log->end_offset);
     log->epochs_stale |= epochs_cut_end(listed, log->end_offset) || !have_file;
-    size_t count = listed->list.count, size = count * sizeof listed->list.items[0];
     bool has_records = log->end_offset > log->segments.items[0]->base;
-    log->epochs_unsaved = (!have_file && has_records) || count != log->epochs.list.count ||
-                          (count && memcmp(listed->list.items, log->epochs.list.items, size) != 0);
+    log->epochs_unsaved = (!have_file && has_records) || !epochs_eq(listed, &log->epochs);
 }
 
 /*
