@@ -275,8 +275,11 @@ void platter_restart(struct world *world, const struct machine *machine)
     for (size_t i = 0; i < platter->logs.count; i++)
         vec_push(&platter->former, platter->logs.items[i]);
     /* In a turn that nobody saw it may have dropped all its records, as the leader's begin behind them. */
-    if (machine->blown && world->plan.trim)
-        platter->former.count = 0;
+    for (size_t i = 0; machine->blown && i < platter->former.count; i++) {
+        const char *topic = truth_topic(world, platter->former.items[i].place);
+        if (world->plan.trim || (topic && strcmp(topic, "__share_group_state") == 0))
+            platter->former.items[i].log = NULL;
+    }
     platter->logs.count = 0;
     platter->metadata.log = NULL;
 }
