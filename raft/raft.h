@@ -109,7 +109,8 @@ struct raft {
     int32_t silent_id;
     int64_t silent_ms;
     int32_t failed_elections;
-    int64_t forming_ms; /* Since when this node is looking for the others. */
+    int32_t yielded_epoch; /* The last one in which it has let another ask first. */
+    int64_t forming_ms;    /* Since when this node is looking for the others. */
     /* The last set of voters is without this node, and may not be committed: the one before may need it yet.
      */
     bool leaving;

@@ -20,6 +20,26 @@ static bool may_stand(struct raft *raft, const struct raft_vote *vote)
     return voter && (uuid_is_zero(voter->directory) || uuid_eq(voter->directory, vote->directory));
 }
 
+/*
+ * Followers have heard their leader last at the same time, so they ask at the same time. If both went on,
+ * each would vote for himself. So who has said yes gives the other a moment; of two that ask, the one with
+ * less, or else with the higher number. Only once in an epoch: the other may hear no answers. And never in
+ * epoch 0, where he may only look who is there (formation.c).
+ */
+static void give_way(struct raft *raft, int64_t now_ms, const struct raft_vote *vote)
+{
+    bool level = vote->last_epoch == raft_last_epoch(raft) && vote->last_offset == raft_last_offset(raft);
+    bool asks = raft->role == RAFT_PROSPECTIVE;
+    int64_t until_ms = now_ms + raft->config.election_ms / 2;
+    if (raft->durable.epoch <= raft->yielded_epoch || (asks && level && vote->id > raft->config.node_id))
+        return;
+    raft->yielded_epoch = raft->durable.epoch;
+    if (asks)
+        raft_become(raft, RAFT_UNATTACHED, raft->durable.epoch, -1, now_ms);
+    if (asks || raft->deadline_ms < until_ms)
+        raft->deadline_ms = until_ms;
+}
+
 enum raft_verdict raft_on_vote(struct raft *raft, int64_t now_ms, const struct raft_vote *vote, bool *granted)
 {
     *granted = false;
@@ -49,6 +69,8 @@ enum raft_verdict raft_on_vote(struct raft *raft, int64_t now_ms, const struct r
     if (vote->pre_vote) {
         *granted =
             (has_bug(BUG_FICKLE_FOLLOWER) ? raft->role != RAFT_LEADER : !led) && has_enough(raft, vote);
+        if (*granted)
+            give_way(raft, now_ms, vote);
         return RAFT_OK;
     }
     if (vote->epoch > raft->durable.epoch)

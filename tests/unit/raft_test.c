@@ -339,6 +339,38 @@ Test(raft, who_was_counted_in_counts_nobody_in_from_hearsay)
     raft_free(&raft);
 }
 
+Test(raft, of_two_that_ask_at_the_same_time_one_gives_way)
+{
+    static const struct {
+        int32_t id;
+        int64_t last_offset;
+        enum raft_role role;
+    } cases[] = {
+        {0, 10, RAFT_UNATTACHED}, {2, 10, RAFT_CANDIDATE}, {2, 11, RAFT_UNATTACHED}, {0, 9, RAFT_CANDIDATE}};
+    struct raft raft = {0};
+    for (size_t i = 0; i < countof(cases); i++) {
+        begin(&raft, (struct setup){5, 4, 10, 0});
+        raft_campaign(&raft, 90, true);
+        ask(&raft, cases[i].id, 5, 4, cases[i].last_offset, true);
+        raft_on_vote_reply(&raft, 110, 3, 5, true, true);
+        cr_expect_eq(raft.role, cases[i].role, "case %zu", i);
+    }
+    raft_free(&raft);
+}
+
+/* He may be one whom no answer reaches. */
+Test(raft, who_has_said_yes_waits_for_the_other_but_only_once)
+{
+    struct raft raft = {0};
+    begin(&raft, (struct setup){5, 4, 10, 0});
+    for (int i = 0; i < 2; i++) {
+        raft.deadline_ms = 101;
+        cr_assert(ask(&raft, 2, 5, 4, 10, true));
+        cr_expect_eq(raft.deadline_ms, i ? 101 : 100 + ELECTION_MS / 2);
+    }
+    raft_free(&raft);
+}
+
 /* Nobody else can tell it, and as long as it is not written down any disk would pass for this one. */
 Test(raft, a_leader_names_its_own_directory_where_the_founder_did_not)
 {
