@@ -101,11 +101,14 @@ static enum err open_log(struct quorum *quorum, int64_t recovery_point)
                            .recovery_point = recovery_point,
                            .start_offset = quorum->snapshot.offset};
     enum err err = plog_open(&how, &quorum->log);
+    if (err)
+        return err;
     /* A crash has left the log that a leader's snapshot was to replace: nobody committed what it has beyond.
-     */
-    if (!err && quorum->log->end_offset > quorum->snapshot.offset &&
-        epochs_last(&quorum->log->epochs) < quorum->snapshot.epoch)
-        err = plog_restart(quorum->log, quorum->snapshot.offset);
+     * One that begins later belongs to a snapshot that could not be read. */
+    struct plog *log = quorum->log;
+    bool follows = log->start_offset == quorum->snapshot.offset && log->end_offset > log->start_offset;
+    if (follows && epochs_last(&log->epochs) < quorum->snapshot.epoch)
+        err = plog_restart(log, quorum->snapshot.offset);
     return err;
 }
 
