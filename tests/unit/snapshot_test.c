@@ -255,6 +255,37 @@ Test(snapshot, is_not_followed_by_records_of_an_earlier_epoch, .timeout = 30)
     lab_end();
 }
 
+static enum err (*rename_file)(struct disk *disk, const char *from, const char *to);
+static char latest[SEGMENT_PATH_MAX];
+static bool set_aside;
+
+static enum err watch_renames(struct disk *disk, const char *from, const char *to)
+{
+    if (text_ends_with(to, ".checkpoint"))
+        snprintf(latest, sizeof latest, "%s", to);
+    set_aside |= text_ends_with(to, ".checkpoint.damaged");
+    return rename_file(disk, from, to);
+}
+
+/* Or it would go on without anything that it has confirmed, and with its vote. */
+Test(snapshot, that_is_damaged_counts_as_a_loss_though_the_log_behind_it_is_empty, .timeout = 30)
+{
+    lab_begin_with(3, "metadata.log.max.record.bytes.between.snapshots=1\n");
+    struct disk *disk = lab_disk(3);
+    struct disk_ops ops = *disk->ops;
+    rename_file = ops.rename;
+    ops.rename = watch_renames;
+    disk->ops = &ops;
+    create_late();
+    lab_wait_ms(WAIT_MS);
+    lab_kill(3);
+    struct buf *bytes = lab_file(3, latest);
+    bytes->data[bytes->size - 1] ^= 1;
+    lab_start(3);
+    cr_expect(set_aside);
+    lab_end();
+}
+
 static struct image *image_with(const char *topic, uint8_t id)
 {
     struct image *image = image_new();
