@@ -281,6 +281,8 @@ Test(snapshot, that_is_damaged_counts_as_a_loss_though_the_log_behind_it_is_empt
     lab_kill(3);
     struct buf *bytes = lab_file(3, latest);
     bytes->data[bytes->size - 1] ^= 1;
+    struct buf *epochs = lab_file(3, "/data/__cluster_metadata-0/leader-epoch-checkpoint");
+    epochs->size = 0; /* As after a power failure. */
     lab_start(3);
     cr_expect(set_aside);
     lab_end();
