@@ -44,15 +44,17 @@ static int32_t first_able(const struct controller *controller, const struct meta
 }
 
 /*
- * Who was the last to have everything, of those that did not come back with new disks? Nothing was committed
- * since the first of them left (KIP-966). For this one the others wait.
+ * Who was the last to have everything, of those that came back with a log that they can use? Nothing was
+ * committed since the first of them left (KIP-966). For this one the others wait.
  */
 static int32_t last_known(const struct controller *controller, const struct meta_partition *partition)
 {
-    int32_t i = partition->last_eligible.count - 1;
-    while (i >= 0 && has_too_little(controller, partition, partition->last_eligible.ids[i]))
-        i--;
-    return i >= 0 ? partition->last_eligible.ids[i] : -1;
+    for (int32_t i = partition->last_eligible.count - 1; i >= 0; i--) {
+        int32_t id = partition->last_eligible.ids[i];
+        if (!ids_has(&partition->offline, id) && !has_too_little(controller, partition, id))
+            return id;
+    }
+    return -1;
 }
 
 static void lead_alone(struct meta_partition *next, int32_t leader, bool recovering)

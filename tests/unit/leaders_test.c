@@ -356,6 +356,25 @@ Test(leaders, have_all_again_when_their_disk_is_back)
     cluster_end();
 }
 
+/* Who is the last of those that crashed together is only a matter of who registers last. */
+Test(leaders, that_crashed_together_do_not_wait_for_one_whose_log_is_damaged)
+{
+    cluster_begin(3, NULL);
+    cluster_create_t(1, 3);
+    cr_assert_eq(cluster_config(RESOURCE_TOPIC, "t", "min.insync.replicas", CONFIG_SET, "2"), KE_NONE);
+    for (int32_t id = 1; id <= 3; id++) {
+        controller_fence(cluster.controller, id, "it has crashed");
+        cluster_start(id, NULL, -1);
+    }
+    cluster_disk(3, 0, DIRECTORY_UNREADABLE);
+    cluster_beat(1, false);
+    cluster_beat(3, false);
+    cr_expect_eq(cluster_partition(0)->leader, -1, "records were committed without the first one");
+    cluster_beat(2, false);
+    cr_expect_eq(cluster_partition(0)->leader, 2);
+    cluster_end();
+}
+
 Test(leaders, with_new_disks_go_on_if_nobody_has_anything)
 {
     cluster_begin(2, NULL);
