@@ -97,7 +97,8 @@ void raft_set_voters(struct raft *raft, const struct raft_voter *voters, size_t 
     }
     vec_free(&raft->voters);
     memcpy(&raft->voters, &next.voters, sizeof raft->voters);
-    raft->leaving = counted && !raft_is_voter(raft);
+    /* Where another disk has its number, that it was voted out is committed: one change comes at a time. */
+    raft->leaving = counted && !raft_voter_of(raft, raft->config.node_id);
     size_t kept = 0;
     for (size_t i = 0; i < raft->observers.count; i++)
         if (!raft_voter_of(raft, raft->observers.items[i].id))

@@ -96,7 +96,8 @@ static void lead(struct raft *raft, int64_t now_ms)
     for (size_t i = 0; i < raft->voters.count; i++) {
         struct raft_voter *voter = &raft->voters.items[i];
         bool self = voter->id == raft->config.node_id;
-        if (self) /* Others tell theirs when they fetch, if the quorum was founded without it. */
+        if (self &&
+            uuid_is_zero(voter->directory)) /* The founder did not know it. Others tell by fetching. */
             voter->directory = raft->config.directory;
         voter->end_offset = self ? raft->flushed_offset : -1;
         voter->fetched_ms = now_ms;

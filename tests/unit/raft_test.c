@@ -385,6 +385,21 @@ Test(raft, a_leader_names_its_own_directory_where_the_founder_did_not)
     raft_free(&raft);
 }
 
+/* Its old disk is back, and learns that it was taken out, and another one in. */
+Test(raft, does_not_stand_in_the_place_of_another_disk)
+{
+    struct raft raft = {0};
+    struct raft_voter voters[] = {{.id = 2, .directory = disks[2]},
+                                  {.id = 3, .directory = disks[3]},
+                                  {.id = SELF, .directory = disks[4]}};
+    begin(&raft, (struct setup){5, 4, 10, 0});
+    raft_set_voters(&raft, voters, 2, 0);
+    raft_set_voters(&raft, voters, 3, 0);
+    raft_tick(&raft, 10 * ELECTION_MS);
+    cr_expect_eq(raft.role, RAFT_UNATTACHED, "its own vote would count for that one's");
+    raft_free(&raft);
+}
+
 Test(raft, who_has_lost_records_votes_for_nobody_whoever_names_it)
 {
     struct raft raft = {0};
