@@ -73,6 +73,8 @@ static rd_kafka_t *client_of(rd_kafka_type_t type, const char *brokers, char **s
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
     rd_kafka_conf_set(conf, "bootstrap.servers", brokers, why, sizeof why);
     rd_kafka_conf_set_opaque(conf, run);
+    /* Brokers die here on purpose. What becomes of a record is told in any case. */
+    rd_kafka_conf_set(conf, "log_level", "2", why, sizeof why);
     if (type == RD_KAFKA_PRODUCER)
         rd_kafka_conf_set_dr_msg_cb(conf, on_delivered);
     else

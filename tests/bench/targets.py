@@ -36,7 +36,19 @@ TARGETS = {  # (workload, figure): (ratio, number)
     ("F2h", "gap ms"): (None, 1000),
 }
 
+# What a profile cannot say of a figure that misses its aim.
+WRITING = ("Each batch is one write into new pages of the page cache. Answers that leave together were tried and kept; a network "
+           "thread helps several writers (make bench W=threads). Not tried: to use old segments again, or to allocate ahead.")
+WAKING = ("Four processes wake each other: a record goes to the leader and to two followers, and is acknowledged on the same way. "
+          "Small records travel with their answer instead of by sendfile(). Not tried: to poll before sleeping.")
 TRIED = {
+    "M1": "Nothing yet. Each node looks at all its partitions once a second, and each fetch of a follower does.",
+    "N2": "Nothing yet. A start opens every log, one after the other, and replays the metadata since its last snapshot.",
+    "P1": WRITING, "P1s": WRITING, "P2": WRITING, "P3": WRITING, "P3s": WRITING,
+    "C1": "It is sendfile() already, and the client reads no faster.",
+    "L1r": WAKING, "L1f": WAKING,
+    "F1h": "No processor is the limit: librdkafka gives a request up after one and a half seconds, however soon another broker leads.",
+    "F2h": "No processor is the limit: voters wait for controller.quorum.fetch.timeout.ms, two seconds as in Kafka.",
 }
 
 

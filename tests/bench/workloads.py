@@ -312,8 +312,9 @@ def idle(cluster):
 def many_partitions(cluster):
     """10,000 partitions on one node"""
     begin = time.monotonic()
-    cluster.create("t", partitions=10000, replicas=1)
-    check_stored(cluster, "t", 0)
+    for topic in "t0", "t1":  # Apache Kafka makes no more than 10,000 records at once.
+        cluster.create(topic, partitions=5000, replicas=1)
+        check_stored(cluster, topic, 0)
     figures = {"made in ms": (time.monotonic() - begin) * 1000}
     wait_idle(cluster)
     figures.update({"RSS MB": Meter(cluster).memory_mb(), "idle CPU % of a core": idle_percent(cluster)})
