@@ -10,6 +10,9 @@
  * A request may wait at the leader for half a second. News for it does not, be it a partition that is to be
  * followed now or an offset: that goes into a second request, and the leader answers the first when it
  * arrives.
+ *
+ * Only partitions that are due are looked at for a request. The others rest until an answer names them or their
+ * log moves, so a record costs the same beside any number of idle partitions.
  */
 #include "broker/node/node.h"
 
@@ -26,7 +29,8 @@ struct fetcher {
     struct node *node;
     int32_t leader_id;
     struct peer peer;
-    VEC(struct fetched *) partitions;
+    struct list due, resting; /* struct fetched. Of those that rest the leader knows all there is to know. */
+    int64_t broker_epoch;     /* Of this node, when they were put to rest. */
     int32_t session_id, session_epoch;
     VEC(struct partition_id) forgotten; /* To be told with the next request. */
     int in_flight;                      /* Requests that wait for their answers: at most two. */
@@ -41,6 +45,9 @@ struct partition_id {
 };
 
 struct fetched { /* A partition as its leader last heard of it. */
+    struct partition_watch watch; /* First. */
+    struct list link;             /* In one of the fetcher's two lists. */
+    bool rests;
     struct fetcher *fetcher;
     struct partition *partition;
     bool in_session;
@@ -57,6 +64,37 @@ static void fetch(struct fetcher *fetcher);
 
 /* ---- who fetches what ---- */
 
+static struct fetched *fetched_of(struct list *link)
+{
+    return container_of(link, struct fetched, link);
+}
+
+static bool has_partitions(const struct fetcher *fetcher)
+{
+    return !list_empty(&fetcher->due) || !list_empty(&fetcher->resting);
+}
+
+static void set_rest(struct fetched *fetched, bool rests)
+{
+    if (fetched->rests == rests)
+        return;
+    fetched->rests = rests;
+    list_unlink(&fetched->link);
+    list_push(rests ? &fetched->fetcher->resting : &fetched->fetcher->due, &fetched->link);
+}
+
+static void rouse_all(struct fetcher *fetcher)
+{
+    list_each_safe(&fetcher->resting, link)
+        set_rest(fetched_of(link), false);
+}
+
+static void on_moved(struct partition_watch *watch, bool urgent)
+{
+    (void)urgent;
+    set_rest(container_of(watch, struct fetched, watch), false);
+}
+
 static void wake_by(struct fetcher *fetcher, int64_t at_ms)
 {
     if (!timer_is_set(&fetcher->timer) || fetcher->timer.at_ms > at_ms)
@@ -69,9 +107,9 @@ static void on_timer(struct timer *timer)
     int64_t now = env_now(fetcher->node->env);
     fetch(fetcher);
     /* Others may still pause: without this they would wait for the next answer, which can take its time. */
-    for (size_t i = 0; i < fetcher->partitions.count; i++)
-        if (fetcher->partitions.items[i]->pause_until_ms > now)
-            wake_by(fetcher, fetcher->partitions.items[i]->pause_until_ms);
+    list_each(&fetcher->due, link)
+        if (fetched_of(link)->pause_until_ms > now)
+            wake_by(fetcher, fetched_of(link)->pause_until_ms);
 }
 
 static void on_lost(struct peer *peer)
@@ -89,6 +127,8 @@ static struct fetcher *fetcher_of(struct node *node, int32_t leader_id)
         fetcher->node = node;
         fetcher->leader_id = leader_id;
         fetcher->timer.fire = on_timer;
+        list_init(&fetcher->due);
+        list_init(&fetcher->resting);
         node_peer_init(node, &fetcher->peer, REMOTE_BROKER, "cairn-replica");
         fetcher->peer.on_lost = on_lost;
         map_put_int(&node->fetchers, leader_id, fetcher);
@@ -97,19 +137,21 @@ static struct fetcher *fetcher_of(struct node *node, int32_t leader_id)
     return fetcher;
 }
 
+static void fetched_free(struct fetched *fetched)
+{
+    list_unlink(&fetched->link);
+    list_unlink(&fetched->watch.link);
+    fetched->partition->fetcher = NULL;
+    mem_free(fetched);
+}
+
 static void leave(struct partition *partition)
 {
     struct fetched *fetched = partition->fetcher;
     struct fetcher *fetcher = fetched->fetcher;
     if (fetched->in_session)
         vec_push(&fetcher->forgotten, ((struct partition_id){partition->topic_id, partition->index}));
-    for (size_t i = 0; i < fetcher->partitions.count; i++)
-        if (fetcher->partitions.items[i] == fetched) {
-            vec_remove(&fetcher->partitions, i);
-            break;
-        }
-    mem_free(fetched);
-    partition->fetcher = NULL;
+    fetched_free(fetched);
     /* The others may have waited for its flush. */
     timer_set(&fetcher->node->timers, &fetcher->timer, env_now(fetcher->node->env));
 }
@@ -123,19 +165,21 @@ void fetcher_on_role(struct replicas *replicas, struct partition *partition)
         return;
     struct fetcher *fetcher = fetcher_of(node, partition->state.leader);
     struct fetched *fetched = mem_zalloc(sizeof *fetched);
-    if (!fetcher->partitions.count)
+    if (!has_partitions(fetcher))
         fetcher->missed_until_ms = 0;
     fetched->fetcher = fetcher;
     fetched->partition = partition;
     partition->fetcher = fetched;
-    vec_push(&fetcher->partitions, fetched);
+    fetched->watch = (struct partition_watch){.follower = true, .moved = on_moved};
+    list_push(&partition->watches, &fetched->watch.link);
+    list_push(&fetcher->due, &fetched->link);
     /* At the end of the turn, when more partitions may have come along. */
     timer_set(&node->timers, &fetcher->timer, env_now(node->env));
 }
 
 static bool is_missed(const struct fetcher *fetcher)
 {
-    return fetcher->partitions.count && !fetcher->peer.connected &&
+    return has_partitions(fetcher) && !fetcher->peer.connected &&
            env_now(fetcher->node->env) < fetcher->missed_until_ms;
 }
 
@@ -166,14 +210,11 @@ void fetchers_free(struct node *node)
     struct fetcher *fetcher;
     for (size_t at = 0; map_next(&node->fetchers, &at, &fetcher);) {
         fetcher->in_flight = 2; /* Nothing is asked again. */
-        for (size_t i = 0; i < fetcher->partitions.count; i++) {
-            fetcher->partitions.items[i]->partition->fetcher = NULL;
-            mem_free(fetcher->partitions.items[i]);
-        }
-        fetcher->partitions.count = 0;
+        rouse_all(fetcher);
+        list_each_safe(&fetcher->due, link)
+            fetched_free(fetched_of(link));
         peer_free(&fetcher->peer);
         timer_cancel(&node->timers, &fetcher->timer);
-        vec_free(&fetcher->partitions);
         vec_free(&fetcher->forgotten);
         mem_free(fetcher);
     }
@@ -246,6 +287,7 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
 {
     struct partition *partition = fetched->partition;
     enum err err = OK;
+    set_rest(fetched, false);
     if (!partition->log || fetched->leader_epoch != partition->state.leader_epoch)
         return; /* The question was asked in another epoch. */
     if (partition->dir->failed)
@@ -322,8 +364,9 @@ static void forget_session(struct fetcher *fetcher)
 {
     fetcher->session_id = fetcher->session_epoch = 0;
     fetcher->forgotten.count = 0;
-    for (size_t i = 0; i < fetcher->partitions.count; i++)
-        fetcher->partitions.items[i]->in_session = false;
+    rouse_all(fetcher);
+    list_each(&fetcher->due, link)
+        fetched_of(link)->in_session = false;
 }
 
 static void on_fetched(void *context, enum err err, void *body, struct arena *arena)
@@ -341,7 +384,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         /* Is it only the connection that has gone? One attempt tells. */
         bool is_news = err && !fetcher->missed_until_ms;
         forget_session(fetcher);
-        if (fetcher->partitions.count)
+        if (has_partitions(fetcher))
             timer_set(&node->timers, &fetcher->timer, unknown || is_news ? now : now + RETRY_MS);
         return;
     }
@@ -453,12 +496,13 @@ static bool collect(struct fetcher *fetcher, struct arena *arena, struct fetch_r
 {
     int64_t resume_ms = INT64_MAX;
     int32_t max_bytes = (int32_t)config_int(fetcher->node->config, "replica.fetch.max.bytes");
-    int32_t count = 0, active = 0, changed = 0;
-    for (size_t i = 0; i < fetcher->partitions.count; i++)
-        changed += fetcher->partitions.items[i]->partition->log && has_changed(fetcher->partitions.items[i]);
+    int32_t count = 0, changed = 0;
+    bool active = !list_empty(&fetcher->resting);
+    list_each(&fetcher->due, link)
+        changed += fetched_of(link)->partition->log && has_changed(fetched_of(link));
     wire_array(arena, &request->topics, fetch_request_topic, changed);
-    for (size_t i = 0; i < fetcher->partitions.count; i++) {
-        struct fetched *fetched = fetcher->partitions.items[i];
+    list_each_safe(&fetcher->due, link) {
+        struct fetched *fetched = fetched_of(link);
         struct partition *partition = fetched->partition;
         if (!partition->log || is_pausing(fetched)) {
             if (fetched->in_session)
@@ -468,24 +512,25 @@ static bool collect(struct fetcher *fetcher, struct arena *arena, struct fetch_r
                 resume_ms = fetched->pause_until_ms;
             continue;
         }
-        active++;
+        active = true;
         if (has_changed(fetched))
             put_partition(fetched, arena, &request->topics.items[count++], max_bytes);
+        set_rest(fetched, !partition->throttled[COPY_IN]); /* What others get can make that one pause. */
     }
     request->topics.count = count;
     if (active)
         put_forgotten(fetcher, arena, request);
     else if (resume_ms != INT64_MAX)
         timer_set(&fetcher->node->timers, &fetcher->timer, resume_ms);
-    return active > 0;
+    return active;
 }
 
 static bool must_flush_first(struct fetcher *fetcher)
 {
     struct node *node = fetcher->node;
     int64_t now = env_now(node->env);
-    for (size_t i = 0; i < fetcher->partitions.count; i++) {
-        int64_t limit_ms = flush_limit_ms(fetcher->partitions.items[i]->partition, now);
+    list_each(&fetcher->due, link) {
+        int64_t limit_ms = flush_limit_ms(fetched_of(link)->partition, now);
         if (limit_ms <= now)
             continue;
         wake_by(fetcher, limit_ms);
@@ -497,8 +542,8 @@ static bool must_flush_first(struct fetcher *fetcher)
 /* Is there something to tell the leader? */
 static bool has_news(const struct fetcher *fetcher)
 {
-    for (size_t i = 0; i < fetcher->partitions.count; i++) {
-        struct fetched *fetched = fetcher->partitions.items[i];
+    list_each(&fetcher->due, link) {
+        struct fetched *fetched = fetched_of(link);
         if (fetched->partition->log && has_changed(fetched) && !is_pausing(fetched))
             return true;
     }
@@ -508,6 +553,9 @@ static bool has_news(const struct fetcher *fetcher)
 static void fetch(struct fetcher *fetcher)
 {
     struct node *node = fetcher->node;
+    if (fetcher->broker_epoch != node->broker_epoch)
+        rouse_all(fetcher);
+    fetcher->broker_epoch = node->broker_epoch;
     bool may_overtake = fetcher->in_flight == 1 && fetcher->session_id && has_news(fetcher);
     if ((fetcher->in_flight && !may_overtake) || must_flush_first(fetcher))
         return;

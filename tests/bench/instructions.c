@@ -244,6 +244,8 @@ int main(int argc, char **argv)
     fetch("fetch from 100 partitions, none has news", 100, 65536);
     group();
     metadata();
+    create_topics("idle", 1, 1000, 3);
+    produce("produce 1 KiB, three replicas, 1,000 rest", "all", -1, 1);
     lab_end();
     arena_free(&arena);
     return 0;
