@@ -159,9 +159,9 @@ struct env_ops {
     /* There may be a connection to it later: its name is looked up while that can be done. NULL: no need. */
     void (*meet)(struct env *env, const char *host);
     /*
-     * The last jobs of a process, all at the same time; nothing else happens until they have ended. Those
-     * that have not after `ms` are left behind, and done() is never called, once any other has ended: what
-     * they wait for may never come. NULL: one after the other will do.
+     * The first or the last jobs of a process, all at the same time; nothing else happens until they have
+     * ended. Unless `ms` is negative, those that have not by then are left behind once any other has, and
+     * their done() is never called: what they wait for may never come. NULL: one after the other will do.
      */
     void (*finish)(struct env *env, struct job *const *jobs, size_t count, int64_t ms);
 };
@@ -185,6 +185,16 @@ static inline void env_meet(struct env *env, const char *host)
 {
     if (env->ops->meet)
         env->ops->meet(env, host);
+}
+
+static inline void env_finish(struct env *env, struct job *const *jobs, size_t count, int64_t ms)
+{
+    if (env->ops->finish)
+        env->ops->finish(env, jobs, count, ms);
+    for (size_t i = 0; i < count && !env->ops->finish; i++) {
+        jobs[i]->work(jobs[i]);
+        jobs[i]->done(jobs[i]);
+    }
 }
 
 static inline int64_t env_wall(struct env *env)

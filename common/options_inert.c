@@ -23,7 +23,6 @@ const struct option inert_options[] = {
     DYNAMIC("num.io.threads", INT, "8", "Threads of Kafka's request handlers."),
     DYNAMIC("background.threads", INT, "10", "Threads for Kafka's background work."),
     DYNAMIC("num.replica.fetchers", INT, "1", "Fetcher threads for each source broker."),
-    DYNAMIC("num.recovery.threads.per.data.dir", INT, "2", "Threads that load logs."),
     INERT("queued.max.requests", INT, "500", "There is no queue: requests are served as they are read. See queued.max.request.bytes."),
     INERT("replication.quota.window.num", INT, "11", "The throttle holds at all times, not for an average of windows."),
     INERT("alter.log.dirs.replication.quota.window.num", INT, "11", "The throttle holds at all times, not for an average of windows."),

@@ -11,8 +11,8 @@
  * followed now or an offset: that goes into a second request, and the leader answers the first when it
  * arrives.
  *
- * Only partitions that are due are looked at for a request. The others rest until an answer names them or their
- * log moves, so a record costs the same beside any number of idle partitions.
+ * Only partitions that are due are looked at for a request. The others rest until an answer names them or
+ * their log moves, so a record costs the same beside any number of idle partitions.
  */
 #include "broker/node/node.h"
 
@@ -44,7 +44,7 @@ struct partition_id {
     int32_t index;
 };
 
-struct fetched { /* A partition as its leader last heard of it. */
+struct fetched {                  /* A partition as its leader last heard of it. */
     struct partition_watch watch; /* First. */
     struct list link;             /* In one of the fetcher's two lists. */
     bool rests;

@@ -1,8 +1,16 @@
-/* findings.c - what lies in the data directories when a broker starts; see replicas.h. */
+/*
+ * findings.c - what lies in the data directories when a broker starts; see replicas.h.
+ *
+ * THREADS. Logs know nothing of each other, and after a crash the end of each has to be read. So they are
+ * opened side by side, by num.recovery.threads.per.data.dir threads for each directory, while the node's own
+ * stands still. It then takes them in the order of their names, whichever thread was quicker.
+ */
 #include "broker/replica/replicas.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+
+enum { THREADS_MOST = 64 };
 
 static const char metadata_topic[] = "__cluster_metadata-0";
 
@@ -10,7 +18,30 @@ struct finding {
     struct replicas *replicas;
     struct log_dir *dir;
     bool trusted;
-    enum err err; /* Something in it could not be seen. The disk is not to blame. */
+    enum err err;                    /* Something could not be seen. The disk is not to blame... */
+    const struct log_dir *unseen_in; /* ...of this one. */
+};
+
+struct found { /* What is called like the directory of a replica. */
+    char *name;
+    int32_t topic_size, index;
+    struct uuid topic_id; /* Zero: it is none, or nobody has seen which. */
+    enum err unseen;      /* Why not. */
+    struct opened_log opened;
+};
+
+struct shelf { /* Those of one data directory. */
+    struct replicas *replicas;
+    struct log_dir *dir;
+    VEC(struct found) found;
+    size_t next; /* The first that no thread has taken yet. */
+};
+
+struct opener {
+    struct job job;
+    struct shelf *shelf;
+    struct logger logger; /* The node's, but for this: */
+    struct log_budget budget;
 };
 
 /* Which of two logs of one replica knows more? As in an election, the later epoch counts first. */
@@ -47,27 +78,23 @@ static void keep_one(struct replicas *replicas, struct partition *first, struct 
 static void note_unseen(struct finding *finding, enum err err)
 {
     finding->trusted = false;
-    if (err_may_pass(err))
-        finding->err = err;
-    else
+    if (!err_may_pass(err)) {
         replicas_dir_failed(finding->replicas, finding->dir, err);
+        return;
+    }
+    finding->err = err;
+    finding->unseen_in = finding->dir;
 }
 
-/* There may be more logs than descriptors. One that needs no flush can do without, until somebody wants it.
- */
-static void put_down(struct partition *partition)
-{
-    if (partition->log && partition->dir->clean)
-        plog_close_files(partition->log);
-}
+/* ---- the names in a directory ---- */
 
-static void find_partition(void *context, const char *name)
+static void note_name(void *context, const char *name)
 {
-    struct finding *finding = context;
-    struct replicas *replicas = finding->replicas;
+    struct shelf *shelf = context;
+    struct replicas *replicas = shelf->replicas;
     char path[SEGMENT_PATH_MAX], *end;
     const char *dash = strrchr(name, '-');
-    snprintf(path, sizeof path, "%s/%s", finding->dir->path, name);
+    snprintf(path, sizeof path, "%s/%s", shelf->dir->path, name);
     if (!dash || dash == name || strcmp(name, metadata_topic) == 0)
         return;
     if (strcmp(dash, "-delete") == 0 && strchr(name, '.')) {
@@ -77,29 +104,122 @@ static void find_partition(void *context, const char *name)
     if (strcmp(dash, "-future") == 0 && strchr(name, '.')) { /* It begins anew once its log is known. */
         char wanted[PARTITION_NAME];
         snprintf(wanted, sizeof wanted, "%.*s", (int)(strrchr(name, '.') - name), name);
-        replicas_want_dir(replicas, wanted, finding->dir);
+        replicas_want_dir(replicas, wanted, shelf->dir);
         replicas_remove_later(replicas, path, 0);
         return;
     }
     long index = strtol(dash + 1, &end, 10);
-    struct uuid id;
-    if (finding->dir->failed || finding->err || *end || end == dash + 1)
+    if (!*end && end != dash + 1)
+        vec_push(&shelf->found, ((struct found){.name = mem_copy_text(name, strlen(name)),
+                                                .topic_size = (int32_t)(dash - name),
+                                                .index = (int32_t)index}));
+}
+
+/* ---- on other threads ---- */
+
+/* false: it is no use to go on in this directory. */
+static bool open_found(const struct log_dir *dir, const struct logger *logger, struct found *found)
+{
+    char path[SEGMENT_PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s", dir->path, found->name);
+    enum err err = partition_metadata_read(dir->disk, path, &found->topic_id);
+    if (err)
+        found->topic_id = UUID_ZERO;
+    found->unseen = err == ERR_CORRUPT ? OK : err;
+    if (uuid_is_zero(found->topic_id))
+        return !found->unseen;
+    found->opened = replica_open_log(dir, found->name, dir->clean, logger);
+    /* There may be more logs than descriptors. One that needs no flush can do without until it is wanted. */
+    if (found->opened.log && dir->clean)
+        plog_close_files(found->opened.log);
+    return found->opened.err != ERR_IO;
+}
+
+static void open_work(struct job *job)
+{
+    struct opener *opener = container_of(job, struct opener, job);
+    struct shelf *shelf = opener->shelf;
+    for (size_t i; (i = __atomic_fetch_add(&shelf->next, 1, __ATOMIC_RELAXED)) < shelf->found.count;)
+        if (!open_found(shelf->dir, &opener->logger, &shelf->found.items[i]))
+            __atomic_store_n(&shelf->next, shelf->found.count, __ATOMIC_RELAXED);
+}
+
+/* ---- what has come of it ---- */
+
+static void open_done(struct job *job)
+{
+    struct opener *opener = container_of(job, struct opener, job);
+    const struct logger *logger = opener->shelf->replicas->logger;
+    if (logger->budget)
+        logger->budget->left_out += opener->budget.left_out;
+    mem_free(opener);
+}
+
+static void open_all(struct replicas *replicas, struct shelf *shelves)
+{
+    size_t threads = (size_t)config_int(replicas->settings->config, "num.recovery.threads.per.data.dir");
+    VEC(struct job *) jobs = {0};
+    for (struct shelf *shelf = shelves; shelf < shelves + replicas->dirs.count; shelf++)
+        for (size_t i = 0; i < threads && i < THREADS_MOST && i < shelf->found.count; i++) {
+            struct opener *opener = mem_alloc(sizeof *opener);
+            *opener = (struct opener){
+                .job = {.work = open_work, .done = open_done}, .shelf = shelf, .logger = *replicas->logger};
+            opener->logger.budget = &opener->budget;
+            vec_push(&jobs, &opener->job);
+        }
+    env_finish(replicas->env, jobs.items, jobs.count, -1);
+    vec_free(&jobs);
+}
+
+static void take_found(struct finding *finding, const struct found *found)
+{
+    struct replicas *replicas = finding->replicas;
+    if (found->unseen)
+        note_unseen(finding, found->unseen);
+    if (uuid_is_zero(found->topic_id))
         return;
-    enum err err = partition_metadata_read(finding->dir->disk, path, &id);
-    if (err && err != ERR_CORRUPT)
-        note_unseen(finding, err);
-    if (err || uuid_is_zero(id))
-        return;
-    struct partition *twin = replicas_find(replicas, id, (int32_t)index);
-    struct partition *partition =
-        partition_add(replicas, finding->dir, (struct str){name, (int32_t)(dash - name)}, id, (int32_t)index);
-    err = partition_open_log(partition);
+    struct partition *twin = replicas_find(replicas, found->topic_id, found->index);
+    struct partition *partition = partition_add(
+        replicas, finding->dir, (struct str){found->name, found->topic_size}, found->topic_id, found->index);
+    enum err err = partition_take_log(partition, found->opened);
     finding->trusted &= !err;
     if (err == ERR_IO)
         replicas_dir_failed(replicas, finding->dir, err);
-    put_down(partition);
     if (twin)
         keep_one(replicas, twin, partition);
+}
+
+static void take_shelf(struct finding *finding, struct shelf *shelf)
+{
+    finding->dir = shelf->dir;
+    for (size_t i = 0; i < shelf->found.count; i++) {
+        struct found *found = &shelf->found.items[i];
+        if (!finding->err && !shelf->dir->failed)
+            take_found(finding, found);
+        else if (found->opened.log)
+            plog_close(found->opened.log);
+        mem_free(found->name);
+    }
+    vec_free(&shelf->found);
+}
+
+static void find_all(struct finding *finding)
+{
+    struct replicas *replicas = finding->replicas;
+    struct shelf *shelves = mem_zalloc(replicas->dirs.count * sizeof *shelves);
+    for (size_t i = 0; i < replicas->dirs.count && !finding->err; i++) {
+        struct log_dir *dir = finding->dir = replicas->dirs.items[i];
+        shelves[i] = (struct shelf){.replicas = replicas, .dir = dir};
+        finding->trusted &= dir->clean;
+        enum err err = dir->failed ? OK : dir->disk->ops->list(dir->disk, dir->path, note_name, &shelves[i]);
+        if (err)
+            note_unseen(finding, err);
+    }
+    if (!finding->err)
+        open_all(replicas, shelves);
+    for (size_t i = 0; i < replicas->dirs.count; i++)
+        take_shelf(finding, &shelves[i]);
+    mem_free(shelves);
 }
 
 enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why)
@@ -109,22 +229,13 @@ enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why
     list_init(&replicas->isr_queue);
     scrubbing_init(replicas);
     replicas->lag_ms = config_int(replicas->settings->config, "replica.lag.time.max.ms");
-    for (size_t i = 0; i < replicas->dirs.count && !finding.err; i++) {
-        finding.dir = replicas->dirs.items[i];
-        finding.trusted &= finding.dir->clean;
-        if (finding.dir->failed)
-            continue;
-        enum err err =
-            finding.dir->disk->ops->list(finding.dir->disk, finding.dir->path, find_partition, &finding);
-        if (err)
-            note_unseen(&finding, err);
-    }
+    find_all(&finding);
     if (finding.err)
         buf_printf(
             why,
             "%s: cannot see which replicas are here: %s. Allow this process more open files: ulimit -n, or "
             "LimitNOFILE= of a service",
-            finding.dir->path, err_text(finding.err));
+            finding.unseen_in->path, err_text(finding.err));
     replicas_start_jobs(replicas);
     *trusted = finding.trusted;
     return finding.err;

@@ -47,14 +47,12 @@ static int64_t known_watermark(const struct log_dir *dir, const char *name, cons
     return watermark < log->end_offset ? watermark : log->end_offset;
 }
 
-/* ERR_CORRUPT leaves the partition offline: see partition_lead() and follow() for what comes of it. */
-enum err partition_open_log(struct partition *partition)
+struct opened_log replica_open_log(const struct log_dir *dir, const char *name, bool clean,
+                                   const struct logger *logger)
 {
-    char path[SEGMENT_PATH_MAX], name[PARTITION_NAME];
-    struct log_dir *dir = partition->dir;
-    partition->configured = false;
-    path_of(partition, path);
-    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    char path[SEGMENT_PATH_MAX];
+    struct plog *log;
+    snprintf(path, sizeof path, "%s/%s", dir->path, name);
     struct plog_config config = {.segment_bytes = 1 << 30,
                                  .segment_ms = INT64_MAX,
                                  .index_interval_bytes = 4096,
@@ -62,34 +60,50 @@ enum err partition_open_log(struct partition *partition)
                                  .retention_ms = -1,
                                  .retention_bytes = -1};
     struct plog_how how = {.disk = dir->disk,
-                           .logger = partition->replicas->logger,
+                           .logger = logger,
                            .dir = path,
                            .config = &config,
                            .recovery_point = log_dir_offset(dir, CHECKPOINT_RECOVERY, name, 0),
                            .start_offset = log_dir_offset(dir, CHECKPOINT_START, name, 0),
-                           .clean = dir->clean && !partition->damaged};
+                           .clean = clean};
     if (has_bug(BUG_DAMAGE_CUT))
         how.recovery_point = 0;
-    enum err err = plog_open(&how, &partition->log);
-    if (!err) {
-        partition->isr.high_watermark = known_watermark(dir, name, partition->log);
-        err = plog_find_unreplicated(partition->log, partition->isr.high_watermark);
-        if (err)
-            plog_close(partition->log);
-    }
-    partition->damaged = false;
+    enum err err = plog_open(&how, &log);
+    int64_t watermark = err ? 0 : known_watermark(dir, name, log);
+    if (!err && (err = plog_find_unreplicated(log, watermark)))
+        plog_close(log);
     if (err) {
-        log_event(partition->replicas->logger, LOG_ERROR, "replica", "cannot open the log of a partition",
-                  "dir=%s error=\"%s\"", path, err_text(err));
-        partition->log = NULL;
-        partition->damaged = err == ERR_CORRUPT;
-        partition->waiting = err_may_pass(err);
-        return err;
+        log_event(logger, LOG_ERROR, "replica", "cannot open the log of a partition", "dir=%s error=\"%s\"",
+                  path, err_text(err));
+        return (struct opened_log){.err = err};
     }
+    int64_t compacted = log_dir_offset(dir, CHECKPOINT_CLEANER, name, 0);
+    log->clean_offset = compacted <= log->end_offset ? compacted : 0;
+    return (struct opened_log){.log = log, .watermark = watermark};
+}
+
+enum err partition_take_log(struct partition *partition, struct opened_log opened)
+{
+    partition->configured = false;
+    partition->log = opened.log;
+    partition->damaged = opened.err == ERR_CORRUPT;
+    if (opened.err) {
+        partition->waiting = err_may_pass(opened.err);
+        return opened.err;
+    }
+    partition->log->logger = partition->replicas->logger;
+    partition->isr.high_watermark = opened.watermark;
     partition->flushed_end = partition->log->recovery_point;
-    int64_t clean = log_dir_offset(dir, CHECKPOINT_CLEANER, name, 0);
-    partition->log->clean_offset = clean <= partition->log->end_offset ? clean : 0;
     return OK;
+}
+
+enum err partition_open_log(struct partition *partition)
+{
+    char name[PARTITION_NAME];
+    const struct log_dir *dir = partition->dir;
+    bool clean = dir->clean && !partition->damaged;
+    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    return partition_take_log(partition, replica_open_log(dir, name, clean, partition->replicas->logger));
 }
 
 static void skip_name(void *context, const char *name)

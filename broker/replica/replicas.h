@@ -183,8 +183,18 @@ void scrubbing_leave(struct partition *partition);
 /* home.c: the directory of a replica. `partition->log` is NULL when its log could not be opened. */
 struct partition *partition_add(struct replicas *replicas, struct log_dir *dir, struct str topic,
                                 struct uuid topic_id, int32_t index); /* Without a log. */
-/* ERR_CORRUPT leaves the partition offline: see partition_lead() and follow() for what comes of it. */
-enum err partition_open_log(struct partition *partition);
+struct opened_log {
+    struct plog *log; /* NULL: see `err`. */
+    int64_t watermark;
+    enum err err;
+};
+/* The log in `dir` that is called TOPIC-NUMBER; `clean`: as in struct plog_how. On any thread, while the
+ * node's own stands still. */
+struct opened_log replica_open_log(const struct log_dir *dir, const char *name, bool clean,
+                                   const struct logger *logger);
+/* Yields its error. ERR_CORRUPT leaves the partition offline: replicas_update() says what comes of it. */
+enum err partition_take_log(struct partition *partition, struct opened_log opened);
+enum err partition_open_log(struct partition *partition); /* Both of these. */
 /* Of a new partition, or one that begins anew; or once more, since it could not be opened. */
 void partition_begin_log(struct partition *partition, bool anew);
 void partition_remove(struct partition *partition); /* With its records. */

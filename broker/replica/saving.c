@@ -95,7 +95,6 @@ static void save_done(struct job *job)
 
 void replicas_save(struct replicas *replicas, int64_t ms)
 {
-    struct env *env = replicas->env;
     VEC(struct job *) jobs = {0};
     replicas->checkpoints++; /* What is being prepared is older. */
     for (size_t i = 0; i < replicas->dirs.count; i++) {
@@ -106,12 +105,7 @@ void replicas_save(struct replicas *replicas, int64_t ms)
         vec_push(&jobs, mem_copy(&saving, sizeof saving));
         dir->saving = true;
     }
-    if (env->ops->finish)
-        env->ops->finish(env, jobs.items, jobs.count, ms);
-    for (size_t i = 0; i < jobs.count && !env->ops->finish; i++) {
-        jobs.items[i]->work(jobs.items[i]);
-        jobs.items[i]->done(jobs.items[i]);
-    }
+    env_finish(replicas->env, jobs.items, jobs.count, ms);
     vec_free(&jobs);
     for (size_t i = 0; i < replicas->dirs.count; i++)
         if (replicas->dirs.items[i]->saving)

@@ -142,7 +142,7 @@ void job_pool_free(struct job_pool *pool)
     mem_free(pool);
 }
 
-/* ---- the end of a process ---- */
+/* ---- the beginning and the end of a process ---- */
 
 struct last_job {
     struct last_jobs *all;
@@ -178,7 +178,7 @@ static void wait_for_last(struct last_jobs *all, size_t count, int64_t end_ms)
     bool late = false;
     pthread_mutex_lock(&all->lock);
     while (all->ended < count && !(late && all->ended))
-        if (late)
+        if (late || end_ms == INT64_MAX)
             pthread_cond_wait(&all->change, &all->lock);
         else
             late = pthread_cond_timedwait(&all->change, &all->lock, &end) == ETIMEDOUT;
@@ -199,7 +199,7 @@ void shell_finish(struct env *env, struct job *const *jobs, size_t count, int64_
         last->job = jobs[i];
         mem_require(shell_start_thread(&last->thread, run_last, last));
     }
-    wait_for_last(all, count, env_now(env) + ms);
+    wait_for_last(all, count, ms < 0 ? INT64_MAX : env_now(env) + ms);
     size_t done = 0;
     for (size_t i = 0; i < count; i++) {
         pthread_mutex_lock(&all->lock);

@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -78,12 +79,11 @@ static void log_line(struct env *env, const char *line, size_t size)
     struct shell *shell = (struct shell *)(void *)env;
     if (shell->quiet)
         return;
-    if (shell->lines_lost && shell->logger && is_read(shell)) {
-        int64_t lost = shell->lines_lost;
-        shell->lines_lost = 0;
+    bool is_back = shell->lines_lost && shell->logger && is_read(shell);
+    int64_t lost = is_back ? atomic_exchange(&shell->lines_lost, 0) : 0;
+    if (lost)
         log_event(shell->logger, LOG_WARN, "broker",
                   "nobody read this log for a while, and lines are missing", "lines=%lld", (long long)lost);
-    }
     if (!is_read(shell)) {
         shell->lines_lost++;
         return;

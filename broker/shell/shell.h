@@ -30,7 +30,7 @@ struct shell {
     struct tls *tls[REMOTE_KINDS]; /* For connections that are opened here; NULL: without. */
     int64_t start_ms;              /* Since 1970. */
     bool quiet;                    /* No log: for commands that are clients. */
-    int64_t lines_lost;            /* Of the log, as nobody has read them. */
+    _Atomic int64_t lines_lost;    /* Of the log, as nobody has read them. */
 };
 
 void shell_init(struct shell *shell);

@@ -31,10 +31,23 @@ static enum err open_few(struct disk *disk, const char *path, int flags, struct 
     return text_ends_with(path, scarce) && left-- <= 0 ? ERR_SCARCE : real->open(disk, path, flags, file);
 }
 
+static size_t threads;
+
+/* Whichever is the quickest. */
+static void finish(struct env *env, struct job *const *jobs, size_t count, int64_t ms)
+{
+    (void)env;
+    cr_expect_lt(ms, 0, "one that was left behind would go on opening logs");
+    for (threads = count; count > 0; count--) {
+        jobs[count - 1]->work(jobs[count - 1]);
+        jobs[count - 1]->done(jobs[count - 1]);
+    }
+}
+
 /* A broker that is about to look into a directory with three replicas. */
 static void begin(void)
 {
-    static const struct env_ops env_ops = {.now_ms = get_time, .wall_ms = get_time};
+    static const struct env_ops env_ops = {.now_ms = get_time, .wall_ms = get_time, .finish = finish};
     static const struct logger quiet;
     struct disk *disk = disk_begin(1);
     start.env = (struct env){&env_ops, disk};
@@ -65,6 +78,7 @@ static void end(void)
     vec_free(&start.timers.heap);
     image_free(start.image);
     buf_free(&start.why);
+    config_free(&start.config);
     disk_end();
 }
 
@@ -80,6 +94,20 @@ Test(findings, a_disk_is_not_to_blame_for_a_want_of_descriptors)
     cr_expect(strstr((char *)start.why.data, "/a: ") && strstr((char *)start.why.data, "ulimit -n"));
     cr_expect_not(trusted);
     cr_expect_not(start.replicas.dirs.items[0]->failed);
+}
+
+Test(findings, logs_are_opened_by_as_many_threads_as_the_setting_says_and_there_is_work_for)
+{
+    bool trusted;
+    scarce = "nothing";
+    cr_assert_eq(config_parse(&start.config, STR("num.recovery.threads.per.data.dir=8"), &start.why), OK);
+    cr_assert_eq(replicas_init(&start.replicas, &trusted, &start.why), OK);
+    cr_expect_eq(threads, 3);
+    for (int32_t i = 0; i < 3; i++) {
+        const struct partition *partition = replicas_find(&start.replicas, (struct uuid){{7}}, i);
+        cr_assert(partition && partition->log);
+        cr_expect_eq(partition->log->logger, start.replicas.logger, "that of the thread is gone");
+    }
 }
 
 /* By the defaults it would keep records for a week, whatever its topic says. */
