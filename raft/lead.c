@@ -11,16 +11,19 @@ static struct raft_voter *find_replica(struct raft *raft, const struct raft_fetc
         voter->directory = fetch->directory; /* It was absent when the quorum formed. */
     if (voter && uuid_eq(voter->directory, fetch->directory))
         return voter;
-    for (size_t i = 0; i < raft->observers.count; i++)
-        if (raft->observers.items[i].id == fetch->id) {
-            raft->observers.items[i].directory = fetch->directory;
-            return &raft->observers.items[i];
-        }
+    struct raft_voter newcomer = {.id = fetch->id, .directory = fetch->directory, .caught_up_ms = -1};
+    for (size_t i = 0; i < raft->observers.count; i++) {
+        struct raft_voter *observer = &raft->observers.items[i];
+        if (observer->id != fetch->id)
+            continue;
+        if (!uuid_eq(observer->directory, fetch->directory)) /* This one has nothing of what the last had. */
+            *observer = newcomer;
+        return observer;
+    }
     enum { OBSERVERS_MAX = 10000 };
     if (fetch->id < 0 || raft->observers.count >= OBSERVERS_MAX)
         return NULL;
-    vec_push(&raft->observers,
-             ((struct raft_voter){.id = fetch->id, .directory = fetch->directory, .caught_up_ms = -1}));
+    vec_push(&raft->observers, newcomer);
     return &vec_last(&raft->observers);
 }
 

@@ -42,7 +42,7 @@ static char *property(const struct buf *text, const char *name)
     return NULL;
 }
 
-static enum err write_meta(struct log_dir *dir)
+enum err log_dir_save(struct log_dir *dir)
 {
     char path[SEGMENT_PATH_MAX], id[UUID_TEXT];
     path_in(dir, "meta.properties", path);
@@ -50,6 +50,8 @@ static enum err write_meta(struct log_dir *dir)
     buf_printf(&text, "version=1\nnode.id=%d\ndirectory.id=%s\n", dir->node_id, uuid_print(dir->id, id));
     if (dir->cluster_id)
         buf_printf(&text, "cluster.id=%s\n", dir->cluster_id);
+    if (dir->of_voter) /* Kafka passes over what it does not know. */
+        buf_printf(&text, "cairn.voter=true\n");
     enum err err = has_bug(BUG_IDENTITY_UNSYNCED)
                        ? plog_write_file(dir->disk, path, text.data, text.size, NULL)
                        : plog_write_safely(dir->disk, path, text.data, text.size);
@@ -68,12 +70,15 @@ static enum err read_meta(struct log_dir *dir, int32_t node_id, struct uuid new_
         dir->id = new_id;
         /* The directory's own name first: a start that finds the file takes all of that for done. */
         err = plog_sync_parent(dir->disk, dir->path);
-        return err ? err : write_meta(dir);
+        return err ? err : log_dir_save(dir);
     }
     char *node = err ? NULL : property(&text, "node.id"), *id = err ? NULL : property(&text, "directory.id");
     if (!err && !node)
         node = property(&text, "broker.id");
     dir->cluster_id = err ? NULL : property(&text, "cluster.id");
+    char *voter = err ? NULL : property(&text, "cairn.voter");
+    dir->of_voter = voter != NULL;
+    mem_free(voter);
     dir->node_id = node ? atoi(node) : -1;
     dir->id = new_id;
     bool has_id = id && uuid_parse(str_of(id), &dir->id);
@@ -82,7 +87,7 @@ static enum err read_meta(struct log_dir *dir, int32_t node_id, struct uuid new_
         err = ERR_INVALID;
     }
     if (!err && !has_id) /* Written by a Kafka that had no directory ids. */
-        err = write_meta(dir);
+        err = log_dir_save(dir);
     mem_free(node);
     mem_free(id);
     buf_free(&text);
@@ -234,7 +239,7 @@ enum err log_dir_join(struct log_dir *dir, const char *cluster_id)
 {
     mem_free(dir->cluster_id);
     dir->cluster_id = mem_copy_text(cluster_id, strlen(cluster_id));
-    return write_meta(dir);
+    return log_dir_save(dir);
 }
 
 int64_t log_dir_offset(const struct log_dir *dir, enum checkpoint which, const char *partition, int64_t none)

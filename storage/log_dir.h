@@ -33,6 +33,7 @@ struct log_dir {
     struct uuid id;
     char *cluster_id;                     /* NULL: not known yet. */
     int32_t node_id;                      /* -1: a new directory. */
+    bool of_voter;                        /* The metadata in it has counted in a quorum. */
     bool clean;                           /* The last process ended in order... */
     int64_t broker_epoch;                 /* ...under this registration; -1: not known. */
     bool failed;                          /* The device failed: nothing in it is used any more. */
@@ -54,8 +55,8 @@ struct log_dir {
 NODISCARD enum err log_dir_open(struct disk *disk, const struct logger *logger, const char *path,
                                 int32_t node_id, struct uuid new_id, struct log_dir **dir, struct buf *why);
 void log_dir_close(struct log_dir *dir);
-/* Writes meta.properties again, with the cluster's id. */
-NODISCARD enum err log_dir_join(struct log_dir *dir, const char *cluster_id);
+NODISCARD enum err log_dir_save(struct log_dir *dir); /* Writes meta.properties again... */
+NODISCARD enum err log_dir_join(struct log_dir *dir, const char *cluster_id); /* ...with the cluster's id. */
 
 int64_t log_dir_offset(const struct log_dir *dir, enum checkpoint which, const char *partition, int64_t none);
 void log_dir_forget(struct log_dir *dir,

@@ -124,6 +124,20 @@ enum err node_check_dirs(const struct node *node, struct buf *why)
     return OK;
 }
 
+void node_note_vote(struct node *node)
+{
+    struct log_dir *dir = node->metadata_dir;
+    if (dir->of_voter || node->quorum.log->end_offset == 0 || !raft_is_voter(&node->quorum.raft))
+        return;
+    dir->of_voter = true;
+    enum err err = dir->cluster_id ? log_dir_save(dir) : OK; /* Otherwise with that, in a moment. */
+    if (err == ERR_IO)
+        dirs_metadata_failed(node, err);
+    else if (err)
+        log_event(&node->logger, LOG_WARN, "raft", "cannot note that this directory is a voter's",
+                  "dir=%s error=\"%s\"", dir->path, err_text(err));
+}
+
 void node_join_cluster(struct node *node)
 {
     const char *id = node->image->cluster_id;

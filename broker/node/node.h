@@ -193,6 +193,8 @@ bool node_is_stranger(struct node *node, struct str cluster_id, const struct req
 void node_turned_away(struct node *node, struct peer *by); /* This node is the stranger. */
 /* ERR_INVALID: the data directories are not of one cluster, or not of the one that was given. */
 NODISCARD enum err node_check_dirs(const struct node *node, struct buf *why);
+/* Once it votes, meta.properties says so: its id must not vote again without the metadata beside it (R13). */
+void node_note_vote(struct node *node);
 void node_join_cluster(struct node *node); /* Its metadata has told the cluster's id. */
 
 /* What other nodes are told to connect to. */

@@ -13,7 +13,6 @@ const struct uuid METADATA_TOPIC_ID = {{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0
 
 enum { LOST_MS = 5000, LOST_AGAIN_MS = 10000, FLUSH_AGAIN_MS = 1000, REPLAY_BYTES = 1024 * 1024 };
 enum { BATCH_MOST = 200 * 1024 * 1024 }; /* Less than FRAME_MAX of net/peer.c. */
-enum control_type { CONTROL_LEADER = 2, CONTROL_KRAFT_VERSION = 5 };
 
 /* ---- writing ---- */
 
@@ -63,6 +62,11 @@ void quorum_flush(struct quorum *quorum)
     quorum->node->env->ops->submit(quorum->node->env, &job->job);
 }
 
+bool quorum_still_leads(const struct quorum *quorum)
+{
+    return quorum->raft.role == RAFT_LEADER && quorum->raft.durable.epoch == quorum->seen_epoch;
+}
+
 static void append(struct quorum *quorum, struct batch_writer *writer, int16_t attributes)
 {
     struct buf batch = {0};
@@ -100,7 +104,7 @@ void quorum_append_control(struct quorum *quorum, struct batch_writer *writer)
         controller->image->next_offset += quorum->log->end_offset - end;
 }
 
-static void add_control(struct quorum *quorum, struct batch_writer *writer, enum control_type type,
+void quorum_add_control(struct quorum *quorum, struct batch_writer *writer, enum control_type type,
                         const struct wire_message *message, const void *body)
 {
     uint8_t key[4] = {0, 0, 0, (uint8_t)type};
@@ -126,11 +130,11 @@ static void append_leader_change(struct quorum *quorum)
     for (int32_t i = 0; i < count; i++)
         change->voters.items[i] =
             (struct leader_change_message_voter){raft->voters.items[i].id, raft->voters.items[i].directory};
-    add_control(quorum, &writer, CONTROL_LEADER, &leader_change_message_message, change);
+    quorum_add_control(quorum, &writer, CONTROL_LEADER, &leader_change_message_message, change);
     if (quorum->log->end_offset == 0) { /* A new quorum begins with who is in it. */
         struct kraft_version_record *version = wire_new(&arena, kraft_version_record);
         version->kraft_version = KRAFT_VERSION;
-        add_control(quorum, &writer, CONTROL_KRAFT_VERSION, &kraft_version_record_message, version);
+        quorum_add_control(quorum, &writer, CONTROL_KRAFT_VERSION, &kraft_version_record_message, version);
         voters_add_first(quorum, &writer);
     }
     append(quorum, &writer, BATCH_CONTROL);
@@ -142,8 +146,7 @@ bool quorum_append_decided(struct quorum *quorum, int64_t *end)
 {
     struct controller *controller = quorum->node->controller;
     *end = quorum->log->end_offset;
-    /* In this very turn another leader may have made itself known. The records would carry his epoch. */
-    if (quorum->raft.role != RAFT_LEADER || quorum->raft.durable.epoch != quorum->seen_epoch)
+    if (!quorum_still_leads(quorum))
         return true;
     if (controller->decided.count == 0) /* Perhaps because of something that is not committed yet. */
         return quorum->raft.high_watermark < *end;
@@ -388,6 +391,21 @@ static void arm(struct quorum *quorum)
         timer_set(&quorum->node->timers, &quorum->timer, next);
 }
 
+static const char *why_lost(const struct quorum *quorum)
+{
+    const struct node *node = quorum->node;
+    if (node->roles.controller && !quorum->raft.voters.count && !node->replicas.partitions.count)
+        return "no leader of the metadata quorum is known; a new one needs controller.quorum.voters, or "
+               "`kafka-storage format` with --standalone or --initial-controllers";
+    if (node->roles.controller && quorum->raft.durable.lost_records)
+        return "no leader of the metadata quorum is known, and this node has no vote before it has heard "
+               "one. "
+               "If the others are too few: stop the controller with the longest log and this one, put a copy "
+               "of "
+               "its " METADATA_TOPIC "-0 in the place of the one here, and start both";
+    return "no leader of the metadata quorum is known";
+}
+
 /* An operator who waits for this node wants to know for whom it waits. */
 static void tell_if_lost(struct quorum *quorum)
 {
@@ -408,14 +426,8 @@ static void tell_if_lost(struct quorum *quorum)
         if (peer->id != quorum->node->id && (voter ? !voter->ready : !peer->peer.connected))
             buf_printf(&silent, "%s%s:%d", silent.size ? "," : "", peer->peer.host, peer->peer.port);
     }
-    bool founded = !quorum->node->roles.controller || raft->voters.count > 0 ||
-                   quorum->node->replicas.partitions.count > 0;
-    log_event(&quorum->node->logger, LOG_WARN, "raft",
-              founded
-                  ? "no leader of the metadata quorum is known"
-                  : "no leader of the metadata quorum is known; a new one needs controller.quorum.voters, or "
-                    "`kafka-storage format`",
-              "role=%s silent=%s", raft_role_name(raft->role), silent.size ? (char *)silent.data : "-");
+    log_event(&quorum->node->logger, LOG_WARN, "raft", why_lost(quorum), "role=%s silent=%s",
+              raft_role_name(raft->role), silent.size ? (char *)silent.data : "-");
     buf_free(&silent);
 }
 
@@ -427,6 +439,7 @@ void quorum_settle(struct quorum *quorum)
     begin_epoch(quorum);
     if (!quorum_keeps_its_word(quorum))
         return;
+    node_note_vote(quorum->node);
     voters_complete(quorum);
     quorum_flush(quorum);
     apply_committed(quorum);

@@ -118,6 +118,8 @@ void quorum_start(struct quorum *quorum);
 void quorum_close(struct quorum *quorum);
 void quorum_settle(struct quorum *quorum);
 
+/* In this very turn another leader may have made itself known. Records would carry his epoch. */
+bool quorum_still_leads(const struct quorum *quorum);
 /*
  * Appends what the controller has decided. true: this, or what it was based on, is not committed yet, or this
  * node leads no more and nothing counts; quorum_wait_for() tells. *end is one past it.
@@ -162,6 +164,15 @@ void voters_ask(struct quorum *quorum); /* To be taken in, or for its new addres
 void voters_look_elsewhere(struct quorum *quorum, struct quorum_peer *peer);
 
 /* ---- inside ---- */
+enum control_type { /* In the key of a control record: KIP-595, KIP-630, KIP-853. */
+                    CONTROL_LEADER = 2,
+                    CONTROL_HEADER,
+                    CONTROL_FOOTER,
+                    CONTROL_KRAFT_VERSION,
+                    CONTROL_VOTERS,
+};
+void quorum_add_control(struct quorum *quorum, struct batch_writer *writer, enum control_type type,
+                        const struct wire_message *message, const void *body);
 void quorum_append_control(struct quorum *quorum, struct batch_writer *writer);
 void quorum_send_all(struct quorum *quorum);       /* Empties raft's outbox. */
 void quorum_fetch_next(struct quorum *quorum);     /* If this node follows and is not fetching. */

@@ -73,9 +73,9 @@ static bool answer(struct node *node, struct request *request, bool now)
             partition->error_code = KE_KAFKA_STORAGE_ERROR;
         else if (slice.size)
             partition->records = (struct records){.size = slice.size, .file = slice.file, .pos = slice.pos};
-        if (partition->records.size && waiting->fetch.id >= 0)
-            quorum_scrub_given(quorum, waiting->fetch.id, waiting->fetch.offset);
     }
+    if ((partition->records.size || answer.snapshot) && waiting->fetch.id >= 0)
+        quorum_scrub_given(quorum, waiting->fetch.id, waiting->fetch.offset);
     request_reply(request, response);
     return true;
 }
@@ -184,14 +184,16 @@ static void take_records(struct quorum *quorum, const struct fetch_response_part
     const struct records *records = &partition->records;
     struct record_batch batch;
     size_t whole = 0, size = records->size > 0 ? (size_t)records->size : 0;
+    int64_t next = quorum->log->end_offset;
     enum err err = OK;
     while (!err && whole < size && !(err = batch_view(records->data + whole, size - whole, &batch))) {
-        if (!batch_crc_ok(&batch) || batch.base_offset < quorum->log->end_offset)
+        if (!batch_crc_ok(&batch) || batch.base_offset != next)
             err = ERR_CORRUPT;
         else if (batch.leader_epoch > quorum->raft.durable.epoch) /* See find_whole() in replica/follow.c. */
             err = whole ? ERR_RANGE : ERR_CORRUPT;
         else
             whole += (size_t)batch.size;
+        next = batch_next_offset(&batch);
     }
     if (whole && (!err || err == ERR_RANGE))
         err = plog_append(quorum->log, records->data, whole, env_now(node->env));
@@ -275,6 +277,9 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
             pause_fetching(quorum);
         return;
     }
+    if (raft->save) /* No record comes before its epoch is written down: see check_end(). It is asked again.
+                     */
+        return;
     /* The leader's tells nothing of this log unless the two agree. */
     int64_t watermark = has_bug(BUG_WATERMARK_TRUSTED) ? partition->high_watermark : raft->high_watermark;
     if (partition->diverging_epoch.epoch >= 0)

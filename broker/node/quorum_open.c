@@ -106,10 +106,16 @@ static enum err open_log(struct quorum *quorum, int64_t recovery_point)
     /* A crash has left the log that a leader's snapshot was to replace: nobody committed what it has beyond.
      * One that begins later belongs to a snapshot that could not be read. */
     struct plog *log = quorum->log;
-    bool follows = log->start_offset == quorum->snapshot.offset && log->end_offset > log->start_offset;
-    if (follows && epochs_last(&log->epochs) < quorum->snapshot.epoch)
+    int32_t last = epochs_last(&log->epochs);
+    bool follows = log->start_offset == quorum->snapshot.offset;
+    if (follows && (log->end_offset > log->start_offset || last >= 0) && last < quorum->snapshot.epoch)
         err = plog_restart(log, quorum->snapshot.offset);
     return err;
+}
+
+static bool is_loopback(const char *host)
+{
+    return strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0 || strcmp(host, "::1") == 0;
 }
 
 /*
@@ -124,8 +130,10 @@ static bool is_on_its_own(const struct quorum *quorum, const struct listener *ow
     bool belongs = node->metadata_dir->cluster_id != NULL;
     for (size_t i = 0; i < node->dirs.count; i++)
         belongs |= node->dirs.items[i]->cluster_id != NULL;
-    return quorum->server_count == 0 || (quorum->server_count == 1 && only->port == own->advertised_port &&
-                                         strcmp(only->host, node_host(node, own)) == 0 && !belongs);
+    bool on_loopback = !*own->host || strcmp(own->host, "0.0.0.0") == 0 || is_loopback(own->host);
+    bool here = strcmp(only->host, node_host(node, own)) == 0 || (on_loopback && is_loopback(only->host));
+    return quorum->server_count == 0 ||
+           (quorum->server_count == 1 && only->port == own->advertised_port && here && !belongs);
 }
 
 /* Who the configuration says are the voters, and where to find them. */
@@ -194,8 +202,33 @@ void quorum_caught_up(struct quorum *quorum)
     drop_damaged(quorum);
 }
 
+/*
+ * No checksum covers offset and epoch of a batch, and behind the last one no other stands that would show
+ * them up. Just by these two a node wins elections (R5). But this log has no gaps, and each epoch begins with
+ * a control record, after the node has written down that it knows of it: `known` is the last such.
+ */
+static enum err check_end(struct quorum *quorum, int32_t known)
+{
+    struct segment *segment = plog_active(quorum->log);
+    struct batch_scan scan;
+    struct record_batch batch;
+    int64_t next = segment->base;
+    int32_t epoch = -1;
+    enum err err = segment_scan(segment, next, quorum->log->config.index_interval_bytes, false, &scan);
+    while (!err && !(err = scan_next(&scan, &batch))) {
+        bool rises = epoch >= 0 && batch.leader_epoch != epoch;
+        if (batch.base_offset != next || batch.leader_epoch > known ||
+            (rises && !(batch.attributes & BATCH_CONTROL)))
+            err = ERR_CORRUPT;
+        next = batch_next_offset(&batch);
+        epoch = batch.leader_epoch;
+    }
+    scan_free(&scan);
+    return err == ERR_RANGE ? OK : err;
+}
+
 /* Snapshot and log. What is committed will be read anyway, and then it is too late to notice. */
-static enum err read_metadata(struct quorum *quorum)
+static enum err read_metadata(struct quorum *quorum, int32_t known_epoch)
 {
     struct scrub scrub;
     const struct rot *rot;
@@ -211,7 +244,9 @@ static enum err read_metadata(struct quorum *quorum)
     scrub_free(&scrub);
     if (scrub.err)
         return scrub.err;
-    return quorum->log->rotten.count || from < quorum->log->start_offset ? ERR_CORRUPT : OK;
+    if (quorum->log->rotten.count || from < quorum->log->start_offset)
+        return ERR_CORRUPT;
+    return quorum->has_others ? check_end(quorum, known_epoch) : OK;
 }
 
 struct moving {
@@ -265,7 +300,7 @@ static enum err explain(const struct quorum *quorum, struct buf *why, enum err e
 {
     const struct node *node = quorum->node;
     buf_printf(why, "%s: the cluster's metadata cannot be read (%s).", quorum->dir, err_text(err));
-    if (err != ERR_CORRUPT || !node->roles.controller)
+    if ((err != ERR_CORRUPT && err != ERR_MISSING) || !node->roles.controller)
         return err;
     const struct listener *own = &node->listeners.list[node->listeners.controller];
     if (quorum->has_others)
@@ -292,16 +327,20 @@ static enum err read_all(struct quorum *quorum, struct raft_durable *durable, bo
     *formed = !err;
     for (int i = 0; err && i < quorum->server_count; i++) /* There is only the configuration to tell. */
         quorum->has_others |= quorum->servers[i].id >= 0 && quorum->servers[i].id != quorum->node->id;
-    if (err && err != ERR_MISSING && (votes || err != ERR_CORRUPT))
+    /* Somebody has removed it. Who would count on this directory must not get the vote of an empty one. */
+    bool forgotten = votes && err == ERR_MISSING && quorum->node->metadata_dir->of_voter;
+    if (forgotten ? quorum->has_others : err && err != ERR_MISSING && (votes || err != ERR_CORRUPT))
         return err;
     quorum->has_others |= durable->lost_records; /* Or it would not have begun that. */
     bool may_start_over = !votes || (*formed && quorum->has_others);
-    err = err == ERR_CORRUPT ? err : read_metadata(quorum);
+    err = err == ERR_CORRUPT ? err : read_metadata(quorum, *formed ? durable->epoch : INT32_MAX);
+    if (!err && forgotten && quorum->log->end_offset == 0)
+        return ERR_MISSING;
     if (err != ERR_CORRUPT || !may_start_over)
         return err;
     err = start_over(quorum, durable);
     *formed = true;
-    return err ? err : read_metadata(quorum);
+    return err ? err : read_metadata(quorum, durable->epoch);
 }
 
 enum err quorum_open(struct node *node, const char *dir, struct buf *why)

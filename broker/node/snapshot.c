@@ -3,7 +3,7 @@
  *
  * OFFSET-EPOCH.checkpoint holds the same records as the log, as few as describe the state below OFFSET.
  * It is written beside its name, synced and renamed: a file with the right name is whole. Its batches have
- * checksums; a rotten one is passed over for an older one, or fetched again.
+ * checksums, and a header promises a footer; a rotten one is passed over for an older one, or fetched again.
  *
  * A new one ends the old one and the log behind that. So a leader puts it off while somebody catches up by
  * those two, or a slow one would begin anew for ever; but not for one who is silent, and not beyond
@@ -12,6 +12,7 @@
 #include "broker/node/node.h"
 
 #include "common/bugs.h"
+#include "protocol/record_iter.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,6 +41,18 @@ static void apply_to_image(void *context, const struct meta_record *record)
     image_apply(context, record);
 }
 
+static bool begins_with(const struct record_batch *batch, enum control_type type)
+{
+    struct record_iter iter;
+    struct record record;
+    if (!(batch->attributes & BATCH_CONTROL))
+        return false;
+    bool does = !record_iter_init(&iter, batch, SIZE_MAX) && record_next(&iter, &record) &&
+                record.key.size == 4 && get_be16(record.key.data + 2) == type;
+    record_iter_free(&iter);
+    return does;
+}
+
 static enum err read_image(struct quorum *quorum, struct metadata_snapshot id, struct image **out)
 {
     char path[SEGMENT_PATH_MAX];
@@ -47,16 +60,21 @@ static enum err read_image(struct quorum *quorum, struct metadata_snapshot id, s
     struct buf bytes = {0};
     struct image *image = image_new();
     enum err err = plog_read_file(quorum->node->env->disk, path, &bytes);
-    struct record_batch batch;
+    struct record_batch batch = {0}, first = {0};
     for (size_t at = 0; !err && at < bytes.size; at += (size_t)batch.size) {
         err = batch_view(bytes.data + at, bytes.size - at, &batch);
         if (!err && !batch_crc_ok(&batch))
             err = ERR_CORRUPT;
-        if (!err && at == 0)
-            voters_note(quorum, &batch, -1);
+        if (at == 0)
+            first = batch;
         if (!err)
             err = quorum_replay(image, &batch, apply_to_image, image);
     }
+    if (!err &&
+        (!bytes.size || (begins_with(&first, CONTROL_HEADER) && !begins_with(&batch, CONTROL_FOOTER))))
+        err = ERR_CORRUPT;
+    if (!err) /* Only now: they take the place of all that the log has said of them. */
+        voters_note(quorum, &first, -1);
     buf_free(&bytes);
     if (err) {
         log_event(&quorum->node->logger, LOG_ERROR, "raft", "cannot read a metadata snapshot",
@@ -280,11 +298,16 @@ void snapshot_make_if_due(struct quorum *quorum)
     making->wall_ms = env_wall(node->env);
     path_of(quorum, making->id, "", making->path);
     snprintf(making->dir, sizeof making->dir, "%s", quorum->dir);
+    quorum_add_control(quorum, &making->writer, CONTROL_HEADER, &snapshot_header_record_message,
+                       &(struct snapshot_header_record){.last_contained_log_timestamp = node->decided_ms});
     voters_add_record(quorum, &making->writer, making->id.offset);
     finish_batch(making, BATCH_CONTROL);
     image_each_record(has_bug(BUG_SNAPSHOT_AHEAD) && node->controller ? node->controller->image : image,
                       put_record, making);
     finish_batch(making, 0);
+    quorum_add_control(quorum, &making->writer, CONTROL_FOOTER, &snapshot_footer_record_message,
+                       &(struct snapshot_footer_record){0});
+    finish_batch(making, BATCH_CONTROL);
     buf_free(&making->writer.records);
     quorum->making_snapshot = true;
     /* The next segment starts here, so that this one can go as a whole. */

@@ -11,7 +11,7 @@
 
 #include <stdio.h>
 
-enum { CONTROL_VOTERS = 6, CAUGHT_UP_RECORDS = 1000, CAUGHT_UP_MS = 5000, ASK_AGAIN_MS = 2000 };
+enum { CAUGHT_UP_RECORDS = 1000, CAUGHT_UP_MS = 5000, ASK_AGAIN_MS = 2000 };
 
 /* ---- sets, as the log has them ---- */
 
@@ -166,8 +166,6 @@ enum err voters_scan(struct quorum *quorum)
 static void add_record(struct quorum *quorum, struct batch_writer *writer, const struct voter_set *set)
 {
     struct arena arena = {0};
-    uint8_t key[4] = {0, 0, 0, CONTROL_VOTERS};
-    struct buf value = {0};
     struct voters_record *record = wire_new(&arena, voters_record);
     wire_array(&arena, &record->voters, voters_record_voter, (int32_t)set->count);
     for (size_t i = 0; i < set->count; i++) {
@@ -181,11 +179,7 @@ static void add_record(struct quorum *quorum, struct batch_writer *writer, const
             voter->endpoints.items[0] = (struct voters_record_endpoint){
                 STR("CONTROLLER"), str_of(place->host), (uint16_t)place->port};
     }
-    wire_encode(&voters_record_message, 0, record, &value, NULL);
-    batch_add(writer, &(struct record_data){.timestamp = env_wall(quorum->node->env),
-                                            .key = {key, sizeof key},
-                                            .value = {value.data, (int32_t)value.size}});
-    buf_free(&value);
+    quorum_add_control(quorum, writer, CONTROL_VOTERS, &voters_record_message, record);
     arena_free(&arena);
 }
 
@@ -262,6 +256,9 @@ static const char *not_now(const struct quorum *quorum, struct str cluster_id, i
     if (cluster_id.size >= 0 && quorum->node->image->cluster_id &&
         !str_is(cluster_id, quorum->node->image->cluster_id))
         return "This is another cluster.";
+    *error = KE_NOT_LEADER_OR_FOLLOWER;
+    if (!quorum_still_leads(quorum))
+        return "Another controller leads now.";
     *error = KE_REQUEST_TIMED_OUT;
     if (raft->high_watermark <= raft->epoch_start)
         return "The leader has just been elected and has not committed anything yet.";

@@ -1,6 +1,7 @@
 """What is handed out to run Cairn for real does run."""
 import os
 import shutil
+import socket
 import subprocess
 
 import yaml
@@ -47,6 +48,15 @@ def test_kafkas_own_settings_make_a_cluster_of_one(clusters):
     node.start(**controllers_at("%s:%d" % (node.host, CONTROLLER_PORT)))
     cluster.wait_ready()
     assert cluster.cairn("consume", "t", "--until-end") == "hello\n"
+
+
+def test_localhost_is_a_node_that_listens_everywhere(clusters):
+    cluster = clusters(nodes=1, start=False)
+    node = cluster.nodes[1]
+    with socket.create_server(("", 0)) as probe:
+        port = probe.getsockname()[1]
+    node.start(listeners="PLAINTEXT://%s,CONTROLLER://:%d" % (node.address, port), **controllers_at("localhost:%d" % port))
+    cluster.wait_ready()
 
 
 def test_a_node_that_lost_only_its_metadata_founds_no_other_cluster(clusters):

@@ -291,6 +291,8 @@ def test_a_controller_that_has_forgotten_its_promises_says_what_to_do(cluster):
     assert metadata + ": the cluster's metadata cannot be read" in said and "Remove this directory" in said
     remove, add = re.findall("`cairn ([^`]*)`", said)
     shutil.rmtree(metadata)
+    said = complaint(victim)  # With the id of the old directory it would vote, and for anybody.
+    assert "(it does not exist)" in said and "the meta.properties beside it" in said
     os.remove(victim.disks[0] + "/meta.properties")
     cluster.cairn(*remove.split())
     victim.start()

@@ -160,6 +160,25 @@ Test(raft, commits_what_a_majority_has_once_it_covers_this_epoch)
     raft_free(&raft);
 }
 
+/* Or it would pass for one that has caught up, and be made a voter. */
+Test(raft, the_new_disk_of_an_observer_has_nothing_of_the_old_one)
+{
+    struct raft raft = {0};
+    struct raft_fetch_answer answer;
+    begin(&raft, (struct setup){5, 4, 10, 0});
+    raft_become(&raft, RAFT_LEADER, 5, SELF, 0);
+    raft_on_fetch(
+        &raft, 100,
+        &(struct raft_fetch){.id = 7, .directory = disks[3], .epoch = 5, .offset = 10, .last_epoch = 4},
+        &answer);
+    cr_assert_eq(raft.observers.items[0].end_offset, 10);
+    start = 5;
+    raft_on_fetch(&raft, 200, &(struct raft_fetch){.id = 7, .directory = disks[4], .epoch = 5}, &answer);
+    cr_expect(answer.snapshot);
+    cr_expect_eq(raft.observers.items[0].end_offset, 0);
+    raft_free(&raft);
+}
+
 Test(raft, finds_where_a_follower_went_another_way)
 {
     static const struct {

@@ -267,15 +267,22 @@ static enum err watch_renames(struct disk *disk, const char *from, const char *t
     return rename_file(disk, from, to);
 }
 
+static struct disk_ops watched;
+
+static void watch(int node)
+{
+    struct disk *disk = lab_disk(node);
+    watched = *disk->ops;
+    rename_file = watched.rename;
+    watched.rename = watch_renames;
+    disk->ops = &watched;
+}
+
 /* Or it would go on without anything that it has confirmed, and with its vote. */
 Test(snapshot, that_is_damaged_counts_as_a_loss_though_the_log_behind_it_is_empty, .timeout = 30)
 {
     lab_begin_with(3, "metadata.log.max.record.bytes.between.snapshots=1\n");
-    struct disk *disk = lab_disk(3);
-    struct disk_ops ops = *disk->ops;
-    rename_file = ops.rename;
-    ops.rename = watch_renames;
-    disk->ops = &ops;
+    watch(3);
     create_late();
     lab_wait_ms(WAIT_MS);
     lab_kill(3);
@@ -285,6 +292,63 @@ Test(snapshot, that_is_damaged_counts_as_a_loss_though_the_log_behind_it_is_empt
     epochs->size = 0; /* As after a power failure. */
     lab_start(3);
     cr_expect(set_aside);
+    lab_end();
+}
+
+Test(snapshot, that_ends_behind_any_other_batch_than_its_last_is_damaged, .timeout = 30)
+{
+    for (int batches = 0; batches < 3; batches++) {
+        struct record_batch batch;
+        size_t size = 0;
+        lab_begin_with(3, "metadata.log.max.record.bytes.between.snapshots=1\n");
+        watch(3);
+        create_late();
+        lab_wait_ms(WAIT_MS);
+        lab_kill(3);
+        struct buf *bytes = lab_file(3, latest);
+        for (int i = 0; i < batches; i++, size += (size_t)batch.size)
+            cr_assert_eq(batch_view(bytes->data + size, bytes->size - size, &batch), OK);
+        bytes->size = size;
+        set_aside = false;
+        lab_start(3);
+        cr_expect(set_aside, "%d batches", batches);
+        lab_end();
+    }
+}
+
+/* The leader would not look at it for a week. */
+Test(snapshot, that_has_rotted_is_made_anew_when_a_follower_cannot_use_it, .timeout = 30)
+{
+    lab_begin_with(3, settings);
+    describe();
+    cr_assert(leads, "node 1 stands first");
+    watch(1);
+    lab_kill(3);
+    create_topics(1);
+    lab_wait_ms(WAIT_MS);
+    struct buf *bytes = lab_file(1, latest);
+    bytes->data[bytes->size / 2] ^= 1;
+    int64_t begin_ms = lab_now_ms();
+    lab_start(3);
+    cr_expect_lt(lab_now_ms() - begin_ms, 2 * WAIT_MS);
+    lab_end();
+}
+
+/* As in is_not_followed_by_records_of_an_earlier_epoch, but the old log ends just where the snapshot does. */
+Test(snapshot, tells_the_last_epoch_and_not_the_log_that_it_was_to_replace, .timeout = 30)
+{
+    char later[SEGMENT_PATH_MAX];
+    lab_begin_with(1, "metadata.log.max.record.bytes.between.snapshots=1\n");
+    watch(1);
+    create_late();
+    lab_wait_ms(WAIT_MS);
+    lab_kill(1);
+    snprintf(later, sizeof later, "%.*s0000000007.checkpoint", (int)(strrchr(latest, '-') + 1 - latest),
+             latest);
+    cr_assert_eq(rename_file(lab_disk(1), latest, later), OK);
+    lab_start(1);
+    describe();
+    cr_expect_gt(epoch, 7);
     lab_end();
 }
 

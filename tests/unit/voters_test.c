@@ -7,6 +7,7 @@
 enum { JOINER = 9 };
 
 static const struct uuid disk = {{9, 9}};
+static struct uuid third; /* The directory of node 3. */
 static int32_t epoch, voters;
 static int64_t end;
 static int16_t error;
@@ -17,6 +18,8 @@ static void take_quorum(const void *body)
     epoch = response->topics.items[0].partitions.items[0].leader_epoch;
     end = response->topics.items[0].partitions.items[0].high_watermark;
     voters = response->topics.items[0].partitions.items[0].current_voters.count;
+    if (voters == 3)
+        third = response->topics.items[0].partitions.items[0].current_voters.items[2].replica_directory_id;
 }
 
 static void describe(void)
@@ -57,6 +60,35 @@ static int16_t add(const char *host, uint16_t port)
                                              .listeners = {&listener, 1}},
             take_added);
     return error;
+}
+
+static void take_removed(const void *body)
+{
+    error = ((const struct remove_raft_voter_response *)body)->error_code;
+}
+
+/* Its record would stand in an epoch that is another's, where that one has something else (R4). */
+Test(voters, are_not_changed_by_who_has_just_heard_of_his_successor)
+{
+    lab_begin(3);
+    describe();
+    const struct buf *log = lab_file(1, "/data/__cluster_metadata-0/00000000000000000000.log");
+    lab_hang(2, true);
+    lab_hang(3, true);
+    size_t size = log->size;
+    struct begin_quorum_epoch_request_partition part = {.leader_id = 2, .leader_epoch = epoch + 1};
+    struct begin_quorum_epoch_request_topic topic = {STR(METADATA_TOPIC), {&part, 1}};
+    lab_ask_ahead(
+        -1, API_BEGIN_QUORUM_EPOCH, 1,
+        &(struct begin_quorum_epoch_request){.cluster_id = STR_NULL, .voter_id = 1, .topics = {&topic, 1}},
+        NULL);
+    lab_ask(-1, API_REMOVE_RAFT_VOTER, 0,
+            &(struct remove_raft_voter_request){
+                .cluster_id = STR_NULL, .voter_id = 3, .voter_directory_id = third},
+            take_removed);
+    cr_expect_neq(error, KE_NONE);
+    cr_expect_eq(log->size, size);
+    lab_end();
 }
 
 /* The quorum could never speak to it, and the leader ended itself when somebody asked for its place. */
