@@ -215,7 +215,7 @@ instructions: ## Count what each kind of request costs, and compare with the las
 
 .PHONY: bench
 bench: ## Measure Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none)
-	@deploy/deps.sh
+	@deploy/deps.sh bench
 	@$(MAKE) --no-print-directory -s -j$$(nproc) build/release/cairn build/release/load build/release/crowd \
 		$(if $(filter none,$(PEER)),,build/interop/jars/done)
 	@/usr/bin/python3 tests/bench/bench.py

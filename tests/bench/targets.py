@@ -42,8 +42,8 @@ WRITING = ("Each batch is one write into new pages of the page cache. Answers th
 WAKING = ("Four processes wake each other: a record goes to the leader and to two followers, and is acknowledged on the same way. "
           "Small records travel with their answer instead of by sendfile(). Not tried: to poll before sleeping.")
 TRIED = {
-    "M1": "Nothing yet. Each node looks at all its partitions once a second, and each fetch of a follower does.",
-    "N2": "Nothing yet. A start opens every log, one after the other, and replays the metadata since its last snapshot.",
+    "M1": "A follower's fetch looks only at partitions with news. Each node still looks at all of them once a second.",
+    "N2": "Logs are opened side by side. Not tried: to open one only when it is wanted; damage would then be found late.",
     "P1": WRITING, "P1s": WRITING, "P2": WRITING, "P3": WRITING, "P3s": WRITING,
     "C1": "It is sendfile() already, and the client reads no faster.",
     "L1r": WAKING, "L1f": WAKING,
