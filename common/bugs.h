@@ -60,7 +60,6 @@ enum bug {
     BUG_ANYBODY_LEADS,     /* P12: elections are unclean though nobody has allowed that. */
     BUG_CRASH_FORGIVEN,    /* P12: after a crash a broker's replicas still count as complete. */
     BUG_TOO_FEW_TAKE,      /* P13: records with acks=all are taken while too few replicas are in sync. */
-    BUG_MENDED_BLINDLY,    /* P15: over damaged records goes whatever another replica has at their offset. */
     BUG_NOTHING_FLUSHED,   /* P16: a log whose settings are not known yet is flushed again and again. */
 
     /* Idempotence and storage. */
@@ -85,6 +84,7 @@ enum bug {
     BUG_FULL_UNTOLD,       /* S5: a disk is full, and the log does not say so. */
     BUG_SWAP_ABANDONED,    /* S6: a compacted segment that a crash kept from its place is thrown away. */
     BUG_CLEANED_UNSYNCED,  /* S6: a compacted segment takes its place before it is on the platter. */
+    BUG_MENDED_BLINDLY,    /* S7: over damaged records goes whatever another replica has at their offset. */
 
     /* Groups and transactions. */
     BUG_UNCOMMITTED_TOLD,   /* G1: coordinators answer before what they say is committed. */

@@ -102,6 +102,25 @@ bool rot_is_final(const struct world *world, struct place place, int64_t offset)
     return false;
 }
 
+/* The header has the batch's offsets, size and checksum: with it the same, so is all. */
+void rot_watch(struct world *world, const struct machine *machine)
+{
+    struct spot *spot = &world->truth->rot;
+    if (spot->machine != machine->number || !spot->file)
+        return;
+    if (spot->file->cache.size < spot->pos + BATCH_HEADER)
+        spot->file = NULL;
+    else if (memcmp(spot->file->cache.data + spot->pos, spot->header, BATCH_HEADER) != 0)
+        world_fail(world, "S7", "%s has put another batch in the place of a damaged one", machine->host);
+}
+
+static void note_batch(struct spot *spot, const struct inode *file, size_t pos)
+{
+    spot->file = file;
+    spot->pos = pos;
+    memcpy(spot->header, file->cache.data + pos, BATCH_HEADER);
+}
+
 static void flip(struct buf *bytes, int64_t pos, int bit)
 {
     if (pos < (int64_t)bytes->size)
@@ -141,7 +160,9 @@ static void strike(struct world *world, struct machine *machine, const struct pl
     int bit = (int)world_draw(world, 8);
     flip(&inode->cache, pos, bit);
     flip(&inode->platter, pos, bit);
-    world->truth->rot = (struct spot){machine->number, place};
+    world->truth->rot = (struct spot){.machine = machine->number, .place = place};
+    if (!snapshot && log != broker_node(machine)->quorum.log)
+        note_batch(&world->truth->rot, inode, (size_t)(walk.pos - walk.batch.size));
     vec_push(&world->truth->rotted, place);
     world_say(world, "a bit has flipped on %s: %s, byte %lld", machine->host,
               snapshot ? "the snapshot of the metadata" : log->segments.items[walk.segment]->path,

@@ -185,7 +185,7 @@ bool spoil_flushed(struct world *world, struct machine *machine)
         world_say(world, "--- a bit flips in %s, and %s is killed", last->path, machine->host);
         file->cache.data[walk.pos - 1] ^= 1;
         file->platter.data[walk.pos - 1] ^= 1;
-        world->truth->rot = (struct spot){machine->number, place};
+        world->truth->rot = (struct spot){.machine = machine->number, .place = place};
         vec_push(&world->truth->rotted, place);
         process_kill(machine);
         return true;

@@ -317,6 +317,7 @@ void truth_watch(struct world *world, struct machine *machine)
     watch_quorum(world, machine, &node->quorum);
     if (node->replicas.rot_found && !world->truth->rotted.count)
         world_fail(world, "S6", "%s takes good records for damaged", machine->host);
+    rot_watch(world, machine);
     note_topics(world, node->image);
     brokers_watch(world, machine);
     decisions_watch(world, node);

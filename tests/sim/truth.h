@@ -65,6 +65,9 @@ struct promise { /* An acknowledgement from such a turn, to be looked for later.
 struct spot { /* Where a bit has flipped, and not been mended yet; machine 0: nowhere. */
     int machine;
     struct place place;
+    const struct inode *file; /* Of a partition's batch; NULL: it was something else, or is cut away. */
+    size_t pos;
+    uint8_t header[BATCH_HEADER]; /* No bit flips in that. */
 };
 
 struct reign {        /* Over a transactional id; see reign.h. */
@@ -142,7 +145,8 @@ bool truth_is_redundant(struct world *world); /* Every node runs, and every repl
 void writer_committed(const struct world *world, struct place place, const struct record_batch *batch);
 
 /* ---- rot.c ---- */
-void rot_strike(struct world *world, struct machine *machine); /* If the others have all that it has. */
+void rot_watch(struct world *world, const struct machine *machine); /* After each turn of a node. */
+void rot_strike(struct world *world, struct machine *machine);      /* If the others have all that it has. */
 /* Nobody reads damaged records. `gone`: there are none, not even in front of where a log begins. */
 bool rot_is_mended(struct world *world, bool gone);
 bool rot_was_in(const struct world *world, struct place place); /* Clients may have got some of it. */
