@@ -175,36 +175,44 @@ static bool goes_on(const struct gap *gap, int64_t pos, int64_t next)
     return good;
 }
 
-/* How many bytes of `data` fill the gap. */
-static enum err fill(const struct gap *gap, int64_t offset, const uint8_t *data, size_t size, size_t *filled)
+struct patch {    /* What of another replica's batches goes into a gap. */
+    size_t size;  /* From their beginning. */
+    int64_t next; /* Offset behind them. */
+    bool closes;  /* Nothing is left of the gap. */
+};
+
+static enum err fill(const struct gap *gap, const uint8_t *data, size_t size, struct patch *patch)
 {
     struct record_batch batch;
     enum err err;
-    *filled = 0;
-    while (!(err = batch_view(data + *filled, size - *filled, &batch))) {
-        bool whole = batch.base_offset == offset && batch.count == batch.last_offset_delta + 1;
+    while (!(err = batch_view(data + patch->size, size - patch->size, &batch))) {
+        bool whole = batch.base_offset == patch->next && batch.count == batch.last_offset_delta + 1;
         bool same = (gap->dense && whole) || has_bug(BUG_MENDED_BLINDLY);
         if (!batch_crc_ok(&batch))
             return ERR_CORRUPT;
-        if (batch.base_offset < offset ||
+        if (batch.base_offset < patch->next ||
             batch.leader_epoch != epochs_at(&gap->log->epochs, batch_last_offset(&batch)) ||
-            gap->pos + (int64_t)*filled + batch.size > gap->size)
+            gap->pos + (int64_t)patch->size + batch.size > gap->size)
             return ERR_INVALID;
-        if (!same && *filled == 0)
+        if (!same && patch->size == 0)
             err = compare(gap, &batch, &same);
         if (err || !same)
             return err ? err : ERR_INVALID;
-        *filled += (size_t)batch.size;
-        offset = batch_next_offset(&batch);
-        if (goes_on(gap, gap->pos + (int64_t)*filled, offset))
+        patch->size += (size_t)batch.size;
+        patch->next = batch_next_offset(&batch);
+        patch->closes = goes_on(gap, gap->pos + (int64_t)patch->size, patch->next);
+        if (patch->closes)
             return OK;
     }
-    return err == ERR_RANGE ? ERR_RANGE : ERR_INVALID;
+    /* With offsets or bytes used up and the others not, no further batches can make it fit. */
+    if (err != ERR_RANGE || patch->next >= gap->end || gap->pos + (int64_t)patch->size == gap->size)
+        return ERR_INVALID;
+    return patch->size ? OK : ERR_RANGE;
 }
 
-enum err plog_mend(struct plog *log, const struct rot *rot, const uint8_t *data, size_t size)
+enum err plog_mend(struct plog *log, const struct rot *rot, const uint8_t *data, size_t size, bool *all)
 {
-    size_t number = plog_segment_at(log, rot->offset), filled;
+    size_t number = plog_segment_at(log, rot->offset);
     struct segment *segment = log->segments.items[number];
     bool last = number + 1 == log->segments.count;
     struct gap gap = {.log = log,
@@ -212,17 +220,22 @@ enum err plog_mend(struct plog *log, const struct rot *rot, const uint8_t *data,
                       .size = segment->size,
                       .end = last ? log->end_offset : log->segments.items[number + 1]->base,
                       .dense = !log->config.compact && log->clean_offset == 0};
+    struct patch patch = {.next = rot->offset};
     if (!is_known(log, rot) || segment->base != rot->base)
         return ERR_MISSING;
     enum err err = segment_file(segment, false, &gap.file);
     if (!err)
-        err = fill(&gap, rot->offset, data, size, &filled);
+        err = fill(&gap, data, size, &patch);
     if (!err)
-        err = gap.file->ops->write(gap.file, rot->pos, data, filled);
+        err = gap.file->ops->write(gap.file, rot->pos, data, patch.size);
     if (err)
         return err;
     vec_push(&log->dirty, file_ref(gap.file));
     log->dirty_end = gap.end > log->dirty_end ? gap.end : log->dirty_end;
-    plog_forget_rot(log, rot->offset, rot->offset + 1);
+    const struct rot rest = {.base = rot->base, .pos = rot->pos + (int64_t)patch.size, .offset = patch.next};
+    plog_forget_rot(log, rot->offset, patch.next);
+    if (!patch.closes) /* At once, or readers would get it until it is found again. */
+        note_rot(log, &rest);
+    *all = patch.closes;
     return OK;
 }

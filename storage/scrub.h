@@ -45,10 +45,12 @@ void scrub_free(struct scrub *scrub);
 
 /*
  * Puts `data`, batches that another replica has from rot->offset on, in the place of what is rotten. The last
- * one may be cut short. ERR_RANGE: it takes more of them to fill the place. ERR_CORRUPT: they are damaged,
- * too. ERR_INVALID: they are others than were there. ERR_MISSING: the log has changed, and the damage is
- * gone. ERR_IO: the directory must be given up.
+ * one may be cut short. When they end before the place does, as at the end of the other's segment, *all is
+ * false and the rest of it stands in log->rotten. ERR_RANGE: not one of them is whole. ERR_CORRUPT: they are
+ * damaged, too. ERR_INVALID: they are others than were there. ERR_MISSING: the log has changed, and the
+ * damage is gone. ERR_IO: the directory must be given up.
  */
-NODISCARD enum err plog_mend(struct plog *log, const struct rot *rot, const uint8_t *data, size_t size);
+NODISCARD enum err plog_mend(struct plog *log, const struct rot *rot, const uint8_t *data, size_t size,
+                             bool *all);
 
 #endif

@@ -4,7 +4,8 @@
  * The leader is asked for the batches that should stand there; by the leader himself the others in sync are,
  * one after the other until somebody has good ones. These take the place of the bad ones
  * (../../storage/scrub.h). Nothing is deleted for it, and the replica stays in sync: it lacks no more than
- * before at any time.
+ * before at any time. An answer ends with the other's segment at the latest, and his begin elsewhere than
+ * ours: what it leaves of the place is asked for next.
  *
  * Compaction can have made other batches on each replica. Then this one has to be copied anew as a whole: the
  * controller takes it out of the ISR as soon as there are enough others in sync, and lets another one lead;
@@ -13,7 +14,7 @@
 #include "broker/node/node.h"
 #include "storage/scrub.h"
 
-enum { CALL_TIMEOUT_MS = 10000, AGAIN_MS = 10000, BYTES_FIRST = 1 << 20, BYTES_MOST = 64 << 20 };
+enum { CALL_TIMEOUT_MS = 10000, AGAIN_MS = 10000, PIECE_BYTES = 1 << 20 };
 
 static void ask_next(struct node *node);
 
@@ -80,8 +81,9 @@ static int32_t next_source(const struct node *node, const struct partition *part
     return -1;
 }
 
-/* true: the rotten place is good again. */
-static bool take(struct node *node, struct partition *partition, const struct fetch_response *response)
+/* true: the rotten place is good again, *all of it or its beginning. */
+static bool take(struct node *node, struct partition *partition, const struct fetch_response *response,
+                 bool *all)
 {
     struct mender *mender = &node->mender;
     if (response->error_code || response->topics.count != 1 ||
@@ -91,14 +93,10 @@ static bool take(struct node *node, struct partition *partition, const struct fe
     if (answer->error_code || answer->records.size <= 0)
         return false;
     enum err err =
-        plog_mend(partition->log, &mender->rot, answer->records.data, (size_t)answer->records.size);
+        plog_mend(partition->log, &mender->rot, answer->records.data, (size_t)answer->records.size, all);
     if (err == ERR_IO)
         replicas_dir_failed(&node->replicas, partition->dir, err);
     mender->unfit |= err == ERR_INVALID;
-    if (err == ERR_RANGE && mender->bytes < BYTES_MOST) {
-        mender->bytes *= 8;
-        ids_remove(&mender->asked, mender->source);
-    }
     return !err;
 }
 
@@ -107,22 +105,25 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     struct node *node = context;
     struct mender *mender = &node->mender;
     struct partition *partition = in_hand(node);
+    bool all = false;
     (void)arena;
     if (node->closing)
         return;
-    if (err || !partition || !take(node, partition, body)) {
+    if (err || !partition || !take(node, partition, body, &all)) {
         ask_next(node);
         return;
     }
-    log_event(&node->logger, LOG_INFO, "replica", "repaired damaged records",
+    log_event(&node->logger, LOG_INFO, "replica",
+              all ? "repaired damaged records" : "repaired some damaged records, and asks for the rest",
               "topic=%s partition=%d offset=%lld from=%d", partition->topic, partition->index,
               (long long)mender->rot.offset, mender->source);
-    node->replicas.rot_mended++;
+    node->replicas.rot_mended += all;
     /* A power failure may not bring the old bytes back: these records count as flushed. */
     replicas_flush(&node->replicas, partition, partition->durable);
     partition->compact_ms = 0; /* It may have failed for this. */
     /* There may be more behind it. */
-    partition_suspect(partition, mender->rot.offset, mender->rot.offset + 1);
+    if (all)
+        partition_suspect(partition, mender->rot.offset, mender->rot.offset + 1);
     mender->busy = false;
     look_around_in(node, 0);
 }
@@ -145,7 +146,7 @@ static void ask_next(struct node *node)
     const struct plog *log = partition->log;
     request->replica_state.replica_id = node->id;
     request->replica_state.replica_epoch = node->broker_epoch;
-    request->max_bytes = mender->bytes;
+    request->max_bytes = PIECE_BYTES;
     request->session_epoch = -1; /* It is about this one time. */
     wire_array(&arena, &request->topics, fetch_request_topic, 1);
     request->topics.items[0].topic_id = partition->topic_id;
@@ -155,7 +156,7 @@ static void ask_next(struct node *node)
     out->current_leader_epoch = partition->state.leader_epoch;
     out->fetch_offset = mender->rot.offset > log->start_offset ? mender->rot.offset : log->start_offset;
     out->log_start_offset = log->start_offset;
-    out->partition_max_bytes = mender->bytes;
+    out->partition_max_bytes = PIECE_BYTES;
     ask_broker(node, mender->source,
                &(struct call){.on_reply = on_fetched,
                               .context = node,
@@ -189,7 +190,6 @@ static void look_around(struct timer *timer)
         mender->rot = *rot;
         mender->asked.count = 0;
         mender->unfit = false;
-        mender->bytes = BYTES_FIRST;
         ask_next(node);
         return;
     }

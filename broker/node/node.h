@@ -63,8 +63,7 @@ struct mender {
     struct rot rot;
     struct id_list asked; /* ...and whom it was asked of; the last one is `source`. */
     int32_t source;
-    int32_t bytes; /* How much he may send. */
-    bool unfit;    /* Somebody had good records there, but not the same. */
+    bool unfit; /* Somebody had good records there, but not the same. */
 };
 
 /* Batches that this broker turned away lately, since those behind them were under way already:

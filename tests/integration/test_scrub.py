@@ -77,6 +77,30 @@ def test_damaged_records_come_back_from_another_replica(clusters):
     check_complete(cluster, "t", writer)
 
 
+def test_damage_is_repaired_across_the_ends_of_the_others_segments(clusters):
+    cluster = clusters(**QUICK, **PATIENT)
+    cluster.create("t", segment_bytes=20000)
+    writer = fill(cluster, "t")
+    cluster.wait_in_sync("t")
+    node = next(node for node in cluster.nodes.values() if node is not cluster.leader("t"))
+    node.stop()
+    paths = sorted(glob.glob(os.path.join(node.disks[0], "t-0", "*.log")))[1:4]
+    good = b"".join(read(path) for path in paths)
+    for path in paths:  # As if it had begun no segments in between.
+        for name in glob.glob(path[:-3] + "*"):
+            os.remove(name)
+    with open(paths[0], "wb") as file:
+        file.write(good)
+    node.start()
+    cluster.wait_ready()
+    cluster.wait_in_sync("t")
+    damage(paths[0], 5000, len(good) - 10000)
+    wait_for(lambda: read(paths[0]) == good, "it to repair all of it")
+    wait_for(lambda: metric(node, "cairn_log_damaged") == 0, "all to be good")
+    assert metric(node, "cairn_log_damage_found_total") == metric(node, "cairn_log_damage_repaired_total")
+    check_complete(cluster, "t", writer)
+
+
 def test_nobody_gets_damaged_records_when_there_is_no_other_replica(clusters):
     cluster = clusters(nodes=1, **QUICK)
     cluster.create("t", segment_bytes=20000)

@@ -67,13 +67,12 @@ static enum err mend(struct world *world)
 {
     struct buf bytes = {0};
     const struct rot rot = world->log->rotten.items[0];
-    enum err err = ERR_RANGE;
-    for (int32_t size = 1; err == ERR_RANGE && size <= ALL_BYTES; size *= 4) {
-        bytes.size = 0;
-        cr_assert_eq(
-            plog_read_into(world->twin, &(struct plog_want){rot.offset, INT64_MAX, size, true}, &bytes), OK);
-        err = plog_mend(world->log, &rot, bytes.data, bytes.size);
-    }
+    struct plog_want want = {rot.offset, INT64_MAX, draw(world, 2) ? ALL_BYTES : draw(world, 500), true};
+    bool all;
+    cr_assert_eq(plog_read_into(world->twin, &want, &bytes), OK);
+    enum err err = plog_mend(world->log, &rot, bytes.data, bytes.size, &all);
+    cr_assert(err || all || vec_last(&world->log->rotten).pos > rot.pos,
+              "the rest is not known to be rotten");
     buf_free(&bytes);
     return err;
 }
@@ -114,6 +113,33 @@ Test(scrub, finds_each_flipped_bit_and_mends_it)
         read_file(&world, segment->path, &now);
         cr_assert(now.size == good.size && memcmp(now.data, good.data, good.size) == 0);
         cr_assert_eq(read_good(world.log), world.log->end_offset);
+        buf_free(&good);
+        buf_free(&now);
+        end_world(&world);
+    }
+}
+
+/* Each replica begins its segments where it likes, and answers from one of them at a time. */
+Test(scrub, mends_what_reaches_across_the_segments_of_the_twin)
+{
+    for (uint64_t seed = 0; seed < 200; seed++) {
+        struct world world;
+        struct buf good = {0}, now = {0};
+        begin_world(&world, seed);
+        world.log->config.compact = false;
+        world.log->config.segment_bytes = 4 * world.config.segment_bytes;
+        write_some(&world, 200);
+        struct segment *segment = any_segment(&world);
+        read_file(&world, segment->path, &good);
+        int64_t first = draw(&world, (int)segment->size), last = first + draw(&world, (int)segment->size);
+        for (int64_t pos = first; pos <= last && pos < segment->size; pos++)
+            write_byte(&world, segment->path, pos, (uint8_t)~good.data[pos]);
+        while (scrub_all(&world, NULL) || world.log->rotten.count) {
+            read_good(world.log);
+            cr_assert_eq(mend(&world), OK, "seed %d", (int)seed);
+        }
+        read_file(&world, segment->path, &now);
+        cr_assert(now.size == good.size && memcmp(now.data, good.data, good.size) == 0);
         buf_free(&good);
         buf_free(&now);
         end_world(&world);
