@@ -78,6 +78,7 @@ enum bug {
     BUG_EPOCH_UNSAVED,     /* S3: an epoch that a follower learns from the records is not written down. */
     BUG_INDEX_TRUSTED,     /* S3: nobody looks whether an index leads to the right batch. */
     BUG_ABORTED_FORGOTTEN, /* S3: lists of aborted transactions are not made anew with the other indexes. */
+    BUG_ABORTED_TRUSTED,   /* S3: nobody looks whether a list of aborted transactions is what it was. */
     BUG_DAMAGE_CUT,        /* S4: damage in what was flushed is cut away like a torn end. */
     BUG_LATEST_CLEANED,    /* C1: compaction takes the last record of a key, too. */
     BUG_KEPT_RENUMBERED,   /* C2: records that it keeps move up to the beginning of their batch. */

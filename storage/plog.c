@@ -148,11 +148,13 @@ void plog_save_aborted(struct plog *log, struct segment *segment)
 
 enum err plog_catch_up(struct plog *log)
 {
-    if (log->behind == ERR_IO || (!log->behind && !log->epochs_unsaved))
+    if (log->behind == ERR_IO || (!log->behind && !log->epochs_unsaved && !log->tally_unsaved))
         return log->behind;
     log->behind = OK;
     if (log->epochs_unsaved)
         plog_save_epochs(log);
+    if (log->tally_unsaved)
+        plog_save_tally(log);
     if (log->snapshots_left)
         plog_keep_snapshots(log, log->snapshots_first, log->snapshots_last);
     for (size_t i = 0; i < log->segments.count; i++)
@@ -226,6 +228,7 @@ static enum err finish_segment(struct plog *log, struct segment *segment)
 enum err plog_save(struct plog *log)
 {
     plog_save_epochs(log);
+    plog_tally(log, plog_active(log));
     enum err err = plog_catch_up(log);
     if (!err)
         err = finish_segment(log, plog_active(log));
@@ -237,7 +240,7 @@ bool plog_is_saved(const struct plog *log)
 {
     return log->saved_end == log->end_offset && log->recovery_point >= log->end_offset &&
            log->dirty.count == 0 && !log->is_new && !log->names_unsynced && !log->epochs_unsaved &&
-           !log->epochs_unsynced;
+           !log->epochs_unsynced && !log->tally_unsaved;
 }
 
 enum err plog_roll(struct plog *log)
@@ -257,6 +260,7 @@ enum err plog_roll(struct plog *log)
         segment_free(next);
         return err;
     }
+    plog_tally(log, last);
     vec_push(&log->dirty, file_ref(file));
     vec_push(&log->segments, next);
     log->names_unsynced = true;

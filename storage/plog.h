@@ -74,6 +74,8 @@ struct plog {
     int flushes;            /* Under way. */
     bool names_unsynced;    /* ...and so must the names of segments that came or went... */
     bool is_new;            /* ...and the directory itself, with what it says of its owner. */
+    bool tallied;           /* It has lists of aborted transactions, or had: see plog_tally.c... */
+    bool tally_unsaved;     /* ...whose file waits for a flush, and is synced with that of the epochs. */
     int64_t clean_offset;   /* First offset that no compaction has seen. */
     uint32_t cuts;          /* How often its end was cut: who works on its files looks for a change. */
     uint32_t swaps;         /* The same for what compaction did. */
@@ -209,6 +211,14 @@ void plog_save_aborted(struct plog *log, struct segment *segment);
  */
 NODISCARD enum err plog_catch_up(struct plog *log);
 NODISCARD enum err plog_save_index(struct plog *log, struct segment *segment);
+
+/* plog_tally.c: the checksums of the lists of aborted transactions. */
+extern const char plog_tally_name[];
+/* This segment's list is complete, for now: the next start may take it as it is. */
+void plog_tally(struct plog *log, struct segment *segment);
+void plog_save_tally(struct plog *log);
+/* *differs: the base of the first segment whose list cannot be believed; INT64_MAX: there is none. */
+NODISCARD enum err plog_check_tally(struct plog *log, int64_t *differs);
 
 /* plog_doubt.c: around each sync... */
 NODISCARD enum err plog_doubt_begin(struct plog_flush *flush, struct file **note);

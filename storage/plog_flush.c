@@ -20,6 +20,8 @@ static enum err add_file(struct plog *log, struct plog_flush *flush, const char 
 static enum err add_surroundings(struct plog *log, struct plog_flush *flush)
 {
     enum err err = log->epochs_unsynced ? add_file(log, flush, "leader-epoch-checkpoint") : OK;
+    if (!err && log->epochs_unsynced && log->tallied)
+        err = add_file(log, flush, plog_tally_name);
     if (!err && log->is_new)
         err = add_file(log, flush, "partition.metadata");
     if (err)

@@ -33,6 +33,8 @@ static void sort_name(void *context, const char *name)
         vec_push(&listing->bases, (int64_t)strtoll(name, NULL, 10));
     else if (strlen(name) == 26 && text_ends_with(name, ".index"))
         vec_push(&listing->indexed, (int64_t)strtoll(name, NULL, 10));
+    else if (text_ends_with(name, ".txnindex") || strcmp(name, plog_tally_name) == 0)
+        log->tallied = true;
     else if (text_ends_with(name, ".deleted"))
         vec_push(&log->garbage, mem_copy_text(path, (size_t)size));
     else if (text_ends_with(name, ".tmp")) /* Under its own name it could be in use when it is removed. */
@@ -331,13 +333,14 @@ static enum err find_records(struct plog *log, const struct plog_how *how, int64
 
 /*
  * Who removes indexes, as one does when Kafka complains of them, takes the lists of aborted transactions
- * along. Most segments have none, so only the missing .index tells: it is written again when they are safe.
+ * along. In a log without a tally only the missing .index tells: it is written again when they are safe.
  */
 static enum err restore_indexes(struct plog *log, int64_t bare, int64_t index_from)
 {
     size_t first = plog_segment_at(log, bare);
-    log_event(log->logger, LOG_INFO, "storage", "indexes are missing, and are made anew from the records",
-              "dir=%s from=%lld", log->dir, (long long)bare);
+    log_event(log->logger, LOG_INFO, "storage",
+              "indexes are missing or wrong, and are made anew from the records", "dir=%s from=%lld",
+              log->dir, (long long)bare);
     for (size_t i = first; i < log->segments.count; i++) {
         log->segments.items[i]->aborted_loaded = true;
         log->segments.items[i]->aborted.count = 0;
@@ -355,6 +358,23 @@ static enum err restore_indexes(struct plog *log, int64_t bare, int64_t index_fr
         if (!err) /* Or all logs together would hold more descriptors than there are. */
             err = plog_flush_now(log, false);
     }
+    return err;
+}
+
+/* What is known of producers, and of the transactions that they have aborted. */
+static enum err find_producers(struct plog *log, int64_t bare, int64_t index_from)
+{
+    int64_t differs;
+    enum err err = plog_check_tally(log, &differs);
+    if (err)
+        return err;
+    bool first_tally = log->tally_unsaved;
+    bare = differs < bare ? differs : bare;
+    err = bare < index_from && !has_bug(BUG_ABORTED_FORGOTTEN)
+              ? restore_indexes(log, bare, index_from)
+              : plog_replay_producers(log, log->end_offset, index_from, &log->producers);
+    if (!err && first_tally && log->tally_unsaved) /* A log that is only read is never flushed. */
+        plog_save_tally(log);
     return err;
 }
 
@@ -384,9 +404,7 @@ static enum err load(struct plog *log, const struct plog_how *how)
         return err;
     if (!how->clean) /* Later ones may tell of records that were cut away before they were flushed. */
         plog_keep_snapshots(log, 0, index_from);
-    if (bare < index_from && !has_bug(BUG_ABORTED_FORGOTTEN))
-        return restore_indexes(log, bare, index_from);
-    return plog_replay_producers(log, log->end_offset, index_from, &log->producers);
+    return find_producers(log, bare, index_from);
 }
 
 enum err plog_open(const struct plog_how *how, struct plog **out)

@@ -110,6 +110,7 @@ static enum err settle_aborted(struct plog *log, struct segment *segment)
     struct buf found = {0}, wanted = {0};
     segment_path(segment, ".txnindex", path);
     segment_put_aborted(segment, &wanted);
+    plog_tally(log, segment);
     enum err err = plog_read_file(log->disk, path, &found);
     bool same =
         found.size == wanted.size && (found.size == 0 || memcmp(found.data, wanted.data, found.size) == 0);

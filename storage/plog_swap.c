@@ -60,6 +60,10 @@ enum err plog_swap(struct plog *log, size_t first, size_t count, struct segment 
     memmove(&log->segments.items[first + 1], &log->segments.items[first + count],
             (log->segments.count - first - count) * sizeof log->segments.items[0]);
     log->segments.count -= count - 1;
+    plog_tally(log, next);
+    if (!err &&
+        log->tally_unsaved) /* No flush need follow, and the next start would read all from here on. */
+        plog_save_tally(log);
     return err;
 }
 

@@ -8,7 +8,7 @@
  *
  * The index of the segment that is written stands in memory and reaches its files when the segment
  * is complete; those of older segments are read when somebody asks, and forgotten when nobody does any more.
- * A lost index costs a scan.
+ * A lost index costs a scan. That a .txnindex is lost only the log can tell: see plog_tally.c.
  */
 #ifndef STORAGE_SEGMENT_H
 #define STORAGE_SEGMENT_H
@@ -55,6 +55,7 @@ struct segment {
     bool aborted_loaded;
     bool aborted_unsaved; /* Its file is older than the list: see plog_catch_up(). */
     aborted_list aborted;
+    uint32_t aborted_crc; /* Of that list at the last plog_tally(); 0: it was empty. */
 };
 
 /* Makes the object only; the file is opened when it is needed. */

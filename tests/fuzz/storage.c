@@ -182,6 +182,7 @@ void fuzz_beside(const uint8_t *data, size_t size)
         "leader-epoch-checkpoint",
         "00000000000000000060.snapshot",
         ".syncing",
+        "aborted-txn-checkpoint",
     };
     if (size == 0)
         return;

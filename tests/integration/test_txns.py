@@ -3,6 +3,7 @@ import glob
 import os
 
 import confluent_kafka
+import pytest
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource
 
 from clients import committed_offsets, kcat, read_all, read_committed, wear_out
@@ -81,7 +82,8 @@ def test_a_forgotten_transaction_ends_by_itself(cluster):
     wait_for(lambda: values(read_all(cluster, "t", **COMMITTED)) == [b"after"], "the transaction to time out")
 
 
-def test_what_was_aborted_stays_hidden_when_an_operator_removes_all_indexes(clusters):
+@pytest.mark.parametrize("names", ["*index", "*.txnindex"])
+def test_what_was_aborted_stays_hidden_when_an_operator_removes_indexes(clusters, names):
     cluster = clusters(nodes=1)
     node = cluster.nodes[1]
     cluster.create("t", segment_bytes=1000)
@@ -94,7 +96,7 @@ def test_what_was_aborted_stays_hidden_when_an_operator_removes_all_indexes(clus
     wanted = [b"%02d" % number for number in range(0, 21, 2)]
     assert read_committed(cluster, "t", len(wanted)) == wanted
     node.stop()
-    indexes = glob.glob(node.disks[0] + "/t-0/*index")
+    indexes = glob.glob(node.disks[0] + "/t-0/" + names)
     assert sum(path.endswith(".txnindex") for path in indexes) > 1
     for path in indexes:
         os.remove(path)

@@ -16,13 +16,16 @@ static bool ends_with(struct str name, const char *ending)
 }
 
 /*
- * Kafka's text files have no checksum, so with one digit for another they are as good as any. Nor has its
- * .txnindex, which goes together with its .index or not at all.
+ * Kafka's text files have no checksum, so with one digit for another they are as good as any. Without the
+ * checkpoint of aborted transactions their lists are believed, as Kafka's must be: so it stays, in some form.
  */
 static enum harm draw_harm(struct world *world, struct str name)
 {
-    if (ends_with(name, ".index") || ends_with(name, ".timeindex") || ends_with(name, ".snapshot"))
+    if (ends_with(name, ".index") || ends_with(name, ".timeindex") || ends_with(name, ".snapshot") ||
+        ends_with(name, ".txnindex"))
         return (enum harm)world_draw(world, HARM_COUNT);
+    if (str_is(name, "aborted-txn-checkpoint") && world_draw(world, 4) == 0)
+        return (enum harm)(HARM_CUT + world_draw(world, HARM_COUNT - HARM_CUT));
     if (str_is(name, "leader-epoch-checkpoint") || str_is(name, "replication-offset-checkpoint"))
         return (enum harm)world_draw(world, HARM_BIT);
     return HARM_NONE;
@@ -52,12 +55,25 @@ static void remove_file(struct inode *dir, struct str name)
     map_remove_str(&dir->names, name);
 }
 
+static bool has_aborted(const struct inode *dir)
+{
+    struct str name;
+    struct inode *inode;
+    for (size_t at = 0; map_next_key(&dir->names, &at, &name, &inode);)
+        if (ends_with(name, ".txnindex"))
+            return true;
+    return false;
+}
+
 static void spoil_dir(struct world *world, struct inode *dir)
 {
     struct str name;
     struct inode *inode;
+    /* With most other harm the lists of aborted transactions are made anew anyway. */
+    bool lists_alone = has_aborted(dir) && world_draw(world, 2);
     for (size_t at = 0; map_next_key(&dir->names, &at, &name, &inode);) {
-        enum harm harm = inode->is_dir ? HARM_NONE : draw_harm(world, name);
+        bool spared = inode->is_dir || (lists_alone && !ends_with(name, ".txnindex"));
+        enum harm harm = spared ? HARM_NONE : draw_harm(world, name);
         if (inode->is_dir)
             spoil_dir(world, inode);
         if (harm == HARM_REMOVED) {
@@ -102,9 +118,9 @@ static void check_reads(struct world *world, const struct machine *machine, cons
     while (log_walk_next(&walk)) {
         struct record_batch read;
         int64_t offset = batch_last_offset(&walk.batch);
+        check_hidden(world, machine, partition, &walk.batch);
         if (world_draw(world, every))
             continue;
-        check_hidden(world, machine, partition, &walk.batch);
         bytes.size = 0;
         enum err err = plog_read_into(log, &(struct plog_want){offset, log->end_offset, 1, true}, &bytes);
         if (err || batch_view(bytes.data, bytes.size, &read) || read.base_offset != walk.batch.base_offset)
