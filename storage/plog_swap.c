@@ -47,6 +47,8 @@ enum err plog_swap(struct plog *log, size_t first, size_t count, struct segment 
     log->swaps++;
     if (log->epochs_unsaved) /* The first records of one may be among those that go. */
         plog_save_epochs(log);
+    /* Not only when all is compacted: it may never come to that. */
+    plog_keep_snapshots(log, log->segments.items[first + count]->base, log->end_offset);
     enum err err = rename_files(log, next, ".cleaned", ".swap");
     for (size_t i = first; i < first + count; i++) {
         if (err)

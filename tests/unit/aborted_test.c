@@ -159,6 +159,31 @@ static void append_marker(struct world *world, struct plog *log)
     buf_free(&batch);
 }
 
+/* A snapshot of producers from before may tell of a transaction whose end is gone. */
+Test(aborted, no_transaction_opens_again_where_compaction_was_interrupted)
+{
+    for (uint64_t seed = 0; seed < 200; seed++) {
+        struct world world;
+        char path[SEGMENT_PATH_MAX];
+        begin_world(&world, seed);
+        write_some(&world, 60);
+        settle(&world);
+        struct plog *log = world.log;
+        producers_expire(&log->producers, INT64_MAX, INT64_MAX);
+        log->config.segment_bytes = 1; /* None are joined. */
+        for (int i = 0; i < 2; i++)
+            append_marker(&world, log);
+        for (int i = 0; i < 3; i++, world.wall_ms += 2 * RETENTION_MS)
+            compact(&world, log, (uint32_t)log->segments.count - 2);
+        stop(&world, true);
+        segment_path(log->segments.items[draw(&world, (int)log->segments.count)], ".txnindex", path);
+        cr_assert_eq(plog_write_file(log->disk, path, (uint8_t[ENTRY]){0}, ENTRY, NULL), OK);
+        start(&world, true);
+        cr_assert_eq(stable_offset(world.log), world.log->end_offset, "seed %d", (int)seed);
+        end_world(&world);
+    }
+}
+
 Test(aborted, a_log_without_any_has_no_file_for_them)
 {
     struct world world;
