@@ -225,39 +225,42 @@ void controller_review_leaders(struct controller *controller)
 
 /* ---- AlterPartition: a leader reports who is in sync with it. The order of the checks is P7's. ---- */
 
-static int16_t check_isr(struct controller *controller, const struct alter_partition_request *request,
-                         const struct alter_partition_request_partition *asked,
-                         const struct meta_partition *now, struct id_list *isr)
+static int16_t check_epochs(int32_t sender, const struct alter_partition_request_partition *asked,
+                            const struct meta_partition *now)
 {
     if (asked->leader_epoch > now->leader_epoch || asked->partition_epoch > now->partition_epoch)
         return KE_NOT_CONTROLLER; /* The sender has heard of a later controller. */
     if (asked->leader_epoch < now->leader_epoch)
         return KE_FENCED_LEADER_EPOCH;
-    if (now->leader != request->broker_id)
+    if (now->leader != sender)
         return KE_INVALID_REQUEST;
     if (asked->partition_epoch < now->partition_epoch && !has_bug(BUG_LATE_PROPOSAL))
         return KE_INVALID_UPDATE_VERSION;
-    int32_t count =
-        asked->new_isr_with_epochs.count > 0 ? asked->new_isr_with_epochs.count : asked->new_isr.count;
-    if (count < 1 || count > REPLICAS_MAX)
-        return KE_INVALID_REQUEST;
+    return KE_NONE;
+}
+
+static int16_t check_isr(const struct controller *controller,
+                         const struct alter_partition_request_partition *asked,
+                         const struct meta_partition *now, struct id_list *isr)
+{
+    bool with_epochs = asked->new_isr_with_epochs.count > 0, eligible = true;
+    int32_t count = with_epochs ? asked->new_isr_with_epochs.count : asked->new_isr.count;
     isr->count = 0;
     for (int32_t i = 0; i < count; i++) {
-        bool with_epoch = asked->new_isr_with_epochs.count > 0;
-        int32_t id = with_epoch ? asked->new_isr_with_epochs.items[i].broker_id : asked->new_isr.items[i];
-        int64_t epoch = with_epoch ? asked->new_isr_with_epochs.items[i].broker_epoch : -1;
-        if (!ids_has(&now->replicas, id))
+        int32_t id = with_epochs ? asked->new_isr_with_epochs.items[i].broker_id : asked->new_isr.items[i];
+        int64_t epoch = with_epochs ? asked->new_isr_with_epochs.items[i].broker_epoch : -1;
+        if (!ids_has(&now->replicas, id) || ids_has(isr, id))
             return KE_INVALID_REQUEST;
-        const struct meta_broker *broker = image_broker(controller->image, id);
-        bool joins = !ids_has(&now->isr, id);
         /* KIP-903: an old life of the broker may have been in sync, the present one must prove it. */
-        if (joins && (!can_lead(controller, now, id) || (epoch >= 0 && epoch != broker->epoch)))
-            return KE_INELIGIBLE_REPLICA;
+        eligible &= can_lead(controller, now, id) &&
+                    (epoch < 0 || epoch == image_broker(controller->image, id)->epoch);
         ids_add(isr, id);
     }
-    if (!ids_has(isr, request->broker_id) || (asked->leader_recovery_state == 1 && isr->count > 1))
+    /* Only an unclean election makes a leader recover, and he is alone until he is done (KIP-704). */
+    if (!ids_has(isr, now->leader) ||
+        (asked->leader_recovery_state == 1 && (isr->count > 1 || !now->recovering)))
         return KE_INVALID_REQUEST;
-    return KE_NONE;
+    return eligible ? KE_NONE : KE_INELIGIBLE_REPLICA;
 }
 
 static void alter_one(struct controller *controller, const struct alter_partition_request *request,
@@ -269,8 +272,11 @@ static void alter_one(struct controller *controller, const struct alter_partitio
         result->error_code = topic ? KE_UNKNOWN_TOPIC_OR_PARTITION : KE_UNKNOWN_TOPIC_ID;
         return;
     }
-    struct meta_partition next = topic->partitions[asked->partition_index];
-    result->error_code = check_isr(controller, request, asked, &next, &next.isr);
+    const struct meta_partition *now = &topic->partitions[asked->partition_index];
+    struct meta_partition next = *now;
+    result->error_code = check_epochs(request->broker_id, asked, now);
+    if (!result->error_code)
+        result->error_code = check_isr(controller, asked, now, &next.isr);
     if (result->error_code)
         return;
     next.recovering = asked->leader_recovery_state == 1;
