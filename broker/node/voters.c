@@ -374,11 +374,17 @@ static int16_t update_voter(struct quorum *quorum, const struct update_raft_vote
 
 void quorum_on_update_voter(struct node *node, struct request *request)
 {
+    const struct update_raft_voter_request *body = request->body;
     struct quorum *quorum = &node->quorum;
     struct update_raft_voter_response *response = wire_new(&request->arena, update_raft_voter_response);
     int32_t leader_id = raft_known_leader(&quorum->raft);
     const struct quorum_server *leader = quorum_server_of(quorum, leader_id);
-    response->error_code = update_voter(quorum, request->body);
+    if (node_is_stranger(node, body->cluster_id, request)) { /* It might follow the leader that is named. */
+        response->error_code = KE_INCONSISTENT_CLUSTER_ID;
+        request_reply(request, response);
+        return;
+    }
+    response->error_code = update_voter(quorum, body);
     response->current_leader.leader_id = leader_id;
     response->current_leader.leader_epoch = quorum->raft.durable.epoch;
     if (leader) {

@@ -106,3 +106,24 @@ Test(voters, need_a_place)
     cr_expect_eq(voters, 2);
     lab_end();
 }
+
+static void take_updated(const void *body)
+{
+    const struct update_raft_voter_response *response = body;
+    error = response->error_code;
+    cr_expect_eq(response->current_leader.leader_id, -1);
+}
+
+/* It was told that its epoch is wrong, and who leads here. */
+Test(voters, of_another_cluster_hear_just_that)
+{
+    lab_begin(1);
+    describe();
+    for (int32_t theirs = epoch - 1; theirs <= epoch + 1; theirs++) {
+        struct update_raft_voter_request request = {
+            .cluster_id = STR("another"), .current_leader_epoch = theirs, .voter_id = 1};
+        lab_ask(-1, API_UPDATE_RAFT_VOTER, 0, &request, take_updated);
+        cr_expect_eq(error, KE_INCONSISTENT_CLUSTER_ID);
+    }
+    lab_end();
+}
