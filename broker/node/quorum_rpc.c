@@ -225,6 +225,16 @@ void quorum_on_vote(struct node *node, struct request *request)
         request_abort(request);
 }
 
+/*
+ * A node that belongs to no cluster yet may be called by the one that its machine has left, and would then
+ * ask that leader in the place of its own voter with this number, and join him.
+ */
+static bool may_be_stranger(const struct node *node, struct uuid to_directory)
+{
+    return !node_cluster_id(node) && !uuid_is_zero(to_directory) &&
+           !uuid_eq(to_directory, node->quorum.raft.config.directory);
+}
+
 void quorum_on_begin(struct node *node, struct request *request)
 {
     const struct begin_quorum_epoch_request *asked = request->body;
@@ -236,7 +246,8 @@ void quorum_on_begin(struct node *node, struct request *request)
         response->error_code = KE_INVALID_REQUEST;
     } else {
         const struct begin_quorum_epoch_request_partition *from = &asked->topics.items[0].partitions.items[0];
-        for (int32_t i = 0; i < asked->leader_endpoints.count; i++)
+        bool doubtful = may_be_stranger(node, from->voter_directory_id);
+        for (int32_t i = 0; !doubtful && i < asked->leader_endpoints.count; i++)
             quorum_learn(&node->quorum, from->leader_id, asked->leader_endpoints.items[i].host,
                          asked->leader_endpoints.items[i].port);
         enum raft_verdict verdict = raft_on_begin(raft, env_now(node->env), from->leader_id,

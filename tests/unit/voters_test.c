@@ -127,3 +127,34 @@ Test(voters, of_another_cluster_hear_just_that)
     }
     lab_end();
 }
+
+static int asked_elsewhere;
+
+static void listen_elsewhere(struct cursor *request, struct buf *answer)
+{
+    (void)request;
+    (void)answer;
+    asked_elsewhere++;
+}
+
+static void take_begun(const void *body)
+{
+    const struct begin_quorum_epoch_response *response = body;
+    error = response->topics.items[0].partitions.items[0].error_code;
+}
+
+/* A machine is wiped and given to a new cluster. The old one goes on calling it, and got it back that way. */
+Test(voters, that_are_empty_follow_no_call_for_another_disk)
+{
+    lab_begin_wild("controller.quorum.voters=1@n1:9093,2@n1:9094\n", listen_elsewhere);
+    struct begin_quorum_epoch_request_partition partition = {
+        .voter_directory_id = disk, .leader_id = 2, .leader_epoch = 7};
+    struct begin_quorum_epoch_request_topic topic = {STR(METADATA_TOPIC), {&partition, 1}};
+    struct begin_quorum_epoch_request_leader_endpoint place = {STR("CONTROLLER"), STR("elsewhere"), 9093};
+    struct begin_quorum_epoch_request request = {STR("another"), 1, {&topic, 1}, {&place, 1}};
+    lab_ask(-1, API_BEGIN_QUORUM_EPOCH, 1, &request, take_begun);
+    cr_expect_eq(error, KE_INVALID_VOTER_KEY);
+    lab_wait_ms(2000);
+    cr_expect_eq(asked_elsewhere, 0);
+    lab_end();
+}
