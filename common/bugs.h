@@ -30,6 +30,9 @@ enum bug {
     BUG_VOTER_SWAPPED,     /* R11: a voter's new disk takes the place of the lost one in one step. */
     BUG_HEARSAY_COUNTS,    /* R12: being told of a leader counts as hearing him. */
     BUG_ANY_DISK_VOTES,    /* R13: a voter does not look by which directory it is asked. */
+    BUG_STRANGER_ELECTED,  /* R13: nor of which cluster the candidate is. */
+    BUG_GIVEN_ID_UNUSED,   /* R13: a node without metadata knows no strangers, though it has a cluster.id. */
+    BUG_STRANGER_SOUGHT,   /* R13: an empty node notes the address of a leader who calls another disk. */
 
     /* Metadata and brokers. */
     BUG_SNAPSHOT_UNTOLD,  /* M1: replicas do not hear of what has come with a snapshot of the metadata. */
@@ -52,6 +55,8 @@ enum bug {
     BUG_END_GUESSED,       /* P5: a new leader says where a partition ends before he knows. */
     BUG_JOINS_BEHIND,      /* P6: a follower that keeps up is proposed before it has all that is committed. */
     BUG_LATE_PROPOSAL,     /* P7: the controller takes a proposal that was made for an earlier state. */
+    BUG_REFUSALS_SWAPPED,  /* P7: it looks who may be in sync before it looks whether the leader is. */
+    BUG_REFUSED_TAKEN,     /* P7: it refuses a replica that may not be in sync, and takes the proposal. */
     BUG_EPOCH_INHERITED,   /* P8: a leader who follows on none gets no epoch of his own. */
     BUG_OLD_EPOCH_SERVED,  /* P8: a leader serves those who ask in an earlier epoch. */
     BUG_CUT_TO_WATERMARK,  /* P9: a follower with other records cuts back to its watermark. */

@@ -256,6 +256,8 @@ static int16_t check_isr(const struct controller *controller,
                     (epoch < 0 || epoch == image_broker(controller->image, id)->epoch);
         ids_add(isr, id);
     }
+    if (!eligible && has_bug(BUG_REFUSALS_SWAPPED))
+        return KE_INELIGIBLE_REPLICA;
     /* Only an unclean election makes a leader recover, and he is alone until he is done (KIP-704). */
     if (!ids_has(isr, now->leader) ||
         (asked->leader_recovery_state == 1 && (isr->count > 1 || !now->recovering)))
@@ -277,7 +279,7 @@ static void alter_one(struct controller *controller, const struct alter_partitio
     result->error_code = check_epochs(request->broker_id, asked, now);
     if (!result->error_code)
         result->error_code = check_isr(controller, asked, now, &next.isr);
-    if (result->error_code)
+    if (result->error_code && !(result->error_code == KE_INELIGIBLE_REPLICA && has_bug(BUG_REFUSED_TAKEN)))
         return;
     next.recovering = asked->leader_recovery_state == 1;
     next.partition_epoch++; /* With it all that the leader has asked before is over, whenever it arrives. */

@@ -7,6 +7,8 @@
  */
 #include "broker/node/node.h"
 
+#include "common/bugs.h"
+
 #include <stdio.h>
 
 enum { COMPLAIN_MS = 10000, CALL_TIMEOUT_MS = 2000 };
@@ -40,7 +42,7 @@ const char *node_cluster_id(const struct node *node)
 
 bool node_is_stranger(struct node *node, struct str cluster_id, const struct request *request)
 {
-    const char *own = node_cluster_id(node);
+    const char *own = has_bug(BUG_GIVEN_ID_UNUSED) ? node->image->cluster_id : node_cluster_id(node);
     int64_t now = env_now(node->env);
     if (cluster_id.size < 0 || !own || str_is(cluster_id, own))
         return false;

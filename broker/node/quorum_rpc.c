@@ -195,7 +195,7 @@ void quorum_on_vote(struct node *node, struct request *request)
     const struct vote_request *asked = request->body;
     struct vote_response *response = wire_new(&request->arena, vote_response);
     struct raft *raft = &node->quorum.raft;
-    if (node_is_stranger(node, asked->cluster_id, request)) {
+    if (node_is_stranger(node, asked->cluster_id, request) && !has_bug(BUG_STRANGER_ELECTED)) {
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
     } else if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {
         response->error_code = KE_INVALID_REQUEST;
@@ -246,7 +246,7 @@ void quorum_on_begin(struct node *node, struct request *request)
         response->error_code = KE_INVALID_REQUEST;
     } else {
         const struct begin_quorum_epoch_request_partition *from = &asked->topics.items[0].partitions.items[0];
-        bool doubtful = may_be_stranger(node, from->voter_directory_id);
+        bool doubtful = may_be_stranger(node, from->voter_directory_id) && !has_bug(BUG_STRANGER_SOUGHT);
         for (int32_t i = 0; !doubtful && i < asked->leader_endpoints.count; i++)
             quorum_learn(&node->quorum, from->leader_id, asked->leader_endpoints.items[i].host,
                          asked->leader_endpoints.items[i].port);

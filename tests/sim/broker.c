@@ -1,6 +1,7 @@
 /* broker.c - see broker.h. */
 #include "tests/sim/broker.h"
 
+#include "tests/sim/brokers.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/truth.h"
 
@@ -41,6 +42,8 @@ static void put_settings(const struct machine *machine, struct buf *out)
     buf_printf(out, "\ncontroller.quorum.voters=");
     for (int i = 1; i <= plan->controllers; i++)
         buf_printf(out, "%s%d@n%d:%d", i > 1 ? "," : "", i, i, CONTROLLER_PORT);
+    if (machine->given_id)
+        buf_printf(out, "\ncluster.id=%s", brokers_image(machine->world)->cluster_id);
     if (plan->faults[FAULT_DISK])
         buf_printf(out, "\ncontroller.quorum.auto.join.enable=true");
     buf_printf(out, "\nlog.dirs=/data%s\ndefault.replication.factor=%d\nmin.insync.replicas=%d\n",

@@ -106,12 +106,8 @@ static void fail_sync(struct world *world, struct machine *machine)
         machine->bad_sync = world_draw(world, 2) ? SYNC_FAILS : SYNC_FAILS_UNHEARD;
 }
 
-/* When the others have all that it has. */
-static void change_disk(struct world *world, struct machine *machine)
+void faults_swap_disk(struct world *world, struct machine *machine)
 {
-    bool votes = machine->number <= world->plan.controllers;
-    if ((votes && world->plan.controllers < 3) || !rot_is_mended(world, true) || !truth_is_redundant(world))
-        return;
     struct sim_disk other = machine->other_disk;
     world_say(world, "%s gets %s disk", machine->host, other.root ? "its old" : "a new");
     process_kill(machine);
@@ -119,6 +115,14 @@ static void change_disk(struct world *world, struct machine *machine)
     machine->disk = other;
     if (!other.root)
         sim_disk_init(&machine->disk, machine);
+}
+
+/* When the others have all that it has. */
+static void change_disk(struct world *world, struct machine *machine)
+{
+    bool votes = machine->number <= world->plan.controllers;
+    if ((!votes || world->plan.controllers >= 3) && rot_is_mended(world, true) && truth_is_redundant(world))
+        faults_swap_disk(world, machine);
 }
 
 /* ---- the network ---- */

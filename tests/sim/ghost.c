@@ -3,32 +3,34 @@
 
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
-#include "tests/sim/client.h"
 
 enum { CALL_MS = 4000, STEP_US = 20000, PATIENCE_US = 10000000 };
 
-struct ghost {
-    struct world *world;
-    struct client *client; /* Lends its machine. */
-    struct peer peer;
-    struct arena arena;
-    int16_t key;
-    bool answered;
-    int16_t error;
-};
+/* ---- asking ---- */
+
+/* Of the whole request, or else of the one partition that it names. */
+#define FIRST_ERROR(response)                            \
+    ((response)->error_code || !(response)->topics.count \
+         ? (response)->error_code                        \
+         : (response)->topics.items[0].partitions.items[0].error_code)
 
 static int16_t error_of(int16_t key, const void *body)
 {
-    const struct begin_quorum_epoch_response *begun = body;
     switch (key) {
     case API_BROKER_REGISTRATION: return ((const struct broker_registration_response *)body)->error_code;
     case API_BROKER_HEARTBEAT: return ((const struct broker_heartbeat_response *)body)->error_code;
-    case API_ALTER_PARTITION: return ((const struct alter_partition_response *)body)->error_code;
+    case API_ALTER_PARTITION: return FIRST_ERROR((const struct alter_partition_response *)body);
     case API_ALLOCATE_PRODUCER_IDS: return ((const struct allocate_producer_ids_response *)body)->error_code;
     case API_ASSIGN_REPLICAS_TO_DIRS:
         return ((const struct assign_replicas_to_dirs_response *)body)->error_code;
-    default:
-        return begun->error_code ? begun->error_code : begun->topics.items[0].partitions.items[0].error_code;
+    case API_VOTE: return ((const struct vote_response *)body)->error_code;
+    case API_END_QUORUM_EPOCH: return ((const struct end_quorum_epoch_response *)body)->error_code;
+    case API_FETCH: return ((const struct fetch_response *)body)->error_code;
+    case API_FETCH_SNAPSHOT: return ((const struct fetch_snapshot_response *)body)->error_code;
+    case API_ADD_RAFT_VOTER: return ((const struct add_raft_voter_response *)body)->error_code;
+    case API_REMOVE_RAFT_VOTER: return ((const struct remove_raft_voter_response *)body)->error_code;
+    case API_UPDATE_RAFT_VOTER: return ((const struct update_raft_voter_response *)body)->error_code;
+    default: return FIRST_ERROR((const struct begin_quorum_epoch_response *)body);
     }
 }
 
@@ -40,8 +42,23 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
     ghost->error = err ? KE_NETWORK_EXCEPTION : error_of(ghost->key, body);
 }
 
-/* false: a controller has dealt with it, and has not said `wanted`. */
-static bool is_refused(struct ghost *ghost, struct call call, const void *request, int16_t wanted)
+void ghost_init(struct ghost *ghost, const struct machine *whom, int port)
+{
+    struct world *world = whom->world;
+    struct machine *machine = &world->machines[world->plan.nodes + 1];
+    struct client *client = (struct client *)(void *)machine->process;
+    *ghost = (struct ghost){.world = world, .client = client};
+    peer_init(&ghost->peer, &client->process.env, &client->timers, &client->scratch, whom->host, port,
+              machine->host);
+}
+
+void ghost_free(struct ghost *ghost)
+{
+    peer_free(&ghost->peer);
+    arena_free(&ghost->arena);
+}
+
+bool ghost_is_refused(struct ghost *ghost, struct call call, const void *request, int16_t wanted)
 {
     call.on_reply = on_answer;
     call.context = ghost;
@@ -55,6 +72,8 @@ static bool is_refused(struct ghost *ghost, struct call call, const void *reques
     return ghost->error == wanted || ghost->error == KE_NOT_CONTROLLER ||
            ghost->error == KE_NETWORK_EXCEPTION;
 }
+
+/* ---- M2, M4 ---- */
 
 static void play_former_broker(struct ghost *ghost, int32_t id)
 {
@@ -79,7 +98,7 @@ static void play_former_broker(struct ghost *ghost, int32_t id)
         {"to tell of its directories", {.key = API_ASSIGN_REPLICAS_TO_DIRS}, dirs},
     };
     for (size_t i = 0; i < countof(asks); i++)
-        if (!is_refused(ghost, asks[i].call, asks[i].request, KE_STALE_BROKER_EPOCH))
+        if (!ghost_is_refused(ghost, asks[i].call, asks[i].request, KE_STALE_BROKER_EPOCH))
             world_fail(ghost->world, "M4", "n%d wants %s in its former epoch %lld, and is told %s", id,
                        asks[i].what, (long long)epoch, kafka_error_name(ghost->error));
 }
@@ -100,8 +119,8 @@ static void play_former_controller(struct ghost *ghost, const struct node *contr
     wire_array(&ghost->arena, &request->topics.items[0].partitions, begin_quorum_epoch_request_partition, 1);
     request->topics.items[0].partitions.items[0].leader_id = metadata->leaders.items[epoch];
     request->topics.items[0].partitions.items[0].leader_epoch = epoch;
-    if (!is_refused(ghost, (struct call){.key = API_BEGIN_QUORUM_EPOCH, .version = 1}, request,
-                    KE_FENCED_LEADER_EPOCH))
+    if (!ghost_is_refused(ghost, (struct call){.key = API_BEGIN_QUORUM_EPOCH, .version = 1}, request,
+                          KE_FENCED_LEADER_EPOCH))
         world_fail(ghost->world, "M4", "the controller of epoch %d says that it leads, and is told %s", epoch,
                    kafka_error_name(ghost->error));
 }
@@ -129,8 +148,8 @@ static void play_twin(struct ghost *ghost, const struct node *controller, const 
     wire_array(&ghost->arena, &request->listeners, broker_registration_request_listener, 1);
     request->listeners.items[0] =
         (struct broker_registration_request_listener){STR("PLAINTEXT"), STR("twin"), BROKER_PORT, 0};
-    bool refused = is_refused(ghost, (struct call){.key = API_BROKER_REGISTRATION, .version = 4}, request,
-                              KE_DUPLICATE_BROKER_REGISTRATION);
+    bool refused = ghost_is_refused(ghost, (struct call){.key = API_BROKER_REGISTRATION, .version = 4},
+                                    request, KE_DUPLICATE_BROKER_REGISTRATION);
     bool calm = controller->quorum.raft.durable.epoch == epoch && controller->quorum.log->end_offset == end;
     if (!refused && calm && image_broker_alive(brokers_image(world), broker->id))
         world_fail(world, "M2", "n%d is in service, and a second process with its id is told %s", broker->id,
@@ -139,14 +158,11 @@ static void play_twin(struct ghost *ghost, const struct node *controller, const 
 
 void ghost_visit(struct world *world, const struct machine *controller, const struct machine *broker)
 {
-    struct machine *machine = &world->machines[world->plan.nodes + 1];
-    struct ghost ghost = {.world = world, .client = (struct client *)(void *)machine->process};
+    struct ghost ghost;
     world_say(world, "--- ghosts of %s speak to %s", broker->host, controller->host);
-    peer_init(&ghost.peer, &ghost.client->process.env, &ghost.client->timers, &ghost.client->scratch,
-              controller->host, CONTROLLER_PORT, machine->host);
+    ghost_init(&ghost, controller, CONTROLLER_PORT);
     play_former_controller(&ghost, broker_node(controller));
     play_former_broker(&ghost, broker->number);
     play_twin(&ghost, broker_node(controller), broker_node(broker));
-    peer_free(&ghost.peer);
-    arena_free(&ghost.arena);
+    ghost_free(&ghost);
 }

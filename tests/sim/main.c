@@ -197,6 +197,13 @@ static void do_mischief(struct world *world)
     }
     if (world_draw(world, 8) == 0)
         ghost_visit(world, find_leader(world), machine);
+    if (world_draw(world, 8) == 0) {
+        get_well(world);
+        ghost_propose(world, find_leader(world));
+        get_well(world);
+        ghost_intrude(world, find_leader(world));
+        get_well(world);
+    }
 }
 
 struct result {

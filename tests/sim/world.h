@@ -12,7 +12,7 @@
  *   process.c  turns, jobs, life and death      member.c    readers in groups, by three protocols
  *   faults.c   what goes wrong, and when        truth.c     what must hold; README.md names the rest
  *   main.c     one seed, or a swarm of them     heap.c      memory, quickly
- *   spoil.c    files that go bad                ghost.c     processes that should not be
+ *   spoil.c    files that go bad                ghost*.c    processes that should not be
  *   scenario.c, flaw.c   a disk that fails at each of its operations, one after the other
  *
  * DEATH IN THE MIDDLE OF A TURN. A fuse can freeze a process at any of its disk operations. What the code
@@ -74,6 +74,7 @@ struct machine {
     void (*on_end)(struct machine *machine); /* Its process is gone. */
     struct timer start;                      /* When the next one, or the power, comes. */
     struct sim_disk disk, other_disk;        /* The latter lies on a shelf. */
+    bool given_id;                           /* Its next process finds cluster.id among its settings. */
     struct flaw flaw;                        /* Over it, in a scenario. */
     int told;                                /* How often its log speaks of that. */
     int64_t born_us;                         /* Its monotonic clock began then. */
