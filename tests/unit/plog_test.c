@@ -240,6 +240,27 @@ Test(plog, deleted_records_that_a_crash_brings_back_have_their_epochs)
     disk_end();
 }
 
+/* It told its leader of an epoch that never had a record, and was sent back to where that began. */
+Test(plog, epochs_are_written_down_before_their_records_are_deleted)
+{
+    struct disk *disk = disk_begin(1);
+    struct plog *log;
+    cr_assert_eq(open_log(disk, 0, false, &log), OK);
+    append(log, 6, 1);
+    plog_begin_epoch(log, 7);
+    plog_cut_start(log, 5);
+    cr_assert_eq(plog_save(log), OK);
+    cr_assert_eq(plog_cut_end(log, 5), OK);
+    append(log, 8, 1);
+    cr_assert_eq(plog_roll(log), OK);
+    plog_cut_start(log, 10);
+    plog_close(log);
+    cr_assert_eq(open_log_from(disk, 10, 0, false, &log), OK);
+    cr_assert_eq(epochs_last(&log->epochs), 8);
+    plog_close(log);
+    disk_end();
+}
+
 /* A thousand partitions that get a leader at once would be a thousand files. */
 Test(plog, epochs_are_written_down_before_a_recovery_point_passes_their_records)
 {
