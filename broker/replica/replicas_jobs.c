@@ -103,6 +103,8 @@ static void remove_work(struct job *job)
     struct names names = {0};
     /* A partition's directory has files only. */
     removal->err = disk->ops->list(disk, removal->path, take_name, &names);
+    if (!removal->err) /* Or a power failure could give it its old name back, with half of its files. */
+        removal->err = plog_sync_parent(disk, removal->path);
     for (size_t i = 0; i < names.list.count && !removal->err; i++) {
         char path[SEGMENT_PATH_MAX + 256];
         snprintf(path, sizeof path, "%s/%s", removal->path, names.list.items[i]);

@@ -13,6 +13,7 @@ static struct world {
     int64_t now_ms;
     int failures; /* So many times there is no descriptor. */
     int files;    /* In the directory. */
+    bool renamed; /* On the platter. */
     bool gone;
 } world;
 
@@ -43,10 +44,18 @@ static enum err list_files(struct disk *disk, const char *path, void (*each)(voi
     return OK;
 }
 
+static enum err sync_names(struct disk *disk, const char *path)
+{
+    (void)disk;
+    world.renamed |= strcmp(path, "/data") == 0;
+    return OK;
+}
+
 static enum err remove_one(struct disk *disk, const char *path)
 {
     (void)disk;
     if (text_ends_with(path, "some.log")) {
+        cr_expect(world.renamed, "a power failure would bring back half a replica");
         world.files--;
         return OK;
     }
@@ -80,7 +89,8 @@ static void draw(struct env *env, void *out, size_t size)
 
 Test(removal, is_tried_again_when_there_was_no_descriptor)
 {
-    static const struct disk_ops disk_ops = {.list = list_files, .remove = remove_one};
+    static const struct disk_ops disk_ops = {
+        .list = list_files, .remove = remove_one, .sync_dir = sync_names};
     static const struct env_ops env_ops = {.now_ms = get_time, .wall_ms = get_time, .submit = submit};
     world = (struct world){.env = {&env_ops, &world.disk}, .disk = {&disk_ops}, .failures = 2, .files = 3};
     struct config config = {0};
@@ -107,7 +117,8 @@ Test(removal, is_tried_again_when_there_was_no_descriptor)
 /* Who deletes a topic since the disk is full has no time to start the broker again. */
 Test(removal, waits_as_long_as_the_setting_says_by_now)
 {
-    static const struct disk_ops disk_ops = {.list = list_files, .remove = remove_one, .rename = rename_one};
+    static const struct disk_ops disk_ops = {
+        .list = list_files, .remove = remove_one, .sync_dir = sync_names, .rename = rename_one};
     static const struct env_ops env_ops = {
         .now_ms = get_time, .wall_ms = get_time, .submit = submit, .random = draw};
     world = (struct world){.env = {&env_ops, &world.disk}, .disk = {&disk_ops}, .files = 3};
