@@ -303,12 +303,12 @@ static enum err explain(const struct quorum *quorum, struct buf *why, enum err e
     if ((err != ERR_CORRUPT && err != ERR_MISSING) || !node->roles.controller)
         return err;
     const struct listener *own = &node->listeners.list[node->listeners.controller];
-    if (quorum->has_others)
+    if (quorum->has_others || quorum->server_count > 1)
         buf_printf(
             why,
             " Remove this directory and the meta.properties beside it, take the node out of the quorum by "
             "`cairn quorum remove %d`, start it, and when it serves give it its vote back by `cairn "
-            "quorum add %d@%s:%d`.",
+            "quorum add %d@%s:%d`. The other controllers must have a leader for that.",
             node->id, node->id, node_host(node, own), own->advertised_port);
     else
         buf_printf(
@@ -327,14 +327,13 @@ static enum err read_all(struct quorum *quorum, struct raft_durable *durable, bo
     *formed = !err;
     for (int i = 0; err && i < quorum->server_count; i++) /* There is only the configuration to tell. */
         quorum->has_others |= quorum->servers[i].id >= 0 && quorum->servers[i].id != quorum->node->id;
-    /* Somebody has removed it. Who would count on this directory must not get the vote of an empty one. */
-    bool forgotten = votes && err == ERR_MISSING && quorum->node->metadata_dir->of_voter;
-    if (forgotten ? quorum->has_others : err && err != ERR_MISSING && (votes || err != ERR_CORRUPT))
+    if (err && err != ERR_MISSING && (votes || err != ERR_CORRUPT))
         return err;
     quorum->has_others |= durable->lost_records; /* Or it would not have begun that. */
     bool may_start_over = !votes || (*formed && quorum->has_others);
     err = err == ERR_CORRUPT ? err : read_metadata(quorum, *formed ? durable->epoch : INT32_MAX);
-    if (!err && forgotten && quorum->log->end_offset == 0)
+    /* Somebody has removed all of it. Who counts on this directory must not get the vote of an empty one. */
+    if (!err && votes && !*formed && quorum->node->metadata_dir->of_voter && quorum->log->end_offset == 0)
         return ERR_MISSING;
     if (err != ERR_CORRUPT || !may_start_over)
         return err;
