@@ -88,13 +88,14 @@ static bool take_number(char **at, char ending, int64_t *number)
 }
 
 /* A crash may have cut the file anywhere, and half a number is a number: only whole lines count, and all of
- * them. */
-static bool load_epochs(struct plog *log)
+ * them. ERR_CORRUPT: there is no list. ERR_SCARCE: there may be one. */
+static enum err load_epochs(struct plog *log)
 {
     char path[SEGMENT_PATH_MAX];
     snprintf(path, sizeof path, "%s/leader-epoch-checkpoint", log->dir);
     struct buf text = {0};
-    bool good = !plog_read_file(log->disk, path, &text);
+    enum err err = plog_read_file(log->disk, path, &text);
+    bool good = !err;
     buf_put_u8(&text, 0);
     char *at = (char *)text.data;
     int64_t version, count, epoch, offset;
@@ -105,7 +106,7 @@ static bool load_epochs(struct plog *log)
     buf_free(&text);
     if (!good)
         epochs_free(&log->epochs);
-    return good;
+    return good || err_may_pass(err) ? err : ERR_CORRUPT;
 }
 
 /*
@@ -252,20 +253,33 @@ static enum err recover(struct plog *log, const struct epochs *listed, int64_t r
     return log->end_offset < recovery_point ? ERR_CORRUPT : OK;
 }
 
-/* After an orderly end only the last offset has to be found, behind the last index entry. */
-static enum err find_end(struct plog *log)
+/*
+ * After an orderly end only the last offset has to be found, behind the last index entry. Nothing was lost by
+ * the process then, but somebody may have had his hands in the directory: others will cut their logs to fit.
+ */
+static enum err find_end(struct plog *log, int64_t recovery_point)
 {
     struct segment *segment = plog_active(log);
     log->end_offset = segment->base;
     struct batch_scan scan;
     struct record_batch batch;
     enum err err = segment_scan(segment, INT64_MAX, log->config.index_interval_bytes, false, &scan);
-    while (!err && !(err = scan_next(&scan, &batch)))
+    int32_t epoch = -1;
+    while (!err && !(err = scan_next(&scan, &batch))) {
         log->end_offset = batch_next_offset(&batch);
+        epoch = log->end_offset > log->start_offset ? batch.leader_epoch : -1;
+    }
     bool whole = scan.pos == scan.end;
     scan_free(&scan);
     if (err != ERR_RANGE)
         return err == ERR_IO || err_may_pass(err) ? err : ERR_CORRUPT;
+    int32_t listed = epochs_at(&log->epochs, log->end_offset - 1);
+    if (log->end_offset < recovery_point || (epoch >= 0 && listed >= 0 && epoch != listed)) {
+        log_event(log->logger, LOG_ERROR, "storage", "a log does not end as it did when it was closed",
+                  "dir=%s offset=%lld recovery_point=%lld epoch=%d listed_epoch=%d", log->dir,
+                  (long long)log->end_offset, (long long)recovery_point, epoch, listed);
+        return ERR_CORRUPT;
+    }
     /* Nobody can read it in when a transaction ends that belongs there. */
     return whole ? segment_load_aborted(segment) : ERR_CORRUPT;
 }
@@ -309,7 +323,10 @@ static bool tells_of_all(const struct epochs *epochs, const struct plog *log, in
 static enum err find_records(struct plog *log, const struct plog_how *how, int64_t recovery_point,
                              int64_t *index_from)
 {
-    bool have_epochs = load_epochs(log);
+    enum err err = load_epochs(log);
+    if (err_may_pass(err))
+        return err;
+    bool have_epochs = !err;
     struct epochs listed = {0};
     for (size_t i = 0; i < log->epochs.list.count; i++)
         vec_push(&listed.list, log->epochs.list.items[i]);
@@ -317,14 +334,14 @@ static enum err find_records(struct plog *log, const struct plog_how *how, int64
         epochs_free(&log->epochs);
         have_epochs = false;
     }
-    enum err err = OK;
+    err = OK;
     bool rebuild = !have_epochs && !has_bug(BUG_EPOCHS_LOST);
     for (size_t i = 0; rebuild && !err && i < log->segments.count; i++) {
         int64_t end, next;
         err = examine(log, log->segments.items[i], &listed, false, &end, &next);
     }
     if (!err)
-        err = how->clean ? find_end(log) : recover(log, &listed, recovery_point, index_from);
+        err = how->clean ? find_end(log, recovery_point) : recover(log, &listed, recovery_point, index_from);
     if (!err)
         settle_epochs(log, &listed, have_epochs);
     epochs_free(&listed);

@@ -45,22 +45,26 @@ void plog_keep_snapshots(struct plog *log, int64_t first, int64_t last)
     vec_free(&snapshots.offsets);
 }
 
-/* The latest usable snapshot at or below `most`; yields the offset from which to read on. */
-static int64_t load_snapshot(struct plog *log, int64_t most, struct producers *producers)
+/*
+ * The latest usable snapshot at or below `most`; producers->from is the offset from which to read on. One
+ * that cannot be looked at now is not passed over: it may know producers whose batches are deleted.
+ */
+static enum err load_snapshot(struct plog *log, int64_t most, struct producers *producers)
 {
     struct snapshots snapshots = {0};
-    if (log->disk->ops->list(log->disk, log->dir, note_snapshot, &snapshots))
+    enum err err = log->disk->ops->list(log->disk, log->dir, note_snapshot, &snapshots);
+    if (err)
         snapshots.offsets.count = 0;
     int64_t from = log->segments.items[0]->base;
-    for (size_t i = snapshots.offsets.count; i > 0; i--) {
+    for (size_t i = snapshots.offsets.count; i > 0 && !err_may_pass(err); i--) {
         int64_t offset = snapshots.offsets.items[i - 1];
         if (offset > most || offset < from)
             continue;
         char path[SEGMENT_PATH_MAX];
         plog_snapshot_path(log, offset, path);
         struct buf bytes = {0};
-        bool good =
-            !plog_read_file(log->disk, path, &bytes) && !producers_load(producers, bytes.data, bytes.size);
+        err = plog_read_file(log->disk, path, &bytes);
+        bool good = !err && !producers_load(producers, bytes.data, bytes.size);
         buf_free(&bytes);
         if (good) {
             from = offset;
@@ -69,7 +73,8 @@ static int64_t load_snapshot(struct plog *log, int64_t most, struct producers *p
         producers_clear(producers);
     }
     vec_free(&snapshots.offsets);
-    return from;
+    producers->from = from;
+    return err_may_pass(err) ? err : OK;
 }
 
 static enum err replay_segment(struct plog *log, struct segment *segment, int64_t from, int64_t end,
@@ -130,9 +135,8 @@ static enum err settle_aborted(struct plog *log, struct segment *segment)
 static enum err replay(struct plog *log, int64_t end, int64_t most, int64_t index_from,
                        struct producers *producers)
 {
-    int64_t from = load_snapshot(log, most < end ? most : end, producers);
-    producers->from = from;
-    enum err err = OK;
+    enum err err = load_snapshot(log, most < end ? most : end, producers);
+    int64_t from = producers->from;
     for (size_t i = plog_segment_at(log, from); !err && from < end && i < log->segments.count; i++)
         err = replay_segment(log, log->segments.items[i], from, end, index_from, producers);
     return err;

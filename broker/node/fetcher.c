@@ -269,7 +269,9 @@ static enum err cut_back(struct partition *partition, int32_t epoch, int64_t lea
     struct plog *log = partition->log;
     int64_t end =
         has_bug(BUG_CUT_TO_WATERMARK) ? partition->isr.high_watermark : common_end(log, epoch, leader_end);
-    log_event(partition->replicas->logger, LOG_INFO, "replica", "cut records that the leader does not have",
+    /* It may be only an epoch without records that goes. */
+    log_event(partition->replicas->logger, end < log->end_offset ? LOG_INFO : LOG_DEBUG, "replica",
+              "cut records that the leader does not have",
               "topic=%s partition=%d from=%lld to=%lld watermark=%lld", partition->topic, partition->index,
               (long long)log->end_offset, (long long)end, (long long)partition->isr.high_watermark);
     if (end < log->end_offset && end <= log->start_offset)

@@ -28,6 +28,7 @@ struct found { /* What is called like the directory of a replica. */
     struct uuid topic_id; /* Zero: it is none, or nobody has seen which. */
     enum err unseen;      /* Why not. */
     struct opened_log opened;
+    bool done; /* Or no thread has come to it, or another one had the descriptors at that moment. */
 };
 
 struct shelf { /* Those of one data directory. */
@@ -126,9 +127,11 @@ static bool open_found(const struct log_dir *dir, const struct logger *logger, s
     if (err)
         found->topic_id = UUID_ZERO;
     found->unseen = err == ERR_CORRUPT ? OK : err;
+    found->done = !err_may_pass(err);
     if (uuid_is_zero(found->topic_id))
         return !found->unseen;
     found->opened = replica_open_log(dir, found->name, dir->clean, logger);
+    found->done = !err_may_pass(found->opened.err);
     /* There may be more logs than descriptors. One that needs no flush can do without until it is wanted. */
     if (found->opened.log && dir->clean)
         plog_close_files(found->opened.log);
@@ -171,13 +174,16 @@ static void open_all(struct replicas *replicas, struct shelf *shelves)
     vec_free(&jobs);
 }
 
-static void take_found(struct finding *finding, const struct found *found)
+static void take_found(struct finding *finding, struct found *found)
 {
     struct replicas *replicas = finding->replicas;
+    if (!found->done)
+        open_found(finding->dir, replicas->logger, found);
     if (found->unseen)
         note_unseen(finding, found->unseen);
     if (uuid_is_zero(found->topic_id))
         return;
+    map_remove_str(&replicas->missing, str_of(found->name));
     struct partition *twin = replicas_find(replicas, found->topic_id, found->index);
     struct partition *partition = partition_add(
         replicas, finding->dir, (struct str){found->name, found->topic_size}, found->topic_id, found->index);
@@ -203,6 +209,29 @@ static void take_shelf(struct finding *finding, struct shelf *shelf)
     vec_free(&shelf->found);
 }
 
+/* After an orderly end the checkpoint names just those that were here. */
+static void expect_logs(struct replicas *replicas, struct log_dir *dir)
+{
+    struct str name;
+    void *offset_plus_one;
+    for (size_t at = 0; map_next_key(&dir->offsets[CHECKPOINT_RECOVERY], &at, &name, &offset_plus_one);)
+        if (dir->clean && !dir->failed && (intptr_t)offset_plus_one > 1)
+            map_put_str(&replicas->missing, name, dir);
+}
+
+static void tell_missing(struct finding *finding)
+{
+    struct str name;
+    const struct log_dir *dir;
+    for (size_t at = 0; !finding->err && map_next_key(&finding->replicas->missing, &at, &name, &dir);) {
+        finding->trusted = false;
+        if (!dir->failed)
+            log_event(finding->replicas->logger, LOG_ERROR, "replica",
+                      "a replica that had records when this node ended is gone", "dir=%s replica=%.*s",
+                      dir->path, STR_ARG(name));
+    }
+}
+
 static void find_all(struct finding *finding)
 {
     struct replicas *replicas = finding->replicas;
@@ -211,6 +240,7 @@ static void find_all(struct finding *finding)
         struct log_dir *dir = finding->dir = replicas->dirs.items[i];
         shelves[i] = (struct shelf){.replicas = replicas, .dir = dir};
         finding->trusted &= dir->clean;
+        expect_logs(replicas, dir);
         enum err err = dir->failed ? OK : dir->disk->ops->list(dir->disk, dir->path, note_name, &shelves[i]);
         if (err)
             note_unseen(finding, err);
@@ -220,6 +250,7 @@ static void find_all(struct finding *finding)
     for (size_t i = 0; i < replicas->dirs.count; i++)
         take_shelf(finding, &shelves[i]);
     mem_free(shelves);
+    tell_missing(finding);
 }
 
 enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why)
@@ -254,6 +285,7 @@ void replicas_drop_strays(struct replicas *replicas)
         partition_remove(partition);
     }
     replicas->settled = true;
+    map_free(&replicas->missing);
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
         if (partition->damaged && partition->state.replicas.count == 1)
             log_event(

@@ -27,10 +27,28 @@ void replicas_free(struct replicas *replicas)
     map_free(&replicas->partitions);
     map_free(&replicas->wanted_dirs);
     map_free(&replicas->gone);
+    map_free(&replicas->missing);
     map_free(&replicas->traffics.topics);
 }
 
 /* ---- roles ---- */
+
+/*
+ * Somebody has removed its directory. If it led with an empty log, the others would empty theirs. So it is
+ * opened in its old place, where the checkpoint says what it lacks: it is damaged, and fetched anew.
+ */
+static struct partition *create_missing(struct replicas *replicas, const struct topic *topic, int32_t index)
+{
+    char name[PARTITION_NAME];
+    snprintf(name, sizeof name, "%s-%d", topic->name, index);
+    struct log_dir *dir = map_remove_str(&replicas->missing, str_of(name));
+    if (!dir || topic->partitions[index].replicas.count == 1)
+        return NULL;
+    struct partition *partition = partition_add(replicas, dir, str_of(topic->name), topic->id, index);
+    partition_begin_log(partition, false);
+    partition->damaged = !partition->log && !partition->waiting && !dir->failed;
+    return partition;
+}
 
 static struct partition *create(struct replicas *replicas, const struct topic *topic, int32_t index)
 {
@@ -42,7 +60,10 @@ static struct partition *create(struct replicas *replicas, const struct topic *t
         return partition_add(replicas, failed, str_of(topic->name), topic->id, index);
     if (!dir)
         return NULL;
-    struct partition *partition = partition_add(replicas, dir, str_of(topic->name), topic->id, index);
+    struct partition *partition = create_missing(replicas, topic, index);
+    if (partition)
+        return partition;
+    partition = partition_add(replicas, dir, str_of(topic->name), topic->id, index);
     partition_begin_log(partition, true);
     return partition;
 }

@@ -64,6 +64,7 @@ struct replicas {
     int64_t complain_ms;  /* Not before is it told again that records cannot be written... */
     int64_t slow_ms;      /* ...and that a disk does not answer. */
     struct map gone;      /* "NAME-N" of replicas of which a checkpoint on disk may still speak. */
+    struct map missing;   /* "NAME-N" -> the directory that had it before this start; until `settled`. */
     uint64_t next_number;
     int64_t young_producer_id; /* From this one on all are too young to have been forgotten anywhere. */
     int64_t noted_producer_id, noted_ms; /* The next value of it. */

@@ -9,6 +9,8 @@ static const struct disk_ops *real;
 static const char *scarce; /* The ending of files for which there are only... */
 static int left;           /* ...so many descriptors. */
 
+static bool once; /* After one refusal there are enough again. */
+
 static struct {
     struct env env;
     struct disk_ops poor;
@@ -28,7 +30,8 @@ static int64_t get_time(struct env *env)
 
 static enum err open_few(struct disk *disk, const char *path, int flags, struct file **file)
 {
-    return text_ends_with(path, scarce) && left-- <= 0 ? ERR_SCARCE : real->open(disk, path, flags, file);
+    bool refused = text_ends_with(path, scarce) && (once ? left-- == 0 : left-- <= 0);
+    return refused ? ERR_SCARCE : real->open(disk, path, flags, file);
 }
 
 static size_t threads;
@@ -108,6 +111,24 @@ Test(findings, logs_are_opened_by_as_many_threads_as_the_setting_says_and_there_
         cr_assert(partition && partition->log);
         cr_expect_eq(partition->log->logger, start.replicas.logger, "that of the thread is gone");
     }
+}
+
+Test(findings, what_another_thread_left_no_descriptor_for_is_opened_afterwards)
+{
+    bool trusted;
+    scarce = "/partition.metadata";
+    once = true;
+    cr_assert_eq(replicas_init(&start.replicas, &trusted, &start.why), OK);
+    cr_expect_eq(start.replicas.partitions.count, 3);
+}
+
+/* The records do not tell all that it says, and it would be written over. */
+Test(findings, a_list_of_epochs_that_cannot_be_opened_now_is_not_taken_for_lost)
+{
+    bool trusted;
+    scarce = "/leader-epoch-checkpoint";
+    cr_assert_eq(replicas_init(&start.replicas, &trusted, &start.why), OK);
+    cr_expect(replicas_find(&start.replicas, (struct uuid){{7}}, 0)->waiting);
 }
 
 /* By the defaults it would keep records for a week, whatever its topic says. */
