@@ -315,6 +315,17 @@ void create_topics_for(struct node *node, const struct request *client, struct c
         channel_call(node, &call, request);
 }
 
+/* What this broker was told, and the controller may not have been; -1: it is left to the controller. */
+static int64_t own_default(const struct node *node, const char *name, int64_t most)
+{
+    for (enum setting_source source = SETTING_BROKER; source <= SETTING_STATIC; source++)
+        if (broker_setting_from(&node->settings, source, name)) {
+            int64_t number = broker_setting_int(&node->settings, name);
+            return number < most ? number : most;
+        }
+    return -1;
+}
+
 void create_missing_topics(struct node *node, const struct request *client, const struct str *names,
                            int32_t count)
 {
@@ -325,8 +336,8 @@ void create_missing_topics(struct node *node, const struct request *client, cons
         struct create_topics_request_topic *topic = &request->topics.items[i];
         mem_free(map_remove_str(&node->unmade, names[i])); /* It may be possible by now. */
         topic->name = names[i];
-        topic->num_partitions = -1;
-        topic->replication_factor = -1;
+        topic->num_partitions = (int32_t)own_default(node, "num.partitions", INT32_MAX);
+        topic->replication_factor = (int16_t)own_default(node, "default.replication.factor", INT16_MAX);
         for (size_t t = 0; t < countof(internal_topics); t++)
             if (str_is(names[i], internal_topics[t].name))
                 describe_internal(node, &internal_topics[t], &arena, topic);

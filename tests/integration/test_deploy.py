@@ -1,4 +1,5 @@
 """What is handed out to run Cairn for real does run."""
+import json
 import os
 import shutil
 import socket
@@ -140,6 +141,24 @@ def test_the_environment_of_kafkas_images_sets_a_node_up(clusters):
     found = {row["name"]: row["value"] for row in cluster.ask("config", "get", "num.partitions", "log.level", "--broker", 1)}
     assert found == {"num.partitions": "7", "log.level": "warn"}
     assert "level=info" not in cluster.nodes[1].log()
+
+
+def test_a_topic_that_a_client_needs_goes_by_the_settings_of_his_broker(clusters):
+    """The controller has other ones, and they hold for what the broker does not say."""
+    cluster = clusters(nodes=3, start=False, default_replication_factor="", min_insync_replicas=1)
+    controller, first, second = cluster.nodes.values()
+    voters = {"controller_quorum_voters": "1@%s:%d" % (controller.host, CONTROLLER_PORT)}
+    controller.start(process_roles="controller", listeners="CONTROLLER://%s:%d" % (controller.host, CONTROLLER_PORT),
+                     num_partitions=5, **voters)
+    for node, own in (first, {"num_partitions": 3, "default_replication_factor": 2}), (second, {}):
+        node.start(process_roles="broker", listeners="PLAINTEXT://" + node.address, **voters, **own)
+    subprocess.run([CAIRN, "ready", "--wait", str(GUARD_S), "--brokers", "2", "--bootstrap-server", first.address], check=True)
+    for node, replicas in (first, [2] * 3), (second, [1] * 5):
+        topic = "by-%d" % node.id
+        wait_for(node.answers, "the broker")
+        subprocess.run(["kcat", "-b", node.address, "-L", "-t", topic], check=True, capture_output=True)
+        rows = wait_for(lambda: cluster.run("topic", "describe", topic, "-o", "json").stdout, "the topic")
+        assert [len(row["replicas"]) for row in json.loads(rows)] == replicas
 
 
 def test_topics_of_the_environment_are_there_when_all_brokers_are(clusters):
