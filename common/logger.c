@@ -1,12 +1,14 @@
 /* logger.c - see logger.h. */
 #include "common/logger.h"
 
-#include "common/buf.h"
+#include "common/utf8.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <strings.h>
 #include <time.h>
+
+enum { FIELDS_SIZE_MAX = 1024 };
 
 static const char *const level_names[] = {"error", "warn", "info", "debug"};
 
@@ -56,44 +58,78 @@ static void put_time(struct buf *out, int64_t wall_ms)
                utc.tm_hour, utc.tm_min, utc.tm_sec, (int)(wall_ms % 1000));
 }
 
-/* Control characters would let a client forge lines. */
-static void scrub(char *text)
+/* Control characters would let a client forge lines, and quotes fields. What is no UTF-8 is no JSON. */
+static void put_value(struct buf *out, struct str text, bool quoted)
 {
-    for (; *text; text++)
-        if ((unsigned char)*text < ' ' || *text == 0x7f)
-            *text = '?';
-}
-
-static void put_json_text(struct buf *out, const char *text, size_t size)
-{
-    buf_put_u8(out, '"');
-    for (size_t i = 0; i < size; i++) {
-        if (text[i] == '"' || text[i] == '\\')
+    for (int32_t i = 0; i < text.size; i++)
+        quoted |= text.data[i] == ' ' || text.data[i] == '"' || text.data[i] == '=';
+    if (quoted)
+        buf_put_u8(out, '"');
+    while (text.size > 0) {
+        int32_t size = (uint8_t)*text.data < ' ' || *text.data == 0x7f ? 0 : utf8_size(text);
+        if (quoted && (*text.data == '"' || *text.data == '\\'))
             buf_put_u8(out, '\\');
-        buf_put_u8(out, (uint8_t)text[i]);
+        buf_put(out, size ? text.data : "?", size ? (size_t)size : 1);
+        text = (struct str){text.data + (size ? size : 1), text.size - (size ? size : 1)};
     }
-    buf_put_u8(out, '"');
+    if (quoted)
+        buf_put_u8(out, '"');
 }
 
-/* name=value name="a value" -> ,"name":"value","name":"a value" */
-static void put_json_fields(struct buf *out, const char *fields)
+struct field {
+    struct str name, value;
+    bool quoted;
+};
+
+static void put_field(struct buf *out, const struct field *field, bool json)
 {
-    while (*fields) {
-        const char *equals = strchr(fields, '=');
-        if (!equals)
+    buf_printf(out, json ? ",\"%.*s\":" : " %.*s=", STR_ARG(field->name));
+    put_value(out, field->value, json || field->quoted);
+}
+
+/* Steps through a format; a value is still a piece of it. All from where a name is missing is one without. */
+static bool field_next(const char **at, struct field *field)
+{
+    const char *name = *at + strspn(*at, " "), *equals = name + strcspn(name, "=% ");
+    bool named = *equals == '=', quoted = named && equals[1] == '"';
+    const char *value = named ? equals + 1 + quoted : name;
+    const char *end = value + strcspn(value, quoted ? "\"" : named ? " " : "");
+    *field =
+        (struct field){{name, named ? (int32_t)(equals - name) : 0}, {value, (int32_t)(end - value)}, quoted};
+    *at = end + (quoted && *end);
+    return *name != '\0';
+}
+
+/* How many bytes the format makes up to `end`. */
+static int32_t size_until(const char *format, const char *end, va_list args)
+{
+    char part[FIELDS_SIZE_MAX];
+    va_list copy;
+    text_join(part, sizeof part, (struct str){format, (int32_t)(end - format)}, "");
+    va_copy(copy, args);
+    int size = vsnprintf(NULL, 0, part, copy);
+    va_end(copy);
+    return size;
+}
+
+/* Only the format says where a value begins and ends: the text that it makes may be a client's. */
+static void put_fields(struct buf *out, bool json, const char *format, va_list args)
+{
+    char text[FIELDS_SIZE_MAX];
+    va_list copy;
+    va_copy(copy, args);
+    int32_t size = vsnprintf(text, sizeof text, format, copy);
+    va_end(copy);
+    size = size < FIELDS_SIZE_MAX ? size : FIELDS_SIZE_MAX - 1;
+    struct field field;
+    for (const char *at = format; size > 0 && field_next(&at, &field);) {
+        int32_t begin = size_until(format, field.value.data, args);
+        int32_t end = size_until(format, field.value.data + field.value.size, args);
+        if (begin > size)
             return;
-        buf_put_u8(out, ',');
-        put_json_text(out, fields, (size_t)(equals - fields));
-        buf_put_u8(out, ':');
-        const char *value = equals + 1;
-        bool quoted = *value == '"';
-        value += quoted;
-        const char *end = value;
-        while (*end && (quoted ? *end != '"' || (end[1] && end[1] != ' ') : *end != ' '))
-            end++;
-        put_json_text(out, value, (size_t)(end - value));
-        fields = end + (quoted && *end);
-        fields += *fields == ' ';
+        field.name = field.name.size ? field.name : STR("detail");
+        field.value = (struct str){text + begin, (end < size ? end : size) - begin};
+        put_field(out, &field, json);
     }
 }
 
@@ -121,27 +157,20 @@ void log_event(const struct logger *logger, enum log_level level, const char *su
     if (!logger->env || level > log_level_of(logger, subsystem) ||
         (level == LOG_INFO && logger->budget && !has_room(logger)))
         return;
-    char text[1024];
-    va_list args;
-    va_start(args, fields);
-    vsnprintf(text, sizeof text, fields, args);
-    va_end(args);
-    scrub(text);
-
     struct buf out = {0};
     buf_printf(&out, logger->json ? "{\"time\":\"" : "time=");
     put_time(&out, env_wall(logger->env));
-    if (logger->json) {
-        buf_printf(&out,
-                   "\",\"level\":\"%s\",\"node\":\"%d\",\"subsystem\":\"%s\",\"msg\":", level_names[level],
-                   logger->node_id, subsystem);
-        put_json_text(&out, message, strlen(message));
-        put_json_fields(&out, text);
+    buf_printf(&out,
+               logger->json ? "\",\"level\":\"%s\",\"node\":\"%d\",\"subsystem\":\"%s\""
+                            : " level=%s node=%d subsystem=%s",
+               level_names[level], logger->node_id, subsystem);
+    put_field(&out, &(struct field){STR("msg"), str_of(message), true}, logger->json);
+    va_list args;
+    va_start(args, fields);
+    put_fields(&out, logger->json, fields, args);
+    va_end(args);
+    if (logger->json)
         buf_put_u8(&out, '}');
-    } else {
-        buf_printf(&out, " level=%s node=%d subsystem=%s msg=\"%s\"%s%s", level_names[level], logger->node_id,
-                   subsystem, message, *text ? " " : "", text);
-    }
     logger->env->ops->log(logger->env, (const char *)out.data, out.size);
     buf_free(&out);
 }

@@ -33,7 +33,8 @@ struct logger {
 
 /*
  * log_event(logger, LOG_INFO, "raft", "became leader", "epoch=%d voters=%d", epoch, voters);
- * Each field is name=value; a value with spaces stands in quotes: reason=\"%s\". `fields` may be "".
+ * Each field is name=value, and its name stands in `fields` itself, which may be "". A value may be anybody's
+ * text: it is quoted and escaped where it has to be, and always if it is written so: reason=\"%s\".
  */
 void log_event(const struct logger *logger, enum log_level level, const char *subsystem, const char *message,
                const char *fields, ...) PRINTF(5, 6);

@@ -1,6 +1,8 @@
 /* exposition.c - see exposition.h. */
 #include "broker/admin/exposition.h"
 
+#include "common/utf8.h"
+
 static const double WHOLE_MAX = 9007199254740992; /* 2^53: beyond it a double has gaps. */
 static const struct buf no_labels;
 
@@ -45,25 +47,6 @@ void metric_put_real(struct buf *out, const char *name, const struct buf *labels
     put_name(out, name, labels);
     number_put(out, value);
     buf_put_u8(out, '\n');
-}
-
-/* Bytes of the character that `text` begins with; 0: it is none (RFC 3629). */
-static int32_t utf8_size(struct str text)
-{
-    const uint8_t *at = (const uint8_t *)text.data;
-    int32_t size = *at < 0x80                  ? 1
-                   : *at >= 0xc2 && *at < 0xe0 ? 2
-                   : (*at & 0xf0) == 0xe0      ? 3
-                   : *at >= 0xf0 && *at < 0xf5 ? 4
-                                               : 0;
-    if (size > text.size)
-        return 0;
-    for (int32_t i = 1; i < size; i++)
-        if ((at[i] & 0xc0) != 0x80)
-            return 0;
-    bool overlong = (*at == 0xe0 && at[1] < 0xa0) || (*at == 0xf0 && at[1] < 0x90);
-    bool beyond = (*at == 0xed && at[1] >= 0xa0) || (*at == 0xf4 && at[1] >= 0x90);
-    return size > 1 && (overlong || beyond) ? 0 : size;
 }
 
 void label_put(struct buf *labels, const char *name, struct str value)

@@ -1,0 +1,31 @@
+/* utf8.c - see utf8.h. */
+#include "common/utf8.h"
+
+int32_t utf8_size(struct str text)
+{
+    const uint8_t *at = (const uint8_t *)text.data;
+    int32_t size = *at < 0x80                  ? 1
+                   : *at >= 0xc2 && *at < 0xe0 ? 2
+                   : (*at & 0xf0) == 0xe0      ? 3
+                   : *at >= 0xf0 && *at < 0xf5 ? 4
+                                               : 0;
+    if (size > text.size)
+        return 0;
+    for (int32_t i = 1; i < size; i++)
+        if ((at[i] & 0xc0) != 0x80)
+            return 0;
+    bool overlong = (*at == 0xe0 && at[1] < 0xa0) || (*at == 0xf0 && at[1] < 0x90);
+    bool beyond = (*at == 0xed && at[1] >= 0xa0) || (*at == 0xf4 && at[1] >= 0x90);
+    return size > 1 && (overlong || beyond) ? 0 : size;
+}
+
+void utf8_put(struct buf *out, uint32_t code)
+{
+    static const uint8_t first[] = {0, 0xc0, 0xe0, 0xf0};
+    if (code >= 0xd800 && code < 0xe000)
+        code = '?';
+    int more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+    buf_put_u8(out, (uint8_t)(first[more] | code >> 6 * more));
+    while (more--)
+        buf_put_u8(out, (uint8_t)(0x80 | (code >> 6 * more & 63)));
+}
