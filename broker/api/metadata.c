@@ -275,7 +275,7 @@ void handle_describe_cluster(struct node *node, struct request *request)
         return;
     }
     response->endpoint_type = asked->endpoint_type;
-    response->cluster_id = str_of(node->image->cluster_id);
+    response->cluster_id = str_of(node_cluster_id(node));
     if (asked->include_cluster_authorized_operations)
         response->cluster_authorized_operations = cluster_operations(request);
     if (asked->endpoint_type != (controllers ? 2 : 1)) {

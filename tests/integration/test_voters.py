@@ -166,6 +166,16 @@ def test_a_node_of_another_cluster_is_turned_away_and_keeps_its_records(clusters
     assert "removed a replica" not in stray.log()
 
 
+def test_voters_that_were_given_different_clusters_name_both(clusters):
+    cluster = clusters(nodes=2, start=False)
+    ids = "MkU3OEVBNTcwNTJENDM2Qk", "4L6g3nShT-eMCtK--X86sw"
+    for node, id in zip(cluster.nodes.values(), ids):
+        node.start(cluster_id=id)
+    told = wait_for(lambda: [line for node in cluster.nodes.values() for line in node.log().splitlines()
+                             if "belongs to another cluster" in line], "one to hear of it")
+    assert all(id in told[0] for id in ids)
+
+
 def test_directories_must_be_of_one_cluster_and_no_copies(clusters):
     one, other = clusters(nodes=1), clusters(nodes=1)
     node = one.nodes[1]
