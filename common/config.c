@@ -1,6 +1,8 @@
 /* config.c - reading settings; the table itself is in options.c. See config.h. */
 #include "common/config.h"
 
+#include "common/utf8.h"
+
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -327,6 +329,16 @@ static bool read_hex(const char *at, unsigned *code)
     return true;
 }
 
+/* Java writes a character beyond 16 bits as two escapes. `at` is behind the first, which said `code`. */
+static const char *put_code(const char *at, unsigned code, struct buf *out)
+{
+    unsigned low;
+    bool pair = (code & 0xfc00) == 0xd800 && has_prefix(at, "\\u") && read_hex(at + 2, &low) &&
+                (low & 0xfc00) == 0xdc00;
+    utf8_put(out, pair ? 0x10000 + ((code & 0x3ff) << 10 | (low & 0x3ff)) : code);
+    return pair ? at + 6 : at;
+}
+
 /* Copies one escaped character and steps behind it. */
 static const char *put_escaped(const char *at, struct buf *out)
 {
@@ -337,16 +349,8 @@ static const char *put_escaped(const char *at, struct buf *out)
         return at + 1;
     }
     unsigned code;
-    if (*at == 'u' && read_hex(at + 1, &code)) {
-        if (code < 0x80)
-            buf_put_u8(out, (uint8_t)code);
-        else if (code < 0x800)
-            buf_printf(out, "%c%c", (int)(0xc0 | code >> 6), (int)(0x80 | (code & 63)));
-        else
-            buf_printf(out, "%c%c%c", (int)(0xe0 | code >> 12), (int)(0x80 | (code >> 6 & 63)),
-                       (int)(0x80 | (code & 63)));
-        return at + 5;
-    }
+    if (*at == 'u' && read_hex(at + 1, &code))
+        return put_code(at + 5, code, out);
     if (*at == '\r' || *at == '\n') { /* The line goes on. */
         at += at[0] == '\r' && at[1] == '\n' ? 2 : 1;
         return skip_blank(at);
@@ -386,8 +390,8 @@ enum err properties_parse(struct str text, enum err (*each)(void *context, struc
     bool marked = strncmp(copy, "\xef\xbb\xbf", 3) == 0; /* As some editors begin a file. */
     for (const char *at = copy + (marked ? 3 : 0); *at && !err;) {
         at = skip_blank(at);
-        if (*at == '\n' || *at == '\r') {
-            at++;
+        if (!*at || *at == '\n' || *at == '\r') {
+            at += *at != '\0';
             continue;
         }
         if (*at == '#' || *at == '!') {

@@ -33,11 +33,14 @@ Test(config, reads_a_properties_file_as_java_does)
         {"log.dirs=/a\\tb\\\\c", "/a\tb\\c"},
         {"log.dirs=/a # b", "/a # b"},
         {"\n\n\r\nlog.dirs=/a\r\n", "/a"},
+        {"log.dirs=/a\n \t", "/a"},
+        {"log.dirs=/\\ud83d\\ude00", "/\xf0\x9f\x98\x80"},
+        {"log.dirs=/\\ud83d\\u0061\\ude00", "/?a?"},
     };
     for (size_t i = 0; i < countof(cases); i++) {
         struct config config = {0};
-        cr_assert_eq(parse(&config, cases[i].line), OK, "%s", cases[i].line);
-        cr_assert_str_eq(config_text(&config, "log.dirs"), cases[i].value, "%s", cases[i].line);
+        cr_expect_eq(parse(&config, cases[i].line), OK, "%s", cases[i].line);
+        cr_expect_str_eq(config_text(&config, "log.dirs"), cases[i].value, "%s", cases[i].line);
         config_free(&config);
     }
 }
