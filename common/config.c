@@ -426,10 +426,26 @@ enum err config_parse(struct config *config, struct str text, struct buf *why)
     return properties_parse(text, set_one, &(struct config_target){config, why});
 }
 
+/* What Kubernetes injects for a service "kafka-ui": KAFKA_UI_SERVICE_HOST, KAFKA_UI_PORT=tcp://10.0.0.1:80,
+ * KAFKA_UI_PORT_80_TCP_ADDR and their like. */
+static bool is_service_link(const char *variable)
+{
+    static const char *const ways[][2] = {
+        {"_PORT=tcp://", "_TCP"}, {"_PORT=udp://", "_UDP"}, {"_PORT=sctp://", "_SCTP"}};
+    for (const char *at = variable; *at && *at != '='; at++) {
+        if (has_prefix(at, "_SERVICE_"))
+            return true;
+        size_t digits = has_prefix(at, "_PORT_") ? strspn(at + 6, "0123456789") : 0;
+        for (size_t i = 0; i < countof(ways); i++)
+            if (has_prefix(at, ways[i][0]) || (digits && has_prefix(at + 6 + digits, ways[i][1])))
+                return true;
+    }
+    return false;
+}
+
 bool config_env_name(const char *variable, char *name, size_t size)
 {
-    /* Settings of the JVM and its images, where clients look for a broker, and the service links that
-     * Kubernetes injects. */
+    /* Settings of the JVM and its images, and where clients look for a broker. */
     static const char *const ignored[] = {"KAFKA_HEAP_OPTS",
                                           "KAFKA_OPTS",
                                           "KAFKA_JMX_",
@@ -451,7 +467,7 @@ bool config_env_name(const char *variable, char *name, size_t size)
         variable += 10;
     else if (has_prefix(variable, "KAFKA_KRAFT_CLUSTER_ID="))
         variable += 12;
-    else if (!has_prefix(variable, "KAFKA_") || strstr(variable, "_SERVICE_") || strstr(variable, "_TCP"))
+    else if (!has_prefix(variable, "KAFKA_") || is_service_link(variable))
         return false;
     else {
         for (size_t i = 0; i < countof(ignored); i++)

@@ -225,13 +225,22 @@ Test(config, names_in_the_environment)
         {"KAFKA_BOOTSTRAP_SERVERS=a:9092", NULL},
         {"KAFKA_BROKERS=a:9092", NULL},
         {"KAFKA_PORT_9092_TCP_ADDR=10.0.0.1", NULL},
+        {"KAFKA_UI_PORT=tcp://10.0.0.1:80", NULL},
+        {"KAFKA_0_PORT=udp://10.0.0.1:53", NULL},
+        {"KAFKA_DNS_PORT_53_UDP=udp://10.0.0.1:53", NULL},
+        {"KAFKA_DNS_PORT_53_UDP_PROTO=udp", NULL},
+        {"KAFKA_UI_PORT_80_TCP_PORT=80", NULL},
+        {"KAFKA_UI_SERVICE_PORT_HTTP=80", NULL},
+        {"KAFKA_ADVERTISED_PORT=9092", "advertised.port"}, /* Who means a setting shall hear of it. */
+        {"KAFKA_LISTENERS=tcp://:9092", "listeners"},
+        {"KAFKA_LISTENERS=OVER_TCP://:9092,MY_SERVICE_A://:9094", "listeners"},
         {"PATH=/bin", NULL},
         {"KAFKA_=x", NULL},
     };
     for (size_t i = 0; i < countof(cases); i++) {
-        char name[64];
-        cr_assert_eq(config_env_name(cases[i].variable, name, sizeof name), cases[i].name != NULL, "%s",
+        char name[64] = "";
+        cr_expect_eq(config_env_name(cases[i].variable, name, sizeof name), cases[i].name != NULL, "%s",
                      cases[i].variable);
-        cr_assert(!cases[i].name || strcmp(name, cases[i].name) == 0, "%s", name);
+        cr_expect(!cases[i].name || strcmp(name, cases[i].name) == 0, "%s", name);
     }
 }
