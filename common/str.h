@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
+#include <strings.h>
 
 struct str {
     const char *data;
@@ -39,6 +40,11 @@ static inline bool str_eq(struct str a, struct str b)
 static inline bool str_is(struct str a, const char *text)
 {
     return str_eq(a, str_of(text));
+}
+
+static inline bool str_is_any_case(struct str a, const char *text)
+{
+    return a.size == (int32_t)strlen(text) && (a.size == 0 || strncasecmp(a.data, text, (size_t)a.size) == 0);
 }
 
 /* Writes one behind the other; what does not fit is cut off. Yields the size, without the NUL. */

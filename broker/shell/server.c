@@ -5,6 +5,7 @@
 #include "broker/admin/admin.h"
 #include "broker/node/node.h"
 #include "broker/shell/keys.h"
+#include "broker/shell/log4j.h"
 #include "broker/shell/relay.h"
 
 #include <arpa/inet.h>
@@ -50,18 +51,12 @@ struct process {
 
 /* ---- settings ---- */
 
-/* The images of the JVM have their own name for how much is told, and Log4j's levels. */
 static enum err read_log_level(struct config *config, struct buf *why)
 {
-    static const struct {
-        const char *theirs, *ours;
-    } levels[] = {{"OFF", "error"}, {"FATAL", "error"}, {"ERROR", "error"}, {"WARN", "warn"},
-                  {"INFO", "info"}, {"DEBUG", "debug"}, {"TRACE", "debug"}, {"ALL", "debug"}};
-    const char *level = getenv("KAFKA_LOG4J_ROOT_LOGLEVEL");
-    for (size_t i = 0; level && i < countof(levels); i++)
-        if (strcasecmp(level, levels[i].theirs) == 0)
-            return config_set(config, STR("log.level"), str_of(levels[i].ours), why);
-    return OK;
+    enum log_level level;
+    if (!log4j_level_parse(str_of(getenv("KAFKA_LOG4J_ROOT_LOGLEVEL")), &level))
+        return OK;
+    return config_set(config, STR("log.level"), str_of(log_level_name(level)), why);
 }
 
 static enum err read_environment(struct config *config, struct buf *why)
@@ -508,6 +503,7 @@ int cli_server(int argc, char **argv)
     }
     if (process.node->server.budget.most == BUDGET_NONE)
         process.node->server.budget.most = shell_memory_size("") / 4;
+    log4j_set_loggers(&process.node->logger, getenv("KAFKA_LOG4J_LOGGERS"));
     process.shell.logger = &process.node->logger;
     keys_serve(process.keys, process.node);
     tell_settings(&process, &config);

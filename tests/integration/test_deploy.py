@@ -143,6 +143,16 @@ def test_the_environment_of_kafkas_images_sets_a_node_up(clusters):
     assert "level=info" not in cluster.nodes[1].log()
 
 
+def test_the_loggers_of_kafkas_images_set_the_levels_of_parts(clusters):
+    cluster = clusters(nodes=1, environment={
+        "KAFKA_LOG4J_LOGGERS": "kafka.controller=WARN, kafka.producer.async.DefaultEventHandler=INFO,raft=loud"})
+    cluster.create("t")
+    told = cluster.nodes[1].log
+    wait_for(lambda: "in service" in told(), "the log")
+    assert 'no effect here" logger=kafka.producer.async.DefaultEventHandler' in told() and "raft=loud" in told()
+    assert "level=info node=1 subsystem=controller" not in told()
+
+
 def test_a_topic_that_a_client_needs_goes_by_the_settings_of_his_broker(clusters):
     """The controller has other ones, and they hold for what the broker does not say."""
     cluster = clusters(nodes=3, start=False, default_replication_factor="", min_insync_replicas=1)
