@@ -1,6 +1,7 @@
 /* listeners.c - see listeners.h. */
 #include "broker/node/listeners.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -40,7 +41,7 @@ static bool parse_address(struct str text, char host[HOST_MAX], int *port)
 static int find_protocol(struct str name)
 {
     for (int i = 0; i < (int)countof(protocols); i++)
-        if (str_is(name, protocols[i]))
+        if (str_is_any_case(name, protocols[i]))
             return i;
     return -1;
 }
@@ -62,9 +63,17 @@ static bool is_controller_name(const struct config *config, const char *name)
 {
     struct str item;
     for (const char *at = config_text(config, "controller.listener.names"); list_next(&at, &item);)
-        if (str_is(item, name))
+        if (str_is_any_case(item, name))
             return true;
     return false;
+}
+
+/* In capitals, as Kafka has it: brokers find each other's listeners by name. */
+static void copy_name(struct str text, char name[64])
+{
+    snprintf(name, 64, "%.*s", STR_ARG(text));
+    for (; *name; name++)
+        *name = (char)toupper((unsigned char)*name);
 }
 
 /* "NAME://host:port" */
@@ -75,7 +84,7 @@ static bool parse_listener(struct str text, char name[64], char host[HOST_MAX], 
     char *slashes = strstr(copy, "://");
     if (!slashes || slashes == copy || slashes - copy >= 64)
         return false;
-    snprintf(name, 64, "%.*s", (int)(slashes - copy), copy);
+    copy_name((struct str){copy, (int32_t)(slashes - copy)}, name);
     return parse_address(str_of(slashes + 3), host, port);
 }
 
@@ -98,7 +107,7 @@ static bool is_taken(const struct listeners *listeners, const struct listener *l
     for (int i = 0; i < listeners->count; i++) {
         const struct listener *other = &listeners->list[i];
         if (strcasecmp(other->name, listener->name) == 0 ||
-            (other->port && other->port == listener->port && strcmp(other->host, listener->host) == 0))
+            (other->port == listener->port && strcmp(other->host, listener->host) == 0))
             return true;
     }
     return false;
@@ -123,7 +132,7 @@ static enum err parse_advertised(const struct config *config, struct listeners *
             return ERR_INVALID;
         }
         snprintf(listener->advertised, HOST_MAX, "%s", host);
-        listener->advertised_port = port;
+        listener->advertised_port = port ? port : listener->port;
     }
     return OK;
 }
@@ -141,7 +150,7 @@ static enum err find_way_to_controllers(const struct config *config, struct way 
     struct str first = STR("");
     char name[sizeof way->listener];
     list_next(&at, &first);
-    snprintf(name, sizeof name, "%.*s", STR_ARG(first));
+    copy_name(first, name);
     set_way(way, name, protocol_of(config, name));
     if (way->security >= 0)
         return OK;
@@ -193,6 +202,11 @@ enum err listeners_parse(const struct config *config, struct roles roles, struct
         if (listeners->count == LISTENERS_MAX ||
             !parse_listener(item, listener->name, listener->host, &listener->port)) {
             buf_printf(why, "listeners: '%.*s' is not NAME://host:port", STR_ARG(item));
+            return ERR_INVALID;
+        }
+        if (listener->port == 0) {
+            buf_printf(why, "listeners: '%.*s': nobody could be told where port 0 is; name a free one",
+                       STR_ARG(item));
             return ERR_INVALID;
         }
         listener->controller = is_controller_name(config, listener->name);
@@ -264,6 +278,11 @@ enum err quorum_servers_parse(const struct config *config, struct quorum_server 
                        STR_ARG(item), voters ? "id@" : "");
             return ERR_INVALID;
         }
+        for (int i = 0; voters && i < *count; i++)
+            if (servers[i].id == server->id) {
+                buf_printf(why, "controller.quorum.voters: '%.*s' has the id of another one", STR_ARG(item));
+                return ERR_INVALID;
+            }
         ++*count;
     }
     return OK;

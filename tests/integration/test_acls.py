@@ -178,7 +178,7 @@ def test_settings_that_protect_nobody_are_refused(tmp_path):
         (["authorizer.class.name=kafka.security.authorizer.AclAuthorizer"], "StandardAuthorizer"),
         (["super.users=alice"], "not of the form User:NAME"),
     ]:
-        given = ["node.id=1", "log.dir=%s" % tmp_path, "listeners=PLAINTEXT://:0,CONTROLLER://:2", *settings]
+        given = ["node.id=1", "log.dir=%s" % tmp_path, "listeners=PLAINTEXT://:3,CONTROLLER://:2", *settings]
         done = subprocess.run([CAIRN, "server", *(word for one in given for word in ("--override", one))],
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=GUARD_S)
         assert done.returncode == 1 and complaint in done.stderr, done.stderr

@@ -304,7 +304,7 @@ def test_settings_that_make_no_sense_are_explained(tmp_path):
           "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256", "sasl.jaas.config=" + SCRAM + ";"],
          "username and password are missing"),
     ]:
-        given = ["node.id=1", "log.dir=%s" % tmp_path, "listeners=PLAINTEXT://:0,SASL_PLAINTEXT://:1,CONTROLLER://:2"]
+        given = ["node.id=1", "log.dir=%s" % tmp_path, "listeners=PLAINTEXT://:3,SASL_PLAINTEXT://:1,CONTROLLER://:2"]
         done = subprocess.run([CAIRN, "server", *(word for setting in given + settings for word in ("--override", setting))],
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=GUARD_S)
         assert done.returncode == 1 and complaint in done.stderr and "topsecret" not in done.stderr, (settings, done.stderr)

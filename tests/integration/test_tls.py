@@ -227,7 +227,7 @@ def test_settings_that_make_no_sense_are_explained(clusters, tmp_path):
          "ssl.principal.mapping.rules"),
         (["ssl.client.auth=perhaps"], "not one of none|requested|required"),
     ]:
-        given = ["node.id=1", "log.dir=%s" % (tmp_path / "data"), "listeners=PLAINTEXT://:0,SSL://:1,CONTROLLER://:2"]
+        given = ["node.id=1", "log.dir=%s" % (tmp_path / "data"), "listeners=PLAINTEXT://:3,SSL://:1,CONTROLLER://:2"]
         done = subprocess.run([CAIRN, "server", *(word for setting in given + settings for word in ("--override", setting))],
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=GUARD_S)
         assert done.returncode == 1 and complaint in done.stderr, (settings, done.stderr)

@@ -28,6 +28,7 @@ Test(listeners, says_what_is_wrong_with_them)
         {"PLAINTEXT://a:9092,CONTROLLER://a:1", "OTHER://a:9092", "one of the listeners"},
         {"PLAINTEXT://a:9092,SSL://a:9093,CONTROLLER://a:1", NULL, NULL},
         {"PLAINTEXT://a:9092,SASL_SSL://a:9093,CONTROLLER://a:1", NULL, NULL},
+        {"PLAINTEXT://a:0,CONTROLLER://a:1", NULL, "port 0"},
     };
     for (size_t i = 0; i < countof(cases); i++) {
         struct config config = {0};
@@ -45,13 +46,48 @@ Test(listeners, says_what_is_wrong_with_them)
     }
 }
 
+Test(listeners, are_known_by_capitals_however_they_are_written)
+{
+    struct config config = {0};
+    struct listeners listeners;
+    struct buf why = {0};
+    set(&config, "listeners", "plaintext://a:1,Outer://a:2,quorum://a:3");
+    set(&config, "listener.security.protocol.map", "PLAINTEXT:plaintext,outer:ssl,QUORUM:PLAINTEXT");
+    set(&config, "controller.listener.names", "Quorum");
+    cr_assert_eq(listeners_parse(&config, roles_parse(&config), &listeners, &why), OK);
+    cr_expect_str_eq(listeners.list[listeners.inter_broker].name, "PLAINTEXT");
+    cr_expect_eq(listeners.list[1].security, SECURITY_SSL);
+    cr_expect_eq(listeners.controller, 2);
+    cr_expect_str_eq(listeners.ways[REMOTE_CONTROLLER].listener, "QUORUM");
+    config_free(&config);
+}
+
+Test(listeners, advertise_their_own_port_for_0)
+{
+    struct config config = {0};
+    struct listeners listeners;
+    struct buf why = {0};
+    set(&config, "listeners", "PLAINTEXT://:9092,CONTROLLER://:9093");
+    set(&config, "advertised.listeners", "PLAINTEXT://here:0");
+    cr_assert_eq(listeners_parse(&config, roles_parse(&config), &listeners, &why), OK);
+    cr_expect_eq(listeners.list[0].advertised_port, 9092);
+    config_free(&config);
+}
+
 Test(listeners, takes_voters_with_numbers_only)
 {
     static const struct {
         const char *voters;
         int count; /* -1: an error. */
-    } cases[] = {{"1@a:1,2@b:2", 2}, {" 7@[::1]:1 ", 1}, {"a@b:1", -1}, {"b:1", -1},
-                 {"@b:1", -1},       {"-1@b:1", -1},     {"1@b", -1},   {"99999999999@b:1", -1}};
+    } cases[] = {{"1@a:1,2@b:2", 2},
+                 {" 7@[::1]:1 ", 1},
+                 {"a@b:1", -1},
+                 {"b:1", -1},
+                 {"@b:1", -1},
+                 {"-1@b:1", -1},
+                 {"1@b", -1},
+                 {"99999999999@b:1", -1},
+                 {"1@a:1,2@b:1,1@c:1", -1}};
     for (size_t i = 0; i < countof(cases); i++) {
         struct config config = {0};
         struct quorum_server servers[QUORUM_SERVERS_MAX];
