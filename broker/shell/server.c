@@ -18,6 +18,7 @@
 #include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { PAUSE_MS = 100 };
@@ -141,19 +142,44 @@ static bool lock_dir(const char *dir, struct buf *why)
     return true;    /* The descriptor stays open for life. */
 }
 
-static enum err lock_dirs(const struct config *config, struct buf *why)
+/* The first of a list that is this directory, however they are spelled; null: none. */
+static struct str find_dir(const char *list, const char *dir)
 {
-    const char *list = config_given(config, "log.dirs"), *metadata = config_given(config, "metadata.log.dir");
+    struct stat wanted, found;
     struct str item;
-    bool listed = false;
-    for (const char *at = list ? list : config_text(config, "log.dir"); list_next(&at, &item);) {
+    bool is_there = stat(dir, &wanted) == 0;
+    while (list_next(&list, &item)) {
+        char path[SEGMENT_PATH_MAX];
+        snprintf(path, sizeof path, "%.*s", STR_ARG(item));
+        if (strcmp(path, dir) == 0 || (is_there && stat(path, &found) == 0 && found.st_dev == wanted.st_dev &&
+                                       found.st_ino == wanted.st_ino))
+            return item;
+    }
+    return STR_NULL;
+}
+
+static enum err lock_dirs(struct config *config, struct buf *why)
+{
+    const char *given = config_given(config, "log.dirs"),
+               *metadata = config_given(config, "metadata.log.dir");
+    const char *list = given ? given : config_text(config, "log.dir");
+    struct str item;
+    for (const char *at = list; list_next(&at, &item);) {
         char dir[SEGMENT_PATH_MAX];
         snprintf(dir, sizeof dir, "%.*s", STR_ARG(item));
-        listed |= metadata && strcmp(dir, metadata) == 0;
+        struct str first = find_dir(list, dir);
+        if (first.data != item.data) {
+            buf_printf(why, "log.dirs: %.*s and %s are the same directory; name it once", STR_ARG(first),
+                       dir);
+            return ERR_INVALID;
+        }
         if (!lock_dir(dir, why))
             return ERR_INVALID;
     }
-    return metadata && !listed && !lock_dir(metadata, why) ? ERR_INVALID : OK;
+    item = metadata ? find_dir(list, metadata) : STR_NULL;
+    if (item.data) /* The node knows directories by their names alone. */
+        return config_set(config, STR("metadata.log.dir"), item, why);
+    return metadata && !lock_dir(metadata, why) ? ERR_INVALID : OK;
 }
 
 static void tell_settings(const struct process *process, const struct config *config)

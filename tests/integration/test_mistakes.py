@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from cluster import ADMIN_PORT, BROKER_PORT, CAIRN, CONTROLLER_PORT, Cluster, Node, own_address, wait_for
+from cluster import ADMIN_PORT, BROKER_PORT, CAIRN, CONTROLLER_PORT, GUARD_S, Cluster, Node, own_address, wait_for
 
 
 @pytest.fixture(scope="module")
@@ -157,3 +157,19 @@ def test_a_second_broker_with_the_same_number_hears_of_the_first(clusters):
         for twin in twins:
             if twin.process:
                 twin.kill()
+
+
+def test_a_directory_that_is_named_twice_is_not_blamed_on_another_process(clusters):
+    cluster = clusters(nodes=1, start=False)
+    node = cluster.nodes[1]
+    data = node.disks[0]
+    for again in data, data + "/":
+        assert node.start(log_dirs=data + "," + again).process.wait(GUARD_S) == 1
+        assert "are the same directory" in node.log().splitlines()[-1]
+    cluster.start()
+
+
+def test_the_metadata_may_be_in_a_log_directory_by_another_spelling(clusters):
+    cluster = clusters(nodes=1, start=False)
+    cluster.nodes[1].start(metadata_log_dir=cluster.nodes[1].disks[0] + "/")
+    cluster.wait_ready()
