@@ -8,10 +8,26 @@
 enum { OP_SET, OP_DELETE, OP_APPEND, OP_SUBTRACT };
 
 /* Removed in Kafka 4, but tools of older versions still send them. */
+static const char *const retired[] = {"message.format.version", "message.downconversion.enable",
+                                      "message.timestamp.difference.max.ms"};
+
 static bool is_retired(struct str key)
 {
-    return str_is(key, "message.format.version") || str_is(key, "message.downconversion.enable") ||
-           str_is(key, "message.timestamp.difference.max.ms");
+    for (size_t i = 0; i < countof(retired); i++)
+        if (str_is(key, retired[i]))
+            return true;
+    return false;
+}
+
+void controller_tell_retired(struct controller *controller, struct str topic, struct str key)
+{
+    for (size_t i = 0; i < countof(retired); i++)
+        if (str_is(key, retired[i]) && !(controller->retired_told & 1u << i)) {
+            controller->retired_told |= 1u << i;
+            log_event(controller->logger, LOG_WARN, "controller",
+                      "dropped a setting that Kafka 4 no longer has", "setting=%s topic=%.*s", retired[i],
+                      STR_ARG(topic));
+        }
 }
 
 int16_t controller_check_topic_config(struct str key, struct str value, struct buf *why)
@@ -347,6 +363,8 @@ static int16_t change_resource(struct controller *controller, int32_t type, stru
     }
     map_free(&seen);
     for (int32_t i = 0; i < count && !error && !validate_only; i++) {
+        if (type == RESOURCE_TOPIC && changes[i].operation != OP_DELETE)
+            controller_tell_retired(controller, name, changes[i].key);
         if (is_idle(controller, type, name, &changes[i]))
             continue;
         controller_set_config(controller, type, name, changes[i].key, changes[i].value);

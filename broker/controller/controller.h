@@ -48,6 +48,7 @@ struct controller {
     struct map live;
     struct batch_writer decided; /* Records of the operation in hand. */
     bool review_due;             /* A setting may have changed that says who may lead. */
+    unsigned retired_told;       /* A bit for each setting that controller_tell_retired() has named. */
     int64_t balance_ms;          /* When leaders were last balanced. */
     int64_t tokens_ms;           /* When delegation tokens were last looked through. */
     int64_t wall_ms;             /* Stamps the records. */
@@ -192,6 +193,8 @@ void controller_set_config(struct controller *controller, int32_t type, struct s
                            struct str value);
 /* Is this a legal setting of a topic? `why` gets a text otherwise. */
 int16_t controller_check_topic_config(struct str key, struct str value, struct buf *why);
+/* Warns if it is one that is accepted and dropped. Once for each: tools send them again and again. */
+void controller_tell_retired(struct controller *controller, struct str topic, struct str key);
 
 /* ---- quotas.c ---- */
 /* Before partitions come or go. KE_THROTTLING_QUOTA_EXCEEDED: he had too many, and shall ask again later. */

@@ -157,6 +157,7 @@ static void create(struct controller *controller, const struct create_topics_req
     controller_decide(controller, &record);
     for (int32_t i = 0; i < asked->configs.count; i++) {
         const struct create_topics_request_config *config = &asked->configs.items[i];
+        controller_tell_retired(controller, asked->name, config->name);
         if (config->value.size >= 0 && topic_option(config->name))
             controller_set_config(controller, RESOURCE_TOPIC, asked->name, config->name, config->value);
     }

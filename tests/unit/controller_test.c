@@ -40,6 +40,36 @@ Test(configs, appending_begins_with_the_default)
     cluster_end();
 }
 
+static int warnings;
+
+static int64_t no_time(struct env *env)
+{
+    (void)env;
+    return 0;
+}
+
+static void count_warning(struct env *env, const char *line, size_t size)
+{
+    (void)env;
+    warnings += line && size > 0;
+}
+
+Test(configs, a_retired_one_is_dropped_with_one_warning)
+{
+    static const struct env_ops ops = {.wall_ms = no_time, .log = count_warning};
+    struct create_topics_request_config old = {STR("message.format.version"), STR("2.8")};
+    cluster_begin(1, NULL);
+    cluster.logger = (struct logger){.env = &(struct env){.ops = &ops}, .level = LOG_WARN};
+    cluster_create((struct create_topics_request_topic){
+        .name = STR("t"), .num_partitions = 1, .replication_factor = 1, .configs = {&old, 1}});
+    cr_expect_eq(warnings, 1);
+    for (int i = 0; i < 2; i++)
+        cr_expect_eq(cluster_config(RESOURCE_TOPIC, "t", "message.downconversion.enable", CONFIG_SET, "true"),
+                     KE_NONE);
+    cr_expect_eq(warnings, 2);
+    cluster_end();
+}
+
 static struct create_topics_response_config config_of(const struct create_topics_response_topic *topic,
                                                       const char *name)
 {
