@@ -96,7 +96,7 @@ static int16_t change_level(struct logger *logger, const change *asked, bool val
     else
         log_part_set(logger, part, asked->config_operation == OP_SET ? &levels[level].level : NULL);
     const char *name = root ? ROOT : log_parts[part];
-    log_event(logger, LOG_INFO, "config", "another log level", "part=%s level=%s", name,
+    log_event(logger, LOG_INFO, "config", "another log level", "part=%s to=%s", name,
               log_level_name(log_level_of(logger, name)));
     return KE_NONE;
 }

@@ -224,7 +224,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     if (lacking) {
         log_event(controller->logger, LOG_WARN, "controller",
                   "a broker cannot do what this cluster has agreed on; it needs another version",
-                  "broker=%d feature=%s level=%d", request->broker_id, lacking,
+                  "broker=%d feature=%s feature_level=%d", request->broker_id, lacking,
                   image_feature(controller->image, lacking));
         return KE_UNSUPPORTED_VERSION;
     }

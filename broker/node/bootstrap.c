@@ -42,7 +42,7 @@ static void take_record(const struct node *node, const struct record *record, in
     const struct feature_range *range = feature_range(name);
     if (!range || level < range->min || level > range->max) {
         log_event(&node->logger, LOG_WARN, "controller", "bootstrap.checkpoint asks for what is not there",
-                  "feature=%.*s level=%d", STR_ARG(name), level);
+                  "feature=%.*s feature_level=%d", STR_ARG(name), level);
         return;
     }
     levels[range - features] = level;
