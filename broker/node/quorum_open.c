@@ -303,7 +303,9 @@ static enum err explain(const struct quorum *quorum, struct buf *why, enum err e
     if ((err != ERR_CORRUPT && err != ERR_MISSING) || !node->roles.controller)
         return err;
     const struct listener *own = &node->listeners.list[node->listeners.controller];
-    if (quorum->has_others || quorum->server_count > 1)
+    bool asks_several =
+        quorum->server_count > 1 && quorum->servers[1].id < 0; /* For want of a list of voters. */
+    if (quorum->has_others || asks_several)
         buf_printf(
             why,
             " Remove this directory and the meta.properties beside it, take the node out of the quorum by "
