@@ -29,6 +29,8 @@ static bool write_properties(const struct dev *dev, int id, const char *path)
     FILE *file = fopen(path, "wex");
     if (!file)
         return errno == EEXIST; /* Somebody may have changed it: it stays. */
+    char data[LOCAL_PATH];
+    local_full_path(dev->dir, id, "data", data);
     int replicas = dev->nodes < 3 ? dev->nodes : 3;
     fprintf(file,
             "# Node %d of a cluster made by `cairn dev`.\nnode.id=%d\nprocess.roles=broker,controller\n", id,
@@ -39,7 +41,7 @@ static bool write_properties(const struct dev *dev, int id, const char *path)
     for (int i = 1; i <= dev->nodes; i++)
         fprintf(file, "%s%d@%s:%d", i > 1 ? "," : "", i, dev->host, dev->port + CONTROLLER_PORT + i - 1);
     fprintf(file, "\nadmin.listeners=http://%s:%d\n", dev->host, dev->port + ADMIN_PORT + id - 1);
-    fprintf(file, "log.dirs=%s/%d/data\n", dev->dir, id);
+    fprintf(file, "log.dirs=%s\n", data);
     fprintf(file, "default.replication.factor=%d\nmin.insync.replicas=%d\n", replicas, replicas > 2 ? 2 : 1);
     fprintf(file, "offsets.topic.replication.factor=%d\ntransaction.state.log.replication.factor=%d\n",
             replicas, replicas);
@@ -90,7 +92,7 @@ static bool start_node(const struct dev *dev, int id)
     mkdir(path, 0777);
     local_path(dev->dir, id, "server.properties", path);
     if (write_properties(dev, id, path))
-        return local_start(dev->dir, id);
+        return local_start(dev->dir, id) > 0;
     fprintf(stderr, "cairn: %s: %s\n", path, strerror(errno));
     return false;
 }

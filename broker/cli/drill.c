@@ -105,7 +105,7 @@ static bool strike(struct drill *drill)
     if (fault == PAUSE)
         kill(pid, SIGCONT);
     else if (!local_pid(drill->dir, drill->victim))
-        good &= local_start(drill->dir, drill->victim);
+        good &= local_start(drill->dir, drill->victim) > 0;
     good = good && workload_wait(workload, is_in_sync, drill);
     if (good)
         report(drill, controller);

@@ -4,7 +4,9 @@
 #include "broker/node/listeners.h"
 #include "broker/shell/shell.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -15,6 +17,15 @@ extern char **environ;
 void local_path(const char *dir, int id, const char *name, char path[LOCAL_PATH])
 {
     snprintf(path, LOCAL_PATH, "%s/%d/%s", dir, id, name);
+}
+
+void local_full_path(const char *dir, int id, const char *name, char path[LOCAL_PATH])
+{
+    char full[PATH_MAX];
+    /* A comma would cut it in two where settings are lists. */
+    if (!realpath(dir, full) || strchr(full, ',') ||
+        snprintf(path, LOCAL_PATH, "%s/%d/%s", full, id, name) >= LOCAL_PATH)
+        local_path(dir, id, name, path);
 }
 
 pid_t local_pid(const char *dir, int id)
@@ -51,21 +62,79 @@ static void forget_others(const char *path)
     }
 }
 
-bool local_start(const char *dir, int id)
+/* What stood for "DIR/N/" when these log.dirs were written. Empty: the first is none that we have made. */
+static struct str former_home(const char *dirs, int id)
+{
+    char first[LOCAL_PATH] = "", ending[32];
+    struct str item;
+    if (list_next(&dirs, &item))
+        snprintf(first, sizeof first, "%.*s", STR_ARG(item));
+    snprintf(ending, sizeof ending, "/%d/data", id);
+    return text_ends_with(first, ending) ? (struct str){item.data, item.size - STR("data").size} : STR("");
+}
+
+/* A node that has data only where its file says must not begin anew beside the file. */
+static bool has_left_nothing(struct str former, const char *home)
+{
+    char there[LOCAL_PATH + 8], here[LOCAL_PATH + 8];
+    snprintf(there, sizeof there, "%.*sdata", STR_ARG(former));
+    snprintf(here, sizeof here, "%sdata", home);
+    if (access(here, F_OK) == 0 || access(there, F_OK) != 0)
+        return true;
+    fprintf(stderr,
+            "cairn: %sserver.properties names %s, but the node's data belongs in %s. Move or link it there, "
+            "or make that directory to begin with none.\n",
+            home, there, here);
+    return false;
+}
+
+/* "log.dirs=..." for where the node is now, or nothing if the file is to decide. false: stderr says why. */
+static bool find_data(const char *dir, int id, struct buf *setting)
+{
+    char path[LOCAL_PATH], home[LOCAL_PATH];
+    struct config config = {0};
+    struct buf why = {0};
+    local_path(dir, id, "server.properties", path);
+    local_full_path(dir, id, "", home);
+    const char *dirs = shell_read_config(&config, path, &why) ? NULL : config_given(&config, "log.dirs");
+    struct str former = former_home(dirs, id), item;
+    while (former.size && list_next(&dirs, &item)) {
+        bool moved = item.size > former.size && str_eq((struct str){item.data, former.size}, former);
+        int32_t skip = moved ? former.size : 0;
+        buf_printf(setting, "%s%s%.*s", setting->size ? "," : "log.dirs=", moved ? home : "",
+                   item.size - skip, item.data + skip);
+    }
+    buf_put_u8(setting, 0);
+    bool good = !former.size || has_left_nothing(former, home);
+    buf_free(&why);
+    config_free(&config);
+    return good;
+}
+
+static _Noreturn void become_node(const char *dir, int id, const char *setting)
 {
     char path[LOCAL_PATH], log[LOCAL_PATH];
-    local_path(dir, id, "server.properties", path);
+    local_full_path(dir, id, "server.properties", path);
     local_path(dir, id, "log", log);
-    pid_t child = fork();
-    if (child != 0)
-        return child > 0;
     int out = open(log, O_WRONLY | O_CREAT | O_APPEND, 0666), in = open("/dev/null", O_RDONLY);
     setsid(); /* Ctrl-C is for us alone: we end the nodes in good order. */
     if (out < 0 || in < 0 || dup2(in, 0) < 0 || dup2(out, 1) < 0 || dup2(out, 2) < 0)
         _exit(127);
     forget_others(path);
-    execl("/proc/self/exe", "cairn", "server", path, (char *)NULL);
+    execl("/proc/self/exe", "cairn", "server", path, *setting ? "--override" : NULL, setting, (char *)NULL);
     _exit(127);
+}
+
+pid_t local_start(const char *dir, int id)
+{
+    struct buf setting = {0};
+    pid_t child = 0;
+    if (find_data(dir, id, &setting) && (child = fork()) == 0)
+        become_node(dir, id, (char *)setting.data);
+    if (child < 0)
+        fprintf(stderr, "cairn: cannot start node %d: %s\n", id, strerror(errno));
+    buf_free(&setting);
+    return child > 0 ? child : 0;
 }
 
 bool local_address(const char *dir, int id, struct buf *out)

@@ -409,7 +409,8 @@ def test_a_drill_counts_and_brings_everybody_back(tmp_path):
                               timeout=GUARD_S * 3, env=environment)
     assert "needs 3 nodes" in run("drill", "roll").stderr
     try:
-        assert run("dev", "--detach", "--host", host).returncode == 0
+        # The drill is somewhere else than this, and has to find the disks of its victims all the same.
+        subprocess.run([CAIRN, "dev", "--detach", "--host", host, "--dir", "."], cwd=tmp_path, env=environment, check=True)
         done = run("drill", "kill-leader", "kill-controller", "roll", "-o", "json")
         assert done.returncode == 0, done.stdout + done.stderr
         report = json.loads(done.stdout)

@@ -1,0 +1,63 @@
+"""`cairn dev`: its directory is the cluster, and a start succeeds or leaves nothing behind."""
+import json
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from cluster import CAIRN, GUARD_S, own_address
+
+
+def run(*words, cwd=None):
+    return subprocess.run([CAIRN, *map(str, words)], capture_output=True, text=True, cwd=cwd, timeout=GUARD_S)
+
+
+def nodes_at(host):
+    """Their processes, wherever they have put their locks."""
+    found = []
+    for process in filter(str.isdigit, os.listdir("/proc")):
+        try:
+            with open("/proc/%s/cmdline" % process) as file:
+                words = file.read().split("\0")
+            if words[:2] == ["cairn", "server"]:
+                with open(os.path.join("/proc", process, "cwd", words[2])) as file:
+                    found += [int(process)] if "//%s:" % host in file.read() else []
+        except (OSError, ValueError):
+            pass
+    return found
+
+
+@pytest.fixture
+def host():
+    address = own_address()
+    yield address
+    for process in nodes_at(address):
+        os.kill(process, 9)
+
+
+def test_a_directory_works_from_anywhere_and_wherever_it_is_put(tmp_path, host):
+    elsewhere = tmp_path / "else"
+    elsewhere.mkdir()
+
+    def start(directory, cwd):
+        done = run("dev", "--detach", "--nodes", 1, "--host", host, "--dir", directory, cwd=cwd)
+        assert done.returncode == 0, done.stderr
+        described = run("cluster", "describe", "-o", "json", "--bootstrap-server", host + ":9092")
+        assert run("dev", "--stop", "--dir", directory, cwd=cwd).stdout == "Stopped 1 node.\n"
+        return json.loads(described.stdout)[0]["cluster"]
+
+    first = start("d", tmp_path)
+    assert start("../d", elsewhere) == first
+    (tmp_path / "d").rename(tmp_path / "moved")
+    assert start("../moved", elsewhere) == first
+    shutil.copytree(tmp_path / "moved", tmp_path / "copy")
+    file = tmp_path / "copy/1/server.properties"  # As earlier versions wrote it, and with a disk that was added by hand.
+    file.write_text(re.sub("log.dirs=.*", "log.dirs=moved/1/data,moved/1/more", file.read_text()))
+    assert start("../copy", elsewhere) == start("copy", tmp_path) == first
+    assert (tmp_path / "copy/1/more").exists() and not (tmp_path / "moved/1/more").exists()
+    assert sorted(os.listdir(tmp_path)) == ["copy", "else", "moved"] and not os.listdir(elsewhere)
+    shutil.rmtree(tmp_path / "copy/1/data")
+    done = run("dev", "--detach", "--nodes", 1, "--host", host, "--dir", "copy", cwd=tmp_path)
+    assert done.returncode == 1 and "names moved/1/data" in done.stderr
