@@ -327,7 +327,45 @@ static int32_t count_in_service(const struct describe_cluster_response *cluster)
     return cluster->error_code ? -1 : count;
 }
 
-static const char *quorum_lacks(struct client *client, struct arena *arena)
+static const struct describe_cluster_response_broker *
+find_broker(const struct describe_cluster_response *cluster, int32_t id)
+{
+    for (int32_t i = 0; i < cluster->brokers.count; i++)
+        if (cluster->brokers.items[i].broker_id == id)
+            return &cluster->brokers.items[i];
+    return NULL;
+}
+
+/*
+ * A voter that the leader has not heard may be a broker that is still to register. Nobody tells its roles, so
+ * it is taken to be like the others: where no voter is a broker, it is none. -1: nobody has to be waited for.
+ */
+static int32_t awaited_voter(const struct describe_quorum_response_partition *quorum,
+                             const struct describe_cluster_response *cluster)
+{
+    int32_t unheard = -1;
+    bool combined = false;
+    for (int32_t i = 0; quorum && i < quorum->current_voters.count; i++) {
+        const struct describe_quorum_response_current_voter *voter = &quorum->current_voters.items[i];
+        combined |= find_broker(cluster, voter->replica_id) != NULL;
+        if (voter->log_end_offset < 0 && unheard < 0)
+            unheard = voter->replica_id;
+    }
+    return combined ? unheard : -1;
+}
+
+/* Holds as long as what client_silence() says. */
+static const char *name_lack(struct client *client, const char *role, int32_t id, const char *lack)
+{
+    client->said.size = 0;
+    buf_printf(&client->said, "%s %d %s", role, id, lack);
+    buf_put_u8(&client->said, 0);
+    return (const char *)client->said.data;
+}
+
+/* `quorum` becomes null for whoever may not see it. */
+static const char *quorum_lacks(struct client *client, struct arena *arena,
+                                const struct describe_quorum_response_partition **quorum)
 {
     void *response;
     if (client_ask(client, ANY_BROKER, API_DESCRIBE_QUORUM, 2, quorum_request(arena), arena, &response))
@@ -335,19 +373,15 @@ static const char *quorum_lacks(struct client *client, struct arena *arena)
     /* To whoever may not see the quorum, its leader says so itself: there is one. */
     bool hidden =
         ((const struct describe_quorum_response *)response)->error_code == KE_CLUSTER_AUTHORIZATION_FAILED;
-    const struct describe_quorum_response_partition *quorum = hidden ? NULL : quorum_partition(response);
-    if (!quorum && !hidden)
-        return "the quorum has no leader";
-    for (int32_t i = 0; quorum && i < quorum->current_voters.count; i++)
-        if (quorum->current_voters.items[i].log_end_offset < 0)
-            return "a voter of the quorum has not been heard";
-    return NULL;
+    *quorum = hidden ? NULL : quorum_partition(response);
+    return *quorum || hidden ? NULL : "the quorum has no leader";
 }
 
 /* `in_service` is left alone unless the brokers were asked for. */
 static const char *find_lack(struct client *client, int64_t brokers, struct arena *arena, int32_t *in_service)
 {
-    const char *lack = quorum_lacks(client, arena);
+    const struct describe_quorum_response_partition *quorum = NULL;
+    const char *lack = quorum_lacks(client, arena, &quorum);
     if (lack)
         return lack;
     void *response;
@@ -359,9 +393,13 @@ static const char *find_lack(struct client *client, int64_t brokers, struct aren
     *in_service = count_in_service(cluster);
     if (cluster->error_code == KE_MISMATCHED_ENDPOINT_TYPE)
         return "this is a listener of a controller; ask a broker's";
+    cluster_sort_brokers(cluster);
     for (int32_t i = 0; i < cluster->brokers.count; i++)
         if (cluster->brokers.items[i].is_fenced)
-            return "a broker is fenced";
+            return name_lack(client, "broker", cluster->brokers.items[i].broker_id, "is fenced");
+    int32_t voter = awaited_voter(quorum, cluster);
+    if (voter >= 0)
+        return name_lack(client, "voter", voter, "of the quorum has not been heard");
     return cluster->brokers.count < brokers ? "some brokers have not registered" : NULL;
 }
 

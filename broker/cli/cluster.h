@@ -57,7 +57,10 @@ static inline bool has_id(const int32_t *ids, int32_t count, int32_t id)
     return false;
 }
 
-/* NULL: at least so many brokers are there and all of them serve; otherwise what is still missing. */
+/*
+ * NULL: at least so many brokers are there and all of them serve; otherwise what is still missing, which
+ * holds until the next call.
+ */
 const char *cluster_lacks(struct client *client, int64_t brokers);
 int32_t cluster_controller(struct client *client);     /* The quorum's leader; -1: none at the moment. */
 void cluster_pause(struct client *client, int64_t ms); /* Lets the client's other calls go on meanwhile. */

@@ -126,6 +126,7 @@ def test_a_majority_founds_the_cluster_when_its_id_is_given(clusters):
     for node in (cluster.nodes[1], cluster.nodes[2]):
         node.start()
     wait_for(lambda: [row["role"] for row in cluster.quorum()].count("leader") == 1, "two of three to begin")
+    wait_for(lambda: "voter 3 of the quorum has not been heard" in cluster.cairn("ready", status=1), "the third to be missed")
     late.start()
     cluster.wait_ready()
     wait_for(lambda: [row["role"] for row in cluster.quorum()].count("voter") == 2, "the third")
@@ -134,9 +135,25 @@ def test_a_majority_founds_the_cluster_when_its_id_is_given(clusters):
     writer = Writer(cluster, "t")
     for i in range(100):
         writer.write(b"%d" % i)
+    wait_for(lambda: "broker 1 is fenced" in cluster.run("ready").stderr, "the first to be missed")
     cluster.nodes[1].start()
     cluster.wait_ready()
     check_complete(cluster, "t", writer, 3)
+
+
+def test_brokers_are_ready_without_a_controller_that_is_no_broker(clusters):
+    cluster = clusters(nodes=3, start=False)
+    for node in cluster.nodes.values():
+        node.start(process_roles="controller", listeners="CONTROLLER://" + home(node))
+    servers = ",".join("%d@%s" % (node.id, home(node)) for node in cluster.nodes.values())
+    broker = cluster.nodes[4] = Node(cluster, 4)
+    broker.start(process_roles="broker", listeners="PLAINTEXT://" + broker.address, controller_listener_names="CONTROLLER",
+                 controller_quorum_voters=servers)
+    cluster.cairn("ready", "--wait", GUARD_S)
+    gone = cluster.controller()
+    gone.kill()  # One that stops in good order is still heard by the next leader.
+    wait_for(lambda: any(row["node"] == gone.id and row["end"] < 0 for row in cluster.quorum()), "a leader that never heard it")
+    cluster.cairn("ready", "--wait", GUARD_S)
 
 
 def test_a_node_of_another_cluster_is_turned_away_and_keeps_its_records(clusters):
