@@ -1,7 +1,7 @@
 /* dev.c - `cairn dev`: a whole cluster on one machine, each node a process of its own (local.h). */
 #define _GNU_SOURCE
 #include "broker/cli/cli.h"
-#include "broker/cli/client.h"
+#include "broker/cli/cluster.h"
 #include "broker/cli/local.h"
 #include "broker/shell/shell.h"
 
@@ -13,16 +13,23 @@
 #include <stdlib.h>
 #include <sys/pidfd.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 /* What is added to a broker's port: the first one of 9092 has its console at 9644. */
-enum { CONTROLLER_PORT = 100, ADMIN_PORT = 552, STOP_MS = 15000 };
+enum { CONTROLLER_PORT = 100, ADMIN_PORT = 552 };
+enum { START_MS = 30000, STOP_MS = 15000, LAST_LINES = 5 };
 
 struct dev {
     int nodes, port;
     const char *host, *dir;
+    /* By node id, of those that this command has started: */
+    pid_t children[LOCAL_NODES_MAX + 1];
+    off_t log_sizes[LOCAL_NODES_MAX + 1]; /* Before that. */
 };
+
+/* ---- starting ---- */
 
 static bool write_properties(const struct dev *dev, int id, const char *path)
 {
@@ -50,13 +57,19 @@ static bool write_properties(const struct dev *dev, int id, const char *path)
     return fclose(file) == 0;
 }
 
+static bool is_new(const struct dev *dev, int id)
+{
+    char path[LOCAL_PATH];
+    local_path(dev->dir, id, "server.properties", path);
+    return access(path, F_OK) != 0;
+}
+
 /* Its file stays, so it listens where it did when the directory was new. */
 static bool is_where_asked(const struct dev *dev, int id)
 {
-    char path[LOCAL_PATH], port[16];
+    char port[16];
     struct buf address = {0};
-    local_path(dev->dir, id, "server.properties", path);
-    if (access(path, F_OK))
+    if (is_new(dev, id))
         return true;
     bool good = local_address(dev->dir, id, &address);
     buf_put_u8(&address, 0);
@@ -84,18 +97,32 @@ static bool is_free(const struct dev *dev, int port)
     return fd >= 0;
 }
 
-static bool start_node(const struct dev *dev, int id)
+static bool can_listen(const struct dev *dev, int id)
+{
+    int port = dev->port + id - 1;
+    if (!is_new(dev, id))
+        return local_can_listen(dev->dir, id);
+    return is_free(dev, port) && is_free(dev, port + CONTROLLER_PORT) && is_free(dev, port + ADMIN_PORT);
+}
+
+static bool start_node(struct dev *dev, int id)
 {
     char path[LOCAL_PATH];
+    struct stat log;
     mkdir(dev->dir, 0777);
     local_path(dev->dir, id, "", path);
     mkdir(path, 0777);
+    local_path(dev->dir, id, "log", path);
+    dev->log_sizes[id] = stat(path, &log) ? 0 : log.st_size;
     local_path(dev->dir, id, "server.properties", path);
     if (write_properties(dev, id, path))
-        return local_start(dev->dir, id) > 0;
-    fprintf(stderr, "cairn: %s: %s\n", path, strerror(errno));
-    return false;
+        dev->children[id] = local_start(dev->dir, id);
+    else
+        fprintf(stderr, "cairn: %s: %s\n", path, strerror(errno));
+    return dev->children[id] > 0;
 }
+
+/* ---- stopping ---- */
 
 static int64_t now_ms(void)
 {
@@ -104,35 +131,113 @@ static int64_t now_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-/* A node gives up its lock a moment before its ports, so the processes themselves are waited for. */
-static int stop_nodes(const struct dev *dev)
+/*
+ * A node gives up its lock a moment before its ports, so the processes themselves are waited for. `pids` are
+ * by node id; those that have ended become 0.
+ */
+static void end_processes(pid_t pids[LOCAL_NODES_MAX + 1], int signal)
 {
     struct pollfd ends[LOCAL_NODES_MAX + 1];
-    int count = 0, left = 0;
+    int left = 0;
     int64_t end_ms = now_ms() + STOP_MS, wait;
     for (int id = 0; id <= LOCAL_NODES_MAX; id++) {
-        pid_t pid = id ? local_pid(dev->dir, id) : 0;
-        ends[id] = (struct pollfd){pid > 0 ? pidfd_open(pid, 0) : -1, POLLIN, 0};
-        if (pid > 0 && kill(pid, SIGTERM) == 0) {
-            count++;
-            left += ends[id].fd >= 0;
-        }
+        ends[id] = (struct pollfd){pids[id] > 0 ? pidfd_open(pids[id], 0) : -1, POLLIN, 0};
+        if (pids[id] > 0 && kill(pids[id], signal) == 0 && ends[id].fd < 0)
+            pids[id] = 0; /* This kernel cannot tell more. */
+        left += ends[id].fd >= 0;
     }
     while (left && (wait = end_ms - now_ms()) > 0 && poll(ends, countof(ends), (int)wait) > 0)
         for (int id = 1; id <= LOCAL_NODES_MAX; id++)
             if (ends[id].revents) {
                 close(ends[id].fd);
                 ends[id] = (struct pollfd){.fd = -1};
+                pids[id] = 0;
                 left--;
             }
+}
+
+static int stop_nodes(const struct dev *dev)
+{
+    pid_t pids[LOCAL_NODES_MAX + 1] = {0};
+    int count = 0, left = 0;
     for (int id = 1; id <= LOCAL_NODES_MAX; id++)
-        if (ends[id].fd >= 0)
+        count += (pids[id] = local_pid(dev->dir, id)) > 0;
+    end_processes(pids, SIGTERM);
+    for (int id = 1; id <= LOCAL_NODES_MAX; id++)
+        if (pids[id] > 0 && local_pid(dev->dir, id)) {
             fprintf(stderr, "cairn: node %d still runs after %d s; %s/%d/log may say why\n", id,
                     STOP_MS / 1000, dev->dir, id);
+            left++;
+        }
     printf(count ? "Stopped %d node%s.\n" : "Nothing was running.\n", count - left,
            count - left == 1 ? "" : "s");
     return left ? 1 : 0;
 }
+
+/* Half a cluster would only hold ports. Those that ran before this command are not its business. */
+static int give_up(struct dev *dev)
+{
+    end_processes(dev->children, SIGTERM);
+    end_processes(dev->children, SIGKILL);
+    return 1;
+}
+
+/* ---- waiting ---- */
+
+/* Of this start, not of earlier ones. */
+static void tell_last_lines(const struct dev *dev, int id)
+{
+    char path[LOCAL_PATH], lines[LAST_LINES][1024];
+    int count = 0;
+    local_path(dev->dir, id, "log", path);
+    FILE *file = fopen(path, "re");
+    if (!file)
+        return;
+    fseeko(file, dev->log_sizes[id], SEEK_SET);
+    while (fgets(lines[count % LAST_LINES], sizeof lines[0], file))
+        count++;
+    fclose(file);
+    for (int i = count > LAST_LINES ? count - LAST_LINES : 0; i < count; i++)
+        fprintf(stderr, "  %.*s\n", (int)strcspn(lines[i % LAST_LINES], "\n"), lines[i % LAST_LINES]);
+}
+
+/* false: one has ended, and stderr says why. */
+static bool children_live(struct dev *dev)
+{
+    for (int id = 1; id <= dev->nodes; id++) {
+        int status = 0;
+        if (!dev->children[id] || waitpid(dev->children[id], &status, WNOHANG) == 0)
+            continue;
+        dev->children[id] = 0;
+        fprintf(stderr, "cairn: node %d has ended with %s %d. The end of %s/%d/log:\n", id,
+                WIFSIGNALED(status) ? "signal" : "status",
+                WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status), dev->dir, id);
+        tell_last_lines(dev, id);
+        return false;
+    }
+    return true;
+}
+
+static bool wait_ready(struct dev *dev)
+{
+    char address[300];
+    snprintf(address, sizeof address, "%s:%d", dev->host, dev->port);
+    char *words[] = {(char *)(uintptr_t) "--bootstrap-server", address};
+    struct client *client = client_open(&(struct args){"", (int)countof(words), words});
+    int64_t until = client_now(client) + START_MS;
+    const char *lack = NULL;
+    bool live;
+    while ((live = children_live(dev)) && (lack = cluster_lacks(client, dev->nodes)) &&
+           client_now(client) < until)
+        cluster_pause(client, 20);
+    if (live && lack)
+        fprintf(stderr, "cairn: not ready after %d s: %s. The logs in %s may say why.\n", START_MS / 1000,
+                lack, dev->dir);
+    client_close(client);
+    return live && !lack;
+}
+
+/* ---- the command ---- */
 
 static void explain(const struct dev *dev, bool was_there)
 {
@@ -148,21 +253,6 @@ static void explain(const struct dev *dev, bool was_there)
     printf("\n\nTry:\n  echo hello | kcat -b %s:%d -P -t greetings\n  kcat -b %s:%d -C -t greetings -e\n"
            "  build/cairn topic describe --bootstrap-server %s:%d\n\nData and logs: %s\n",
            host, dev->port, host, dev->port, host, dev->port, dev->dir);
-}
-
-static int wait_ready(const struct dev *dev)
-{
-    char address[300], count[16];
-    snprintf(address, sizeof address, "%s:%d", dev->host, dev->port);
-    snprintf(count, sizeof count, "%d", dev->nodes);
-    char *words[] = {(char *)(uintptr_t) "--bootstrap-server",
-                     address,
-                     (char *)(uintptr_t) "--brokers",
-                     count,
-                     (char *)(uintptr_t) "--wait",
-                     (char *)(uintptr_t) "30"};
-    struct args args = {"[--wait SECONDS] [--brokers N]", (int)countof(words), words};
-    return cli_ready(&args);
 }
 
 static int supervise(const struct dev *dev)
@@ -194,23 +284,16 @@ int cli_dev(const struct args *args)
     for (int id = 1; id <= dev.nodes; id++) {
         bool runs = local_pid(dev.dir, id) > 0;
         alive += runs;
-        if (!is_where_asked(&dev, id) || (!runs && !is_free(&dev, dev.port + id - 1)))
+        if (!is_where_asked(&dev, id) || (!runs && !can_listen(&dev, id)))
             return 1;
     }
     for (int id = 1; id <= dev.nodes; id++)
         if (!local_pid(dev.dir, id) && !start_node(&dev, id))
-            return 1;
+            return give_up(&dev);
     if (!arg_flag(args, "--detach"))
         sigprocmask(SIG_BLOCK, &held, NULL);
-    if (wait_ready(&dev)) {
-        char log[LOCAL_PATH];
-        for (int id = 1; id <= dev.nodes; id++)
-            if (!local_pid(dev.dir, id)) {
-                local_path(dev.dir, id, "log", log);
-                fprintf(stderr, "cairn: node %d does not run; %s says why\n", id, log);
-            }
-        return 1;
-    }
+    if (!wait_ready(&dev))
+        return give_up(&dev);
     explain(&dev, alive == dev.nodes);
     return arg_flag(args, "--detach") ? 0 : supervise(&dev);
 }

@@ -159,6 +159,37 @@ bool local_address(const char *dir, int id, struct buf *out)
     return !err;
 }
 
+static bool is_free(const char *path, const char *host, int port)
+{
+    int fd = shell_bind(host, port);
+    if (fd < 0)
+        fprintf(stderr, "cairn: cannot listen on %s:%d: %s. It stands in %s.\n", *host ? host : "*", port,
+                strerror(errno), path);
+    else
+        close(fd);
+    return fd >= 0;
+}
+
+bool local_can_listen(const char *dir, int id)
+{
+    char path[LOCAL_PATH];
+    struct config config = {0};
+    struct listeners listeners;
+    struct admin_listeners admin;
+    struct buf why = {0};
+    local_path(dir, id, "server.properties", path);
+    bool good = true, known = !shell_read_config(&config, path, &why) && /* Or else the node will say why. */
+                              !listeners_parse(&config, roles_parse(&config), &listeners, &why) &&
+                              !admin_listeners_parse(&config, &admin, &why);
+    for (int i = 0; known && good && i < listeners.count; i++)
+        good = is_free(path, listeners.list[i].host, listeners.list[i].port);
+    for (int i = 0; known && good && i < admin.count; i++)
+        good = is_free(path, admin.list[i].host, admin.list[i].port);
+    buf_free(&why);
+    config_free(&config);
+    return good;
+}
+
 bool local_console(const char *dir, int id, struct buf *out)
 {
     char path[LOCAL_PATH];

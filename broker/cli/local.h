@@ -24,6 +24,8 @@ pid_t local_pid(const char *dir, int id); /* 0: it does not run. */
 pid_t local_start(const char *dir, int id);
 /* Appends HOST:PORT, where clients reach it. false: it is no broker; stderr says why. */
 bool local_address(const char *dir, int id, struct buf *out);
+/* Nobody else listens where its server.properties says. false: stderr says where somebody does. */
+bool local_can_listen(const char *dir, int id);
 /* Appends http://HOST:PORT. false: it has none. */
 bool local_console(const char *dir, int id, struct buf *out);
 

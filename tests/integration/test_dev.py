@@ -3,6 +3,7 @@ import json
 import os
 import re
 import shutil
+import socket
 import subprocess
 
 import pytest
@@ -61,3 +62,22 @@ def test_a_directory_works_from_anywhere_and_wherever_it_is_put(tmp_path, host):
     shutil.rmtree(tmp_path / "copy/1/data")
     done = run("dev", "--detach", "--nodes", 1, "--host", host, "--dir", "copy", cwd=tmp_path)
     assert done.returncode == 1 and "names moved/1/data" in done.stderr
+
+
+@pytest.mark.parametrize("port", [9193, 9646])
+def test_a_port_that_is_taken_is_named(tmp_path, host, port):
+    with socket.create_server((host, port)):
+        done = run("dev", "--detach", "--host", host, "--dir", tmp_path)
+    assert done.returncode == 1 and "%s:%d: Address already in use" % (host, port) in done.stderr
+    assert not os.listdir(tmp_path), "or it would be too late for another --port"
+
+
+def test_a_node_that_ends_is_heard_and_the_others_do_not_stay(tmp_path, host):
+    (tmp_path / "2").mkdir()
+    (tmp_path / "2/data").write_text("no directory")
+    done = run("dev", "--detach", "--host", host, "--dir", tmp_path)
+    assert done.returncode == 1 and "node 2 has ended" in done.stderr and "2/data" in done.stderr
+    assert "not ready" not in done.stderr and not nodes_at(host)
+    with socket.create_server((host, 9194)):  # Now that there are files, they say which ports count.
+        done = run("dev", "--detach", "--host", host, "--dir", tmp_path)
+    assert done.returncode == 1 and "%s:9194: Address already in use" % host in done.stderr
