@@ -158,6 +158,7 @@ int main(int argc, char **argv)
             fprintf(stderr, "usage: cairn %s %s\n", commands[i].name, commands[i].usage);
             return 2;
         }
+        arg_json(&args); /* A wrong format ends the command before it has changed anything. */
         return commands[i].run(&args);
     }
     return argc > 1 ? cli_explain(argv[1]) : help(stderr);

@@ -146,6 +146,20 @@ int cli_acl_list(const struct args *args)
 
 /* ---- acl add ---- */
 
+static void print_added(const struct args *args, const struct create_acls_request *request,
+                        const struct create_acls_response *response)
+{
+    struct table table = new_table(args);
+    for (int32_t i = 0; i < response->results.count && i < request->creations.count; i++) {
+        const struct create_acls_request_creation *made = &request->creations.items[i];
+        if (!response->results.items[i].error_code)
+            put_acl(&table,
+                    &(struct acl){made->resource_type, made->resource_pattern_type, made->operation,
+                                  made->permission_type, made->resource_name, made->principal, made->host});
+    }
+    table_print_if_json(&table);
+}
+
 int cli_acl_add(const struct args *args)
 {
     struct arena arena = {0};
@@ -184,6 +198,7 @@ int cli_acl_add(const struct args *args)
         status =
             client_complain("cannot add an ACL for", request->creations.items[i].resource_name,
                             response->results.items[i].error_code, response->results.items[i].error_message);
+    print_added(args, request, response);
     wanted_free(&wanted);
     client_close(client);
     arena_free(&arena);

@@ -5,6 +5,7 @@
  * lie side by side, readable by their owner: good enough on a developer's machine, and nowhere else.
  */
 #include "broker/cli/cli.h"
+#include "broker/cli/table.h"
 #include "broker/shell/shell.h"
 #include "common/crypto.h"
 
@@ -195,6 +196,29 @@ static void explain(const char *dir, const char *user)
            dir, dir, dir, user, dir, dir);
 }
 
+static void put_settings(struct table *table, const char *dir, const char *name)
+{
+    char path[PATH_MAX + NAME_SIZE + sizeof "/.properties"];
+    snprintf(path, sizeof path, "%s/%s.properties", dir, name);
+    table_text(table, str_of(name));
+    table_text(table, str_of(path));
+}
+
+/* The files of settings name all the others. */
+static void print_settings(const struct args *args, const char *dir, const char *first)
+{
+    struct table table = table_of(args, "name settings");
+    const char *user;
+    int at = 0;
+    put_settings(&table, dir, "server");
+    put_settings(&table, dir, "admin");
+    put_settings(&table, dir, first);
+    arg_next(args, "--user", &at);
+    while ((user = arg_next(args, "--user", &at)))
+        put_settings(&table, dir, user);
+    table_print(&table);
+}
+
 int cli_certs_dev(const struct args *args)
 {
     struct buf places = {0};
@@ -213,7 +237,10 @@ int cli_certs_dev(const struct args *args)
         make_user(dir, &authority, user);
     if (!first)
         make_user(dir, &authority, first = "client");
-    explain(given, first);
+    if (arg_json(args))
+        print_settings(args, dir, first);
+    else
+        explain(given, first);
     free_pair(&server);
     free_pair(&authority);
     buf_free(&places);

@@ -245,6 +245,17 @@ static struct uuid observer_directory(const struct describe_quorum_response_part
     return UUID_ZERO;
 }
 
+static void print_voter(const struct args *args, bool changed, int32_t id, struct uuid directory)
+{
+    struct table table = table_of(args, "node directory");
+    char text[UUID_TEXT];
+    if (changed) {
+        table_int(&table, id);
+        table_text(&table, str_of(uuid_print(directory, text)));
+    }
+    table_print_if_json(&table);
+}
+
 int cli_quorum_add(const struct args *args)
 {
     struct arena arena = {0};
@@ -281,6 +292,7 @@ int cli_quorum_add(const struct args *args)
         client_must_ask(client, ANY_BROKER, API_ADD_RAFT_VOTER, 1, request, &arena);
     int status =
         client_complain("cannot add the voter", str_of(who), response->error_code, response->error_message);
+    print_voter(args, !status, request->voter_id, request->voter_directory_id);
     client_close(client);
     arena_free(&arena);
     return status;
@@ -311,6 +323,7 @@ int cli_quorum_remove(const struct args *args)
         client_must_ask(client, ANY_BROKER, API_REMOVE_RAFT_VOTER, 0, request, &arena);
     int status =
         client_complain("cannot remove the voter", str_of(id), response->error_code, response->error_message);
+    print_voter(args, !status, request->voter_id, request->voter_directory_id);
     client_close(client);
     arena_free(&arena);
     return status;

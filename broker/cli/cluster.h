@@ -46,8 +46,12 @@ const struct incremental_alter_configs_request *config_request(struct arena *are
 /* Adds a partition to a request that has room for it. A count of -1: it stays where it was. */
 void reassign_add(struct arena *arena, struct alter_partition_reassignments_request *request,
                   struct str topic, int32_t partition, int32_t *replicas, int32_t count);
-/* Lets first replicas lead again and says which of them cannot. Yields the exit status. */
-int cluster_elect(struct client *client, const struct elect_leaders_request *request);
+struct table;
+/*
+ * Lets first replicas lead again and says which of them cannot. Yields the exit status. `elected`, unless it
+ * is null, gets topic and partition of the others.
+ */
+int cluster_elect(struct client *client, const struct elect_leaders_request *request, struct table *elected);
 
 static inline bool has_id(const int32_t *ids, int32_t count, int32_t id)
 {

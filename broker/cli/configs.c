@@ -173,6 +173,15 @@ int cli_config_get(const struct args *args)
 
 /* ---- set and unset ---- */
 
+/* What goes has no value. Passwords do not get into the logs of scripts. */
+static void put_change(struct table *table, int8_t type, const struct config_change *change)
+{
+    const struct option *option = type == RESOURCE_BROKER ? broker_option(change->name) : NULL;
+    bool hidden = option && option->type == OPTION_PASSWORD && change->value.size >= 0;
+    table_text(table, change->name);
+    table_text(table, hidden ? STR("(hidden)") : change->value);
+}
+
 static int change(const struct args *args, bool set)
 {
     struct owner owner;
@@ -191,6 +200,10 @@ static int change(const struct args *args, bool set)
         cluster_alter(client, &arena, owner.type, str_of(owner.name), changes, count);
     int status =
         client_complain("cannot change", str_of(owner.name), result->error_code, result->error_message);
+    struct table table = table_of(args, "name value");
+    for (int32_t i = 0; i < count && !status; i++)
+        put_change(&table, owner.type, &changes[i]);
+    table_print_if_json(&table);
     client_close(client);
     arena_free(&arena);
     return status;

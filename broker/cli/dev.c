@@ -3,6 +3,7 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/cluster.h"
 #include "broker/cli/local.h"
+#include "broker/cli/table.h"
 #include "broker/shell/shell.h"
 
 #include <errno.h>
@@ -22,6 +23,7 @@ enum { CONTROLLER_PORT = 100, ADMIN_PORT = 552 };
 enum { START_MS = 30000, STOP_MS = 15000, LAST_LINES = 5 };
 
 struct dev {
+    const struct args *args;
     int nodes, port;
     const char *host, *dir;
     /* By node id, of those that this command has started: */
@@ -158,19 +160,29 @@ static void end_processes(pid_t pids[LOCAL_NODES_MAX + 1], int signal)
 
 static int stop_nodes(const struct dev *dev)
 {
-    pid_t pids[LOCAL_NODES_MAX + 1] = {0};
+    struct table table = table_of(dev->args, "node pid stopped");
+    pid_t pids[LOCAL_NODES_MAX + 1] = {0}, living[LOCAL_NODES_MAX + 1] = {0};
     int count = 0, left = 0;
     for (int id = 1; id <= LOCAL_NODES_MAX; id++)
-        count += (pids[id] = local_pid(dev->dir, id)) > 0;
-    end_processes(pids, SIGTERM);
-    for (int id = 1; id <= LOCAL_NODES_MAX; id++)
-        if (pids[id] > 0 && local_pid(dev->dir, id)) {
+        living[id] = pids[id] = local_pid(dev->dir, id);
+    end_processes(living, SIGTERM);
+    for (int id = 1; id <= LOCAL_NODES_MAX; id++) {
+        if (pids[id] <= 0)
+            continue;
+        bool runs = living[id] && local_pid(dev->dir, id);
+        if (runs)
             fprintf(stderr, "cairn: node %d still runs after %d s; %s/%d/log may say why\n", id,
                     STOP_MS / 1000, dev->dir, id);
-            left++;
-        }
-    printf(count ? "Stopped %d node%s.\n" : "Nothing was running.\n", count - left,
-           count - left == 1 ? "" : "s");
+        count++;
+        left += runs;
+        table_int(&table, id);
+        table_int(&table, pids[id]);
+        table_bool(&table, !runs);
+    }
+    if (!table.json)
+        printf(count ? "Stopped %d node%s.\n" : "Nothing was running.\n", count - left,
+               count - left == 1 ? "" : "s");
+    table_print_if_json(&table);
     return left ? 1 : 0;
 }
 
@@ -255,6 +267,28 @@ static void explain(const struct dev *dev, bool was_there)
            host, dev->port, host, dev->port, host, dev->port, dev->dir);
 }
 
+static void print_nodes(const struct dev *dev)
+{
+    struct table table = table_of(dev->args, "node pid started address console directory");
+    for (int id = 1; id <= dev->nodes; id++) {
+        struct buf address = {0}, console = {0};
+        char path[LOCAL_PATH];
+        bool is_broker = local_address(dev->dir, id, &address),
+             has_console = local_console(dev->dir, id, &console);
+        local_full_path(dev->dir, id, "", path);
+        table_int(&table, id);
+        table_int(&table, local_pid(dev->dir, id));
+        table_bool(&table, dev->children[id] > 0);
+        table_text(&table, is_broker ? (struct str){(char *)address.data, (int32_t)address.size} : STR_NULL);
+        table_text(&table,
+                   has_console ? (struct str){(char *)console.data, (int32_t)console.size} : STR_NULL);
+        table_text(&table, str_of(path));
+        buf_free(&address);
+        buf_free(&console);
+    }
+    table_print(&table);
+}
+
 static int supervise(const struct dev *dev)
 {
     sigset_t wanted;
@@ -262,7 +296,8 @@ static int supervise(const struct dev *dev)
     sigemptyset(&wanted);
     sigaddset(&wanted, SIGINT);
     sigaddset(&wanted, SIGTERM);
-    printf("\nCtrl-C stops it.\n");
+    if (!arg_json(dev->args))
+        printf("\nCtrl-C stops it.\n");
     fflush(stdout);
     sigwait(&wanted, &which);
     return stop_nodes(dev);
@@ -270,7 +305,8 @@ static int supervise(const struct dev *dev)
 
 int cli_dev(const struct args *args)
 {
-    struct dev dev = {.nodes = (int)arg_int(args, "--nodes", 3, 1, LOCAL_NODES_MAX),
+    struct dev dev = {.args = args,
+                      .nodes = (int)arg_int(args, "--nodes", 3, 1, LOCAL_NODES_MAX),
                       .port = (int)arg_int(args, "--port", 9092, 1, 64900),
                       .host = arg_text(args, "--host", "127.0.0.1"),
                       .dir = arg_text(args, "--dir", "cairn-dev")};
@@ -294,6 +330,9 @@ int cli_dev(const struct args *args)
         sigprocmask(SIG_BLOCK, &held, NULL);
     if (!wait_ready(&dev))
         return give_up(&dev);
-    explain(&dev, alive == dev.nodes);
+    if (arg_json(args))
+        print_nodes(&dev);
+    else
+        explain(&dev, alive == dev.nodes);
     return arg_flag(args, "--detach") ? 0 : supervise(&dev);
 }

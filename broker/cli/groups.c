@@ -198,6 +198,7 @@ int cli_group_list(const struct args *args)
 int cli_group_delete(const struct args *args)
 {
     struct client *client = client_open(args);
+    struct table table = table_of(args, "group");
     const char *name;
     int status = 0;
     for (int at = 0; (name = arg_operand(args, &at));) {
@@ -209,10 +210,13 @@ int cli_group_delete(const struct args *args)
         request->groups_names.count = 1;
         const struct delete_groups_response *response =
             client_must_ask(client, view.coordinator, API_DELETE_GROUPS, 2, request, &view.arena);
-        status |=
-            client_complain("cannot delete", key, client_first(response->results)->error_code, STR_NULL);
+        if (client_complain("cannot delete", key, client_first(response->results)->error_code, STR_NULL))
+            status = 1;
+        else
+            table_text(&table, key);
         group_view_free(&view);
     }
+    table_print_if_json(&table);
     client_close(client);
     return status;
 }

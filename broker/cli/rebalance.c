@@ -108,9 +108,11 @@ static int complain_stuck(struct rebalance *it)
 
 static int cancel(struct rebalance *it, const moving_partitions *moving)
 {
-    if (!moving->topics.count)
+    struct table table = table_of(it->args, "topic partition");
+    if (!moving->topics.count && !table.json)
         printf("Nothing moves.\n");
-    int status = moving->topics.count ? rebalance_cancel(it, moving) : 0;
+    int status = moving->topics.count ? rebalance_cancel(it, moving, &table) : 0;
+    table_print_if_json(&table);
     return rebalance_finish(it) | status;
 }
 

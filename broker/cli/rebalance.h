@@ -47,7 +47,8 @@ struct id_list rebalance_without(const struct id_list *these, const struct id_li
 
 /* rebalance_run.c: each yields the exit status. */
 int rebalance_start(struct rebalance *it, int64_t throttle); /* What the plan says. -1: no throttle. */
-int rebalance_cancel(struct rebalance *it, const moving_partitions *moving);
+/* `done` gets topic and partition of each move that was taken back. */
+int rebalance_cancel(struct rebalance *it, const moving_partitions *moving, struct table *done);
 int rebalance_throttle(struct rebalance *it, const moving_partitions *moving, int64_t rate);
 void rebalance_follow(struct rebalance *it); /* Until nothing moves, telling how far it is. */
 int rebalance_finish(struct rebalance *it);  /* Lifts throttles, and lets first replicas lead. */

@@ -13,7 +13,8 @@ typedef struct list_partition_reassignments_response_partition moving_partition;
 
 /* ---- moving ---- */
 
-static int send_moves(struct rebalance *it, const struct alter_partition_reassignments_request *request)
+static int send_moves(struct rebalance *it, const struct alter_partition_reassignments_request *request,
+                      struct table *done)
 {
     const struct alter_partition_reassignments_response *response =
         client_must_ask(it->client, ANY_BROKER, API_ALTER_PARTITION_REASSIGNMENTS, 1, request, &it->arena);
@@ -30,6 +31,10 @@ static int send_moves(struct rebalance *it, const struct alter_partition_reassig
                                                        STR_ARG(response->responses.items[t].name),
                                                        result->partition_index),
                                           result->error_code, result->error_message);
+            if (result->error_code || !done)
+                continue;
+            table_text(done, response->responses.items[t].name);
+            table_int(done, result->partition_index);
         }
     return status;
 }
@@ -86,14 +91,14 @@ int rebalance_start(struct rebalance *it, int64_t throttle)
                          rebalance_ids(it, &partition->after), partition->after.count);
         if (request->topics.count == PORTION ||
             (request->topics.count && i + 1 == it->balance.partition_count)) {
-            status = send_moves(it, request);
+            status = send_moves(it, request, NULL);
             request->topics.count = 0;
         }
     }
     return status;
 }
 
-int rebalance_cancel(struct rebalance *it, const moving_partitions *moving)
+int rebalance_cancel(struct rebalance *it, const moving_partitions *moving, struct table *done)
 {
     struct alter_partition_reassignments_request *request =
         wire_new(&it->arena, alter_partition_reassignments_request);
@@ -106,7 +111,7 @@ int rebalance_cancel(struct rebalance *it, const moving_partitions *moving)
         for (int32_t p = 0; p < moving->topics.items[t].partitions.count; p++)
             reassign_add(&it->arena, request, moving->topics.items[t].name,
                          moving->topics.items[t].partitions.items[p].partition_index, NULL, -1);
-    return send_moves(it, request);
+    return send_moves(it, request, done);
 }
 
 int rebalance_throttle(struct rebalance *it, const moving_partitions *moving, int64_t rate)
@@ -267,7 +272,7 @@ static int elect_first(struct rebalance *it)
         wanted->partitions.items = &carried->partition;
         wanted->partitions.count = 1;
     }
-    return request->topic_partitions.count ? cluster_elect(it->client, request) : 0;
+    return request->topic_partitions.count ? cluster_elect(it->client, request, NULL) : 0;
 }
 
 int rebalance_finish(struct rebalance *it)

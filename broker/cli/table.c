@@ -165,15 +165,18 @@ static void print_tall(const struct table *table)
     }
 }
 
-void table_print(struct table *table)
+void table_print_if_json(struct table *table)
 {
     if (table->json)
         print_json(table);
-    else if (table->tall)
-        print_tall(table);
-    else
-        print_columns(table);
     for (size_t i = 0; i < table->cells.count; i++)
         mem_free(table->cells.items[i].text);
     vec_free(&table->cells);
+}
+
+void table_print(struct table *table)
+{
+    if (!table->json)
+        (table->tall ? print_tall : print_columns)(table);
+    table_print_if_json(table);
 }

@@ -36,6 +36,8 @@ void table_json(struct table *table, struct str json);                  /* It is
 void table_size(struct table *table, int64_t bytes);                    /* "1.5 GiB"; in JSON the number. */
 void table_ids(struct table *table, const int32_t *ids, int32_t count); /* "1,2,3" or [1,2,3] */
 void table_print(struct table *table);                                  /* And frees it. */
+/* The same for what a command has done, of which people need no more than the exit status. */
+void table_print_if_json(struct table *table);
 
 enum { SIZE_TEXT = 16 };
 const char *size_print(int64_t bytes, char text[SIZE_TEXT]);

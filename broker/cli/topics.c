@@ -138,9 +138,19 @@ int cli_topic_describe(const struct args *args)
     return print_topics(args, &table, describe_one);
 }
 
+/* The answer does not repeat it. */
+static int32_t count_asked(const struct create_partitions_request *request, struct str name)
+{
+    for (int32_t i = 0; i < request->topics.count; i++)
+        if (str_eq(request->topics.items[i].name, name))
+            return request->topics.items[i].count;
+    return -1;
+}
+
 int cli_topic_add(const struct args *args)
 {
     struct arena arena = {0};
+    struct table table = table_of(args, "topic partitions");
     struct create_partitions_request *request = wire_new(&arena, create_partitions_request);
     int32_t more = (int32_t)arg_int(args, "--count", 1, 1, 1000000);
     struct client *client = client_open(args);
@@ -159,17 +169,23 @@ int cli_topic_add(const struct args *args)
     }
     const struct create_partitions_response *response =
         client_must_ask(client, ANY_BROKER, API_CREATE_PARTITIONS, 3, request, &arena);
-    for (int32_t i = 0; i < response->results.count; i++)
-        status |=
-            client_complain("cannot add partitions to", response->results.items[i].name,
-                            response->results.items[i].error_code, response->results.items[i].error_message);
+    for (int32_t i = 0; i < response->results.count; i++) {
+        const struct create_partitions_response_result *result = &response->results.items[i];
+        status |= client_complain("cannot add partitions to", result->name, result->error_code,
+                                  result->error_message);
+        if (result->error_code)
+            continue;
+        table_text(&table, result->name);
+        table_int(&table, count_asked(request, result->name));
+    }
+    table_print_if_json(&table);
     routes_free(&routes);
     client_close(client);
     arena_free(&arena);
     return status;
 }
 
-int cluster_elect(struct client *client, const struct elect_leaders_request *request)
+int cluster_elect(struct client *client, const struct elect_leaders_request *request, struct table *elected)
 {
     struct arena arena = {0};
     const struct elect_leaders_response *response =
@@ -183,6 +199,10 @@ int cluster_elect(struct client *client, const struct elect_leaders_request *req
                 status |= client_complain("cannot elect a leader in",
                                           response->replica_election_results.items[t].topic,
                                           result->error_code, result->error_message);
+            if (result->error_code || !elected)
+                continue;
+            table_text(elected, response->replica_election_results.items[t].topic);
+            table_int(elected, result->partition_id);
         }
     arena_free(&arena);
     return status;
@@ -195,7 +215,9 @@ int cli_topic_elect(const struct args *args)
     struct elect_leaders_request *request = wire_new(&arena, elect_leaders_request);
     request->topic_partitions.count = -1;
     struct client *client = client_open(args);
-    int status = cluster_elect(client, request);
+    struct table table = table_of(args, "topic partition");
+    int status = cluster_elect(client, request, &table);
+    table_print_if_json(&table);
     client_close(client);
     arena_free(&arena);
     return status;
@@ -262,10 +284,17 @@ int cli_topic_delete(const struct args *args)
     struct delete_topics_response *response =
         client_must_ask(client, ANY_BROKER, API_DELETE_TOPICS, 6, request, &arena);
     int status = 0;
-    for (int32_t i = 0; i < response->responses.count; i++)
-        status |= client_complain("cannot delete", response->responses.items[i].name,
-                                  response->responses.items[i].error_code,
-                                  response->responses.items[i].error_message);
+    struct table table = table_of(args, "topic id");
+    for (int32_t i = 0; i < response->responses.count; i++) {
+        const struct delete_topics_response_response *topic = &response->responses.items[i];
+        char id[UUID_TEXT];
+        status |= client_complain("cannot delete", topic->name, topic->error_code, topic->error_message);
+        if (topic->error_code)
+            continue;
+        table_text(&table, topic->name);
+        table_text(&table, str_of(uuid_print(topic->topic_id, id)));
+    }
+    table_print_if_json(&table);
     client_close(client);
     arena_free(&arena);
     return status;

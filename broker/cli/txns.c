@@ -101,6 +101,14 @@ int cli_txn_abort(const struct args *args)
         "cannot abort in", str_of(topic->name),
         client_first(client_first(client_first(response->markers)->topics)->partitions)->error_code,
         STR_NULL);
+    struct table table = table_of(args, "topic partition producer epoch");
+    if (!status) {
+        table_text(&table, str_of(topic->name));
+        table_int(&table, partition);
+        table_int(&table, marker->producer_id);
+        table_int(&table, marker->producer_epoch);
+    }
+    table_print_if_json(&table);
     routes_free(&routes);
     client_close(client);
     arena_free(&arena);

@@ -69,6 +69,12 @@ static int change(const struct args *args, struct str password)
         status |=
             client_complain("user", response->results.items[i].user, response->results.items[i].error_code,
                             response->results.items[i].error_message);
+    struct table table = table_of(args, "user mechanism");
+    if (!status) {
+        table_text(&table, wanted.name);
+        table_text(&table, str_of(sasl_names[wanted.mechanism]));
+    }
+    table_print_if_json(&table);
     arena_free(&arena);
     client_close(client);
     return status;

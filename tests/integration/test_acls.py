@@ -149,12 +149,12 @@ def test_our_own_command_says_who_may_do_what(clusters):
     def acls(*words):
         return sorted(" ".join(map(str, row.values())) for row in cluster.ask("acl", *words))
 
-    cluster.cairn("acl", "add", "alice", "write", "describe-configs", "--topic", "pay-", "--prefix")
+    added = acls("add", "alice", "write", "describe-configs", "--topic", "pay-", "--prefix")
     cluster.cairn("acl", "add", "*", "read", "--topic", "pay-in", "--group", "g", "--host", "10.0.0.0/8", "--deny")
     pay = ["* deny read topic literal pay-in 10.0.0.0/8", "alice allow describe-configs topic prefixed pay- *",
            "alice allow write topic prefixed pay- *"]
     assert acls("list", "--topic", "pay-in") == pay
-    assert acls("list", "alice") == pay[1:]
+    assert acls("list", "alice") == added == pay[1:]
     assert len(acls("list")) == 4
     assert acls("remove", "alice", "write") == pay[2:]
     assert acls("remove", "*") == []  # What denies is not what allows.

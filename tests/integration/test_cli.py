@@ -109,10 +109,27 @@ def test_consume_formats(cluster):
 
 def test_partitions_are_added(cluster):
     cluster.create("t", partitions=2)
-    cluster.cairn("topic", "add-partitions", "t")
-    cluster.cairn("topic", "add-partitions", "t", "--count", 3)
+    assert cluster.cairn("topic", "add-partitions", "t") == ""
+    assert cluster.ask("topic", "add-partitions", "t", "--count", 3) == [{"topic": "t", "partitions": 6}]
     assert [row["partition"] for row in cluster.ask("topic", "describe", "t")] == list(range(6))
     assert "UNKNOWN_TOPIC" in cluster.cairn("topic", "add-partitions", "missing", status=1)
+
+
+def test_what_was_done_is_told_in_json(clusters, tmp_path):
+    cluster = clusters(nodes=1)
+    made, = cluster.ask("topic", "create", "t")
+    assert cluster.ask("config", "set", "retention.ms=5", "--topic", "t") == [{"name": "retention.ms", "value": "5"}]
+    assert cluster.ask("config", "unset", "retention.ms", "--topic", "t") == [{"name": "retention.ms", "value": None}]
+    assert cluster.ask("txn", "abort", "t", "--producer", 7, "--epoch", 1) == [
+        {"topic": "t", "partition": 0, "producer": 7, "epoch": 1}]
+    added = json.loads(cluster.cairn("user", "add", "bob", "-o", "json", text="secret\n"))
+    assert added == cluster.ask("user", "remove", "bob") == [{"user": "bob", "mechanism": "SCRAM-SHA-512"}]
+    assert cluster.ask("topic", "elect-leaders") == cluster.ask("rebalance", "--cancel") == []
+    assert "text or json" in cluster.cairn("topic", "delete", "t", "-o", "yaml", status=2)
+    done = cluster.run("topic", "delete", "t", "missing", "-o", "json")
+    assert (done.returncode, json.loads(done.stdout)) == (1, [{"topic": "t", "id": made["id"]}])
+    files = json.loads(subprocess.check_output([CAIRN, "certs", "dev", "--dir", tmp_path, "--user", "a", "--user", "b", "-o", "json"]))
+    assert [row["name"] for row in files if os.path.exists(row["settings"])] == ["server", "admin", "a", "b"]
 
 
 def test_settings_are_made_shown_and_explained(cluster):

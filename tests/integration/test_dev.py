@@ -81,3 +81,15 @@ def test_a_node_that_ends_is_heard_and_the_others_do_not_stay(tmp_path, host):
     with socket.create_server((host, 9194)):  # Now that there are files, they say which ports count.
         done = run("dev", "--detach", "--host", host, "--dir", tmp_path)
     assert done.returncode == 1 and "%s:9194: Address already in use" % host in done.stderr
+
+
+def test_it_answers_in_json(tmp_path, host):
+    def dev(*words):
+        return json.loads(run("dev", "--dir", tmp_path, "-o", "json", *words).stdout)
+
+    node, = dev("--detach", "--nodes", 1, "--host", host)
+    assert node == {"node": 1, "pid": nodes_at(host)[0], "started": True, "address": host + ":9092",
+                    "console": "http://%s:9644" % host, "directory": "%s/1/" % tmp_path.resolve()}
+    assert dev("--detach", "--nodes", 1, "--host", host) == [{**node, "started": False}]
+    assert dev("--stop") == [{"node": 1, "pid": node["pid"], "stopped": True}]
+    assert dev("--stop") == []

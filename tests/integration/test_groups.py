@@ -160,7 +160,7 @@ def test_our_own_commands_tell_the_lag_and_move_it(cluster):
     cluster.cairn("group", "reset-offsets", "g", "--topic", "t", "--to", "3", "--execute")
     assert cluster.ask("group", "describe", "g")[0]["committed"] == 3
     assert [row["group"] for row in cluster.ask("group", "list")] == ["g"]
-    cluster.cairn("group", "delete", "g")
+    assert cluster.ask("group", "delete", "g") == [{"group": "g"}]
     assert cluster.ask("group", "list") == []
 
 

@@ -92,7 +92,7 @@ def test_what_was_interrupted_goes_on_or_back(clusters):
         assert throttled(cluster, ["t"]) == THROTTLES
 
     begin()
-    cluster.cairn("rebalance", "--cancel")
+    assert {row["topic"] for row in cluster.ask("rebalance", "--cancel")} == {"t"}
     assert held(cluster, ["t"])[0] == {1: 4, 2: 4, 3: 4, 4: 0}
     assert not throttled(cluster, ["t"])
     assert cluster.cairn("rebalance", "--cancel") == "Nothing moves.\n"

@@ -106,11 +106,11 @@ def test_a_voter_is_replaced_by_hand(cluster):
     assert not any("lost its disk" in node.log() for node in cluster.nodes.values() if node is not victim)
     wait_for(lambda: "controller %d has lost its disk" % victim.id in cluster.run("doctor").stdout, "the doctor to see it")
     assert "already" in cluster.cairn("quorum", "add", "%d@%s" % (victim.id, home(victim)), status=1)
-    cluster.cairn("quorum", "remove", victim.id)
+    assert cluster.ask("quorum", "remove", victim.id)[0]["node"] == victim.id
     for i in range(100):
         writer.write(b"%d" % i)
     wait_for(lambda: any(row["node"] == victim.id and row["role"] == "observer" for row in cluster.quorum()), "it to follow")
-    cluster.cairn("quorum", "add", "%d@%s" % (victim.id, home(victim)))
+    assert cluster.ask("quorum", "add", "%d@%s" % (victim.id, home(victim)))[0]["node"] == victim.id
     wait_for(lambda: voters(cluster) == {1, 2, 3}, "its vote")
     assert "not ID@HOST:PORT" in cluster.cairn("quorum", "add", "4", status=2)
     assert "cannot add" in cluster.cairn("quorum", "add", "9@127.0.0.1:1", status=1)
