@@ -95,6 +95,39 @@ const struct command commands[] = {
 };
 const size_t command_count = sizeof commands / sizeof commands[0];
 
+/* Whoever names a cluster must not find that another one was meant. */
+static const struct {
+    const char *command, *options, *why;
+} refusals[] = {
+    {"dev", "--bootstrap-server --command-config", "its cluster is the one in --dir, at --host and --port"},
+    {"drill", "--bootstrap-server --command-config",
+     "it kills processes of the cluster in --dir; `cairn drill watch` is for any other"},
+    {"certs dev", "--bootstrap-server --command-config",
+     "it asks no cluster; --host says where the brokers are"},
+    {"completion", "-o", "it prints a script"},
+};
+
+const char *cli_refusal(const struct command *command, const char *option)
+{
+    for (size_t i = 0; i < sizeof refusals / sizeof refusals[0]; i++)
+        if (strcmp(refusals[i].command, command->name) == 0 && strstr(refusals[i].options, option))
+            return refusals[i].why;
+    return NULL;
+}
+
+static bool takes_all(const struct command *command, const struct args *args)
+{
+    static const char *const common[] = {"--bootstrap-server", "--command-config", "-o"};
+    for (size_t i = 0; i < sizeof common / sizeof common[0]; i++) {
+        const char *why = cli_refusal(command, common[i]);
+        if (why && arg_text(args, common[i], NULL)) {
+            fprintf(stderr, "cairn: `%s` takes no %s: %s\n", command->name, common[i], why);
+            return false;
+        }
+    }
+    return true;
+}
+
 static int help(FILE *to)
 {
     fprintf(to, "cairn - a Kafka-compatible cluster in one small binary\n\n");
@@ -102,11 +135,9 @@ static int help(FILE *to)
         fprintf(to, "  %s %s\n      %s\n", commands[i].name, commands[i].usage, commands[i].summary);
     fprintf(
         to,
-        "\nEach command takes --bootstrap-server HOST:PORT[,...] (or CAIRN_BOOTSTRAP; localhost:9092), -o "
-        "json,\n"
-        "and --command-config FILE (or CAIRN_CONFIG) with security.protocol, ssl.* and sasl.* as clients of "
-        "Kafka\n"
-        "have them.\n\n"
+        "\nEach command but server and completion takes -o json. Those that ask a cluster take\n"
+        "--bootstrap-server HOST:PORT[,...] (or CAIRN_BOOTSTRAP; localhost:9092), and --command-config FILE\n"
+        "(or CAIRN_CONFIG) with security.protocol, ssl.* and sasl.* as clients of Kafka have them.\n\n"
         "Called by one of these names (`make install` links them), or with it as its first word, cairn does\n"
         "what Kafka's command of that name does:\n  ");
     kafka_tools_print(to, "\n  ");
@@ -154,7 +185,7 @@ int main(int argc, char **argv)
                     "\n`cairn config explain` says what can stand in FILE, and what follows --override.\n");
             return 0;
         }
-        if (!args_check(&args)) {
+        if (!args_check(&args) || !takes_all(&commands[i], &args)) {
             fprintf(stderr, "usage: cairn %s %s\n", commands[i].name, commands[i].usage);
             return 2;
         }

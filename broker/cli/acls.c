@@ -40,6 +40,14 @@ static void read_resources(const struct args *args, int8_t pattern, struct wante
                                                    .name = ACL_CLUSTER_NAME}));
 }
 
+/* For filters that name nothing; --prefix narrows them all the same. */
+static struct acl any_resource(const struct args *args)
+{
+    return (struct acl){.resource = ACL_ANY,
+                        .pattern = arg_flag(args, "--prefix") ? ACL_PREFIXED : ACL_ANY,
+                        .name = STR_NULL};
+}
+
 static void read_rest(const struct args *args, int *operand, struct wanted *wanted)
 {
     const char *word;
@@ -118,7 +126,6 @@ static int list(struct client *client, const struct acl *filter, struct arena *a
 
 int cli_acl_list(const struct args *args)
 {
-    static const struct acl anything = {.resource = ACL_ANY, .pattern = ACL_ANY, .name = {NULL, -1}};
     struct arena arena = {0};
     struct client *client = client_open(args);
     struct table table = new_table(args);
@@ -127,7 +134,7 @@ int cli_acl_list(const struct args *args)
     const char *user = arg_operand(args, &operand);
     read_resources(args, arg_flag(args, "--prefix") ? ACL_PREFIXED : ACL_MATCH, &wanted);
     if (wanted.resources.count == 0)
-        vec_push(&wanted.resources, anything);
+        vec_push(&wanted.resources, any_resource(args));
     do
         for (size_t i = 0; i < wanted.resources.count && !status; i++) {
             struct acl filter = wanted.resources.items[i];
@@ -226,8 +233,7 @@ int cli_acl_remove(const struct args *args)
     read_resources(args, arg_flag(args, "--prefix") ? ACL_PREFIXED : ACL_LITERAL, &wanted);
     read_rest(args, &operand, &wanted);
     if (wanted.resources.count == 0)
-        vec_push(&wanted.resources,
-                 ((struct acl){.resource = ACL_ANY, .pattern = ACL_ANY, .name = STR_NULL}));
+        vec_push(&wanted.resources, any_resource(args));
     if (wanted.operations.count == 0)
         vec_push(&wanted.operations, ACL_ANY);
     if (wanted.hosts.count == 0)

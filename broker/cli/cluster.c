@@ -478,6 +478,10 @@ static void print_readiness(struct readiness found)
 int cli_ready(const struct args *args)
 {
     bool self = arg_flag(args, "--self"), json = arg_json(args);
+    if (self && arg_text(args, "--brokers", NULL)) {
+        fprintf(stderr, "cairn: --self does not look at the others: --self or --brokers\n");
+        return 2;
+    }
     struct client *client = client_open(args);
     int64_t until = client_now(client) + arg_int(args, "--wait", 0, 0, 86400) * 1000;
     int64_t brokers = arg_int(args, "--brokers", 1, 1, 100000);

@@ -76,7 +76,9 @@ int cli_completion(const struct args *args)
         const char *operand = commands[i].usage + (commands[i].usage[0] == '[');
         printf("    '%s '*) options='", commands[i].name);
         print_options(commands[i].usage);
-        printf("%s' wants=%.*s ;;\n", commands[i].run ? "--bootstrap-server -o" : "",
+        if (commands[i].run && !cli_refusal(&commands[i], "--bootstrap-server"))
+            printf("--bootstrap-server ");
+        printf("%s' wants=%.*s ;;\n", commands[i].run && !cli_refusal(&commands[i], "-o") ? "-o" : "",
                *operand == '-' ? 0 : (int)strspn(operand, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"), operand);
     }
     printf("%s", tail);

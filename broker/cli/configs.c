@@ -18,12 +18,21 @@ struct owner { /* Whose settings they are. */
     int32_t broker; /* Who knows them; ANY_BROKER: everybody. */
 };
 
+static int times_given(const struct args *args, const char *option)
+{
+    int count = 0;
+    for (int at = 0; arg_next(args, option, &at);)
+        count++;
+    return count;
+}
+
 static bool find_owner(const struct args *args, struct owner *owner)
 {
     const char *topic = arg_text(args, "--topic", NULL), *group = arg_text(args, "--group", NULL),
                *broker = arg_text(args, "--broker", NULL);
     bool all = arg_flag(args, "--all-brokers");
-    if (!!topic + !!group + !!broker + all != 1) {
+    if (times_given(args, "--topic") + times_given(args, "--group") + times_given(args, "--broker") + all !=
+        1) {
         fprintf(stderr, "cairn: whose settings? One of --topic, --group, --broker and --all-brokers\n");
         return false;
     }

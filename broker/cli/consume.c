@@ -264,6 +264,10 @@ int cli_consume(const struct args *args)
     bool alone = !arg_text(args, "--group", NULL), failed = false;
     check_format(output.format);
     output.left = arg_int(args, "--count", INT64_MAX, 1, INT64_MAX);
+    if (output.json && arg_text(args, "--format", NULL)) {
+        fprintf(stderr, "cairn: records are printed in one way: --format or -o json\n");
+        return 2;
+    }
     if (!alone && arg_text(args, "--partition", NULL)) {
         fprintf(stderr, "cairn: a group shares the partitions itself: --group or --partition\n");
         return 2;

@@ -4,6 +4,7 @@
 #include "broker/cli/cluster.h"
 #include "broker/cli/local.h"
 #include "broker/cli/table.h"
+#include "broker/node/listeners.h"
 #include "broker/shell/shell.h"
 
 #include <errno.h>
@@ -66,20 +67,35 @@ static bool is_new(const struct dev *dev, int id)
     return access(path, F_OK) != 0;
 }
 
+/* Of the address in a node's file. NULL: it is new, or listens on all addresses. */
+static const char *known_host(const struct dev *dev, int id, char host[HOST_MAX])
+{
+    struct buf address = {0};
+    bool known = !is_new(dev, id) && local_address(dev->dir, id, &address);
+    buf_put_u8(&address, 0);
+    const char *text = (char *)address.data;
+    snprintf(host, HOST_MAX, "%.*s", known ? (int)(strrchr(text, ':') - text) : 0, text);
+    buf_free(&address);
+    return *host && strcmp(host, "0.0.0.0") != 0 ? host : NULL;
+}
+
 /* Its file stays, so it listens where it did when the directory was new. */
 static bool is_where_asked(const struct dev *dev, int id)
 {
-    char port[16];
+    char port[16], text[HOST_MAX];
     struct buf address = {0};
     if (is_new(dev, id))
         return true;
     bool good = local_address(dev->dir, id, &address);
+    const char *host = good && arg_text(dev->args, "--host", NULL) ? known_host(dev, id, text) : NULL;
+    bool any_port = arg_flag(dev->args, "--stop") && !arg_text(dev->args, "--port", NULL);
     buf_put_u8(&address, 0);
     snprintf(port, sizeof port, ":%d", dev->port + id - 1);
-    if (good && !text_ends_with((char *)address.data, port)) {
+    if (good && ((host && strcmp(host, dev->host) != 0) ||
+                 !(any_port || text_ends_with((char *)address.data, port)))) {
         fprintf(stderr,
-                "cairn: %s holds a cluster whose node %d is at %s. Start it with that --port, remove the "
-                "directory, or name another one by --dir.\n",
+                "cairn: %s holds a cluster whose node %d is at %s. Name that --host and --port, or another "
+                "directory by --dir.\n",
                 dev->dir, id, (char *)address.data);
         good = false;
     }
@@ -303,6 +319,20 @@ static int supervise(const struct dev *dev)
     return stop_nodes(dev);
 }
 
+/* The directory says which cluster stops. Who describes another one has forgotten to name it. */
+static int stop_asked(const struct dev *dev)
+{
+    bool placed = arg_text(dev->args, "--host", NULL) || arg_text(dev->args, "--port", NULL);
+    bool counted = arg_text(dev->args, "--nodes", NULL);
+    if (arg_flag(dev->args, "--detach") || (counted && local_pid(dev->dir, dev->nodes + 1))) {
+        fprintf(stderr,
+                "cairn: --stop ends all nodes in %s and waits for them: leave out --nodes and --detach\n",
+                dev->dir);
+        return 2;
+    }
+    return placed && !is_where_asked(dev, 1) ? 1 : stop_nodes(dev);
+}
+
 int cli_dev(const struct args *args)
 {
     struct dev dev = {.args = args,
@@ -311,7 +341,10 @@ int cli_dev(const struct args *args)
                       .host = arg_text(args, "--host", "127.0.0.1"),
                       .dir = arg_text(args, "--dir", "cairn-dev")};
     if (arg_flag(args, "--stop"))
-        return stop_nodes(&dev);
+        return stop_asked(&dev);
+    char host[HOST_MAX];
+    if (!arg_text(args, "--host", NULL) && known_host(&dev, 1, host))
+        dev.host = host;
     sigset_t held;
     sigemptyset(&held);
     sigaddset(&held, SIGINT);

@@ -9,6 +9,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 enum { STEADY_MS = 300 };
@@ -176,6 +177,12 @@ int cli_drill(const struct args *args)
                     name);
             return 2;
         }
+    }
+    const char *named = getenv("CAIRN_BOOTSTRAP");
+    if (named && *named && !arg_text(args, "--dir", NULL)) {
+        fprintf(stderr,
+                "cairn: a drill does not go by CAIRN_BOOTSTRAP: say by --dir whose processes it kills\n");
+        return 2;
     }
     if (!find_nodes(&drill, &servers))
         return 1;

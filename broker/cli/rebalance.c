@@ -143,6 +143,10 @@ int cli_rebalance(const struct args *args)
         fprintf(stderr, "cairn: one of --dry-run, --execute and --cancel; --throttle goes with --execute\n");
         return 2;
     }
+    if (back && arg_text(args, "--exclude-broker", NULL)) {
+        fprintf(stderr, "cairn: --cancel takes back all moves: it goes without --exclude-broker\n");
+        return 2;
+    }
     it.client = client_open(args);
     rebalance_look(&it);
     const moving_partitions *moving = rebalance_moving(it.client, &arena);

@@ -156,6 +156,7 @@ def test_our_own_command_says_who_may_do_what(clusters):
     assert acls("list", "--topic", "pay-in") == pay
     assert acls("list", "alice") == added == pay[1:]
     assert len(acls("list")) == 4
+    assert acls("list", "--prefix") == pay[1:] and acls("remove", "*", "--deny", "--prefix") == []
     assert acls("remove", "alice", "write") == pay[2:]
     assert acls("remove", "*") == []  # What denies is not what allows.
     assert len(acls("remove", "*", "--deny")) == 2

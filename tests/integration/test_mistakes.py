@@ -31,10 +31,23 @@ def run(*words, before=(), **environment):
     ("acl add alice", "OPERATION is missing"),
     ("topic list one", "a word too many: one"),
     ("quorum remove first", "ID must be a number"),
+    ("drill kill-leader --bootstrap-server there:1", "`drill` takes no --bootstrap-server"),
+    ("dev --stop --bootstrap-server there:1", "`dev` takes no --bootstrap-server"),
+    ("dev --stop --detach", "leave out"),
+    ("completion bash -o json", "takes no -o"),
+    ("consume t --format %k -o json", "--format or -o json"),
+    ("ready --self --brokers 3", "--self or --brokers"),
+    ("rebalance --cancel --exclude-broker 1", "without --exclude-broker"),
+    ("config set retention.ms=1 --topic a --topic b", "One of --topic"),
 ])
 def test_a_wrong_command_is_explained(words, said):
     status, text = run(*words.split())
     assert status == 2 and said in text and len(text.splitlines()) < 10
+
+
+def test_a_drill_does_not_guess_which_cluster_is_meant():
+    status, text = run("drill", "kill-leader", CAIRN_BOOTSTRAP="there:1")
+    assert status == 2 and "--dir" in text
 
 
 def test_a_voter_that_is_not_there_is_not_taken_for_another(node):
@@ -131,6 +144,10 @@ def test_a_cluster_is_not_taken_for_another(tmp_path):
         assert status == 1 and "%s:9092: Address already in use" % host in text and "--port" in text
         status, text = dev("one", "--detach", "--port", "9292")
         assert status == 1 and "is at %s:9092" % host in text
+        for words in ("--stop", "--port", "9292"), ("--stop", "--host", "there"), ("--detach", "--host", "there"):
+            status, text = dev("one", *words)
+            assert status == 1 and "is at %s:9092" % host in text
+        assert run("dev", "--detach", "--nodes", "1", "--dir", str(tmp_path / "one")) == (0, ""), "the directory knows its host"
     finally:
         assert dev("one", "--stop") == (0, "")
     assert not os.path.exists(tmp_path / "elsewhere")
