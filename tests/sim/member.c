@@ -139,6 +139,7 @@ void member_heard(struct member *member)
     int64_t patience_ms =
         plan->group_session_ms < plan->rebalance_ms ? plan->group_session_ms : plan->rebalance_ms;
     shares_heard(world_of(member), &name, member->coordinator,
+                 *member->instance ? member->asked_us : INT64_MAX,
                  member->asked_us + (patience_ms - 1) * 1000); /* Its clock is coarser. */
 }
 

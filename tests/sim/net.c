@@ -205,6 +205,8 @@ static int64_t socket_read(struct socket *of, void *data, size_t size)
         return socket->ended ? 0 : SOCKET_AGAIN;
     size = size < left ? size : left;
     size = portion(world_of(socket), size);
+    if (!socket->peer)
+        socket->far->late_us = world_of(socket)->now_us;
     memcpy(data, socket->got.data + socket->got_first, size);
     bool was_full = socket->queued >= (size_t)world_of(socket)->plan.window;
     socket->got_first += size;

@@ -49,6 +49,13 @@ void shares_free(struct world *world)
 
 /* ---- owners ---- */
 
+/* A JoinGroup that a static member has given up may still arrive, and takes his place like any newer one. */
+static bool is_counted_on(const struct world *world, int machine)
+{
+    return world->truth->counted_on_us[machine] > world->now_us &&
+           world->machines[machine].late_us < world->truth->asked_us[machine];
+}
+
 void shares_take(struct world *world, const struct member_name *who, struct place place)
 {
     struct share *share = share_of(world, who->group, place);
@@ -60,7 +67,7 @@ void shares_take(struct world *world, const struct member_name *who, struct plac
             continue;
         int earlier =
             share->owner[i] < who->epoch ? i : who->machine; /* He may not know yet that he is out. */
-        if (share->owner[i] == who->epoch || world->truth->counted_on_us[earlier] > world->now_us)
+        if (share->owner[i] == who->epoch || is_counted_on(world, earlier))
             world_fail(world, "G3", "%s: c%d gets %s in epoch %d, and c%d has it since epoch %d",
                        plan_group(who->group), who->machine - world->plan.nodes, name, who->epoch,
                        i - world->plan.nodes, share->owner[i]);
@@ -101,10 +108,13 @@ static bool coordinates(const struct world *world, int group, int32_t number)
     return truth_leader(world, place) == number && truth_leads_firmly(world, place);
 }
 
-void shares_heard(struct world *world, const struct member_name *who, int32_t node, int64_t until_us)
+void shares_heard(struct world *world, const struct member_name *who, int32_t node, int64_t asked_us,
+                  int64_t until_us)
 {
-    if (node > 0 && coordinates(world, who->group, node))
-        world->truth->counted_on_us[who->machine] = until_us;
+    if (node <= 0 || !coordinates(world, who->group, node))
+        return;
+    world->truth->counted_on_us[who->machine] = until_us;
+    world->truth->asked_us[who->machine] = asked_us;
 }
 
 /* ---- offsets ---- */

@@ -21,7 +21,8 @@ void shares_take(struct world *world, const struct member_name *who, struct plac
 void shares_drop(struct world *world, const struct member_name *who, struct place place);
 /* The group's coordinator, `node`, still counts on this member: it may not give away what he has until then.
  */
-void shares_heard(struct world *world, const struct member_name *who, int32_t node, int64_t until_us);
+void shares_heard(struct world *world, const struct member_name *who, int32_t node, int64_t asked_us,
+                  int64_t until_us);
 void shares_gone(struct world *world, int machine); /* It has ended, or has given up everything. */
 
 /* Yields a number by which to tell what became of it. An open one may still count, or not. */

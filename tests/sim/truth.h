@@ -91,6 +91,7 @@ struct truth {
     struct decisions *decisions;             /* See decisions.h. */
     struct map shares;                       /* See shares.h. */
     int64_t counted_on_us[MACHINES_MAX + 1]; /* Until then a group waits for this member. */
+    int64_t asked_us[MACHINES_MAX + 1];      /* A static one: when he asked for that. Others: INT64_MAX. */
     uint64_t commits;
     struct reign reigns[MACHINES_MAX + 1]; /* By the machine that the id is named after. */
     struct map takings;                    /* See takings.h. */

@@ -80,6 +80,7 @@ struct machine {
     int64_t born_us;                         /* Its monotonic clock began then. */
     int64_t skew_ms;                         /* Of its wall clock. */
     int64_t paused_until_us;
+    int64_t late_us; /* When somebody last read what it had sent on a connection that is gone. */
     int64_t slow_us; /* Added to each job: a busy disk. */
     int fuse;        /* Disk operations until it dies; 0: none is set. */
     bool power_fuse; /* The machine goes with it, not just the process. */
