@@ -186,8 +186,6 @@ void plog_cut_start(struct plog *log, int64_t offset)
         log->start_offset = offset;
     size_t before = log->segments.count;
     while (log->segments.count > 1 && log->segments.items[1]->base <= log->start_offset) {
-        if (log->epochs_unsaved) /* A start after a crash would learn them from these records. */
-            plog_save_epochs(log);
         struct segment *segment = log->segments.items[0];
         vec_remove(&log->segments, 0);
         plog_discard(log, segment);

@@ -342,6 +342,10 @@ static enum err find_records(struct plog *log, const struct plog_how *how, int64
     }
     if (!err)
         err = how->clean ? find_end(log, recovery_point) : recover(log, &listed, recovery_point, index_from);
+    /* Records can be deleted before the list has heard of their epoch, and none is left to tell. An earlier
+     * epoch for its end would have this log cut back, or those of its followers. */
+    if (!err && !how->clean && log->end_offset == log->segments.items[0]->base)
+        epochs_free(&log->epochs);
     if (!err)
         settle_epochs(log, &listed, have_epochs);
     epochs_free(&listed);
