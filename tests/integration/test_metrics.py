@@ -98,9 +98,10 @@ def test_numbers_add_up_over_all_nodes(cluster):
         found = read(cluster)
         return (total(found, "kafka_server_replicamanager_underreplicatedpartitions") >= 6
                 and total(found, "kafka_controller_kafkacontroller_offlinepartitionscount") == 1
-                and total(found, "kafka_brokers") == 2 and found)
+                and total(found, "kafka_brokers") == 2)
 
-    samples = wait_for(settled, "the metrics to tell of a dead broker")
+    wait_for(settled, "the metrics to tell of a dead broker")
+    samples = read(cluster)  # A page is made in several turns: the partitions of that one may be from before the death.
     assert total(samples, "kafka_topic_partition_under_replicated_partition", topic="t") == 6
     assert samples["kafka_topic_partition_leader"][(("partition", "0"), ("topic", "once"))] == -1
     assert total(samples, "kafka_controller_kafkacontroller_fencedbrokercount") == 1
