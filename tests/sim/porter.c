@@ -225,6 +225,8 @@ static bool answered(struct porter *porter, enum err err, int16_t error)
         return false;
     }
     check_refusal(porter, error);
+    if (world->now_us - porter->begun_us >= (int64_t)world->plan.txn_ms * 1000 && porter->count > 1)
+        porter->most = porter->count / 2; /* Or with slow disks each one would take too long, for ever. */
     /* Kafka's producer aborts then. If only its time was over it goes on, in the next epoch. */
     if (porter->newer && porter->step == STEP_PRODUCE && error == KE_INVALID_PRODUCER_EPOCH &&
         !has_lost_output(porter)) {
@@ -232,8 +234,6 @@ static bool answered(struct porter *porter, enum err err, int16_t error)
         next_step(porter, STEP_END);
         return false;
     }
-    if (world->now_us - porter->begun_us >= (int64_t)world->plan.txn_ms * 1000 && porter->count > 1)
-        porter->most = porter->count / 2;
     begin_anew(porter);
     if (is_fenced(error) && reign_is_shared(world, &porter->claim))
         take_id(porter, false);
