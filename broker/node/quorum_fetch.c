@@ -8,7 +8,7 @@
 
 #include "common/bugs.h"
 
-enum { FETCH_WAIT_MS = 500, FETCH_BYTES = 8 * 1024 * 1024 };
+enum { FETCH_WAIT_MS = 500, FRESH_MS = 3 * FETCH_WAIT_MS, FETCH_BYTES = 8 * 1024 * 1024 };
 
 /* ---- the leader ---- */
 
@@ -353,12 +353,23 @@ void quorum_fetch_next(struct quorum *quorum)
     arena_free(&arena);
 }
 
+/*
+ * An idle follower's last answered question is up to two waits old. Who has been silent for
+ * broker.hang.timeout.ms may be fenced, and from then on news does not wait for him.
+ */
+static int64_t follower_fresh_ms(const struct quorum *quorum)
+{
+    int64_t hang_ms = config_int(quorum->node->config, "broker.hang.timeout.ms");
+    return hang_ms > 2 * FETCH_WAIT_MS && hang_ms < FRESH_MS ? hang_ms : FRESH_MS;
+}
+
 bool quorum_is_fresh(const struct quorum *quorum)
 {
     const struct raft *raft = &quorum->raft;
-    int64_t since = env_now(quorum->node->env) - 3 * FETCH_WAIT_MS;
-    if (raft->role != RAFT_LEADER)
-        return raft->role == RAFT_FOLLOWER && quorum->fresh_ms >= since;
+    int64_t now = env_now(quorum->node->env), since = now - FRESH_MS;
+    if (raft->role != RAFT_LEADER) /* What it has heard in this turn is not in its image before the end. */
+        return raft->role == RAFT_FOLLOWER && now - quorum->fresh_ms < follower_fresh_ms(quorum) &&
+               quorum->node->image->next_offset >= raft->high_watermark;
     size_t present = 0;
     for (size_t i = 0; i < raft->voters.count; i++)
         present += raft->voters.items[i].id == quorum->node->id || raft->voters.items[i].fetched_ms >= since;

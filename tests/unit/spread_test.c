@@ -78,6 +78,31 @@ Test(spread, news_of_moves_waits_for_a_broker_that_lags)
     lab_end();
 }
 
+static void take_topic(const void *body)
+{
+    cr_expect_neq(((const struct metadata_response *)body)->topics.items[0].error_code,
+                  KE_UNKNOWN_TOPIC_OR_PARTITION);
+}
+
+/* Nobody waits for it any more once it is fenced. Clients give up on a topic that is said not to be there. */
+Test(spread, a_broker_that_was_fenced_while_it_hung_denies_no_topic)
+{
+    struct metadata_request_topic topic = {.name = STR("t")};
+    struct create_topics_request_topic other = {
+        .name = STR("u"), .num_partitions = 1, .replication_factor = 1};
+    lab_begin(3);
+    find_controller();
+    cr_assert_eq(controller, 1, "node 1 stands first");
+    lab_ask(2, API_CREATE_TOPICS, 7, &(struct create_topics_request){.topics = {&other, 1}}, NULL);
+    lab_hang(2, true); /* It has only just asked the controller. */
+    create_on(controller);
+    lab_ask_ahead(2, API_METADATA, 12, &(struct metadata_request){.topics = {&topic, 1}}, take_topic);
+    lab_wait_ms(10);
+    lab_hang(2, false);
+    find_controller();
+    lab_end();
+}
+
 static void take_name(const void *body)
 {
     const struct list_partition_reassignments_response *response = body;
