@@ -18,14 +18,19 @@ void peer_to_broker(struct node *node, struct peer *peer, int32_t id)
         }
 }
 
+/*
+ * Markers have a connection of their own. Answers come in order, and AddPartitionsToTxn waits until the last
+ * transaction has its markers: behind that question theirs would never come.
+ */
 void ask_broker(void *context, int32_t id, const struct call *call, const void *request)
 {
     struct node *node = context;
-    struct peer *peer = map_get_int(&node->colleagues, id);
+    int64_t line = 2 * (int64_t)id + (call->key == API_WRITE_TXN_MARKERS);
+    struct peer *peer = map_get_int(&node->colleagues, line);
     if (!peer) {
         peer = mem_zalloc(sizeof *peer);
         node_peer_init(node, peer, REMOTE_BROKER, "cairn-broker");
-        map_put_int(&node->colleagues, id, peer);
+        map_put_int(&node->colleagues, line, peer);
     }
     peer_to_broker(node, peer, id);
     peer_call(peer, call, request);

@@ -101,7 +101,7 @@ struct node {
     struct channel channel;
     struct map fetchers;      /* Leader's id -> struct fetcher. */
     struct list knocks;       /* In watchman.c. */
-    struct map colleagues;    /* Broker id -> struct peer. */
+    struct map colleagues;    /* struct peer, two for each broker: see ask_broker(). */
     struct map txn_questions; /* In api/txn_guard.c. */
     struct fetch_sessions *sessions;
     struct sharing *sharing; /* In api/share_sessions.c. */
