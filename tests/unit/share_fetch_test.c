@@ -153,6 +153,7 @@ Test(share_fetch, a_long_way_to_the_next_record_is_gone_in_many_turns)
             &(struct end_txn_request){STR("x"), producer.producer_id, producer.producer_epoch, false},
             take_ended);
     cr_assert_eq(error, KE_NONE);
+    lab_wait_ms(1); /* The marker follows the answer. Time goes on here when nothing is left to do. */
     produce(-1);
     lab_most_reads(1);
     int64_t begun_ms = lab_now_ms();
