@@ -41,7 +41,7 @@ struct rot {        /* A batch on disk that is not what was written: see scrub.h
     int64_t offset; /* Behind the good batch before it. */
     /* For the owner: */
     int64_t retry_ms; /* Nobody could help, and nobody is asked before. */
-    bool unfit;       /* What others have there is good, and not the same. */
+    bool unfit;       /* What others have there is good and not the same, or it never reached them. */
 };
 
 struct plog {
@@ -118,6 +118,7 @@ struct plog_want {
     int64_t limit;  /* Nothing from here on. */
     int32_t max_bytes;
     bool whole_batch; /* At least one whole batch, even if it is larger than max_bytes. */
+    bool careful;     /* One epoch only; it and the first offset, which no checksum covers, are checked. */
 };
 
 /* ERR_RANGE: the offset is below the start or above the end. ERR_CORRUPT: what stands there is damaged. */

@@ -3,9 +3,14 @@
 
 #include "protocol/record_iter.h"
 
+struct located { /* A batch in its segment. */
+    int64_t offset, last, pos;
+    int32_t size;
+};
+
 /* Looks among the batches that were written last. */
 static bool locate_in_tail(const struct plog *log, const struct segment *segment, int64_t offset,
-                           int64_t *pos, int32_t *size)
+                           struct located *found)
 {
     if (segment != plog_active(log) || log->tail_count == 0 || offset < log->tail[0].offset ||
         offset >= log->end_offset)
@@ -15,24 +20,84 @@ static bool locate_in_tail(const struct plog *log, const struct segment *segment
         at--;
     at += log->tail[at].next <= offset; /* Compaction left a gap in the log that this one is a copy of. */
     int64_t end = at + 1 < log->tail_count ? log->tail[at + 1].pos : segment->size;
-    *pos = log->tail[at].pos;
-    *size = (int32_t)(end - *pos);
+    const struct tail_entry *entry = &log->tail[at];
+    *found = (struct located){entry->offset, entry->next - 1, entry->pos, (int32_t)(end - entry->pos)};
     return true;
 }
 
-enum err plog_locate(struct plog *log, struct segment *segment, int64_t offset, int64_t *pos, int32_t *size)
+static enum err locate(struct plog *log, struct segment *segment, int64_t offset, struct located *found)
 {
-    if (locate_in_tail(log, segment, offset, pos, size))
+    if (locate_in_tail(log, segment, offset, found))
         return OK;
     struct batch_scan scan;
     struct record_batch batch;
     enum err err = segment_scan(segment, offset, log->config.index_interval_bytes, false, &scan);
-    *pos = scan.pos;
+    int64_t pos = scan.pos;
     while (!err && !(err = scan_next(&scan, &batch)) && batch_last_offset(&batch) < offset)
-        *pos = scan.pos;
-    *size = err ? 0 : batch.size;
+        pos = scan.pos;
+    *found = (struct located){.pos = pos};
+    if (!err)
+        *found = (struct located){batch.base_offset, batch_last_offset(&batch), pos, batch.size};
     scan_free(&scan);
     return err;
+}
+
+enum err plog_locate(struct plog *log, struct segment *segment, int64_t offset, int64_t *pos, int32_t *size)
+{
+    struct located found;
+    enum err err = locate(log, segment, offset, &found);
+    *pos = found.pos;
+    *size = found.size;
+    return err;
+}
+
+/* Steps to `pos`. *next: the end of the batch in front of it; *fell: that one began too early. */
+static enum err approach(struct batch_scan *scan, int64_t pos, int64_t *next, bool *fell)
+{
+    struct record_batch batch;
+    enum err err = OK;
+    while (scan->pos < pos && !(err = scan_next(scan, &batch))) {
+        *fell = batch.base_offset < *next;
+        *next = batch_next_offset(&batch);
+    }
+    if (err || scan->pos != pos) { /* What is damaged there says nothing about this one. */
+        *next = 0;
+        *fell = false;
+        scan->pos = pos;
+    }
+    return err == ERR_IO ? err : OK;
+}
+
+/*
+ * Does the batch at `pos`, which was found for `offset`, fit between its neighbours? If its own offset has
+ * grown, or that of the one before has fallen, the reader would take the records between for compacted.
+ */
+static enum err check_place(struct plog *log, size_t number, int64_t offset, int64_t pos)
+{
+    struct segment *segment = log->segments.items[number];
+    int64_t next = segment->base;
+    int64_t end = number + 1 < log->segments.count ? log->segments.items[number + 1]->base : log->end_offset;
+    struct batch_scan scan;
+    struct record_batch batch;
+    struct file *file;
+    bool fell = false;
+    enum err err = segment_file(segment, false, &file);
+    if (err)
+        return err;
+    scan_init(&scan, file, segment_behind(segment, pos), segment->size, false);
+    err = approach(&scan, pos, &next, &fell);
+    if (!err)
+        err = scan_next(&scan, &batch);
+    if (!err) {
+        int32_t epoch = epochs_at(&log->epochs, batch_last_offset(&batch));
+        bool fits = batch.base_offset >= next && !(fell && batch.base_offset > offset) &&
+                    (epoch < 0 || epoch == batch.leader_epoch);
+        next = batch_next_offset(&batch);
+        fits &= next <= end && (scan_next(&scan, &batch) || batch.base_offset >= next);
+        err = fits ? OK : ERR_CORRUPT;
+    }
+    scan_free(&scan);
+    return !err || err == ERR_IO ? err : ERR_CORRUPT;
 }
 
 /* How far into `segment` a reader may see when nothing from `limit` on is for him. */
@@ -77,6 +142,14 @@ static enum err stop_at_rot(const struct plog *log, struct segment *segment, int
     return err ? err : *end > pos ? OK : ERR_CORRUPT;
 }
 
+/* An epoch begins in front of a careful reader's slice, where it is checked, and nowhere else. */
+static int64_t limit_from(const struct plog *log, const struct plog_want *want, int64_t offset)
+{
+    int32_t epoch = want->careful ? epochs_at(&log->epochs, offset) : -1;
+    int64_t end = epoch < 0 ? INT64_MAX : epochs_end_of(&log->epochs, epoch, log->end_offset).offset;
+    return end < want->limit ? end : want->limit;
+}
+
 static enum err find_slice(struct plog *log, const struct plog_want *want, bool raw, struct plog_slice *slice)
 {
     *slice = (struct plog_slice){0};
@@ -86,17 +159,19 @@ static enum err find_slice(struct plog *log, const struct plog_want *want, bool 
         struct segment *segment = log->segments.items[i];
         if (want->offset >= want->limit || segment->base >= want->limit)
             return OK;
-        int64_t pos, end;
-        int32_t first;
-        enum err err = plog_locate(log, segment, want->offset, &pos, &first);
+        struct located first;
+        enum err err = locate(log, segment, want->offset, &first);
+        int64_t pos = first.pos, end;
         bool last = i + 1 == log->segments.count;
         if (err == ERR_UNSUPPORTED || (err == ERR_RANGE && plog_is_torn(log, i, want->offset)) ||
             (err == ERR_RANGE && last && want->offset < log->end_offset))
             return ERR_CORRUPT; /* Going on behind it would hide that records are lost. */
         if (err == ERR_RANGE)
             continue; /* Compaction took the end of this segment. */
+        if (!err && !raw && (want->careful || first.offset > want->offset))
+            err = check_place(log, i, want->offset, pos);
         if (!err)
-            err = visible_end(log, i, want->limit, &end);
+            err = visible_end(log, i, limit_from(log, want, first.last), &end);
         if (err)
             return err;
         if (end <= pos)
@@ -105,10 +180,10 @@ static enum err find_slice(struct plog *log, const struct plog_want *want, bool 
         if (err)
             return err;
         int64_t size = want->max_bytes > 0 ? want->max_bytes : 0;
-        if (size < first && !want->whole_batch)
+        if (size < first.size && !want->whole_batch)
             return OK;
-        if (size < first)
-            size = first;
+        if (size < first.size)
+            size = first.size;
         /* The newest batches were found in memory: an idle log's file may be closed. */
         struct file *file;
         err = segment_file(segment, false, &file);

@@ -117,6 +117,19 @@ int64_t segment_floor(const struct segment *segment, int64_t offset)
     return entry ? entry->pos : 0;
 }
 
+int64_t segment_behind(const struct segment *segment, int64_t pos)
+{
+    size_t low = 0, high = segment->index.count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (segment->index.items[middle].pos < pos)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low > 1 ? segment->index.items[low - 2].pos : 0;
+}
+
 /* ---- the index files ---- */
 
 static enum err read_whole(struct segment *segment, const char *ending, struct buf *out)

@@ -134,6 +134,9 @@ void scan_init(struct batch_scan *scan, struct file *file, int64_t pos, int64_t 
 NODISCARD enum err scan_next(struct batch_scan *scan, struct record_batch *batch);
 void scan_free(struct batch_scan *scan);
 
+/* Where a batch begins that stands two or more in front of the one at `pos`; or 0. */
+int64_t segment_behind(const struct segment *segment, int64_t pos);
+
 /*
  * Begins a scan at or before the batch that holds `offset`. The index gets made anew if it leads elsewhere:
  * after a power failure its file can have any bytes. scan_free() ends it, after an error too.

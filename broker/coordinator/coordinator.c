@@ -64,22 +64,17 @@ static void replay_batch(struct shard *shard, const struct record_batch *batch)
     record_iter_free(&iter);
 }
 
-/*
- * Are these the batches from `offset` on as they were written? Their own offsets stand in front of what the
- * checksum covers, and one that has become too large would end the loading.
- */
-static bool are_good(const struct plog *log, int64_t offset, const struct buf *bytes)
+/* The next batches, as they were written: an offset that has become too large would end the loading. */
+static enum err read_good(struct shard *shard, const struct plog_want *want, struct buf *bytes)
 {
-    struct record_batch batch;
-    int64_t next = 0;
-    for (size_t at = 0; at < bytes->size && !batch_view(bytes->data + at, bytes->size - at, &batch);
-         at += (size_t)batch.size) {
-        if (!batch_crc_ok(&batch) || batch.base_offset < next || batch_last_offset(&batch) < offset ||
-            batch_next_offset(&batch) > log->end_offset)
-            return false;
-        next = batch_next_offset(&batch);
-    }
-    return true;
+    size_t whole = 0;
+    enum err err = plog_read_into(shard->partition->log, want, bytes);
+    if (!err && bytes->size && (batches_whole(bytes->data, bytes->size, &whole) || !whole))
+        err = ERR_CORRUPT;
+    if (err == ERR_CORRUPT)
+        partition_suspect(shard->partition, want->offset, want->offset + 1);
+    bytes->size = whole;
+    return err;
 }
 
 /*
@@ -96,12 +91,8 @@ static void replay_some(struct timer *timer)
     if (shard->next_offset < log->start_offset)
         shard->next_offset = log->start_offset;
     bool alone = shard->partition->state.replicas.count == 1;
-    struct plog_want want = {shard->next_offset, log->end_offset, REPLAY_BYTES, true};
-    enum err err = (alone ? plog_read_raw : plog_read_into)(log, &want, &bytes);
-    if (!err && !alone && !are_good(log, shard->next_offset, &bytes)) {
-        partition_suspect(shard->partition, shard->next_offset, shard->next_offset + 1);
-        err = ERR_CORRUPT;
-    }
+    struct plog_want want = {shard->next_offset, log->end_offset, REPLAY_BYTES, true, .careful = true};
+    enum err err = alone ? plog_read_raw(log, &want, &bytes) : read_good(shard, &want, &bytes);
     for (size_t at = 0; !err && at < bytes.size; at += (size_t)batch.size) {
         if (batch_view(bytes.data + at, bytes.size - at, &batch))
             break;

@@ -9,7 +9,8 @@
  *
  * Compaction can have made other batches on each replica. Then this one has to be copied anew as a whole: the
  * controller takes it out of the ISR as soon as there are enough others in sync, and lets another one lead;
- * only then does it throw away what it has (replicas_update).
+ * only then does it throw away what it has (replicas_update). So does a leader whose records have rotted
+ * before anybody had a copy: no follower gets past them, and nothing would be committed any more.
  */
 #include "broker/node/node.h"
 #include "storage/scrub.h"
@@ -31,12 +32,13 @@ static struct partition *in_hand(const struct node *node)
     return partition && partition->number == mender->number && partition->log ? partition : NULL;
 }
 
-/* What is not committed yet can still be replaced by the leader. */
+/* What a follower has that is not committed yet can still be replaced by the leader. */
 static const struct rot *find_rot(const struct partition *partition, int64_t now_ms)
 {
     for (size_t i = 0; partition->log && i < partition->log->rotten.count; i++) {
         const struct rot *rot = &partition->log->rotten.items[i];
-        if (rot->offset < partition->isr.high_watermark && rot->retry_ms <= now_ms)
+        if ((rot->offset < partition->isr.high_watermark || partition->role == PARTITION_LEADER) &&
+            rot->retry_ms <= now_ms)
             return rot;
     }
     return NULL;
@@ -46,6 +48,8 @@ static void give_up(struct node *node, struct partition *partition)
 {
     const struct mender *mender = &node->mender;
     bool alone = partition->state.replicas.count == 1;
+    bool blocks =
+        !alone && partition->role == PARTITION_LEADER && mender->rot.offset >= partition->isr.high_watermark;
     for (size_t i = 0; i < partition->log->rotten.count; i++) {
         struct rot *rot = &partition->log->rotten.items[i];
         if (rot->base != mender->rot.base || rot->pos != mender->rot.pos)
@@ -53,13 +57,14 @@ static void give_up(struct node *node, struct partition *partition)
         if (!rot->retry_ms)
             log_event(&node->logger, LOG_ERROR, "replica",
                       alone           ? "damaged records cannot be repaired: there is no other replica"
+                      : blocks        ? "damaged records have no copy yet: another replica should lead"
                       : mender->unfit ? "damaged records differ elsewhere: all are fetched anew once enough "
                                         "replicas are in sync"
                                       : "no other replica can replace damaged records now; asking again",
                       "topic=%s partition=%d offset=%lld", partition->topic, partition->index,
                       (long long)rot->offset);
         rot->retry_ms = env_now(node->env) + AGAIN_MS;
-        rot->unfit = mender->unfit;
+        rot->unfit = mender->unfit || blocks;
         node->replicas.offline_changed |= rot->unfit; /* The controller has to hear of it. */
     }
 }

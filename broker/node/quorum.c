@@ -250,7 +250,8 @@ static void apply_committed(struct quorum *quorum)
     struct buf bytes = {0};
     bool any = false;
     while (node->image->next_offset < quorum->raft.high_watermark && !node->failed) {
-        struct plog_want want = {node->image->next_offset, quorum->raft.high_watermark, REPLAY_BYTES, true};
+        struct plog_want want = {node->image->next_offset, quorum->raft.high_watermark, REPLAY_BYTES,
+                                 .whole_batch = true};
         bytes.size = 0;
         enum err err = plog_read_into(quorum->log, &want, &bytes);
         struct record_batch batch;

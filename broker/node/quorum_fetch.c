@@ -67,7 +67,8 @@ static bool answer(struct node *node, struct request *request, bool now)
         partition->snapshot_id.end_offset = quorum->snapshot.offset;
         partition->snapshot_id.epoch = quorum->snapshot.epoch;
     } else if (!answer.verdict) {
-        struct plog_want want = {waiting->fetch.offset, quorum->log->end_offset, waiting->max_bytes, true};
+        struct plog_want want = {waiting->fetch.offset, quorum->log->end_offset, waiting->max_bytes,
+                                 .whole_batch = true};
         struct plog_slice slice;
         if (plog_read(quorum->log, &want, &slice))
             partition->error_code = KE_KAFKA_STORAGE_ERROR;

@@ -128,7 +128,7 @@ static void note_brokers(struct quorum *quorum)
     for (size_t at = 0; map_next(&quorum->node->image->brokers, &at, &broker);)
         note_broker(quorum, &broker->info);
     for (int64_t before = -1; !err && next < quorum->log->end_offset && next != before;) {
-        struct plog_want want = {next, quorum->log->end_offset, PIECE_BYTES, true};
+        struct plog_want want = {next, quorum->log->end_offset, PIECE_BYTES, .whole_batch = true};
         struct record_batch batch;
         before = next;
         bytes.size = 0;

@@ -143,7 +143,7 @@ enum err voters_scan(struct quorum *quorum)
     int64_t next = quorum->log->start_offset;
     enum err err = OK;
     while (!err && next < quorum->log->end_offset) {
-        struct plog_want want = {next, quorum->log->end_offset, 1024 * 1024, true};
+        struct plog_want want = {next, quorum->log->end_offset, 1024 * 1024, .whole_batch = true};
         struct record_batch batch;
         int64_t before = next;
         bytes.size = 0;

@@ -4,6 +4,10 @@
 /*
  * How much of `data` is whole batches. Each is checked: a leader's rotten disk must not become ours.
  *
+ * No checksum covers a batch's offset and epoch. The leader vouches for those of the first
+ * (plog_want.careful), so a new epoch waits for the next answer. So does the last batch if it stands behind a
+ * gap: the others are held in place by those that follow.
+ *
  * None is taken from an epoch after `epoch`, that of the leader who was asked. What he sends is read from his
  * file at the last moment. If he has become a follower meanwhile, the next leader's records may stand there,
  * and they may follow on others than those that this log has.
@@ -11,14 +15,20 @@
 static enum err find_whole(const uint8_t *data, size_t size, int32_t epoch, size_t *whole)
 {
     struct record_batch batch;
+    int64_t next = 0;
     enum err err = OK;
     *whole = 0;
-    while (*whole < size && !(err = batch_view(data + *whole, size - *whole, &batch))) {
+    for (size_t at = 0; at < size && !(err = batch_view(data + at, size - at, &batch));) {
         if (!batch_crc_ok(&batch))
             return ERR_CORRUPT;
-        if (batch.leader_epoch > epoch)
-            return *whole ? OK : ERR_CORRUPT;
-        *whole += (size_t)batch.size;
+        if (at > 0 && batch.leader_epoch != epoch)
+            return OK;
+        if (batch.leader_epoch > epoch || batch.base_offset < next)
+            return ERR_CORRUPT;
+        *whole = at == 0 || batch.base_offset == next ? at + (size_t)batch.size : at;
+        at += (size_t)batch.size;
+        next = batch_next_offset(&batch);
+        epoch = batch.leader_epoch;
     }
     return err == ERR_RANGE ? OK : err;
 }

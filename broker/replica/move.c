@@ -208,8 +208,8 @@ static enum err read_piece(struct move *move)
         return OK;
     }
     int64_t most = from->config.segment_bytes < PIECE_BYTES ? from->config.segment_bytes : PIECE_BYTES;
-    enum err err = plog_read(from, &(struct plog_want){move->log->end_offset, INT64_MAX, (int32_t)most, true},
-                             &move->slice);
+    struct plog_want want = {move->log->end_offset, INT64_MAX, (int32_t)most, true, .careful = true};
+    enum err err = plog_read(from, &want, &move->slice);
     if (err || !move->slice.size)
         return err ? err : ERR_CORRUPT;
     partition_copied(partition, COPY_ASIDE, move->slice.size);

@@ -240,7 +240,7 @@ void partition_copied(struct partition *partition, enum copying kind, int64_t by
 
 /* ---- follow.c ---- */
 
-/* How much of `data` is whole, correct batches. */
+/* How much of `data`, which was read carefully, is whole batches that can be believed. */
 NODISCARD enum err batches_whole(const uint8_t *data, size_t size, size_t *whole);
 
 /* All records go, and those that come begin at `offset`, like the leader's. */

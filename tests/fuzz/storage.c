@@ -66,7 +66,8 @@ static uint32_t read_all(struct plog *log)
     uint32_t sum = 0;
     for (int64_t next = log->start_offset; next < log->end_offset; next = batch_next_offset(&batch)) {
         bytes.size = 0;
-        verify(plog_read_into(log, &(struct plog_want){next, INT64_MAX, 1, true}, &bytes) == OK);
+        verify(plog_read_into(log, &(struct plog_want){next, INT64_MAX, 1, .whole_batch = true}, &bytes) ==
+               OK);
         verify(batch_view(bytes.data, bytes.size, &batch) == OK && batch_next_offset(&batch) > next);
         sum = crc32c(sum, bytes.data, bytes.size);
     }

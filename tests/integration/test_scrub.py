@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import signal
 
 import confluent_kafka
 import pytest
@@ -196,6 +197,49 @@ def test_a_follower_that_cannot_use_what_it_gets_makes_the_leader_look(clusters,
     wait_for(lambda: len(cluster.partition("t")["isr"]) == 3, "the third replica to have everything")
     assert "repaired damaged records" in leader.log()
     check_complete(cluster, "t", writer)
+
+
+def test_a_follower_does_not_believe_an_offset_that_has_rotted(clusters, tmp_path):
+    """At the end of a segment, where no later batch in the answer contradicts it."""
+    cluster = clusters(log_scrub_interval_ms=-1, **PATIENT)
+    cluster.create("t", replicas=2, segment_bytes=20000)
+    writer = fill(cluster, "t")
+    cluster.wait_in_sync("t")
+    leader = cluster.leader("t")
+    newcomer, = (node for node in cluster.nodes.values() if node.id not in cluster.partition("t")["isr"])
+    path = closed_segment(leader, "t")
+    damage(path, batches(path)[-1] + 6)
+    plan = {"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": list(cluster.nodes)}]}
+    (tmp_path / "plan").write_text(json.dumps(plan))
+    cluster.cairn("kafka-reassign-partitions", "--execute", "--reassignment-json-file", tmp_path / "plan")
+    wait_for(lambda: len(cluster.partition("t")["isr"]) == 3, "the third replica to have everything")
+    logs = {b"".join(map(read, sorted(glob.glob(node.disks[0] + "/t-0/*.log")))) for node in (leader, newcomer)}
+    assert len(logs) == 1 and "repaired damaged records" in leader.log()
+    check_complete(cluster, "t", writer)
+
+
+def test_a_leader_whose_records_rot_before_they_are_copied_lets_another_lead(clusters):
+    cluster = clusters(log_scrub_interval_ms=-1, replica_lag_time_max_ms=GUARD_S * 1000, **PATIENT)
+    cluster.create("t", min_insync_replicas=2)
+    writer = fill(cluster, "t")
+    leader = cluster.leader("t")
+    followers = [node for node in cluster.nodes.values() if node is not leader]
+    hasty = Writer(cluster, "t", acks=1, enable_idempotence=False)
+    for number in range(5):
+        hasty.write("hasty")
+        hasty.finish()
+        for node in followers:
+            node.signal(signal.SIGSTOP)
+    path, = glob.glob(leader.disks[0] + "/t-0/*.log")
+    damage(path, len(read(path)) - 2)
+    for node in followers:
+        node.signal(signal.SIGCONT)
+    writer.write("behind it")
+    writer.finish()
+    cluster.wait_in_sync("t")
+    assert "another replica should lead" in leader.log()
+    found = [line for line in lines_of(cluster, "t", "%s") if line != "hasty"]
+    assert found == [value.decode() for _, _, value in writer.acknowledged]
 
 
 def metadata_files(node, ending):

@@ -122,7 +122,8 @@ static void check_reads(struct world *world, const struct machine *machine, cons
         if (world_draw(world, every))
             continue;
         bytes.size = 0;
-        enum err err = plog_read_into(log, &(struct plog_want){offset, log->end_offset, 1, true}, &bytes);
+        enum err err =
+            plog_read_into(log, &(struct plog_want){offset, log->end_offset, 1, .whole_batch = true}, &bytes);
         if (err || batch_view(bytes.data, bytes.size, &read) || read.base_offset != walk.batch.base_offset)
             world_fail(world, "S3", "%s does not find the record %lld of %s (%s)", machine->host,
                        (long long)offset, log->dir, err ? err_text(err) : "it reads another");

@@ -174,7 +174,8 @@ static int count_markers(struct plog *log)
     struct record_batch batch;
     for (int64_t next = 0; next < log->end_offset; next = batch_next_offset(&batch)) {
         bytes.size = 0;
-        cr_assert_eq(plog_read_into(log, &(struct plog_want){next, INT64_MAX, 0, true}, &bytes), OK);
+        cr_assert_eq(
+            plog_read_into(log, &(struct plog_want){next, INT64_MAX, 0, .whole_batch = true}, &bytes), OK);
         cr_assert_eq(batch_view(bytes.data, bytes.size, &batch), OK);
         count += (batch.attributes & BATCH_CONTROL) != 0;
     }

@@ -221,7 +221,8 @@ static void check(struct world *world, bool exact)
     for (struct buf bytes = {0}; next < log->end_offset; buf_free(&bytes)) {
         struct record_batch batch;
         struct ended_txn ended;
-        enum err err = plog_read_into(log, &(struct plog_want){next, INT64_MAX, 1, true}, &bytes);
+        enum err err =
+            plog_read_into(log, &(struct plog_want){next, INT64_MAX, 1, .whole_batch = true}, &bytes);
         cr_assert_eq(err, OK, "%s: %s at %lld", where(world), err_text(err), (long long)next);
         cr_assert_eq(batch_view(bytes.data, bytes.size, &batch), OK);
         cr_assert(batch_crc_ok(&batch) && batch.base_offset == next && was_written(world, &batch), "%s",

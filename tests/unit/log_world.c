@@ -201,7 +201,7 @@ void read_committed(struct plog *log, int64_t from, seen_list *seen)
     int64_t limit = stable_offset(log), next = from;
     seen->count = 0;
     while (next < limit) {
-        struct plog_want want = {next, limit, 1000, true};
+        struct plog_want want = {next, limit, 1000, .whole_batch = true};
         struct record_batch batch;
         size_t begun = 0;
         read_piece(log, &want, &bytes, &aborted);

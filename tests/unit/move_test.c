@@ -168,7 +168,8 @@ static int count_key(struct plog *log, char key)
         struct record_iter iter;
         struct record record;
         bytes.size = 0;
-        cr_assert_eq(plog_read_into(log, &(struct plog_want){next, INT64_MAX, 0, true}, &bytes), OK);
+        cr_assert_eq(
+            plog_read_into(log, &(struct plog_want){next, INT64_MAX, 0, .whole_batch = true}, &bytes), OK);
         cr_assert_eq(batch_view(bytes.data, bytes.size, &batch), OK);
         cr_assert_eq(record_iter_init(&iter, &batch, 1000), OK);
         while (record_next(&iter, &record))

@@ -64,7 +64,8 @@ static int64_t first_at(struct plog *log, int64_t offset)
 {
     struct buf bytes = {0};
     struct record_batch batch;
-    cr_assert_eq(plog_read_into(log, &(struct plog_want){offset, INT64_MAX, 1, true}, &bytes), OK);
+    cr_assert_eq(plog_read_into(log, &(struct plog_want){offset, INT64_MAX, 1, .whole_batch = true}, &bytes),
+                 OK);
     int64_t first = -1;
     if (bytes.size) {
         cr_assert_eq(batch_view(bytes.data, bytes.size, &batch), OK);
@@ -87,7 +88,8 @@ Test(plog, finds_every_offset_whichever_way)
             cr_assert_eq(first_at(log, offset), offset / 5 * 5, "round %d", round);
         cr_assert_eq(first_at(log, 1000), -1);
         struct plog_slice slice;
-        cr_assert_eq(plog_read(log, &(struct plog_want){1001, INT64_MAX, 1, true}, &slice), ERR_RANGE);
+        cr_assert_eq(plog_read(log, &(struct plog_want){1001, INT64_MAX, 1, .whole_batch = true}, &slice),
+                     ERR_RANGE);
         if (round == 0)
             cr_assert_eq(plog_save(log), OK);
         plog_close(log);
@@ -125,7 +127,8 @@ Test(plog, damage_is_cut_off_or_told_as_the_checkpoint_has_it)
             cr_assert_eq(open_log(disk, 0, false, &log), OK);
             append(log, 1, 160);
             struct plog_slice slice;
-            cr_assert_eq(plog_read(log, &(struct plog_want){damaged, INT64_MAX, 1, true}, &slice), OK);
+            cr_assert_eq(
+                plog_read(log, &(struct plog_want){damaged, INT64_MAX, 1, .whole_batch = true}, &slice), OK);
             struct segment *segment = log->segments.items[plog_segment_at(log, damaged)];
             disk_file(segment->path)->data[slice.pos + 70] ^= 4;
             file_unref(slice.file);
@@ -347,8 +350,9 @@ Test(plog, a_lost_segment_is_no_shorter_way)
         struct plog_slice slice = {0};
         if (flushed) {
             for (int64_t offset = from; offset < to; offset++)
-                cr_assert_eq(plog_read(log, &(struct plog_want){offset, INT64_MAX, 1, true}, &slice),
-                             ERR_CORRUPT);
+                cr_assert_eq(
+                    plog_read(log, &(struct plog_want){offset, INT64_MAX, 1, .whole_batch = true}, &slice),
+                    ERR_CORRUPT);
             cr_assert_eq(first_at(log, from - 1), from - 5);
             cr_assert_eq(first_at(log, to), to);
         } else {
@@ -511,7 +515,9 @@ Test(plog, a_piece_comes_with_its_own_aborted_transactions)
     for (int64_t offset = 0; offset < log->end_offset; offset += 7) {
         struct plog_slice slice;
         aborted_list aborted = {0};
-        cr_assert_eq(plog_read(log, &(struct plog_want){offset, log->end_offset, 300, true}, &slice), OK);
+        cr_assert_eq(
+            plog_read(log, &(struct plog_want){offset, log->end_offset, 300, .whole_batch = true}, &slice),
+            OK);
         int64_t end = plog_slice_end(log, offset, &slice, log->end_offset);
         cr_assert_eq(plog_aborted(log, offset, end, &aborted), OK);
         cr_assert(aborted.count > 0 && aborted.count < 20);

@@ -1,4 +1,5 @@
 /* scrub_test.c - bits flip on disk: all are found, nobody gets to read them, and a twin's bytes mend them. */
+#include "broker/replica/partition.h"
 #include "storage/cleaner.h"
 #include "storage/scrub.h"
 #include "tests/unit/log_world.h"
@@ -50,7 +51,7 @@ static int64_t read_good(struct plog *log)
     while (next < log->end_offset && !err) {
         struct record_batch batch;
         bytes.size = 0;
-        err = plog_read_into(log, &(struct plog_want){next, INT64_MAX, 500, true}, &bytes);
+        err = plog_read_into(log, &(struct plog_want){next, INT64_MAX, 500, .whole_batch = true}, &bytes);
         for (size_t at = 0; !err && at < bytes.size && !batch_view(bytes.data + at, bytes.size - at, &batch);
              at += (size_t)batch.size) {
             cr_assert(batch_crc_ok(&batch), "a reader got what is rotten, at %lld",
@@ -67,7 +68,8 @@ static enum err mend(struct world *world)
 {
     struct buf bytes = {0};
     const struct rot rot = world->log->rotten.items[0];
-    struct plog_want want = {rot.offset, INT64_MAX, draw(world, 2) ? ALL_BYTES : draw(world, 500), true};
+    struct plog_want want = {rot.offset, INT64_MAX, draw(world, 2) ? ALL_BYTES : draw(world, 500),
+                             .whole_batch = true};
     bool all;
     cr_assert_eq(plog_read_into(world->twin, &want, &bytes), OK);
     enum err err = plog_mend(world->log, &rot, bytes.data, bytes.size, &all);
@@ -115,6 +117,62 @@ Test(scrub, finds_each_flipped_bit_and_mends_it)
         cr_assert_eq(read_good(world.log), world.log->end_offset);
         buf_free(&good);
         buf_free(&now);
+        end_world(&world);
+    }
+}
+
+/* As a follower does who is not in sync, up to the first error. Each batch must be the twin's. */
+static int64_t copy_carefully(struct world *world, int32_t max_bytes)
+{
+    struct buf got = {0}, good = {0};
+    int64_t next = 0;
+    size_t whole = 1;
+    while (next < world->log->end_offset && whole) {
+        struct record_batch batch;
+        got.size = 0;
+        if (plog_read_into(world->log, &(struct plog_want){next, INT64_MAX, max_bytes, true, .careful = true},
+                           &got) ||
+            batches_whole(got.data, got.size, &whole))
+            break;
+        for (size_t at = 0; at < whole && !batch_view(got.data + at, whole - at, &batch);
+             at += (size_t)batch.size) {
+            good.size = 0;
+            cr_assert_eq(plog_read_into(world->twin,
+                                        &(struct plog_want){next, INT64_MAX, 1, .whole_batch = true}, &good),
+                         OK);
+            if (good.size != (size_t)batch.size || memcmp(good.data, batch.data, good.size) != 0)
+                cr_assert_fail("offset %lld of epoch %d was taken for %lld", (long long)batch.base_offset,
+                               batch.leader_epoch, (long long)next);
+            next = batch_next_offset(&batch);
+        }
+    }
+    buf_free(&got);
+    buf_free(&good);
+    return next;
+}
+
+/* Nobody has scrubbed yet. */
+Test(scrub, no_flipped_offset_or_epoch_is_copied)
+{
+    for (uint64_t seed = 0; seed < 3000; seed++) {
+        struct world world;
+        struct buf bytes = {0};
+        struct record_batch batch;
+        begin_world(&world, seed);
+        for (int i = 0; i < 3; i++, world.epoch += 1 + draw(&world, 3))
+            write_some(&world, 1 + draw(&world, 12));
+        int32_t max_bytes = draw(&world, 2) ? 1 : draw(&world, 1000);
+        cr_assert_eq(copy_carefully(&world, max_bytes), world.log->end_offset);
+        struct segment *segment = any_segment(&world);
+        read_file(&world, segment->path, &bytes);
+        size_t pos = 0;
+        while (!batch_view(bytes.data + pos, bytes.size - pos, &batch) &&
+               pos + (size_t)batch.size < bytes.size && draw(&world, 6))
+            pos += (size_t)batch.size;
+        pos += (size_t[]){7, 7, 7, 6, 3, 0, 15}[draw(&world, 7)];
+        write_byte(&world, segment->path, (int64_t)pos, (uint8_t)(bytes.data[pos] ^ (1 << draw(&world, 8))));
+        copy_carefully(&world, max_bytes);
+        buf_free(&bytes);
         end_world(&world);
     }
 }
