@@ -234,6 +234,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
                  has_bug(BUG_CRASH_FORGIVEN);
     struct uuid former = !old ? UUID_ZERO : disks >= DISKS_NEW ? old->directories[0] : old->former;
     bool known = old != NULL, cordoned = known && old->cordoned; /* Fencing it frees `old`. */
+    controller_forget_logs(live);
     if (old && !has_bug(BUG_REGISTERED_OVER))
         controller_fence(controller, request->broker_id, "it was started again");
     *epoch = controller->image->next_offset;
@@ -253,12 +254,13 @@ int16_t controller_register(struct controller *controller, const struct broker_r
                    .fenced = true,
                    .cordoned = cordoned}};
     controller_decide(controller, &record);
-    if (!clean)
-        doubt_replicas(controller, request->broker_id, disks);
     live->heard_ms = now_ms;
     controller_hears(controller, live->id, now_ms);
     live->applied_offset = 0;
     live->wants_shutdown = live->cut_off = false;
+    live->met = true;
+    if (!clean) /* An election that this brings about waits for it. */
+        doubt_replicas(controller, request->broker_id, disks);
     log_event(controller->logger, LOG_INFO, "controller", "registered a broker",
               "broker=%d epoch=%lld known=%d clean=%d", request->broker_id, (long long)*epoch, known, clean);
     return KE_NONE;
@@ -320,9 +322,11 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
                                      : broker->epoch != request->broker_epoch)
         return KE_STALE_BROKER_EPOCH;
     struct live_broker *live = live_broker(controller, id);
-    live->heard_ms = now_ms;
+    live->heard_ms = controller->report_ms = now_ms;
     controller_hears(controller, id, now_ms);
     live->cut_off = false;
+    live->met = true;
+    controller_note_logs(live, request);
     live->applied_offset = request->current_metadata_offset;
     /* Who has not heard yet that others lead would go on as before: it has to know that it was fenced. */
     response->is_caught_up = live->applied_offset >= broker->epoch &&
@@ -343,6 +347,7 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
         each_replica(controller, id, lacks_leader);
         log_event(controller->logger, LOG_INFO, "controller", "a broker is in service", "broker=%d", id);
     }
+    controller_review_logs(controller, live);
     broker = image_broker(controller->image, id);
     response->is_fenced = broker->fenced;
     return KE_NONE;
@@ -366,6 +371,7 @@ int16_t controller_unregister(struct controller *controller, int32_t id)
     controller_fence(controller, id, "it was unregistered");
     controller_decide(controller,
                       &(struct meta_record){.type = META_BROKER_GONE, .broker = {.id = id, .epoch = epoch}});
+    controller_forget_logs(live_broker(controller, id));
     mem_free(map_remove_int(&controller->live, id));
     return KE_NONE;
 }

@@ -33,8 +33,10 @@ void controller_free(struct controller *controller)
     if (!controller)
         return;
     struct live_broker *live;
-    for (size_t at = 0; map_next(&controller->live, &at, &live);)
+    for (size_t at = 0; map_next(&controller->live, &at, &live);) {
+        controller_forget_logs(live);
         mem_free(live);
+    }
     map_free(&controller->live);
     buf_free(&controller->decided.records);
     image_free(controller->image);

@@ -20,6 +20,8 @@
 #include "protocol/kafka_error.h"
 #include "protocol/record_batch.h"
 
+typedef struct broker_heartbeat_request_idle_log idle_log;
+
 /* What is known of a broker beyond its registration; a new controller starts with fresh sessions. */
 struct live_broker {
     int32_t id;
@@ -29,6 +31,11 @@ struct live_broker {
     int64_t fenced_offset;  /* ...and must have to be in service again: the record that says it is not. */
     bool wants_shutdown;
     bool cut_off; /* The connection over which it reported has closed, and no report has come since. */
+    bool met;     /* It has registered with this very controller, or reported to it. */
+    /* In recovery.c: */
+    idle_log *told;  /* By its last report... */
+    struct map logs; /* ...and the same by topic id and index. */
+    bool mute;       /* Its version does not tell of logs. */
     /* In silence.c: */
     int64_t seen_ms;  /* Its last sign of life of any kind. */
     bool asked;       /* Whether it is there, and it has not answered... */
@@ -51,6 +58,7 @@ struct controller {
     unsigned retired_told;       /* A bit for each setting that controller_tell_retired() has named. */
     int64_t balance_ms;          /* When leaders were last balanced. */
     int64_t tokens_ms;           /* When delegation tokens were last looked through. */
+    int64_t report_ms;           /* When any broker reported last. */
     int64_t wall_ms;             /* Stamps the records. */
     struct id_list voters;       /* Nodes of the quorum: they have settings, and need not be brokers. */
     struct allowance {           /* Of whoever asks, in partitions that come or go. */
@@ -129,6 +137,9 @@ bool controller_hand_over(struct controller *controller, struct meta_partition *
 
 /* ---- partitions.c ---- */
 enum election { ELECT_NEEDED, ELECT_PREFERRED, ELECT_UNCLEAN };
+/* Is it in service, with a disk that works and that is not new while others have something? */
+bool controller_is_able(const struct controller *controller, const struct meta_partition *partition,
+                        int32_t id);
 /*
  * Gives `next` a leader and its epochs and decides it, if it differs from what is there. The caller has
  * changed replicas or ISR; everything else follows from them. With a higher leader or partition epoch in
@@ -150,6 +161,17 @@ void controller_assign_dirs(struct controller *controller,
 void controller_elect(struct controller *controller, const struct elect_leaders_request *request,
                       struct arena *arena, struct elect_leaders_response *response);
 void controller_balance(struct controller *controller);
+
+/* ---- recovery.c ---- */
+void controller_note_logs(struct live_broker *live, const struct broker_heartbeat_request *request);
+void controller_forget_logs(struct live_broker *live);
+/* Holds the elections that may have waited for what it has told, or for somebody who has gone since. */
+void controller_review_logs(struct controller *controller, const struct live_broker *live);
+/* Is a replica about to tell how its log ends? */
+bool controller_awaits_logs(const struct controller *controller, const struct meta_partition *partition);
+/* `last` was the last to have everything, and is able to lead. Yields it, unless another one has more. */
+int32_t controller_best_log(const struct controller *controller, const struct meta_partition *partition,
+                            int32_t last);
 
 /* ---- topics.c, placement.c ---- */
 void controller_create_topics(struct controller *controller, const struct create_topics_request *request,

@@ -4,8 +4,8 @@
  * ELECTION. The leader stays if it can. Otherwise the first replica, in the order of the assignment,
  * that is in sync and alive; then an eligible one (KIP-966: it left the in-sync replicas while they were
  * too few to commit anything, so it lacks nothing); then, when nobody is left who could know more, the
- * last one that was, unless its disks are gone. Only an operator's word lets another replica lead, which may
- * lose records, or the only one there is although it is damaged.
+ * last one that was, unless its disks are gone or another log is better (recovery.c). Only an operator's word
+ * lets another replica lead, which may lose records, or the only one there is although it is damaged.
  */
 #include "broker/controller/controller.h"
 
@@ -32,13 +32,18 @@ static bool can_lead(const struct controller *controller, const struct meta_part
     return broker && !broker->fenced && !broker->in_shutdown && !ids_has(&partition->offline, id);
 }
 
+bool controller_is_able(const struct controller *controller, const struct meta_partition *partition,
+                        int32_t id)
+{
+    return can_lead(controller, partition, id) && !has_too_little(controller, partition, id);
+}
+
 static int32_t first_able(const struct controller *controller, const struct meta_partition *partition,
                           const struct id_list *among)
 {
     const struct id_list *replicas = &partition->replicas;
     for (int32_t i = 0; i < replicas->count; i++)
-        if (ids_has(among, replicas->ids[i]) && can_lead(controller, partition, replicas->ids[i]) &&
-            !has_too_little(controller, partition, replicas->ids[i]))
+        if (ids_has(among, replicas->ids[i]) && controller_is_able(controller, partition, replicas->ids[i]))
             return replicas->ids[i];
     return -1;
 }
@@ -89,11 +94,12 @@ static void elect(const struct controller *controller, struct meta_partition *ne
         any = first_able(controller, next, &next->adding);
     int32_t last = last_known(controller, next);
     bool nobody_knows = next->isr.count == 0 && next->eligible.count == 0;
-    if (eligible >= 0 && next->isr.count == 0)
+    if (eligible >= 0 && next->isr.count == 0) {
         lead_alone(next, eligible, false);
-    else if (nobody_knows && last >= 0 && can_lead(controller, next, last))
-        lead_alone(next, last, true);
-    else if ((unclean_ok || how == ELECT_UNCLEAN || has_bug(BUG_ANYBODY_LEADS)) && any >= 0) {
+    } else if (nobody_knows && last >= 0 && can_lead(controller, next, last)) {
+        if (how == ELECT_UNCLEAN || !controller_awaits_logs(controller, next))
+            lead_alone(next, controller_best_log(controller, next, last), true);
+    } else if ((unclean_ok || how == ELECT_UNCLEAN || has_bug(BUG_ANYBODY_LEADS)) && any >= 0) {
         next->eligible.count = 0;
         lead_alone(next, any, true);
     } else if (how == ELECT_UNCLEAN && next->damaged && image_broker_alive(controller->image, preferred)) {

@@ -108,6 +108,12 @@ static inline bool meta_counts_on(const struct meta_partition *partition, int32_
            ids_has(&partition->last_eligible, id);
 }
 
+/* Has it no leader, and may the next one have to be found by comparing logs? */
+static inline bool meta_needs_logs(const struct meta_partition *partition)
+{
+    return partition->leader < 0 && partition->last_eligible.count > 0;
+}
+
 /* A delegation token: who has it can do what its owner can. Users are named without a type. */
 struct meta_token {
     struct str id, owner, requester;

@@ -151,9 +151,42 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
     } else {
         begin_service(node);
     }
-    again_in(node, node->cordons_untold          ? 0
+    bool untold = node->cordons_untold || (node->replicas.logs_untold && node->state == NODE_RUNNING);
+    again_in(node, untold                        ? 0
                    : node->state == NODE_RUNNING ? config_int(node->config, "broker.heartbeat.interval.ms")
                                                  : SOON_MS);
+}
+
+static bool is_idle(const struct partition *partition)
+{
+    return partition->log && meta_needs_logs(&partition->state);
+}
+
+static idle_log describe_log(const struct partition *partition)
+{
+    const struct plog *log = partition->log;
+    int64_t watermark = partition->isr.high_watermark, old = partition->old_watermark;
+    return (idle_log){.topic_id = partition->topic_id,
+                      .partition_index = partition->index,
+                      .leader_epoch = partition->state.leader_epoch,
+                      .last_epoch = epochs_at(&log->epochs, log->end_offset - 1),
+                      .end_offset = log->end_offset,
+                      .high_watermark = watermark > old ? watermark : old};
+}
+
+/* For controller/recovery.c. In every report, since a new controller knows nothing of the earlier ones. */
+static void tell_logs(struct node *node, struct arena *arena, struct broker_heartbeat_request *request)
+{
+    const struct partition *partition;
+    size_t count = 0;
+    for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);)
+        count += is_idle(partition);
+    request->idle_logs.items = arena_alloc(arena, count * sizeof(idle_log));
+    request->idle_logs.count = 0;
+    for (size_t at = 0; count && map_next(&node->replicas.partitions, &at, &partition);)
+        if (is_idle(partition))
+            request->idle_logs.items[request->idle_logs.count++] = describe_log(partition);
+    node->replicas.logs_untold = false;
 }
 
 static void report(struct node *node)
@@ -173,6 +206,7 @@ static void report(struct node *node)
                 request->cordoned_log_dirs.items[request->cordoned_log_dirs.count++] =
                     node->dirs.items[i]->id;
     }
+    tell_logs(node, &arena, request);
     node->cordons_untold = false;
     node->reporting = true;
     channel_call(node,
@@ -252,8 +286,9 @@ void lifecycle_applied(struct node *node)
     /* The controller took it for dead. The sooner he hears that it is not, the better. */
     bool mistaken = node->state == NODE_RUNNING && !node->reporting && self && self->fenced &&
                     self->epoch == node->broker_epoch;
+    bool asked = node->state == NODE_RUNNING && !node->reporting && node->replicas.logs_untold;
     bool waiting = (node->state == NODE_STARTING && !node->registering && node->image->cluster_id) ||
-                   (node->state == NODE_FENCED && !node->published) || mistaken;
+                   (node->state == NODE_FENCED && !node->published) || mistaken || asked;
     if (node->roles.broker && waiting)
         again_in(node, 0);
 }

@@ -79,7 +79,9 @@ struct opened_log replica_open_log(const struct log_dir *dir, const char *name, 
     }
     int64_t compacted = log_dir_offset(dir, CHECKPOINT_CLEANER, name, 0);
     log->clean_offset = compacted <= log->end_offset ? compacted : 0;
-    return (struct opened_log){.log = log, .watermark = watermark};
+    return (struct opened_log){.log = log,
+                               .watermark = watermark,
+                               .old_watermark = log_dir_offset(dir, CHECKPOINT_WATERMARK, name, 0)};
 }
 
 enum err partition_take_log(struct partition *partition, struct opened_log opened)
@@ -93,6 +95,7 @@ enum err partition_take_log(struct partition *partition, struct opened_log opene
     }
     partition->log->logger = partition->replicas->logger;
     partition->isr.high_watermark = opened.watermark;
+    partition->old_watermark = opened.old_watermark;
     partition->flushed_end = partition->log->recovery_point;
     return OK;
 }

@@ -168,6 +168,7 @@ void replicas_update(struct replicas *replicas, const struct meta_partition *sta
     replicas->offline_changed |= ids_has(&state->offline, replicas->node_id) != !partition->log ||
                                  state->damaged != partition_is_unreadable(partition) ||
                                  (!partition->log && state->leader == replicas->node_id);
+    replicas->logs_untold |= !known && meta_needs_logs(state);
     if (!same_leader)
         partition_tell_role(partition);
 }

@@ -79,6 +79,7 @@ struct replicas {
     bool wall_compared;   /* With that of the controller. */
     bool settled;         /* The metadata of the time before this start has been gone through... */
     bool offline_changed; /* ...and says something else about which replicas can be used. */
+    bool logs_untold;     /* The controller wants to know how a log ends: meta_needs_logs(). */
     void *owner;
     /* A partition became a follower of someone, or stopped being one. */
     void (*on_role)(struct replicas *replicas, struct partition *partition);
@@ -185,8 +186,8 @@ void scrubbing_leave(struct partition *partition);
 struct partition *partition_add(struct replicas *replicas, struct log_dir *dir, struct str topic,
                                 struct uuid topic_id, int32_t index); /* Without a log. */
 struct opened_log {
-    struct plog *log; /* NULL: see `err`. */
-    int64_t watermark;
+    struct plog *log;                 /* NULL: see `err`. */
+    int64_t watermark, old_watermark; /* As in struct partition. */
     enum err err;
 };
 /* The log in `dir` that is called TOPIC-NUMBER; `clean`: as in struct plog_how. On any thread, while the

@@ -204,6 +204,12 @@ static void do_mischief(struct world *world)
         ghost_intrude(world, find_leader(world));
         get_well(world);
     }
+    if (world_draw(world, 3) == 0) {
+        get_well(world);
+        spoil_directory(world, machine);
+        world_run(world, world->now_us + STEP_US);
+        get_well(world);
+    }
 }
 
 struct result {

@@ -209,3 +209,23 @@ bool spoil_flushed(struct world *world, struct machine *machine)
     }
     return false;
 }
+
+void spoil_directory(struct world *world, struct machine *machine)
+{
+    const struct map *partitions = &broker_node(machine)->replicas.partitions;
+    const struct partition *partition = NULL;
+    char name[PARTITION_NAME];
+    if (world->plan.min_isr < 2 || world->plan.faults[FAULT_ROT] || partitions->count == 0)
+        return;
+    size_t at = 0;
+    for (uint64_t left = 1 + world_draw(world, partitions->count); left > 0; left--)
+        map_next(partitions, &at, &partition);
+    if (partition->isr.min < 2 || partition->state.isr.count < 2)
+        return;
+    struct inode *dir = (struct inode *)(uintptr_t)sim_disk_find(&machine->disk, partition->dir->path);
+    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    world_say(world, "--- all nodes are killed, and %s loses %s", machine->host, name);
+    for (int i = 1; i <= world->plan.nodes; i++)
+        process_kill(&world->machines[i]);
+    remove_file(dir, str_of(name));
+}

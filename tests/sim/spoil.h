@@ -1,8 +1,8 @@
 /*
  * spoil.h - files that go bad while their node is down.
  *
- * Both are done to a cluster that is well, and it has to become so again. What the next process makes of its
- * logs is for platter.h to judge.
+ * All this is done to a cluster that is well, and it has to become so again. What the next process makes of
+ * its logs is for platter.h to judge.
  */
 #ifndef TESTS_SIM_SPOIL_H
 #define TESTS_SIM_SPOIL_H
@@ -17,5 +17,8 @@ void spoil_derived(struct world *world, struct machine *machine);
 /* S4: it is killed, and a bit flips below a recovery point. false: there is no such place, or no other copy.
  */
 bool spoil_flushed(struct world *world, struct machine *machine);
+/* P3: all are killed, and it loses the directory of a replica. Whoever is back last, it must not lead that.
+ */
+void spoil_directory(struct world *world, struct machine *machine);
 
 #endif

@@ -30,16 +30,29 @@ void cluster_start(int32_t id, const char *rack, int64_t previous_epoch)
     cr_assert_eq(epoch, cluster_epoch(id));
 }
 
-struct broker_heartbeat_response cluster_beat(int32_t id, bool want_shut_down)
+static struct broker_heartbeat_response beat(int32_t id, bool want_shut_down, idle_log *log)
 {
     struct broker_heartbeat_request request = {.broker_id = id,
                                                .broker_epoch = cluster_epoch(id),
                                                .current_metadata_offset =
                                                    cluster.controller->image->next_offset,
-                                               .want_shut_down = want_shut_down};
+                                               .want_shut_down = want_shut_down,
+                                               .idle_logs = {log, log ? 1 : -1}};
     struct broker_heartbeat_response response = {0};
     cr_assert_eq(controller_heartbeat(cluster.controller, &request, cluster.now_ms, &response), KE_NONE);
     return response;
+}
+
+struct broker_heartbeat_response cluster_beat(int32_t id, bool want_shut_down)
+{
+    return beat(id, want_shut_down, NULL);
+}
+
+void cluster_tell_log(int32_t id, idle_log log)
+{
+    log.topic_id = cluster_partition(log.partition_index)->topic_id;
+    log.leader_epoch += cluster_partition(log.partition_index)->leader_epoch;
+    beat(id, false, &log);
 }
 
 void cluster_begin(int32_t count, const char *const *racks)

@@ -25,6 +25,9 @@ void cluster_end(void);
 /* A process starts under this id, and stays fenced until it beats. */
 void cluster_start(int32_t id, const char *rack, int64_t previous_epoch);
 struct broker_heartbeat_response cluster_beat(int32_t id, bool want_shut_down);
+/* A beat that tells of a log of "t", which the other one does not. Its leader epoch counts from the present
+ * one. */
+void cluster_tell_log(int32_t id, idle_log log);
 int64_t cluster_epoch(int32_t id);
 
 struct create_topics_response_topic cluster_create(struct create_topics_request_topic topic);

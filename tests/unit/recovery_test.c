@@ -1,0 +1,121 @@
+/* recovery_test.c - after a crash of all, the best log leads; and for whom that election waits. */
+#include "tests/unit/cluster.h"
+
+#include <criterion/criterion.h>
+
+static const idle_log whole = {.last_epoch = 1, .end_offset = 200},
+                      old = {.last_epoch = 1, .end_offset = 100};
+
+/* They register in the order of their ids. The first is in service, and the others are on their way. */
+static void crash_all(const char *min_isr, idle_log first)
+{
+    cluster_begin(3, NULL);
+    cluster_create_t(1, 3);
+    cr_assert_eq(cluster_config(RESOURCE_TOPIC, "t", "min.insync.replicas", CONFIG_SET, min_isr), KE_NONE);
+    for (int32_t id = 1; id <= 3; id++)
+        cluster_start(id, NULL, -1);
+    for (int32_t id = 1; id <= 3; id++) /* Each start has taken a session. */
+        controller_keeps_waiting(cluster.controller, id, false, cluster.now_ms);
+    cluster_tell_log(1, first);
+}
+
+static int32_t leader(void)
+{
+    return cluster_partition(0)->leader;
+}
+
+static int32_t winner(const char *min_isr, idle_log first, idle_log second, idle_log last)
+{
+    crash_all(min_isr, first);
+    cluster_tell_log(3, last);
+    cr_assert_eq(leader(), -1, "the second is on its way");
+    cluster_tell_log(2, second);
+    int32_t id = leader();
+    cr_assert(cluster_partition(0)->recovering);
+    cluster_end();
+    cluster = (struct cluster){0};
+    return id;
+}
+
+Test(recovery, prefers_the_better_log_to_the_last_broker)
+{
+    const idle_log none = {.last_epoch = -1}, diverged = {.last_epoch = 0, .end_offset = 300};
+    cr_expect_eq(winner("2", whole, whole, whole), 3);
+    cr_expect_eq(winner("2", whole, whole, old), 2);
+    cr_expect_eq(winner("2", whole, whole, none), 2);
+    cr_expect_eq(winner("2", whole, whole, diverged), 2);
+    cr_expect_eq(winner("2", whole, old, whole), 3);
+}
+
+Test(recovery, takes_a_log_for_whole_whose_records_are_deleted)
+{
+    const idle_log deleted = {.last_epoch = -1, .end_offset = 200};
+    cr_expect_eq(winner("2", old, old, deleted), 3);
+    cr_expect_eq(winner("2", old, deleted, old), 2);
+}
+
+Test(recovery, wants_a_proof_from_who_was_out_of_sync)
+{
+    const idle_log astray = {.last_epoch = 2, .end_offset = 101, .high_watermark = 100};
+    const idle_log witness = {.last_epoch = 1, .end_offset = 150, .high_watermark = 150};
+    cr_expect_eq(winner("1", astray, old, whole), 3);
+    cr_expect_eq(winner("1", whole, witness, old), 1);
+}
+
+Test(recovery, does_not_believe_what_was_told_in_another_epoch)
+{
+    crash_all("2", whole);
+    cluster_tell_log(2, (idle_log){.leader_epoch = -1});
+    cluster_tell_log(3, old);
+    cr_expect_eq(leader(), -1);
+    cluster_tell_log(2, whole);
+    cr_expect_eq(leader(), 2);
+    cluster_end();
+}
+
+Test(recovery, waits_a_session_for_who_has_registered)
+{
+    crash_all("2", whole);
+    cluster.now_ms += cluster.controller->session_ms - 1;
+    cluster_tell_log(3, whole);
+    cr_expect_eq(leader(), -1);
+    cluster.now_ms++;
+    cluster_tell_log(3, whole);
+    cr_expect_eq(leader(), 3);
+    cluster_end();
+}
+
+Test(recovery, does_not_wait_for_who_has_ended_again)
+{
+    crash_all("2", whole);
+    cluster_tell_log(2, whole);
+    controller_cut_off(cluster.controller, 2);
+    controller_fence(cluster.controller, 2, "its process has ended");
+    cluster_tell_log(3, old);
+    cr_expect_eq(leader(), 3);
+    cluster_end();
+}
+
+Test(recovery, does_not_wait_for_an_older_version)
+{
+    crash_all("2", whole);
+    cluster_beat(2, false);
+    cluster_tell_log(3, whole);
+    cr_expect_eq(leader(), 3);
+    cluster_end();
+}
+
+Test(recovery, goes_on_under_the_next_controller)
+{
+    crash_all("2", whole);
+    struct controller *before = cluster.controller;
+    cluster.controller =
+        controller_new(before->image, &cluster.config, 0, &cluster.logger, 1, cluster.now_ms);
+    controller_free(before);
+    cluster_tell_log(3, old);
+    cluster_tell_log(1, whole);
+    cr_expect_eq(leader(), -1);
+    cluster_tell_log(2, whole);
+    cr_expect_eq(leader(), 2);
+    cluster_end();
+}
