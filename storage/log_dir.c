@@ -94,39 +94,29 @@ static enum err read_meta(struct log_dir *dir, int32_t node_id, struct uuid new_
     return err;
 }
 
-/* One line: topic, partition and offset. It must be whole, or its last number may lack digits. NULL: it is
- * not. */
-static const char *read_line(const char *at, char name[300], long long *offset)
-{
-    char *rest, *end;
-    size_t size = strcspn(at, " \n");
-    if (size == 0 || size > 255 || at[size] != ' ')
-        return NULL;
-    long partition = strtol(at + size, &rest, 10);
-    *offset = strtoll(rest, &end, 10);
-    if (rest == at + size || end == rest || *end != '\n' || *offset < 0 || *offset == INT64_MAX)
-        return NULL;
-    snprintf(name, 300, "%.*s-%ld", (int)size, at, partition);
-    return end + 1;
-}
-
 /* One that is there and cannot be read is not taken for none: a log could begin with records that were
  * deleted. */
 static enum err read_checkpoint(struct log_dir *dir, enum checkpoint which)
 {
-    char path[SEGMENT_PATH_MAX], name[300];
+    char path[SEGMENT_PATH_MAX];
     path_in(dir, checkpoint_names[which], path);
     struct buf text = {0};
     enum err err = plog_read_file(dir->disk, path, &text);
     buf_put_u8(&text, 0);
-    const char *at = err ? "" : (char *)text.data;
-    for (int line = 0; line < 2 && at; line++) { /* The version, and how many there are. */
-        at = strchr(at, '\n');
-        at = at ? at + 1 : NULL;
+    enum checkpoint_health health =
+        err ? CHECKPOINT_GOOD : checkpoint_text_read((char *)text.data, text.size - 1, &dir->offsets[which]);
+    /* When Kafka cuts a log it lowers a line of this one and keeps the rest, so the copy may be out of date.
+     * To forget it costs a compaction. */
+    if (health == CHECKPOINT_MENDED && which == CHECKPOINT_CLEANER) {
+        map_free(&dir->offsets[which]);
+        health = CHECKPOINT_LOST;
     }
-    long long offset;
-    while (at && (at = read_line(at, name, &offset)))
-        map_put_str(&dir->offsets[which], str_of(name), (void *)(intptr_t)(offset + 1));
+    if (health == CHECKPOINT_MENDED)
+        log_event(dir->logger, LOG_WARN, "storage", "a checkpoint is damaged; the copy in it is good",
+                  "file=%s", path);
+    if (health == CHECKPOINT_LOST)
+        log_event(dir->logger, LOG_ERROR, "storage", "a checkpoint is damaged, and counts as missing",
+                  "file=%s", path);
     buf_free(&text);
     return err == ERR_MISSING ? OK : err;
 }
@@ -254,14 +244,6 @@ void log_dir_forget(struct log_dir *dir, const char *partition)
         map_remove_str(&dir->offsets[i], str_of(partition));
 }
 
-void log_dir_checkpoint_text(const struct checkpoint_entry *entries, size_t count, struct buf *text)
-{
-    buf_printf(text, "0\n%zu\n", count);
-    for (size_t i = 0; i < count; i++)
-        buf_printf(text, "%s %d %lld\n", entries[i].topic, entries[i].partition,
-                   (long long)entries[i].offset);
-}
-
 static void prepared_path(const struct log_dir *dir, enum checkpoint which, char path[SEGMENT_PATH_MAX])
 {
     char name[64];
@@ -308,7 +290,7 @@ enum err log_dir_checkpoint(struct log_dir *dir, enum checkpoint which,
     char path[SEGMENT_PATH_MAX];
     path_in(dir, checkpoint_names[which], path);
     struct buf text = {0};
-    log_dir_checkpoint_text(entries, count, &text);
+    checkpoint_text_put(entries, count, &text);
     enum err err = sync ? plog_write_safely(dir->disk, path, text.data, text.size)
                         : plog_write_file(dir->disk, path, text.data, text.size, NULL);
     buf_free(&text);

@@ -17,6 +17,7 @@
 #include "common/map.h"
 #include "common/uuid.h"
 #include "common/vec.h"
+#include "storage/checkpoint_text.h"
 
 enum checkpoint {
     CHECKPOINT_RECOVERY,
@@ -62,18 +63,12 @@ int64_t log_dir_offset(const struct log_dir *dir, enum checkpoint which, const c
 void log_dir_forget(struct log_dir *dir,
                     const char *partition); /* What was checkpointed is not about its next log. */
 
-struct checkpoint_entry {
-    const char *topic;
-    int32_t partition;
-    int64_t offset;
-};
 NODISCARD enum err log_dir_checkpoint(struct log_dir *dir, enum checkpoint which,
                                       const struct checkpoint_entry *entries, size_t count, bool sync);
 /*
  * The same with sync in two steps: the first one takes long and can be done by any thread. Until the second
- * one the last checkpoint holds, on the platter as well.
+ * one the last checkpoint holds, on the platter as well. `text` is by checkpoint_text_put().
  */
-void log_dir_checkpoint_text(const struct checkpoint_entry *entries, size_t count, struct buf *text);
 NODISCARD enum err log_dir_prepare_checkpoint(const struct log_dir *dir, enum checkpoint which,
                                               const struct buf *text);
 NODISCARD enum err log_dir_adopt_checkpoint(struct log_dir *dir, enum checkpoint which);

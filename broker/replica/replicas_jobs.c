@@ -300,7 +300,7 @@ static void prepare_recovery_points(struct replicas *replicas)
         preparing->dir = dir;
         preparing->checkpoints = replicas->checkpoints;
         take_entries(replicas, dir, CHECKPOINT_RECOVERY, &entries);
-        log_dir_checkpoint_text(entries.items, entries.count, &preparing->text);
+        checkpoint_text_put(entries.items, entries.count, &preparing->text);
         dir->preparing = true;
         replicas->env->ops->submit(replicas->env, &preparing->job);
     }

@@ -157,6 +157,25 @@ def test_records_are_deleted_on_all_replicas_or_not_yet(clusters):
     assert read_all(cluster, "t")[0] == [(100, b"new")]
 
 
+def test_a_wrong_digit_in_a_checkpoint_neither_deletes_records_nor_brings_any_back(cluster):
+    cluster.create("t")
+    writer = Writer(cluster, "t")
+    for i in range(100):
+        writer.write("%d" % i)
+    kept = [(offset, value) for _, offset, value in writer.finish()][30:]
+    assert delete_records(cluster.leader("t"), "t", 30) == (0, 30)
+    for node in cluster.nodes.values():
+        node.stop()
+    for node in cluster.nodes.values():  # Whoever will lead.
+        with open(os.path.join(node.disks[0], "log-start-offset-checkpoint"), "r+") as file:
+            file.seek(file.read().index("\nt 0 30\n"))
+            file.write("\nt 0 70\n")
+        node.start()
+    cluster.wait_ready()
+    assert read_all(cluster, "t")[0] == kept
+    assert all("a checkpoint is damaged" in node.log() for node in cluster.nodes.values())
+
+
 def test_old_records_go_everywhere_by_time_and_by_size(clusters):
     cluster = clusters(log_retention_check_interval_ms=100)
     cluster.create("by-time", retention_ms=3600000)

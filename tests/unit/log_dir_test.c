@@ -3,6 +3,7 @@
 #include "tests/unit/disk.h"
 
 #include <criterion/criterion.h>
+#include <stdlib.h>
 
 static const struct logger quiet;
 static const struct uuid fresh = {{7}};
@@ -88,6 +89,100 @@ Test(log_dir, half_a_line_of_a_checkpoint_is_none)
         log_dir_close(dir);
         disk_end();
     }
+}
+
+static const char *const checkpoints[CHECKPOINT_COUNT] = {
+    "/d/recovery-point-offset-checkpoint", "/d/log-start-offset-checkpoint",
+    "/d/replication-offset-checkpoint", "/d/cleaner-offset-checkpoint"};
+
+/* To be freed. */
+static char *written(struct disk *disk, enum checkpoint which)
+{
+    static const struct checkpoint_entry entries[] = {{"t", 0, 30}, {"t", 1, 0}, {"crc32c", 12, 1717}};
+    struct log_dir *dir = open_dir(disk);
+    cr_assert_eq(log_dir_checkpoint(dir, which, entries, countof(entries), false), OK);
+    log_dir_close(dir);
+    const struct buf *file = disk_file(checkpoints[which]);
+    return mem_copy_text((const char *)file->data, file->size);
+}
+
+static bool is_as_written(const struct log_dir *dir, enum checkpoint which)
+{
+    bool has_zero = log_dir_offset(dir, which, "t-1", -1) == 0;
+    return log_dir_offset(dir, which, "t-0", 0) == 30 && log_dir_offset(dir, which, "crc32c-12", 0) == 1717 &&
+           dir->offsets[which].count == 2u + has_zero;
+}
+
+Test(log_dir, no_flipped_bit_changes_a_checkpoint)
+{
+    for (enum checkpoint which = 0; which < CHECKPOINT_COUNT; which++) {
+        struct disk *disk = disk_begin(1);
+        char *text = written(disk, which);
+        for (size_t bit = 0; bit < 8 * strlen(text); bit++) {
+            struct file *file;
+            char wrong = (char)(text[bit / 8] ^ 1 << bit % 8);
+            put(disk, checkpoints[which], text);
+            cr_assert_eq(disk->ops->open(disk, checkpoints[which], 0, &file), OK);
+            cr_assert_eq(file->ops->write(file, (int64_t)(bit / 8), &wrong, 1), OK);
+            file_unref(file);
+            struct log_dir *dir = open_dir(disk);
+            bool compacts_again = which == CHECKPOINT_CLEANER && dir->offsets[which].count == 0;
+            cr_assert(is_as_written(dir, which) || compacts_again, "bit %zu of %s", bit, text);
+            log_dir_close(dir);
+        }
+        mem_free(text);
+        disk_end();
+    }
+}
+
+Test(log_dir, a_checkpoint_that_is_wrong_twice_is_none)
+{
+    struct disk *disk = disk_begin(1);
+    char *text = written(disk, CHECKPOINT_START);
+    for (char *at = text; (at = strstr(at, "t 0 30"));)
+        at[4] = '7';
+    put(disk, checkpoints[CHECKPOINT_START], text);
+    struct log_dir *dir = open_dir(disk);
+    cr_expect_eq(log_dir_offset(dir, CHECKPOINT_START, "t-0", -1), -1);
+    log_dir_close(dir);
+    mem_free(text);
+    disk_end();
+}
+
+Test(log_dir, how_far_kafka_has_compacted_is_not_raised_by_our_copy)
+{
+    struct disk *disk = disk_begin(1);
+    char *text = written(disk, CHECKPOINT_CLEANER);
+    strstr(text, "t 0 30")[4] = '1';
+    put(disk, checkpoints[CHECKPOINT_CLEANER], text);
+    struct log_dir *dir = open_dir(disk);
+    cr_expect_leq(log_dir_offset(dir, CHECKPOINT_CLEANER, "t-0", 0), 10);
+    log_dir_close(dir);
+    mem_free(text);
+    disk_end();
+}
+
+/* It gives up a directory unless each line is a word, an int32 and an int64, and their number is right. */
+Test(log_dir, kafka_can_read_a_checkpoint_and_write_the_next)
+{
+    struct disk *disk = disk_begin(1);
+    char *text = written(disk, CHECKPOINT_START), *at;
+    cr_assert_eq(strncmp(text, "0\n", 2), 0);
+    long count = strtol(text + 2, &at, 10);
+    for (; count > 0; count--) {
+        cr_assert_eq(*at, '\n');
+        at += 1 + strcspn(at + 1, " \n");
+        long long partition = strtoll(at, &at, 10);
+        cr_assert(*at == ' ' && partition >= 0 && partition <= INT32_MAX);
+        cr_assert_neq(strtoll(at, &at, 10), INT64_MAX);
+    }
+    cr_assert_str_eq(at, "\n");
+    put(disk, checkpoints[CHECKPOINT_START], "0\n1\nt 0 70\n");
+    struct log_dir *dir = open_dir(disk);
+    cr_expect_eq(log_dir_offset(dir, CHECKPOINT_START, "t-0", -1), 70);
+    log_dir_close(dir);
+    mem_free(text);
+    disk_end();
 }
 
 Test(log_dir, an_end_in_order_counts_once)
