@@ -49,7 +49,7 @@ struct raft_voter *raft_voter_of(struct raft *raft, int32_t id)
 
 bool raft_has_forgotten(const struct raft *raft)
 {
-    return raft->durable.lost_records && !has_bug(BUG_FORGETFUL_VOTE);
+    return raft->durable.lost_vote || (raft->durable.lost_records && !has_bug(BUG_FORGETFUL_VOTE));
 }
 
 bool raft_is_voter(const struct raft *raft)

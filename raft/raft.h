@@ -48,6 +48,8 @@ struct raft_voter {
     bool granted, refused;
     /* While forming: heard, and as empty as this node. */
     bool ready;
+    /* While this node has lost its vote: it has told its epoch. */
+    bool recalled;
 };
 
 enum raft_message_type { RAFT_VOTE, RAFT_BEGIN, RAFT_END };
@@ -70,6 +72,7 @@ struct raft_durable {
     struct uuid voted_directory;
     bool lost_disk;    /* The quorum knows this voter by another directory. */
     bool lost_records; /* It lacks some that it may have confirmed, see raft_on_caught_up(). */
+    bool lost_vote;    /* It does not know which epochs it has seen, or how it voted: see recall.c. */
 };
 
 /* The log as it stands now, owned by the caller. */
@@ -111,6 +114,7 @@ struct raft {
     int32_t failed_elections;
     int32_t yielded_epoch; /* The last one in which it has let another ask first. */
     int64_t forming_ms;    /* Since when this node is looking for the others. */
+    int64_t recall_ms;     /* When to ask the others for their epochs again. */
     /* The last set of voters is without this node, and may not be committed: the one before may need it yet.
      */
     bool leaving;
@@ -197,6 +201,10 @@ void raft_on_fetched(struct raft *raft, int64_t now_ms, int32_t leader_id, int64
  * committed.
  */
 void raft_on_caught_up(struct raft *raft);
+/* In each turn. true: this node had lost its vote, and has it again from now on. */
+bool raft_recall(struct raft *raft, int64_t now_ms);
+/* A voter has answered this process, and raft_on_epoch() has been told its epoch. */
+void raft_on_recalled(struct raft *raft, int32_t from);
 /* This node's log is on disk up to `offset`. */
 void raft_on_flushed(struct raft *raft, int64_t offset);
 
@@ -208,7 +216,7 @@ int32_t raft_last_epoch(const struct raft *raft);  /* Of the record before that;
 
 /* ---- inside raft/ ---- */
 
-bool raft_has_forgotten(const struct raft *raft); /* What it has confirmed: it votes for nobody. */
+bool raft_has_forgotten(const struct raft *raft); /* What it has promised: it votes for nobody. */
 void raft_become(struct raft *raft, enum raft_role role, int32_t epoch, int32_t leader_id, int64_t now_ms);
 void raft_campaign(struct raft *raft, int64_t now_ms, bool pre_vote);
 void raft_send(struct raft *raft, const struct raft_voter *to, enum raft_message_type type, bool pre_vote);

@@ -398,6 +398,12 @@ static const char *why_lost(const struct quorum *quorum)
     if (node->roles.controller && !quorum->raft.voters.count && !node->replicas.partitions.count)
         return "no leader of the metadata quorum is known; a new one needs controller.quorum.voters, or "
                "`kafka-storage format` with --standalone or --initial-controllers";
+    if (quorum->raft.durable.lost_vote)
+        return "no leader of the metadata quorum is known, and this node has no vote before it has heard all "
+               "other voters. If one is gone for good and the rest are too few: stop this controller and the "
+               "other one with the longest log, put a copy of its " METADATA_TOPIC
+               "-0 in the place of the one "
+               "here, and start both";
     if (node->roles.controller && quorum->raft.durable.lost_records)
         return "no leader of the metadata quorum is known, and this node has no vote before it has heard "
                "one. "
@@ -438,6 +444,9 @@ void quorum_settle(struct quorum *quorum)
     quorum_scrub_settle(quorum);
     note_role(quorum);
     begin_epoch(quorum);
+    if (raft_recall(raft, env_now(quorum->node->env)))
+        log_event(&quorum->node->logger, LOG_INFO, "raft",
+                  "has heard all other voters, and has its vote again", "epoch=%d", raft->durable.epoch);
     if (!quorum_keeps_its_word(quorum))
         return;
     node_note_vote(quorum->node);

@@ -187,8 +187,8 @@ NODISCARD enum err quorum_save_state(struct quorum *quorum);
  * Who leads lets others do it meanwhile.
  */
 bool quorum_keeps_its_word(struct quorum *quorum);
-/* ERR_MISSING: this directory has never been part of a quorum. ERR_CORRUPT: nobody knows what it has
- * promised. */
+/* ERR_MISSING: this directory has never been part of a quorum, or the file is lost. ERR_CORRUPT: nobody knows
+ * what it has promised. */
 NODISCARD enum err quorum_load_state(struct quorum *quorum, struct raft_durable *durable);
 /* The log in `dir` is on the platter up to `offset`. On any thread. */
 void quorum_note_flushed(struct disk *disk, const char *dir, int64_t offset);

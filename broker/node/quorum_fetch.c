@@ -334,7 +334,9 @@ void quorum_fetch_next(struct quorum *quorum)
     request->topics.items[0].topic_id = METADATA_TOPIC_ID;
     wire_array(&arena, &request->topics.items[0].partitions, fetch_request_partition, 1);
     struct fetch_request_partition *partition = &request->topics.items[0].partitions.items[0];
-    partition->current_leader_epoch = quorum->raft.role == RAFT_FOLLOWER ? quorum->raft.durable.epoch : -1;
+    /* Without an epoch it gets records and confirms none: it may have promised a later leader not to. */
+    bool confirms = quorum->raft.role == RAFT_FOLLOWER && !quorum->raft.durable.lost_vote;
+    partition->current_leader_epoch = confirms ? quorum->raft.durable.epoch : -1;
     partition->fetch_offset = quorum->log->end_offset;
     partition->last_fetched_epoch = raft_last_epoch(&quorum->raft);
     partition->log_start_offset = quorum->log->start_offset;

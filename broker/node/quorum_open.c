@@ -337,6 +337,14 @@ static enum err read_all(struct quorum *quorum, struct raft_durable *durable, bo
     /* Somebody has removed all of it. Who counts on this directory must not get the vote of an empty one. */
     if (!err && votes && !*formed && quorum->node->metadata_dir->of_voter && quorum->log->end_offset == 0)
         return ERR_MISSING;
+    /* No record comes before its epoch is written down, here or in Kafka: so there was such a file. */
+    if (!err && votes && !*formed && quorum->log->end_offset > 0)
+        *formed = durable->lost_vote = true;
+    if (durable->lost_vote)
+        log_event(&quorum->node->logger, LOG_WARN, "raft",
+                  "this controller has lost its quorum-state, and has no vote until it has heard all other "
+                  "voters; `cairn quorum remove` takes out one that is gone for good",
+                  "dir=%s", quorum->dir);
     if (err != ERR_CORRUPT || !may_start_over)
         return err;
     err = start_over(quorum, durable);

@@ -50,6 +50,7 @@ static void on_vote_reply(void *context, enum err err, void *response, struct ar
         const struct vote_response_partition *partition = &vote->topics.items[0].partitions.items[0];
         bool mistaken = has_bug(BUG_MESSENGER_LEADS) && partition->leader_id >= 0;
         raft_on_epoch(raft, now, partition->leader_epoch, mistaken ? sent->message.to : partition->leader_id);
+        raft_on_recalled(raft, sent->message.to);
         granted = partition->vote_granted;
     }
     raft_on_vote_reply(raft, now, sent->message.to, sent->message.epoch, granted, sent->message.pre_vote);

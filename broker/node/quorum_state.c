@@ -33,10 +33,10 @@ enum err quorum_save_state(struct quorum *quorum)
     struct buf text = {0};
     buf_printf(&text,
                "{\"leaderId\":%d,\"leaderEpoch\":%d,\"votedId\":%d,\"votedDirectoryId\":\"%s\","
-               "\"lostDisk\":%d,\"lostRecords\":%d,\"flushed\":%lld,\"voters\":[",
+               "\"lostDisk\":%d,\"lostRecords\":%d,\"lostVote\":%d,\"flushed\":%lld,\"voters\":[",
                raft->durable.leader_id, raft->durable.epoch, raft->durable.voted_id,
                uuid_print(raft->durable.voted_directory, id), raft->durable.lost_disk,
-               raft->durable.lost_records, (long long)raft->flushed_offset);
+               raft->durable.lost_records, raft->durable.lost_vote, (long long)raft->flushed_offset);
     for (size_t i = 0; i < raft->voters.count; i++)
         buf_printf(&text, "%s{\"id\":%d,\"directory\":\"%s\"}", i ? "," : "", raft->voters.items[i].id,
                    uuid_print(raft->voters.items[i].directory, id));
@@ -117,6 +117,7 @@ static enum err read_state(struct quorum *quorum, const char *text, struct raft_
                                      .voted_directory = read_id(field(text, "\"votedDirectoryId\":\""))};
     durable->lost_disk = read_number(field(text, "\"lostDisk\":"), 0, 1, &lost) && lost;
     durable->lost_records = read_number(field(text, "\"lostRecords\":"), 0, 1, &lost) && lost;
+    durable->lost_vote = read_number(field(text, "\"lostVote\":"), 0, 1, &lost) && lost;
     if (read_number(field(text, "\"flushed\":"), 0, INT64_MAX, &flushed))
         quorum->saved_flush = flushed;
     return OK;

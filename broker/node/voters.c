@@ -549,7 +549,7 @@ void voters_ask(struct quorum *quorum)
         if (index >= 0 && uuid_eq(set->voters[index].directory, raft->config.directory) &&
             quorum->place_known && !same_place(own, &set->places[index]))
             ask_to_note_place(quorum, own, &arena);
-    } else if (!raft->durable.lost_records &&
+    } else if (!raft->durable.lost_records && !raft->durable.lost_vote &&
                config_bool(node->config, "controller.quorum.auto.join.enable")) {
         const struct raft_voter *before = raft_voter_of(raft, node->id);
         if (before)

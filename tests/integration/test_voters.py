@@ -1,5 +1,7 @@
 """The quorum on the move: controllers come, go, and come back without their disks."""
+import os
 import shutil
+import signal
 
 import pytest
 
@@ -48,6 +50,76 @@ def test_a_voter_that_lost_its_disk_is_taken_in_again(clusters, apart):
 
     wait_for(again, "the voter with its new disk")
     cluster.wait_ready()
+
+
+def lose_state(node):
+    node.kill()
+    os.remove(node.disks[0] + "/__cluster_metadata-0/quorum-state")
+
+
+def test_a_voter_that_lost_its_state_has_no_vote_until_it_has_heard_all_others(cluster):
+    """The one that is away may have got its vote, for an epoch of which the third knows nothing."""
+    cluster.create("t")
+    third = cluster.controller()
+    victim, away = (node for node in cluster.nodes.values() if node is not third)
+    away.kill()
+    lose_state(victim)
+    third.kill()
+    seen = len(victim.log())
+    victim.start()
+    third.start()
+    wait_for(lambda: "has lost its quorum-state" in victim.log() or cluster.quorum(), "a word, or a leader")
+    victim.kill()  # It has a file again, and must not take that for the old one.
+    victim.start()
+    wait_for(lambda: "If one is gone for good" in victim.log()[seen:] or cluster.quorum(), "advice, or a leader")
+    assert not cluster.quorum()
+    away.start()
+    wait_for(lambda: "has its vote again" in victim.log(), "its vote")
+    cluster.wait_ready()
+    away.kill()
+    wait_for(lambda: cluster.run("topic", "create", "u", "--replication-factor", 1).returncode == 0, "two to decide")
+
+
+def test_a_voter_that_lost_its_state_keeps_no_leader_in_power(cluster):
+    """The one that hangs may have won a later epoch with its vote."""
+    leader = cluster.controller()
+    victim, away = (node for node in cluster.nodes.values() if node is not leader)
+    lose_state(victim)
+    away.signal(signal.SIGSTOP)
+    victim.start()
+    wait_for(lambda: "no leader of the metadata quorum is known" in leader.log(), "the leader to step down")
+    away.signal(signal.SIGCONT)
+    wait_for(lambda: "has its vote again" in victim.log(), "its vote")
+    cluster.wait_ready()
+
+
+def test_a_voter_that_lost_its_state_is_helped_as_it_says_if_another_is_gone(cluster):
+    cluster.create("t")
+    third = cluster.controller()
+    victim, gone = (node for node in cluster.nodes.values() if node is not third)
+    gone.kill()
+    lose_state(victim)
+    third.kill()
+    shutil.rmtree(victim.disks[0] + "/__cluster_metadata-0")
+    shutil.copytree(third.disks[0] + "/__cluster_metadata-0", victim.disks[0] + "/__cluster_metadata-0")
+    victim.start()
+    third.start()
+    assert cluster.controller() in (victim, third)
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_all_voters_lose_their_state(clusters, nodes):
+    cluster = clusters(nodes=nodes)
+    cluster.create("t")
+    writer = Writer(cluster, "t")
+    for i in range(100):
+        writer.write(b"%d" % i)
+    writer.finish()
+    for node in cluster.nodes.values():
+        lose_state(node)
+    cluster.start()
+    cluster.create("u")
+    check_complete(cluster, "t", writer)
 
 
 def addresses(cluster):

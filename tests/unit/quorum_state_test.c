@@ -47,7 +47,7 @@ Test(quorum_state, comes_back_as_it_was_written)
     struct quorum *quorum = begin();
     struct raft_durable read = {0};
     cr_assert_eq(quorum_load_state(quorum, &read), ERR_MISSING);
-    quorum->raft.durable = (struct raft_durable){7, -1, 2, disks[2], true, true};
+    quorum->raft.durable = (struct raft_durable){7, -1, 2, disks[2], true, true, true};
     quorum->raft.flushed_offset = 1234567890123;
     cr_assert_eq(quorum_save_state(quorum), OK);
     for (size_t i = 0; i < 3; i++)
@@ -55,7 +55,7 @@ Test(quorum_state, comes_back_as_it_was_written)
     quorum->saved_flush = 0;
     cr_assert_eq(quorum_load_state(quorum, &read), OK);
     cr_assert(read.epoch == 7 && read.leader_id == -1 && read.voted_id == 2 && read.lost_disk &&
-              read.lost_records);
+              read.lost_records && read.lost_vote);
     cr_assert(uuid_eq(read.voted_directory, disks[2]) && quorum->saved_flush == 1234567890123);
     for (size_t i = 0; i < 3; i++)
         cr_assert(uuid_eq(quorum->raft.voters.items[i].directory, disks[i + 1]));

@@ -434,6 +434,28 @@ Test(raft, who_has_lost_records_votes_for_nobody_whoever_names_it)
     raft_free(&raft);
 }
 
+/* It has voted for 3 in epoch 6, while 2 still leads epoch 5. */
+Test(raft, who_has_lost_its_vote_gives_none_in_an_epoch_that_anybody_knows)
+{
+    struct raft raft = {0};
+    begin(&raft, (struct setup){0, 5, 100, 0});
+    raft.durable.lost_vote = true;
+    cr_assert(!raft_recall(&raft, 0) && raft.outbox.count == 2 && raft.outbox.items[0].pre_vote);
+    raft_on_epoch(&raft, 10, 5, 2);
+    raft_on_recalled(&raft, 2);
+    raft_on_caught_up(&raft);
+    cr_assert(!raft_recall(&raft, 10) && !raft_is_voter(&raft));
+    cr_assert(!ask(&raft, 2, 6, 5, 100, false));
+    cr_assert(!raft_recall(&raft, 1000) && raft.outbox.count == 3 && raft.outbox.items[2].to == 3);
+    raft_on_epoch(&raft, 1000, 6, -1);
+    raft_on_recalled(&raft, 3);
+    raft.save = false;
+    cr_assert(raft_recall(&raft, 1000) && raft.save && raft_is_voter(&raft));
+    cr_assert(!ask(&raft, 2, 6, 5, 100, false));
+    cr_assert(ask(&raft, 2, 7, 5, 100, false));
+    raft_free(&raft);
+}
+
 Test(raft, an_epoch_that_has_records_is_no_new_one)
 {
     struct raft raft = {0};
