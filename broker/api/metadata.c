@@ -290,14 +290,16 @@ void handle_describe_cluster(struct node *node, struct request *request)
     int32_t count = 0;
     if (controllers) {
         const struct quorum *quorum = &node->quorum;
-        wire_array(arena, &response->brokers, describe_cluster_response_broker, quorum->server_count);
-        for (int i = 0; i < quorum->server_count; i++)
-            if (quorum->servers[i].id >= 0)
+        wire_array(arena, &response->brokers, describe_cluster_response_broker, (int32_t)quorum->peers.count);
+        for (size_t i = 0; i < quorum->peers.count; i++) {
+            const struct quorum_server *place = &quorum->peers.items[i]->place;
+            if (place->id >= 0)
                 response->brokers.items[count++] =
-                    (struct describe_cluster_response_broker){.broker_id = quorum->servers[i].id,
-                                                              .host = str_of(quorum->servers[i].host),
-                                                              .port = quorum->servers[i].port,
+                    (struct describe_cluster_response_broker){.broker_id = place->id,
+                                                              .host = str_of(place->host),
+                                                              .port = place->port,
                                                               .rack = STR_NULL};
+        }
         response->controller_id = quorum->raft.durable.leader_id;
     } else {
         struct image_broker *broker;

@@ -464,6 +464,7 @@ void quorum_settle(struct quorum *quorum)
     }
     complete_waits(quorum);
     voters_settle(quorum);
+    quorum_forget_peers(quorum);
     voters_ask(quorum);
     quorum_fetch_next(quorum);
     quorum_seek(quorum);

@@ -33,6 +33,7 @@ struct quorum_peer {
     struct peer peer;
     struct node *node;
     int32_t id;                 /* -1: a bootstrap server that has not said who it is. */
+    struct quorum_server place; /* Where it is looked for. */
     struct quorum_server given; /* Where the configuration says that it listens; port 0: nothing. */
 };
 
@@ -72,15 +73,13 @@ struct quorum {
     char *dir;
     struct plog *log;
     struct raft raft;
-    struct quorum_server servers[QUORUM_SERVERS_MAX];
-    int server_count;
-    VEC(struct quorum_peer *) peers;  /* One for each server. */
+    VEC(struct quorum_peer *) peers;  /* First those of the configuration; see quorum_forget_peers(). */
     VEC(struct voter_set) voter_sets; /* Of the log, oldest first. */
     bool asking;                      /* This node has asked for a change of the voters... */
     int64_t ask_ms;                   /* ...and does not ask again before. */
     bool told_of_disk;                /* That the quorum knows this node by another directory. */
     bool has_others;                  /* There were other voters when this node last ended. */
-    bool place_known;                 /* servers[] has where this very node listens, by its own account. */
+    bool place_known;                 /* `peers` has where this very node listens, by its own account. */
     enum raft_role seen_role;         /* As of the end of the last turn. */
     int32_t seen_epoch;
     int64_t seen_watermark, seen_end;
@@ -134,6 +133,9 @@ struct quorum_server *quorum_server_of(struct quorum *quorum, int32_t id);
 struct quorum_peer *quorum_peer_of(struct quorum *quorum, int32_t id);
 /* Learns where a controller listens. */
 void quorum_learn(struct quorum *quorum, int32_t id, struct str host, int port);
+/* Of controllers that have left. At the end of a turn only: nobody may be in the middle of a reply of theirs.
+ */
+void quorum_forget_peers(struct quorum *quorum);
 
 /* ---- requests that come in; each answers in its own time ---- */
 void quorum_on_vote(struct node *node, struct request *request);
@@ -152,6 +154,7 @@ void quorum_on_update_voter(struct node *node, struct request *request);
 /* ---- voters.c ---- */
 /* A batch stands in the log, or (offset -1) in the snapshot: it may change who votes. */
 void voters_note(struct quorum *quorum, const struct record_batch *batch, int64_t offset);
+bool voters_have(const struct quorum *quorum, int32_t id); /* In the last set of the log. */
 void voters_cut(struct quorum *quorum, int64_t end);
 NODISCARD enum err voters_scan(struct quorum *quorum);
 /* Adds the record of the set that counted below this offset, if the log has one. */

@@ -4,6 +4,9 @@
 
 #include <stdio.h>
 
+/* More than the configuration, the voters, a leader and this node can be together. */
+enum { PEERS_MANY = 3 * QUORUM_SERVERS_MAX };
+
 static void on_raft_timer(struct timer *timer)
 {
     struct quorum *quorum = container_of(timer, struct quorum, timer);
@@ -38,6 +41,7 @@ static void add_peer(struct quorum *quorum, const struct quorum_server *server)
     struct quorum_peer *peer = mem_zalloc(sizeof *peer);
     peer->node = quorum->node;
     peer->id = server->id;
+    peer->place = *server;
     node_peer_init(quorum->node, &peer->peer, REMOTE_CONTROLLER, "cairn-quorum");
     peer_move(&peer->peer, server->host, server->port);
     peer->peer.owner = peer;
@@ -48,10 +52,8 @@ static void add_peer(struct quorum *quorum, const struct quorum_server *server)
 
 struct quorum_server *quorum_server_of(struct quorum *quorum, int32_t id)
 {
-    for (int i = 0; i < quorum->server_count; i++)
-        if (quorum->servers[i].id == id)
-            return &quorum->servers[i];
-    return NULL;
+    struct quorum_peer *peer = quorum_peer_of(quorum, id);
+    return peer ? &peer->place : NULL;
 }
 
 struct quorum_peer *quorum_peer_of(struct quorum *quorum, int32_t id)
@@ -76,13 +78,35 @@ void quorum_learn(struct quorum *quorum, int32_t id, struct str host, int port)
         }
         return;
     }
-    if (quorum->server_count == QUORUM_SERVERS_MAX)
+    if (quorum->peers.count >= PEERS_MANY && !voters_have(quorum, id))
+        return; /* Hearsay, which will come again when there is room. */
+    struct quorum_server place = {.id = id, .port = port};
+    snprintf(place.host, sizeof place.host, "%.*s", STR_ARG(host));
+    add_peer(quorum, &place);
+}
+
+static bool is_needed(const struct quorum *quorum, const struct quorum_peer *peer)
+{
+    return peer->given.port || peer->id == quorum->node->id || peer->id == quorum->raft.durable.leader_id ||
+           voters_have(quorum, peer->id);
+}
+
+/*
+ * Whoever looks for a leader would ask each that was ever there, and wait for machines that are long gone.
+ * But while it looks any of them may be the one who knows, as the last leader of which its log has not heard.
+ */
+void quorum_forget_peers(struct quorum *quorum)
+{
+    if (raft_known_leader(&quorum->raft) < 0 && quorum->peers.count < PEERS_MANY)
         return;
-    server = &quorum->servers[quorum->server_count++];
-    server->id = id;
-    server->port = port;
-    snprintf(server->host, sizeof server->host, "%.*s", STR_ARG(host));
-    add_peer(quorum, server);
+    for (size_t i = quorum->peers.count; i-- > 0;) {
+        struct quorum_peer *peer = quorum->peers.items[i];
+        if (is_needed(quorum, peer))
+            continue;
+        vec_remove(&quorum->peers, i);
+        peer_free(&peer->peer);
+        mem_free(peer);
+    }
 }
 
 static enum err open_log(struct quorum *quorum, int64_t recovery_point)
@@ -123,44 +147,46 @@ static bool is_loopback(const char *host)
  * could found one then. A node that belongs to a cluster has had its quorum, and must not get another, in
  * which its replicas would be strays: not even if the directory of its metadata is new.
  */
-static bool is_on_its_own(const struct quorum *quorum, const struct listener *own)
+static bool is_on_its_own(const struct node *node, const struct listener *own,
+                          const struct quorum_server *servers, int count)
 {
-    const struct quorum_server *only = &quorum->servers[0];
-    const struct node *node = quorum->node;
+    const struct quorum_server *only = &servers[0];
     bool belongs = node->metadata_dir->cluster_id != NULL;
     for (size_t i = 0; i < node->dirs.count; i++)
         belongs |= node->dirs.items[i]->cluster_id != NULL;
     bool on_loopback = !*own->host || strcmp(own->host, "0.0.0.0") == 0 || is_loopback(own->host);
     bool here = strcmp(only->host, node_host(node, own)) == 0 || (on_loopback && is_loopback(only->host));
-    return quorum->server_count == 0 ||
-           (quorum->server_count == 1 && only->port == own->advertised_port && here && !belongs);
+    return count == 0 || (count == 1 && only->port == own->advertised_port && here && !belongs);
 }
 
 /* Who the configuration says are the voters, and where to find them. */
 static enum err know_servers(struct quorum *quorum, struct buf *why)
 {
     struct node *node = quorum->node;
-    enum err err = quorum_servers_parse(node->config, quorum->servers, &quorum->server_count, why);
+    struct quorum_server servers[QUORUM_SERVERS_MAX] = {0};
+    int count = 0;
+    enum err err = quorum_servers_parse(node->config, servers, &count, why);
     if (err)
         return err;
     const struct listener *own =
         &node->listeners.list[node->roles.controller ? node->listeners.controller : 0];
     bool listed = config_given(node->config, "controller.quorum.voters") != NULL;
+    /* A quorum of one. */
+    if (node->roles.controller && !listed && is_on_its_own(node, own, servers, count)) {
+        count = 1;
+        servers[0].id = node->id;
+        snprintf(servers[0].host, HOST_MAX, "%s", node_host(node, own));
+        servers[0].port = own->advertised_port;
+    }
+    for (int i = 0; i < count; i++) {
+        add_peer(quorum, &servers[i]);
+        vec_last(&quorum->peers)->given = servers[i];
+        if (servers[i].id >= 0)
+            vec_push(&quorum->raft.voters, ((struct raft_voter){.id = servers[i].id}));
+    }
     if (node->roles.controller && listed && !quorum_server_of(quorum, node->id)) {
         buf_printf(why, "controller.quorum.voters: this controller, node %d, is not among them", node->id);
         return ERR_INVALID;
-    }
-    if (node->roles.controller && !listed && is_on_its_own(quorum, own)) { /* A quorum of one. */
-        quorum->server_count = 1;
-        quorum->servers[0].id = node->id;
-        snprintf(quorum->servers[0].host, HOST_MAX, "%s", node_host(node, own));
-        quorum->servers[0].port = own->advertised_port;
-    }
-    for (int i = 0; i < quorum->server_count; i++) {
-        add_peer(quorum, &quorum->servers[i]);
-        vec_last(&quorum->peers)->given = quorum->servers[i];
-        if (quorum->servers[i].id >= 0)
-            vec_push(&quorum->raft.voters, ((struct raft_voter){.id = quorum->servers[i].id}));
     }
     quorum->place_known =
         node->roles.controller && (*own->advertised || (listed && quorum_server_of(quorum, node->id)));
@@ -304,7 +330,7 @@ static enum err explain(const struct quorum *quorum, struct buf *why, enum err e
         return err;
     const struct listener *own = &node->listeners.list[node->listeners.controller];
     bool asks_several =
-        quorum->server_count > 1 && quorum->servers[1].id < 0; /* For want of a list of voters. */
+        quorum->peers.count > 1 && quorum->peers.items[1]->id < 0; /* For want of a list of voters. */
     if (quorum->has_others || asks_several)
         buf_printf(
             why,
@@ -327,8 +353,9 @@ static enum err read_all(struct quorum *quorum, struct raft_durable *durable, bo
     bool votes = quorum->node->roles.controller;
     enum err err = quorum_load_state(quorum, durable);
     *formed = !err;
-    for (int i = 0; err && i < quorum->server_count; i++) /* There is only the configuration to tell. */
-        quorum->has_others |= quorum->servers[i].id >= 0 && quorum->servers[i].id != quorum->node->id;
+    for (size_t i = 0; err && i < quorum->peers.count; i++) /* There is only the configuration to tell. */
+        quorum->has_others |=
+            quorum->peers.items[i]->id >= 0 && quorum->peers.items[i]->id != quorum->node->id;
     if (err && err != ERR_MISSING && (votes || err != ERR_CORRUPT))
         return err;
     quorum->has_others |= durable->lost_records; /* Or it would not have begun that. */

@@ -77,6 +77,11 @@ static int index_of(const struct voter_set *set, int32_t id)
     return -1;
 }
 
+bool voters_have(const struct quorum *quorum, int32_t id)
+{
+    return quorum->voter_sets.count && index_of(&vec_last(&quorum->voter_sets), id) >= 0;
+}
+
 static bool same_place(const struct quorum_server *a, const struct quorum_server *b)
 {
     return a->port == b->port && strcmp(a->host, b->host) == 0;

@@ -1,5 +1,6 @@
 """The quorum on the move: controllers come, go, and come back without their disks."""
 import os
+import re
 import shutil
 import signal
 
@@ -310,3 +311,28 @@ def test_a_controller_that_was_away_while_all_others_were_replaced(clusters, rol
     voters_then = ",".join("%d@%s" % (node.id, home(node)) for node in old)
     old[0].start(process_roles=roles, controller_quorum_voters=voters_then, **listeners)
     wait_for(lambda: any(row["node"] == 1 and row["role"] == "observer" for row in cluster.quorum()), "it to follow")
+
+
+def test_controllers_are_replaced_for_a_long_life(clusters):
+    """More of them than a quorum can have at a time. The first node stays as a broker, and has to find each."""
+    cluster = clusters(nodes=1)
+    broker = last = cluster.nodes[1]
+    for number in range(2, 41):
+        heir = cluster.nodes[number] = Node(cluster, number)
+        heir.start(process_roles="controller", listeners="CONTROLLER://" + home(heir), controller_quorum_voters="",
+                   controller_quorum_bootstrap_servers=home(last))
+        wait_for(lambda: any(row["node"] == heir.id for row in cluster.quorum()), "%d to follow" % number)
+        wait_for(lambda: cluster.run("quorum", "add", "%d@%s" % (heir.id, home(heir))).returncode == 0, "%d to vote" % number)
+        cluster.run("quorum", "remove", last.id)
+        wait_for(lambda: voters(cluster) == {heir.id}, "%d to be on its own" % number)
+        if last is not broker:
+            last.kill()
+            del cluster.nodes[last.id]
+        last = heir
+    broker.stop()  # Its log tells of them all.
+    broker.start(controller_quorum_voters="1@" + home(broker))
+    wait_for(lambda: broker.answers() and voters(cluster) == {last.id}, "the broker to find the last one")
+    cluster.create("t", replicas=1)
+    last.kill()
+    wait_for(lambda: "no leader of the metadata quorum" in broker.log(), "the broker to miss it")
+    assert re.findall("no leader of the metadata quorum.* silent=(.*)", broker.log())[-1] == home(last)
