@@ -11,13 +11,6 @@
 
 enum { UNREACHED_MS = 3000 };
 
-static void on_alarm(evutil_socket_t fd, short what, void *context)
-{
-    (void)fd;
-    (void)what;
-    (void)context;
-}
-
 int64_t client_now(struct client *client)
 {
     return env_now(&client->shell.env);
@@ -25,12 +18,8 @@ int64_t client_now(struct client *client)
 
 void client_turn(struct client *client, int64_t until_ms)
 {
-    int64_t now = client_now(client), next = timers_next(&client->timers);
-    next = next < until_ms ? next : until_ms;
-    int64_t wait = next > now ? next - now : 0;
-    struct timeval time = {wait / 1000, wait % 1000 * 1000};
-    event_add(&client->alarm, &time);
-    event_base_loop(client->shell.base, EVLOOP_ONCE);
+    int64_t next = timers_next(&client->timers);
+    shell_turn(&client->shell, next < until_ms ? next : until_ms);
     timers_fire(&client->timers, client_now(client));
 }
 
@@ -114,7 +103,6 @@ struct client *client_of(const char *servers)
     shell_init(&client->shell);
     client->shell.quiet = true;
     secure_apply(client);
-    event_assign(&client->alarm, client->shell.base, -1, 0, on_alarm, client);
     for (const char *at = servers; *at; at += strspn(at, ", ")) {
         size_t size = strcspn(at, ", ");
         if (!add_bootstrap(client, at, size)) {
@@ -154,7 +142,6 @@ void client_close(struct client *client)
     vec_free(&client->peers);
     map_free(&client->pollers);
     map_free(&client->brokers);
-    event_del(&client->alarm);
     login_free(client->login);
     vec_free(&client->timers.heap);
     buf_free(&client->said);

@@ -19,7 +19,6 @@ struct client {
     const char *name; /* The client id that brokers see; borrowed. */
     struct timers timers;
     struct scratch scratch;
-    struct event alarm;
     VEC(struct peer *) peers; /* The bootstrap servers, then the brokers that were learnt. */
     size_t next_peer;
     struct map brokers;  /* Id -> struct peer. */

@@ -270,6 +270,10 @@ static void add_part(struct stream *stream, struct out_part part)
         drop_part(&part);
         return;
     }
+    if (!stream->out.cap) { /* Most connections never need more, and there may be tens of thousands. */
+        stream->out.items = mem_alloc(sizeof part);
+        stream->out.cap = 1;
+    }
     vec_push(&stream->out, part);
     stream->out_bytes += part.size;
     stream->out_memory += part.data ? part.size : 0;

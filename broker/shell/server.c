@@ -42,11 +42,10 @@ struct process {
     struct node *node;
     struct keys *keys;
     struct door doors[LISTENERS_MAX], admin_doors[ADMIN_LISTENERS_MAX];
-    struct event timer, term, interrupt;
-    int64_t timer_ms; /* What the timer is set to. */
-    bool open;        /* Clients may come in. */
-    int client_fds;   /* Descriptors from there on are not for clients: files and other nodes need some. */
-    int spare_fd;     /* Given up for a moment when there are no descriptors left. */
+    struct event term, interrupt;
+    bool open;      /* Clients may come in. */
+    int client_fds; /* Descriptors from there on are not for clients: files and other nodes need some. */
+    int spare_fd;   /* Given up for a moment when there are no descriptors left. */
     int status;
 };
 
@@ -419,32 +418,12 @@ static void look_after_doors(struct process *process)
 
 /* ---- the loop ---- */
 
-static void on_timer(evutil_socket_t fd, short what, void *context)
-{
-    struct process *process = context;
-    (void)fd;
-    (void)what;
-    process->timer_ms = -1;
-    timers_fire(&process->node->timers, env_now(&process->shell.env));
-}
-
 static void on_signal(evutil_socket_t fd, short what, void *context)
 {
     struct process *process = context;
     (void)fd;
     (void)what;
     node_stop(process->node);
-}
-
-static void set_timer(struct process *process)
-{
-    int64_t next = node_next_ms(process->node), now = env_now(&process->shell.env);
-    if (next == process->timer_ms)
-        return;
-    int64_t wait = next > now ? next - now : 0;
-    struct timeval time = {wait / 1000, wait % 1000 * 1000};
-    process->timer_ms = next;
-    event_add(&process->timer, &time);
 }
 
 static void run(struct process *process)
@@ -465,11 +444,11 @@ static void run(struct process *process)
         /* The last words, to the voters, still have to get out. */
         if (node->state == NODE_STOPPED && end_ms == INT64_MAX)
             end_ms = env_now(&process->shell.env) + 50;
-        set_timer(process);
-        if (end_ms != INT64_MAX)
-            event_base_loop(process->shell.base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
-        else
-            event_base_loop(process->shell.base, EVLOOP_ONCE);
+        int64_t next_ms = node_next_ms(node);
+        shell_turn(&process->shell, end_ms == INT64_MAX ? next_ms : 0);
+        int64_t now = env_now(&process->shell.env);
+        if (next_ms <= now)
+            timers_fire(&node->timers, now);
     }
     if (!node->failed)
         node_save(node);
@@ -492,7 +471,6 @@ static void look_for_descriptors(struct process *process)
 static void watch(struct process *process)
 {
     struct event_base *base = process->shell.base;
-    event_assign(&process->timer, base, -1, 0, on_timer, process);
     event_assign(&process->term, base, SIGTERM, EV_SIGNAL | EV_PERSIST, on_signal, process);
     event_assign(&process->interrupt, base, SIGINT, EV_SIGNAL | EV_PERSIST, on_signal, process);
     event_add(&process->term, NULL);
@@ -506,7 +484,7 @@ int cli_server(int argc, char **argv)
 {
     struct config config = {0};
     struct buf why = {0};
-    struct process process = {.timer_ms = -1};
+    struct process process = {0};
     struct admin_listeners admin_listeners;
     prctl(PR_SET_NAME, "cairn"); /* `cairn dev` starts it by /proc/self/exe, and top would show "exe". */
     enum err err = read_settings(&config, argc, argv, &why);

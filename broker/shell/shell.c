@@ -17,6 +17,7 @@
 #include <sys/random.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -178,16 +179,41 @@ static const struct env_ops env_ops = {now_ms, wall_ms,  random_bytes,    shell_
                                        submit, log_line, shell_host_name, now_ns,
                                        usage,  meet,     shell_finish};
 
+static void on_alarm(evutil_socket_t fd, short what, void *context)
+{
+    (void)fd;
+    (void)what;
+    ((struct shell *)context)->alarm_ms = 0;
+}
+
+/*
+ * libevent's precise timers cost a system call in each turn. Most deadlines are put off before they come, so
+ * this one is only ever moved forward, and may ring for nothing once.
+ */
+void shell_turn(struct shell *shell, int64_t until_ms)
+{
+    bool is_due = until_ms <= clock_ms(CLOCK_MONOTONIC);
+    if (!is_due && (!shell->alarm_ms || until_ms < shell->alarm_ms)) {
+        struct itimerspec at = {.it_value = {until_ms / 1000, until_ms % 1000 * 1000000}};
+        verify(timerfd_settime(event_get_fd(&shell->alarm), TFD_TIMER_ABSTIME, &at, NULL) == 0);
+        shell->alarm_ms = until_ms;
+    }
+    event_base_loop(shell->base, is_due ? EVLOOP_ONCE | EVLOOP_NONBLOCK : EVLOOP_ONCE);
+}
+
 void shell_init(struct shell *shell)
 {
     enum { DISK_THREADS = 4 };
     *shell = (struct shell){.env = {&env_ops, &shell_disk}, .start_ms = clock_ms(CLOCK_REALTIME)};
     event_set_mem_functions(mem_alloc, mem_realloc, mem_free);
     struct event_config *config = event_config_new();
-    event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK | EVENT_BASE_FLAG_PRECISE_TIMER);
+    event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK);
     shell->base = event_base_new_with_config(config);
     event_config_free(config);
-    verify(shell->base != NULL);
+    int alarm_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+    verify(shell->base != NULL && alarm_fd >= 0);
+    event_assign(&shell->alarm, shell->base, alarm_fd, EV_READ | EV_PERSIST, on_alarm, shell);
+    event_add(&shell->alarm, NULL);
     shell->pool = job_pool_new(shell->base, DISK_THREADS);
     shell->resolver = resolver_new(shell);
 }
@@ -197,5 +223,7 @@ void shell_free(struct shell *shell)
     if (shell->pool)
         job_pool_free(shell->pool);
     resolver_free(shell->resolver);
+    event_del(&shell->alarm);
+    close(event_get_fd(&shell->alarm));
     event_base_free(shell->base);
 }

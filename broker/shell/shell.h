@@ -2,7 +2,7 @@
  * shell.h - Linux behind common/env.h: libevent for readiness and time, a few threads for the disk.
  *
  * The only part of the broker that knows threads, descriptors and signals. One node runs on the thread
- * that calls shell_run(); jobs run on helper threads and their ends come back by an eventfd.
+ * that calls shell_turn(); jobs run on helper threads and their ends come back by an eventfd.
  */
 #ifndef BROKER_SHELL_SHELL_H
 #define BROKER_SHELL_SHELL_H
@@ -22,8 +22,10 @@ struct resolver;
 struct tls;
 
 struct shell {
-    struct env env; /* First. */
-    struct event_base *base;
+    struct env env;                /* First. */
+    struct event_base *base;       /* Its own time-outs are some milliseconds off: see shell_turn(). */
+    struct event alarm;            /* A timer of the kernel... */
+    int64_t alarm_ms;              /* ...and what it is set to; 0: nothing, or it has rung. */
     struct job_pool *pool;         /* For the disk. */
     struct resolver *resolver;     /* For other machines. */
     const struct logger *logger;   /* Of the node; NULL: there is none, or not yet. */
@@ -35,6 +37,9 @@ struct shell {
 
 void shell_init(struct shell *shell);
 void shell_free(struct shell *shell);
+/* Handles the events that there are. If there is none it waits, until `until_ms` by env_now() at the latest.
+ */
+void shell_turn(struct shell *shell, int64_t until_ms);
 
 /* Bytes that this process may have: of the machine, its container or its service. `root`: "", or where a test
  * has its own /proc and /sys. */
