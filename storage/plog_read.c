@@ -84,7 +84,9 @@ static enum err check_place(struct plog *log, size_t number, int64_t offset, int
     enum err err = segment_file(segment, false, &file);
     if (err)
         return err;
-    scan_init(&scan, file, segment_behind(segment, pos), segment->size, false);
+    /* What is deleted may rot, and nobody mends it. */
+    int64_t from = offset > log->start_offset ? segment_behind(segment, pos) : pos;
+    scan_init(&scan, file, from, segment->size, false);
     err = approach(&scan, pos, &next, &fell);
     if (!err)
         err = scan_next(&scan, &batch);

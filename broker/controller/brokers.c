@@ -256,7 +256,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     controller_decide(controller, &record);
     live->heard_ms = now_ms;
     controller_hears(controller, live->id, now_ms);
-    live->applied_offset = 0;
+    live->applied_offset = live->stuck_ms = 0;
     live->wants_shutdown = live->cut_off = false;
     live->met = true;
     if (!clean) /* An election that this brings about waits for it. */
@@ -327,6 +327,9 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
     live->cut_off = false;
     live->met = true;
     controller_note_logs(live, request);
+    bool stands = request->current_metadata_offset == live->applied_offset &&
+                  live->applied_offset < controller->image->next_offset - 1;
+    live->stuck_ms = !stands ? 0 : live->stuck_ms ? live->stuck_ms : now_ms;
     live->applied_offset = request->current_metadata_offset;
     /* Who has not heard yet that others lead would go on as before: it has to know that it was fenced. */
     response->is_caught_up = live->applied_offset >= broker->epoch &&
@@ -348,6 +351,8 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
         log_event(controller->logger, LOG_INFO, "controller", "a broker is in service", "broker=%d", id);
     }
     controller_review_logs(controller, live);
+    if (live->mute) /* It does not say for which partitions it waits. */
+        each_replica(controller, id, lacks_leader);
     broker = image_broker(controller->image, id);
     response->is_fenced = broker->fenced;
     return KE_NONE;

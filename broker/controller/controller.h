@@ -35,7 +35,9 @@ struct live_broker {
     /* In recovery.c: */
     idle_log *told;  /* By its last report... */
     struct map logs; /* ...and the same by topic id and index. */
-    bool mute;       /* Its version does not tell of logs. */
+    int64_t
+        stuck_ms; /* Since when it reports that it is behind with the metadata, and gets no further; or 0. */
+    bool mute;    /* Its version does not tell of logs. */
     /* In silence.c: */
     int64_t seen_ms;  /* Its last sign of life of any kind. */
     bool asked;       /* Whether it is there, and it has not answered... */

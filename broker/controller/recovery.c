@@ -73,6 +73,8 @@ static bool is_coming(const struct controller *controller, const struct meta_par
     if (!broker || !live || live->mute || broker->in_shutdown || ids_has(&partition->offline, id) ||
         ids_has(&partition->blank, id))
         return false;
+    if (live->stuck_ms && controller->report_ms - live->stuck_ms >= controller->session_ms)
+        return false; /* It will not hear that it is wanted. */
     if (!broker->fenced)
         return true;
     return (live->met || ids_has(&partition->last_eligible, id)) && !live->cut_off && !live->hung &&
@@ -120,10 +122,18 @@ static bool lacks_committed(const struct controller *controller, const struct me
     return false;
 }
 
+/* Has `a` all that counts of `b`, and more? */
+static bool goes_beyond(const idle_log *a, const idle_log *b)
+{
+    return a->end_offset > b->end_offset &&
+           (b->end_offset == 0 || a->last_epoch == b->last_epoch || a->high_watermark > b->end_offset);
+}
+
 /*
  * A replica that fell out of sync earlier may end in a later epoch and yet lack what was committed, since a
  * leader commits records of earlier epochs without writing any (figure 8 of the Raft paper). So it is a
- * candidate only when those who had everything are proved to have it no more.
+ * candidate only when those who had everything are proved to have it no more, and nothing of theirs is lost
+ * by it.
  */
 int32_t controller_best_log(const struct controller *controller, const struct meta_partition *partition,
                             int32_t last)
@@ -131,7 +141,12 @@ int32_t controller_best_log(const struct controller *controller, const struct me
     if (!log_of(controller, partition, last) || has_bug(BUG_LOGS_UNCOMPARED))
         return last;
     int32_t best = best_among(controller, partition, &partition->last_eligible, last);
-    if (lacks_committed(controller, partition, best))
-        best = best_among(controller, partition, &partition->replicas, best);
+    if (!lacks_committed(controller, partition, best))
+        return best;
+    for (int32_t i = 0; i < partition->replicas.count; i++) {
+        const idle_log *log = log_of(controller, partition, partition->replicas.ids[i]);
+        if (log && goes_beyond(log, log_of(controller, partition, best)))
+            best = partition->replicas.ids[i];
+    }
     return best;
 }

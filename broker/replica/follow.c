@@ -85,6 +85,7 @@ enum err partition_follow(struct partition *partition, const uint8_t *data, size
         err = plog_append(log, data, whole, now_ms);
     if (err)
         return err;
+    partition->old_watermark = whole ? 0 : partition->old_watermark;
     partition->traffic->replica_bytes_in += whole;
     partition->traffic->replica_records_in += (uint64_t)(log->end_offset - end);
     if (leader_start > log->start_offset && leader_start <= log->end_offset)

@@ -101,7 +101,7 @@ struct partition {
     int64_t flushed_ms;      /* When all of it was last on its way there. */
     int64_t noted_watermark; /* As of the last look by the clock. */
     int64_t old_watermark; /* By the checkpoint, when the log was opened: so much is committed, though perhaps
-                              not these records. */
+                              not these records. 0: the log has gone on since. */
     int64_t young_producer_id; /* Who has an earlier one may have written what was deleted before this log
                                   began. */
     bool stuck;                /* Nothing is committed any more, and no controller answers this broker. */

@@ -78,6 +78,7 @@ void partition_lead(struct partition *partition)
         if (has_bug(BUG_LEADER_CUTS) && plog_cut_end(partition->log, partition->isr.high_watermark))
             return;
         partition->isr.epoch_start = partition->log->end_offset;
+        partition->old_watermark = 0;
         plog_begin_epoch(partition->log, partition->state.leader_epoch);
     }
     isr_set(&partition->isr, &partition->state, replicas->node_id, new_epoch, env_now(replicas->env));

@@ -60,6 +60,43 @@ Test(recovery, wants_a_proof_from_who_was_out_of_sync)
     const idle_log witness = {.last_epoch = 1, .end_offset = 150, .high_watermark = 150};
     cr_expect_eq(winner("1", astray, old, whole), 3);
     cr_expect_eq(winner("1", whole, witness, old), 1);
+    cr_expect_eq(winner("1", astray, witness, old), 2);
+}
+
+/* The power has taken its end. The others have even less of what was committed. */
+Test(recovery, gives_up_nothing_that_the_last_one_has)
+{
+    const idle_log torn = {.last_epoch = 1, .end_offset = 200, .high_watermark = 250};
+    const idle_log astray = {.last_epoch = 2, .end_offset = 101, .high_watermark = 100};
+    const idle_log far_astray = {.last_epoch = 2, .end_offset = 260, .high_watermark = 100};
+    cr_expect_eq(winner("1", astray, far_astray, torn), 3);
+}
+
+Test(recovery, waits_a_session_for_who_gets_no_metadata)
+{
+    crash_all("2", whole);
+    for (int i = 0; i < 3; i++) {
+        struct broker_heartbeat_request request = {.broker_id = 2, .broker_epoch = cluster_epoch(2)};
+        struct broker_heartbeat_response response = {0};
+        cr_assert_eq(leader(), -1);
+        cr_assert_eq(controller_heartbeat(cluster.controller, &request, cluster.now_ms, &response), KE_NONE);
+        cluster_tell_log(3, whole);
+        cluster.now_ms += cluster.controller->session_ms / 2;
+    }
+    cr_expect_eq(leader(), 3);
+    cluster_end();
+}
+
+Test(recovery, goes_on_when_only_older_versions_report)
+{
+    crash_all("2", whole);
+    cluster_beat(1, false);
+    cluster_beat(3, false);
+    cr_expect_eq(leader(), -1);
+    cluster.now_ms += cluster.controller->session_ms;
+    cluster_beat(3, false);
+    cr_expect_eq(leader(), 3);
+    cluster_end();
 }
 
 Test(recovery, does_not_believe_what_was_told_in_another_epoch)

@@ -177,6 +177,24 @@ Test(scrub, no_flipped_offset_or_epoch_is_copied)
     }
 }
 
+Test(scrub, what_has_rotted_in_front_of_the_start_holds_nobody_up)
+{
+    struct world world;
+    struct buf bytes = {0};
+    struct record_batch first;
+    begin_world(&world, 1);
+    world.log->config.segment_bytes = ALL_BYTES;
+    write_some(&world, 5);
+    read_file(&world, plog_active(world.log)->path, &bytes);
+    cr_assert_eq(batch_view(bytes.data, bytes.size, &first), OK);
+    plog_cut_start(world.log, batch_next_offset(&first));
+    write_byte(&world, plog_active(world.log)->path, 6, 1);
+    struct plog_want want = {world.log->start_offset, INT64_MAX, 1, true, true};
+    cr_expect_eq(plog_read_into(world.log, &want, &bytes), OK);
+    buf_free(&bytes);
+    end_world(&world);
+}
+
 /* Each replica begins its segments where it likes, and answers from one of them at a time. */
 Test(scrub, mends_what_reaches_across_the_segments_of_the_twin)
 {
