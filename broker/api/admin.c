@@ -12,6 +12,7 @@ enum { SPREAD_MS = 3000, PRODUCER_ID_BLOCK = 1000, CREATE_MS = 30000 };
 struct answer {
     struct quorum_wait wait; /* First. */
     struct request *request;
+    int32_t broker_id; /* Who says nothing more until he has it; -1: no broker. */
 };
 
 /* The controller has to look again when a session may end, or when it may be time to ask after this broker.
@@ -26,21 +27,31 @@ static void watch_session(struct node *node)
         timer_set(&node->timers, &node->controller_timer, end);
 }
 
-/* The session of a broker begins when it has its answer: slow disks are not its fault. */
-static void note_waiting(const struct request *request, bool waits)
+/* Not one whose registration is refused: another process may have its id. */
+static int32_t waiting_broker(const struct request *request, const void *response)
 {
-    struct node *node = request->server->owner;
     const struct broker_heartbeat_request *report = request->body;
-    if (request->key != API_BROKER_HEARTBEAT || !node->controller)
+    const struct broker_registration_request *newcomer = request->body;
+    const struct broker_registration_response *welcome = response;
+    return request->key == API_BROKER_HEARTBEAT                              ? report->broker_id
+           : request->key == API_BROKER_REGISTRATION && !welcome->error_code ? newcomer->broker_id
+                                                                             : -1;
+}
+
+/* The session of a broker begins when it has its answer: slow disks are not its fault. */
+static void note_waiting(const struct answer *answer, bool waits)
+{
+    struct node *node = answer->request->server->owner;
+    if (answer->broker_id < 0 || !node->controller)
         return;
-    controller_keeps_waiting(node->controller, report->broker_id, waits, env_now(node->env));
+    controller_keeps_waiting(node->controller, answer->broker_id, waits, env_now(node->env));
     watch_session(node);
 }
 
 static void on_committed(struct quorum_wait *wait, bool committed)
 {
     struct answer *answer = (struct answer *)(void *)wait;
-    note_waiting(answer->request, false);
+    note_waiting(answer, false);
     if (committed)
         request_send(answer->request);
     else
@@ -58,8 +69,9 @@ void reply_when_committed(struct node *node, struct request *request, const void
     struct answer *answer = arena_zalloc(&request->arena, sizeof *answer);
     answer->wait.done = on_committed;
     answer->request = request;
+    answer->broker_id = waiting_broker(request, response);
     request_prepare(request, response); /* It names topics, and they may be gone when it leaves. */
-    note_waiting(request, true);
+    note_waiting(answer, true);
     quorum_wait_for(&node->quorum, &answer->wait, end, spread ? SPREAD_MS : 0);
 }
 

@@ -363,6 +363,8 @@ void controller_keeps_waiting(struct controller *controller, int32_t id, bool wa
     struct live_broker *live = map_get_int(&controller->live, id);
     if (!live)
         return;
+    if (live->stuck_ms && live->waits) /* Nor could it get what was not committed. */
+        live->stuck_ms += now_ms - live->heard_ms;
     live->waits = waits;
     live->heard_ms = now_ms;
 }

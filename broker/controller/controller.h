@@ -33,11 +33,10 @@ struct live_broker {
     bool cut_off; /* The connection over which it reported has closed, and no report has come since. */
     bool met;     /* It has registered with this very controller, or reported to it. */
     /* In recovery.c: */
-    idle_log *told;  /* By its last report... */
-    struct map logs; /* ...and the same by topic id and index. */
-    int64_t
-        stuck_ms; /* Since when it reports that it is behind with the metadata, and gets no further; or 0. */
-    bool mute;    /* Its version does not tell of logs. */
+    idle_log *told;   /* By its last report... */
+    struct map logs;  /* ...and the same by topic id and index. */
+    int64_t stuck_ms; /* Since when it is behind with the metadata, and gets no further; or 0. */
+    bool mute;        /* Its version does not tell of logs. */
     /* In silence.c: */
     int64_t seen_ms;  /* Its last sign of life of any kind. */
     bool asked;       /* Whether it is there, and it has not answered... */

@@ -73,6 +73,8 @@ static bool is_coming(const struct controller *controller, const struct meta_par
     if (!broker || !live || live->mute || broker->in_shutdown || ids_has(&partition->offline, id) ||
         ids_has(&partition->blank, id))
         return false;
+    if (live->waits && !live->cut_off)
+        return true;
     if (live->stuck_ms && controller->report_ms - live->stuck_ms >= controller->session_ms)
         return false; /* It will not hear that it is wanted. */
     if (!broker->fenced)

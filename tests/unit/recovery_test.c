@@ -122,6 +122,19 @@ Test(recovery, waits_a_session_for_who_has_registered)
     cluster_end();
 }
 
+Test(recovery, waits_for_who_waits_for_the_controller)
+{
+    crash_all("2", whole);
+    controller_keeps_waiting(cluster.controller, 2, true, cluster.now_ms);
+    cluster.now_ms += 2 * cluster.controller->session_ms;
+    cluster_tell_log(3, old);
+    cr_expect_eq(leader(), -1);
+    controller_keeps_waiting(cluster.controller, 2, false, cluster.now_ms);
+    cluster_tell_log(2, whole);
+    cr_expect_eq(leader(), 2);
+    cluster_end();
+}
+
 Test(recovery, does_not_wait_for_who_has_ended_again)
 {
     crash_all("2", whole);
