@@ -160,6 +160,19 @@ static void gave_up(struct process *process, const char *why)
     process->dead = machine->blown = true;
 }
 
+bool __real_turns_go_on(struct server *server);
+bool __wrap_turns_go_on(struct server *server);
+
+/* A turn in which some had to wait settles twice. The checkers have to see what the first time was based on.
+ */
+bool __wrap_turns_go_on(struct server *server)
+{
+    struct process *process = (struct process *)(void *)server->env;
+    if (turns_wait(&server->turns) && !process->dead)
+        truth_watch(process->world, process->machine);
+    return __real_turns_go_on(server);
+}
+
 static void turn(struct process *process)
 {
     struct broker *broker = (struct broker *)(void *)process;
