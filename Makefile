@@ -183,7 +183,7 @@ $(B)/fuzz: $(FUZZ_O) $(B)/libcairn.a
 
 .PHONY: fuzz
 fuzz: ## Look for bytes that break a reader (T=message SECONDS=60 KEEP=1; T=all: each in turn); without T it names them
-	@deploy/deps.sh gates
+	@deploy/deps.sh fuzz
 	@$(MAKE) --no-print-directory -s -j$$(nproc) MODE=fuzz build/fuzz/fuzz
 	@KEEP=$(KEEP) tests/fuzz/run.sh build/fuzz $(SECONDS) $(T)
 
