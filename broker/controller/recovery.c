@@ -13,6 +13,8 @@
 
 #include "common/bugs.h"
 
+enum { STUCK_MS = 5000 }; /* However short a session is, a fetch of metadata may fail and be tried again. */
+
 struct log_key {
     struct uuid topic_id;
     int32_t index;
@@ -75,7 +77,8 @@ static bool is_coming(const struct controller *controller, const struct meta_par
         return false;
     if (live->waits && !live->cut_off)
         return true;
-    if (live->stuck_ms && controller->report_ms - live->stuck_ms >= controller->session_ms)
+    int64_t patience = controller->session_ms > STUCK_MS ? controller->session_ms : STUCK_MS;
+    if (live->stuck_ms && controller->report_ms - live->stuck_ms >= patience)
         return false; /* It will not hear that it is wanted. */
     if (!broker->fenced)
         return true;

@@ -179,6 +179,8 @@ void quorum_add_control(struct quorum *quorum, struct batch_writer *writer, enum
 void quorum_append_control(struct quorum *quorum, struct batch_writer *writer);
 void quorum_send_all(struct quorum *quorum);       /* Empties raft's outbox. */
 void quorum_fetch_next(struct quorum *quorum);     /* If this node follows and is not fetching. */
+void quorum_pause_fetching(struct quorum *quorum); /* For controller.quorum.retry.backoff.ms. */
+/* For controller.quorum.retry.backoff.ms. */      /* If this node follows and is not fetching. */
 void quorum_seek(struct quorum *quorum);           /* If no leader has been known for a while. */
 void quorum_answer_fetches(struct quorum *quorum); /* Those that have got what they wait for. */
 void quorum_drop_fetches(struct quorum *quorum);

@@ -172,7 +172,7 @@ struct fetching {
     int64_t asked_ms;
 };
 
-static void pause_fetching(struct quorum *quorum)
+void quorum_pause_fetching(struct quorum *quorum)
 {
     timer_set(&quorum->node->timers, &quorum->fetch_timer,
               env_now(quorum->node->env) +
@@ -205,7 +205,7 @@ static void take_records(struct quorum *quorum, const struct fetch_response_part
         dirs_metadata_failed(node, err);
     } else if (err && err != ERR_RANGE) {
         log_event(&node->logger, LOG_ERROR, "raft", "cannot take in metadata", "error=\"%s\"", err_text(err));
-        pause_fetching(quorum);
+        quorum_pause_fetching(quorum);
     }
 }
 
@@ -230,7 +230,7 @@ static void cut_back(struct quorum *quorum, struct epoch_start common)
     if (!err)
         err = plog_cut_end(quorum->log, end);
     if (err_may_pass(err)) {
-        pause_fetching(quorum);
+        quorum_pause_fetching(quorum);
     } else if (err) {
         dirs_metadata_failed(quorum->node, err);
     } else {
@@ -259,7 +259,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         node_turned_away(node, &from->peer);
     if (err || response->error_code || response->topics.count != 1 ||
         response->topics.items[0].partitions.count != 1) {
-        pause_fetching(quorum);
+        quorum_pause_fetching(quorum);
         return;
     }
     for (int32_t i = 0; i < response->node_endpoints.count; i++)
@@ -275,7 +275,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     if (partition->error_code || raft->role != RAFT_FOLLOWER || raft->durable.leader_id != leader_id ||
         partition->current_leader.leader_epoch != raft->durable.epoch || offset != quorum->log->end_offset) {
         if (partition->error_code)
-            pause_fetching(quorum);
+            quorum_pause_fetching(quorum);
         return;
     }
     if (raft->save) /* No record comes before its epoch is written down: see check_end(). It is asked again.
@@ -321,7 +321,7 @@ void quorum_fetch_next(struct quorum *quorum)
     struct quorum_peer *peer = whom_to_ask(quorum);
     if (!peer) {
         if (quorum->raft.role == RAFT_FOLLOWER || !raft_is_voter(&quorum->raft))
-            pause_fetching(quorum);
+            quorum_pause_fetching(quorum);
         return;
     }
     struct arena arena = {0};

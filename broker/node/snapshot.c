@@ -442,6 +442,15 @@ static enum err install(struct quorum *quorum)
     return OK;
 }
 
+static int16_t error_in(const struct fetch_snapshot_response *response)
+{
+    if (response->error_code)
+        return response->error_code;
+    if (response->topics.count != 1 || response->topics.items[0].partitions.count != 1)
+        return KE_UNKNOWN_SERVER_ERROR;
+    return response->topics.items[0].partitions.items[0].error_code;
+}
+
 static void on_part(void *context, enum err err, void *body, struct arena *arena)
 {
     struct incoming *incoming = context;
@@ -456,11 +465,12 @@ static void on_part(void *context, enum err err, void *body, struct arena *arena
         give_up(quorum); /* The same, since a moment ago. */
         return;
     }
-    if (err || response->error_code || response->topics.count != 1 ||
-        response->topics.items[0].partitions.count != 1 ||
-        response->topics.items[0].partitions.items[0].error_code) {
+    int16_t error = err ? KE_NETWORK_EXCEPTION : error_in(response);
+    if (error) {
         give_up(quorum);
-        if (!err) /* Otherwise the next question tells whether the leader is gone. */
+        if (error == KE_SNAPSHOT_NOT_FOUND) /* He has made a newer one since he named it. */
+            quorum_pause_fetching(quorum);
+        else if (!err) /* Otherwise the next question tells whether the leader is gone. */
             rest(quorum);
         return;
     }

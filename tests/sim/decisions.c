@@ -141,9 +141,26 @@ static void check_joiner(const struct step *step, int32_t id)
                    id);
 }
 
+/* Some of those that had everything are back, and each of them without it. */
+static bool have_all_lost(const struct step *step)
+{
+    const struct meta_partition *old = step->old;
+    struct place place = {old->topic_id, old->index};
+    bool any = false;
+    for (int32_t i = 0; i < old->last_eligible.count; i++) {
+        int32_t id = old->last_eligible.ids[i];
+        if (!is_in_service(step, id))
+            continue;
+        if (!replication_has_lost(step->decisions->world, place, id, step->next->leader))
+            return false;
+        any = true;
+    }
+    return any;
+}
+
 /*
  * P12: who leads was known to be complete. When all of those have crashed, one of them is the best there is
- * (KIP-966), and the metadata says that records may be lost.
+ * (KIP-966), unless they have lost what another one has; and the metadata says that records may be lost.
  */
 static void check_election(const struct step *step, bool joins)
 {
@@ -154,7 +171,7 @@ static void check_election(const struct step *step, bool joins)
                    next->leader);
     if (joins || is_complete(old, next->leader))
         return;
-    if (!ids_has(&old->last_eligible, next->leader))
+    if (!ids_has(&old->last_eligible, next->leader) && !have_all_lost(step))
         world_fail(decisions->world, "P12", "%s: n%d is elected, which nobody took for complete", step->name,
                    next->leader);
     if (!next->recovering)

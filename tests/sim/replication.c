@@ -313,6 +313,15 @@ struct nomination replication_nomination(const struct world *world, struct place
                                                                          : (struct nomination){-1, -1};
 }
 
+bool replication_has_lost(const struct world *world, struct place place, int32_t id, int32_t other)
+{
+    const struct history *history = map_get(&world->truth->partitions, &place, sizeof place);
+    if (!history || !history->watched)
+        return false;
+    const struct sighting *own = &history->watched[id].last, *others = &history->watched[other].last;
+    return (own->end < history->end || history->unseen) && (own->end < others->end || !others->number);
+}
+
 int32_t replication_proposed_in(const struct world *world, struct place place, int32_t leader)
 {
     const struct history *history = map_get(&world->truth->partitions, &place, sizeof place);

@@ -28,6 +28,8 @@ struct nomination {          /* A leader wants a follower among those in sync...
 };
 struct nomination replication_nomination(const struct world *world, struct place place,
                                          int32_t id); /* The latest. */
+/* Was `id` last seen without some committed records, and with fewer than `other` (if that still lives)? */
+bool replication_has_lost(const struct world *world, struct place place, int32_t id, int32_t other);
 /* The last partition epoch in which this leader proposed anything; -1: none. */
 int32_t replication_proposed_in(const struct world *world, struct place place, int32_t leader);
 
