@@ -234,6 +234,7 @@ void api_free(struct node *node)
     codec_spare_free(&node->codec_spare);
     unmade_free(node);
     seekers_free(node);
+    retries_free(node);
     listings_free(node);
     sharing_free(node);
     quotas_free(&node->quotas);

@@ -190,6 +190,7 @@ void envelope_refuse(struct request *request, int16_t error);
 void call_controller_for(const struct request *client, const struct call *call, const void *body);
 /* Lets the controller answer, as soon as there is one. */
 void forward(struct request *request);
+void retries_free(struct node *node);
 /*
  * A client that gave up may have asked another broker meanwhile, and have gone on from there: a deletion that
  * came late would hit the topic that he has created anew.

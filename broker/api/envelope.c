@@ -77,9 +77,30 @@ void call_controller_for(const struct request *client, const struct call *call, 
     buf_free(&user);
 }
 
+struct retry {        /* Of a request that no controller has taken yet. */
+    struct list link; /* First: in node->retries. */
+    struct timer timer;
+    struct request *request;
+};
+
+static struct request *retry_end(struct retry *retry)
+{
+    struct request *request = retry->request;
+    timer_cancel(request->server->timers, &retry->timer);
+    list_unlink(&retry->link);
+    mem_free(retry);
+    return request;
+}
+
+void retries_free(struct node *node)
+{
+    while (!list_empty(&node->retries))
+        request_abort(retry_end((struct retry *)(void *)node->retries.next));
+}
+
 static void forward_again(struct timer *timer)
 {
-    struct request *request = container_of(timer, struct request, timer);
+    struct request *request = retry_end(container_of(timer, struct retry, timer));
     if (request->conn)
         forward(request);
     else
@@ -98,8 +119,10 @@ static void on_forwarded(void *context, enum err err, void *response, struct are
     } else if (err != ERR_INVALID && request->conn && now - request->arrived_ms < FORWARD_MS &&
                !node->closing) {
         /* The controller is changing; whoever takes over will do it. */
-        request->timer.fire = forward_again;
-        timer_set(&node->timers, &request->timer, now + FORWARD_RETRY_MS);
+        struct retry *retry = mem_alloc(sizeof *retry);
+        *retry = (struct retry){.timer.fire = forward_again, .request = request};
+        list_push(&node->retries, &retry->link);
+        timer_set(&node->timers, &retry->timer, now + FORWARD_RETRY_MS);
     } else {
         request_abort(request);
     }

@@ -296,6 +296,7 @@ static void init_basics(struct node *node, struct env *env, const struct config 
     node->controller_timer.fire = on_controller_timer;
     list_init(&node->knocks);
     list_init(&node->seekers);
+    list_init(&node->retries);
     list_init(&node->listings);
     struct conn_limits limits = {.request_max = (size_t)config_int(config, "socket.request.max.bytes"),
                                  .idle_ms = config_int(config, "connections.max.idle.ms")};

@@ -113,6 +113,7 @@ struct node {
     struct map fenced_since;        /* Broker id -> when it went out of service, plus one. */
     struct list id_waits;           /* Producers without an id, in api/producer_ids.c. */
     struct list seekers;            /* Who wants to know a leader or coordinator, in api/seekers.c. */
+    struct list retries;            /* Who waits for the next controller, in api/envelope.c. */
     struct list listings;           /* Who asks for transactions by a pattern, in api/txn_list.c. */
     struct list reviews;            /* Batches that wait for a helper, in api/produce.c... */
     int reviewing;                  /* ...and how many of them have one. */
