@@ -109,6 +109,22 @@ static int16_t plan_topic(struct controller *controller, const struct create_top
     return why ? refuse(message, KE_INVALID_REPLICATION_FACTOR, str_of(why)) : KE_NONE;
 }
 
+/*
+ * While too few are in sync nothing is committed, so the others lack nothing either: one of them can lead if
+ * the disks of these are lost. As eligible ones they would be waited for even if these come back with all.
+ */
+static void note_absent(const struct controller *controller, struct meta_partition *partition)
+{
+    struct str topic = str_of(image_topic_by_id(controller->image, partition->topic_id)->name);
+    if (partition->isr.count == 0 ||
+        image_feature(controller->image, "eligible.leader.replicas.version") == 0 ||
+        partition->isr.count >= topic_setting_int(&controller->settings, topic, "min.insync.replicas"))
+        return;
+    for (int32_t i = 0; i < partition->replicas.count; i++)
+        if (!ids_has(&partition->isr, partition->replicas.ids[i]))
+            ids_add(&partition->last_eligible, partition->replicas.ids[i]);
+}
+
 static void decide_partition(struct controller *controller, struct uuid topic_id, int32_t index,
                              const struct id_list *replicas)
 {
@@ -126,6 +142,7 @@ static void decide_partition(struct controller *controller, struct uuid topic_id
         partition.leader = partition.isr.ids[0];
     else /* Nobody has written yet, so whoever comes first lacks nothing. */
         partition.eligible = *replicas;
+    note_absent(controller, &partition);
     controller_decide(controller, &(struct meta_record){.type = META_PARTITION, .partition = partition});
 }
 

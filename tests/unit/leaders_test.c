@@ -341,6 +341,23 @@ Test(leaders, with_a_new_disk_take_nothing_from_others)
     cluster_end();
 }
 
+/* The only one in sync of a partition that was made while the other was away. */
+Test(leaders, with_a_new_disk_are_replaced_if_nothing_was_ever_committed)
+{
+    struct create_topics_request_config config = {STR("min.insync.replicas"), STR("2")};
+    cluster_begin(2, NULL);
+    controller_fence(cluster.controller, 2, "it hangs");
+    struct create_topics_request_topic topic = {
+        .name = STR("t"), .num_partitions = 1, .replication_factor = 2, .configs = {&config, 1}};
+    cr_assert_eq(cluster_create(topic).error_code, KE_NONE);
+    cr_assert_eq(lose_disk_of_leader(), 1);
+    cluster_beat(1, false);
+    cr_expect_eq(cluster_partition(0)->leader, -1);
+    cluster_beat(2, false);
+    cr_expect_eq(cluster_partition(0)->leader, 2);
+    cluster_end();
+}
+
 /* It was not mounted. */
 Test(leaders, have_all_again_when_their_disk_is_back)
 {
