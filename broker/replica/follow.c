@@ -4,9 +4,9 @@
 /*
  * How much of `data` is whole batches. Each is checked: a leader's rotten disk must not become ours.
  *
- * No checksum covers a batch's offset and epoch. The leader vouches for those of the first
- * (plog_want.careful), so a new epoch waits for the next answer. So does the last batch if it stands behind a
- * gap: the others are held in place by those that follow.
+ * No checksum covers a batch's offset and epoch. To who is not in sync the leader vouches for those of the
+ * first (plog_want.careful), so a new epoch waits for the next answer. So does the last batch if it stands
+ * behind a gap: the others are held in place by those that follow.
  *
  * None is taken from an epoch after `epoch`, that of the leader who was asked. What he sends is read from his
  * file at the last moment. If he has become a follower meanwhile, the next leader's records may stand there,
