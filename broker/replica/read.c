@@ -12,16 +12,41 @@ static int16_t check_reader(const struct partition *partition, const struct read
     return error;
 }
 
+/* Are there damaged records up to `offset` that no other replica could replace? Nobody copies past them. */
+static bool is_barred(const struct plog *log, int64_t offset)
+{
+    for (size_t i = 0; i < log->rotten.count; i++)
+        if (log->rotten.items[i].retry_ms && log->rotten.items[i].offset <= offset)
+            return true;
+    return false;
+}
+
+/*
+ * Each replica deletes by its own clock and its own segments, so a leader may be the last to have records. If
+ * they rot, a follower that catches up had better begin where those in sync do than stay out for ever. Yields
+ * that offset; -1: there is none behind `offset`.
+ */
+static int64_t way_around(const struct partition *partition, int64_t offset)
+{
+    int64_t least = INT64_MAX;
+    for (int32_t i = 0; i < partition->isr.count; i++) {
+        const struct follower *other = &partition->isr.followers[i];
+        if (other->member && other->start_offset < least)
+            least = other->start_offset;
+    }
+    return least > offset && least != INT64_MAX && is_barred(partition->log, offset) ? least : -1;
+}
+
 /*
  * All records of this follower were deleted, and none is left to tell of which history they were. After an
  * unclean election this log may have others in their place, which it would lack for ever: so it begins where
  * this one does. Not if it may have to lead, since an offset must never be given to two records; nor once it
- * was believed to have them, as it may be joining those in sync.
+ * was believed to have them, as it may be joining those in sync; nor if it would never get back here.
  */
 static bool begins_too_late(const struct partition *partition, const struct read_want *want)
 {
     return want->last_epoch < 0 && want->replica_id >= 0 && want->offset == want->replica_start &&
-           want->offset > partition->log->start_offset &&
+           want->offset > partition->log->start_offset && !is_barred(partition->log, want->offset - 1) &&
            !meta_counts_on(&partition->state, want->replica_id) &&
            !isr_counts_on(&partition->isr, want->replica_id, want->replica_epoch);
 }
@@ -121,6 +146,11 @@ void partition_read(struct partition *partition, const struct read_want *want, i
         result->high_watermark = result->stable_offset = -1;
         if (!follower) /* A follower learns from it where to start over. */
             result->start_offset = -1;
+    }
+    int64_t around = err == ERR_CORRUPT && careful ? way_around(partition, want->offset) : -1;
+    if (around >= 0) {
+        result->error = KE_OFFSET_OUT_OF_RANGE;
+        result->start_offset = around;
     }
 }
 

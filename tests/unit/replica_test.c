@@ -153,6 +153,28 @@ static void take_in_sync(const void *body)
     in_sync = ((const struct metadata_response *)body)->topics.items[0].partitions.items[0].isr_nodes.count;
 }
 
+/* The clock of the leader is behind, so he has what the others have deleted. */
+Test(replica, a_follower_gets_past_damaged_records_that_nobody_else_has_any_more)
+{
+    int32_t all[] = {1, 2, 3};
+    struct metadata_request_topic topic = {.name = STR("t")};
+    lab_begin_with(3, "log.retention.ms=5000\nlog.retention.check.interval.ms=500\n");
+    lab_turn_clock(1, -1800000);
+    create(all, 3);
+    produce(1, 10, NOW_MS);
+    lab_wait_ms(20000);
+    struct buf *bytes = lab_file(1, log_path);
+    bytes->data[bytes->size / 10 * 3 - 1] ^= 1;
+    lab_kill(3);
+    lab_wait_ms(3000);
+    lab_start(3);
+    lab_wait_ms(30000);
+    lab_ask(1, API_METADATA, 9, &(struct metadata_request){.topics = {&topic, 1}}, take_in_sync);
+    cr_expect_eq(in_sync, 3);
+    cr_expect_eq(offset_of(1, -2), 0, "the leader has deleted good records for it");
+    lab_end();
+}
+
 static struct disk_ops poor;
 static enum err (*open_file)(struct disk *disk, const char *path, int flags, struct file **file);
 static int64_t rich_ms;
