@@ -173,6 +173,18 @@ bool __wrap_turns_go_on(struct server *server)
     return __real_turns_go_on(server);
 }
 
+void __real_partition_close_log(struct partition *partition);
+void __wrap_partition_close_log(struct partition *partition);
+
+/* In one turn a leader may commit records, hear that he leads no more, and throw his damaged log away. */
+void __wrap_partition_close_log(struct partition *partition)
+{
+    struct process *process = (struct process *)(void *)partition->replicas->env;
+    if (partition->log && partition->role == PARTITION_FOLLOWER && !partition->dir->failed && !process->dead)
+        truth_watch_last(process->world, process->machine, partition);
+    __real_partition_close_log(partition);
+}
+
 static void turn(struct process *process)
 {
     struct broker *broker = (struct broker *)(void *)process;

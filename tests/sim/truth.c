@@ -308,6 +308,14 @@ static bool is_of(const struct history *history, const struct partition *partiti
            memcmp(&history->place.topic_id, &partition->topic_id, sizeof partition->topic_id) == 0;
 }
 
+void truth_watch_last(struct world *world, struct machine *machine, const struct partition *partition)
+{
+    struct history *history = find_history(world, partition->topic_id, partition->index);
+    int64_t watermark = partition->isr.high_watermark;
+    if (history && history->leads[machine->number] >= 0 && watermark != history->agreed[machine->number])
+        agree(world, machine, partition->log, history, watermark, true);
+}
+
 void truth_watch(struct world *world, struct machine *machine)
 {
     struct node *node = broker_node(machine);

@@ -10,6 +10,7 @@
 #ifndef TESTS_SIM_TRUTH_H
 #define TESTS_SIM_TRUTH_H
 
+#include "broker/replica/partition.h"
 #include "common/uuid.h"
 #include "protocol/record_batch.h"
 #include "storage/plog.h"
@@ -105,7 +106,9 @@ struct truth {
 
 void truth_init(struct world *world);
 void truth_free(struct world *world);
-void truth_watch(struct world *world, struct machine *machine);   /* After each turn of a node. */
+void truth_watch(struct world *world, struct machine *machine); /* After each turn of a node. */
+/* A log is about to go in the middle of a turn: what its node has committed as the leader counts. */
+void truth_watch_last(struct world *world, struct machine *machine, const struct partition *partition);
 void truth_restart(struct world *world, struct machine *machine); /* Its process is gone. */
 
 /* A producer was told that this batch stands at `base`; a reader got it from there. */
