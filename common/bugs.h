@@ -73,6 +73,8 @@ enum bug {
     BUG_PRODUCERS_UNCUT,   /* I2: a log that is cut remembers the batches that it has lost. */
     BUG_ONE_BATCH_LOADED,  /* I2: of each producer in a snapshot only one batch is read. */
     BUG_HOLD_IGNORED,      /* I3: batches overtake one that a helper is still looking at. */
+    BUG_SHARD_GOES_ON,     /* I3: a shard goes on behind a batch that it had to leave to the node. */
+    BUG_LINE_OVERTAKES,    /* I3: who stood in line behind a batch goes on while a helper looks at it. */
     BUG_GAP_ACCEPTED,      /* I4: any later sequence number is taken for the next one. */
     BUG_IDENTITY_UNSYNCED, /* S0: the file that says whose directory it is takes its place unsynced. */
     BUG_OWN_UNFLUSHED,     /* S1: with flush.messages=1 a leader counts what it has not flushed itself. */

@@ -6,7 +6,7 @@
  * them with Linux, tests/sim/ with a seeded world, and the node cannot tell the difference.
  *
  * THREAD: a node runs on one thread. Only `work` of a job runs elsewhere, and it may use nothing but
- * the job itself and files that the node leaves alone meanwhile.
+ * the job itself and files that the node leaves alone meanwhile; and that of a spread, while the node waits.
  */
 #ifndef COMMON_ENV_H
 #define COMMON_ENV_H
@@ -128,6 +128,14 @@ struct job {
     const void *lane;
 };
 
+/* Work in pieces that have nothing to do with each other, for several threads at once. */
+struct spread {
+    /* Once for each piece. `thread` is below `threads`, and the same for no two calls at a time. */
+    void (*work)(struct spread *spread, size_t piece, int thread);
+    size_t pieces;
+    int threads; /* At most, with the node's own, which is number 0. */
+};
+
 struct env;
 
 /* Whom a connection is meant for: it is protected as the listeners there want it. */
@@ -164,6 +172,9 @@ struct env_ops {
      * their done() is never called: what they wait for may never come. NULL: one after the other will do.
      */
     void (*finish)(struct env *env, struct job *const *jobs, size_t count, int64_t ms);
+    /* Returns when all pieces are done, in whatever order. NULL: one after the other will do. */
+    void (*spread)(struct env *env, struct spread *spread);
+    int (*cores)(struct env *env); /* That the process may use. NULL: one. */
 };
 
 struct env {
@@ -195,6 +206,20 @@ static inline void env_finish(struct env *env, struct job *const *jobs, size_t c
         jobs[i]->work(jobs[i]);
         jobs[i]->done(jobs[i]);
     }
+}
+
+static inline int env_cores(struct env *env)
+{
+    return env->ops->cores ? env->ops->cores(env) : 1;
+}
+
+static inline void env_spread(struct env *env, struct spread *spread)
+{
+    bool alone = spread->threads == 1 || !env->ops->spread;
+    if (!alone)
+        env->ops->spread(env, spread);
+    for (size_t i = 0; alone && i < spread->pieces; i++)
+        spread->work(spread, i, 0);
 }
 
 static inline int64_t env_wall(struct env *env)

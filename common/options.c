@@ -49,6 +49,8 @@ const struct option broker_options[] = {
      .doc = "Where this broker stands. Replicas are spread over racks."},
     {.name = "num.network.threads", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "3", .min = 1, .max = 64,
      .doc = "Threads that move the bytes of clients. Unless it is set, only cores beyond the second get one: with one or two, the thread that answers requests does it all. A change is for new connections."},
+    {.name = "num.io.threads", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "8", .min = 1, .max = INT32_MAX,
+     .doc = "Shards: threads that check records and append them, each to other partitions; no more than 64 are used. Unless it is set there is one for each core, but a single one on two cores. They are started when there is enough to do."},
     {.name = "num.recovery.threads.per.data.dir", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "2", .min = 1, .max = INT32_MAX,
      .doc = "Threads for each directory that open its logs at a start, and check their ends after a crash; no more than 64 are used. Only what the node's own file says counts: the cluster's settings are not known yet then."},
     {.name = "num.partitions", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "1", .min = 1, .max = INT64_MAX,

@@ -20,7 +20,6 @@
 
 /* clang-format off */
 const struct option inert_options[] = {
-    DYNAMIC("num.io.threads", INT, "8", "Threads of Kafka's request handlers."),
     DYNAMIC("background.threads", INT, "10", "Threads for Kafka's background work."),
     DYNAMIC("num.replica.fetchers", INT, "1", "Fetcher threads for each source broker."),
     INERT("queued.max.requests", INT, "500", "There is no queue: requests are served as they are read. See queued.max.request.bytes."),

@@ -317,10 +317,12 @@ void log_dir_measure(struct log_dir *dir)
 
 enum err log_dir_take_room(struct log_dir *dir, size_t size)
 {
-    if (dir->full || dir->room < (int64_t)size)
-        return ERR_FULL;
-    dir->room -= (int64_t)size;
-    return OK;
+    int64_t room = __atomic_load_n(&dir->room, __ATOMIC_RELAXED);
+    while (!dir->full && room >= (int64_t)size)
+        if (__atomic_compare_exchange_n(&dir->room, &room, room - (int64_t)size, true, __ATOMIC_RELAXED,
+                                        __ATOMIC_RELAXED))
+            return OK;
+    return ERR_FULL;
 }
 
 enum err log_dir_lend_room(struct log_dir *dir, int64_t size)

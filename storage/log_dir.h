@@ -77,7 +77,7 @@ NODISCARD enum err log_dir_adopt_checkpoint(struct log_dir *dir, enum checkpoint
  * checkpoints. log_dir_measure() looks how much there is, and log_dir_take_room() counts in between.
  */
 void log_dir_measure(struct log_dir *dir);
-NODISCARD enum err log_dir_take_room(struct log_dir *dir, size_t size); /* ERR_FULL */
+NODISCARD enum err log_dir_take_room(struct log_dir *dir, size_t size); /* ERR_FULL. For any shard. */
 /*
  * For who needs some room to make more, like compaction. He stops where records do, or they would be refused
  * for him; but once they are, he may use half of what they have left. ERR_FULL: there are no `size` bytes for

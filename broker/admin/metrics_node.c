@@ -171,6 +171,10 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
                    replicas->rot_mended);
     metric_counter(out, "cairn_log_scrubbed_bytes_total", "Bytes that were read in search of damage",
                    replicas->scrubbed_bytes);
+    metric_gauge(out, "cairn_shards", "Threads that may append at a time", replicas->shards.count);
+    metric_counter(out, "cairn_shard_rounds_total", "Times that they were given work",
+                   replicas->shards.rounds);
+    metric_counter(out, "cairn_shard_calls_total", "Times that one was woken for it", replicas->shards.calls);
 }
 
 /* ---- the cluster ---- */

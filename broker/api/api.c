@@ -220,7 +220,8 @@ void api_init(struct node *node)
     node->coordinators.kinds[COORDINATOR_SHARE] = &share_kind;
     node->channel.peer.is_wanted = forward_is_wanted;
     telemetry_init(&node->telemetry);
-    produce_init(node);
+    reviews_init(node);
+    line_init(node);
     fetch_init(node);
     offsets_init(node);
     sharing_init(node);
@@ -228,10 +229,12 @@ void api_init(struct node *node)
 
 void api_free(struct node *node)
 {
+    line_free(node);
     fetch_free(node);
     offsets_free(node);
     refusals_free(&node->refusals);
-    codec_spare_free(&node->codec_spare);
+    for (int i = 0; i < SHARDS_MAX; i++)
+        codec_spare_free(&node->codec_spares[i]);
     unmade_free(node);
     seekers_free(node);
     retries_free(node);
@@ -243,6 +246,7 @@ void api_free(struct node *node)
 
 void api_settle(struct node *node)
 {
+    line_settle(node);
     fetch_settle(node);
     seekers_settle(node);
     listings_settle(node);

@@ -330,7 +330,8 @@ struct txn_guard {    /* A write that waits until the coordinator has the partit
     bool add;
 };
 /* Must this write ask first? Not when the transaction is open here and nobody stands in line. */
-bool txn_guard_needed(struct node *node, const struct partition *partition, struct txn_producer_id producer);
+bool txn_guard_needed(const struct node *node, const struct partition *partition,
+                      struct txn_producer_id producer);
 /* May call back at once. */
 void txn_guard(struct node *node, struct partition *partition, const struct txn_guard_how *how,
                struct txn_guard *guard);
@@ -342,7 +343,10 @@ void offsets_free(struct node *node);
 
 /* ---- fetch.c ---- */
 int32_t fetch_replica(const struct request *request); /* As which broker it wants to copy; < 0: as none. */
-void produce_init(struct node *node);
+void reviews_init(struct node *node);
+void line_init(struct node *node);
+void line_settle(struct node *node);
+void line_free(struct node *node); /* When there are no connections any more. */
 void fetch_init(struct node *node);
 void fetch_free(struct node *node);
 void fetch_conn_closed(const struct conn *conn);

@@ -1,45 +1,7 @@
-/*
- * produce.c - Produce: append to each partition, then wait for as many replicas as the client wants.
- *
- * Compressed records can take long to look at: a megabyte may unfold to a hundred. Beyond a modest size
- * helpers do it, before anything else is done with the batch, and the node serves everybody else meanwhile.
- * Whoever sent it is not heard until then, so that all he writes keeps its order.
- */
-#include "broker/api/api.h"
+/* produce.c - Produce: append to each partition, then wait for as many replicas as the client wants. */
+#include "broker/api/producing.h"
 
-enum { PACKED_MOST = 64 * 1024, UNPACKED_MOST = 256 * 1024 }; /* Of a batch that is looked at here and now. */
-enum { HELPERS = 2 };                                         /* At a time: others have jobs as well. */
-
-struct producing;
-
-struct reviewing {    /* A batch whose records are looked at before it is appended. */
-    struct job job;   /* First. */
-    struct list link; /* In node->reviews. */
-    struct produced *produced;
-    struct record_batch batch;
-    struct review review;
-};
-
-/* One partition. It waits for helpers, for the transaction's coordinator, then for its replicas. */
-struct produced {
-    struct commit_wait wait; /* First. */
-    struct txn_guard guard;
-    struct reviewing *reviewing; /* NULL: it needs none of that. */
-    struct producing *producing;
-    const struct produce_request_partition *asked;
-    struct produce_response_partition *result;
-    struct uuid topic_id;
-};
-
-struct producing {
-    struct request *request;
-    struct produce_response *response;
-    int waiting;
-    bool started; /* All partitions have been tried. */
-    bool expired; /* It has waited too long, or the client is gone. */
-    int32_t wait_count;
-    struct produced *waits;
-};
+static void on_timeout(struct timer *timer);
 
 /* KIP-951: who leads instead, so that the client needs not ask for metadata first. */
 static void hint_leaders(struct node *node, struct request *request, struct produce_response *response)
@@ -69,11 +31,9 @@ static bool any_error(const struct produce_response *response)
     return false;
 }
 
-static void finish_if_done(struct producing *producing)
+static void finish(struct producing *producing)
 {
     struct request *request = producing->request;
-    if (!producing->started || producing->waiting)
-        return;
     for (int32_t i = 0; i < producing->wait_count; i++)
         if (producing->waits[i].reviewing)
             review_end(&producing->waits[i].reviewing->review);
@@ -90,6 +50,28 @@ static void finish_if_done(struct producing *producing)
     request_reply(request, producing->response);
 }
 
+/* The time begins when all has been tried: what can be appended is, however little patience he has. */
+void producing_go_on(struct producing *producing)
+{
+    struct request *request = producing->request;
+    if (!producing->started && !producing->lined && producing->waiting) {
+        struct node *node = producing_node(producing);
+        int32_t patience_ms = request->conn ? ((const struct produce_request *)request->body)->timeout_ms : 0;
+        request->timer.fire = on_timeout;
+        request->impatient = true;
+        timer_set(&node->timers, &request->timer, env_now(node->env) + patience_ms);
+    }
+    producing->started |= !producing->lined;
+    if (!producing->waiting)
+        finish(producing);
+}
+
+struct partition *produced_partition(const struct produced *produced)
+{
+    return replicas_find(&producing_node(produced->producing)->replicas, produced->topic_id,
+                         produced->asked->index);
+}
+
 static void on_committed(struct commit_wait *wait, int16_t error)
 {
     struct produced *produced = (struct produced *)(void *)wait;
@@ -98,7 +80,7 @@ static void on_committed(struct commit_wait *wait, int16_t error)
         produced->result->base_offset = -1;
     }
     produced->producing->waiting--;
-    finish_if_done(produced->producing);
+    producing_go_on(produced->producing);
 }
 
 /* false: the batch is not numbered, or there is no log that could tell what its number means. */
@@ -122,8 +104,7 @@ static void refuse(struct node *node, const struct produced *produced, int16_t e
 {
     struct offer offer;
     produced->result->error_code = error;
-    if (!view_offer(produced, replicas_find(&node->replicas, produced->topic_id, produced->asked->index),
-                    &offer))
+    if (!view_offer(produced, produced_partition(produced), &offer))
         return;
     if (error != KE_OUT_OF_ORDER_SEQUENCE_NUMBER)
         refusals_note(&node->refusals, &offer, error);
@@ -142,14 +123,8 @@ static void on_timeout(struct timer *timer)
     for (int32_t i = 0; i < producing->wait_count; i++) {
         struct produced *produced = &producing->waits[i];
         /* What no helper has begun to look at would only keep them from what somebody still waits for. */
-        bool queued = produced->reviewing && produced->reviewing->link.next;
-        if (!produced->wait.link.next && !produced->guard.link.next && !queued)
-            continue; /* It is done, or with a helper: see on_reviewed(). */
-        if (queued) {
-            list_unlink(&produced->reviewing->link);
-            if (request->conn)
-                conn_release(request->conn);
-        }
+        if (!reviewing_withdraw(produced) && !produced->wait.link.next && !produced->guard.link.next)
+            continue; /* It is done, or will come to produced_resume(). */
         if (produced->wait.link.next)
             produced->result->error_code = KE_REQUEST_TIMED_OUT;
         else
@@ -158,7 +133,7 @@ static void on_timeout(struct timer *timer)
         list_unlink(&produced->guard.link);
         producing->waiting--;
     }
-    finish_if_done(producing);
+    producing_go_on(producing);
 }
 
 static void explain(struct arena *arena, const struct append_result *appended,
@@ -173,25 +148,27 @@ static void explain(struct arena *arena, const struct append_result *appended,
 }
 
 /* A client has one producer id, or a few in its life. Who brings ever new ones is not let fill the memory. */
-static void greet(struct node *node, struct conn *conn, int64_t newcomer, int64_t now)
+static void greet(struct node *node, struct conn *conn, int64_t newcomer)
 {
     if (newcomer < 0 || !conn || conn->producer_id == newcomer + 1)
         return;
     conn->producer_id = newcomer + 1;
-    conn_throttle(conn, expiry_pause_ms(&node->replicas, now));
+    conn_throttle(conn, expiry_pause_ms(&node->replicas, env_now(node->env)));
 }
 
-static void append(struct node *node, struct partition *partition, struct produced *produced)
+static bool wants_all(const struct produced *produced)
 {
-    struct producing *producing = produced->producing;
-    struct request *request = producing->request;
-    struct produce_response_partition *result = produced->result;
-    bool all = ((const struct produce_request *)request->body)->acks == -1;
-    struct append_how how = {.all = all,
+    return ((const struct produce_request *)produced->producing->request->body)->acks == -1;
+}
+
+int16_t produced_write(const struct produced *produced, struct partition *partition,
+                       struct append_result *appended)
+{
+    const struct node *node = producing_node(produced->producing);
+    struct append_how how = {.all = wants_all(produced),
                              .now_ms = env_now(node->env),
                              .wall_ms = env_wall(node->env),
                              .review = produced->reviewing ? &produced->reviewing->review : NULL};
-    struct append_result appended;
     const struct records *records = &produced->asked->records;
     /* The frame is ours: the leader writes offset and epoch where the client left room for them. */
     uint8_t *data = (uint8_t *)(uintptr_t)records->data;
@@ -199,33 +176,52 @@ static void append(struct node *node, struct partition *partition, struct produc
     bool numbered = view_offer(produced, partition, &offer);
     /* To a partition that knows nothing of a producer any of his batches could be the first. */
     if (numbered && refusals_await_another(&node->refusals, &offer)) {
-        refuse(node, produced, KE_OUT_OF_ORDER_SEQUENCE_NUMBER);
-        return;
+        *appended = (struct append_result){.bad_record = -1};
+        return KE_OUT_OF_ORDER_SEQUENCE_NUMBER;
     }
-    int16_t error = partition_append(partition, &how, data, (size_t)records->size, &appended);
-    if (error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER && numbered && refusals_is_back(&node->refusals, &offer)) {
-        how.in_turn = true; /* Nothing that he has to write before it is still to come. */
-        error = partition_append(partition, &how, data, (size_t)records->size, &appended);
-    }
+    int16_t error = partition_write(partition, &how, data, (size_t)records->size, appended);
+    if (error != KE_OUT_OF_ORDER_SEQUENCE_NUMBER || !numbered || !refusals_is_back(&node->refusals, &offer))
+        return error;
+    how.in_turn = true; /* Nothing that he has to write before it is still to come. */
+    return partition_write(partition, &how, data, (size_t)records->size, appended);
+}
+
+void produced_conclude(struct produced *produced, struct partition *partition, int16_t error,
+                       const struct append_result *appended)
+{
+    struct producing *producing = produced->producing;
+    struct request *request = producing->request;
+    struct node *node = producing_node(producing);
+    struct produce_response_partition *result = produced->result;
+    partition_written(partition, appended);
     partition->traffic->produces++;
     if (error) {
         partition->traffic->failed_produces += traffic_is_failure(error);
-        explain(&request->arena, &appended, result);
+        explain(&request->arena, appended, result);
         refuse(node, produced, error);
         return;
     }
-    greet(node, request->conn, appended.newcomer, how.now_ms);
-    result->base_offset = appended.base_offset;
-    result->log_append_time_ms = appended.append_time;
-    result->log_start_offset = appended.start_offset;
-    if (!all)
+    greet(node, request->conn, appended->newcomer);
+    result->base_offset = appended->base_offset;
+    result->log_append_time_ms = appended->append_time;
+    result->log_start_offset = appended->start_offset;
+    if (!wants_all(produced))
         return;
-    produced->wait.offset = appended.wait_offset;
+    produced->wait.offset = appended->wait_offset;
     produced->wait.done = on_committed;
     produced->wait.elsewhere = true;
     producing->waiting++;
     partition_wait(partition, &produced->wait);
 }
+
+static void append(struct produced *produced, struct partition *partition)
+{
+    struct append_result appended;
+    int16_t error = produced_write(produced, partition, &appended);
+    produced_conclude(produced, partition, error, &appended);
+}
+
+/* ---- transactions ---- */
 
 /* Errors that older clients do not know to be temporary become one that they do. */
 static int16_t guard_error(const struct request *request, int16_t error)
@@ -247,7 +243,7 @@ static void on_guarded(struct txn_guard *guard, int16_t error)
     struct produced *produced = container_of(guard, struct produced, guard);
     struct producing *producing = produced->producing;
     struct node *node = producing->request->server->owner;
-    struct partition *partition = replicas_find(&node->replicas, produced->topic_id, produced->asked->index);
+    struct partition *partition = produced_partition(produced);
     if (error) {
         refuse(node, produced, guard_error(producing->request, error));
         if (produced->result->error_code != KE_NOT_ENOUGH_REPLICAS && server_may_complain(&node->server))
@@ -258,119 +254,80 @@ static void on_guarded(struct txn_guard *guard, int16_t error)
     } else if (!partition) {
         produced->result->error_code = KE_NOT_LEADER_OR_FOLLOWER;
     } else {
-        append(node, partition, produced);
+        append(produced, partition);
     }
     producing->waiting--;
-    finish_if_done(producing);
+    producing_go_on(producing);
 }
 
-/* true: the transaction's coordinator is asked first. */
-static bool guard(struct node *node, struct partition *partition, struct produced *produced)
+/* false: it belongs to no transaction. What is wrong with it, if anything, the log finds out. */
+static bool view_writer(const struct produced *produced, struct txn_producer_id *producer)
+{
+    struct record_batch batch;
+    if (batch_view(produced->asked->records.data, (size_t)produced->asked->records.size, &batch))
+        return false;
+    *producer = (struct txn_producer_id){batch.producer_id, batch.producer_epoch};
+    return (batch.attributes & BATCH_TRANSACTIONAL) && batch.producer_id >= 0;
+}
+
+static int16_t check_for_txn(const struct produce_request *body)
+{
+    return body->acks != -1                    ? KE_INVALID_REQUIRED_ACKS
+           : str_empty(body->transactional_id) ? KE_INVALID_TXN_STATE
+                                               : KE_NONE;
+}
+
+bool produced_needs_guard(const struct produced *produced, const struct partition *partition)
+{
+    struct txn_producer_id producer;
+    return partition->log && view_writer(produced, &producer) &&
+           (check_for_txn(produced->producing->request->body) ||
+            txn_guard_needed(producing_node(produced->producing), partition, producer));
+}
+
+/* The transaction's coordinator is asked first. */
+static void guard(struct produced *produced, struct partition *partition)
 {
     const struct request *request = produced->producing->request;
     const struct produce_request *body = request->body;
-    struct record_batch batch;
-    if (batch_view(produced->asked->records.data, (size_t)produced->asked->records.size, &batch) ||
-        !(batch.attributes & BATCH_TRANSACTIONAL) || batch.producer_id < 0 || !partition->log)
-        return false; /* What is wrong with it, if anything, the log finds out. */
-    struct txn_guard_how how = {.txn_id = body->transactional_id,
-                                .producer = {batch.producer_id, batch.producer_epoch},
-                                .add = request->version >= 12};
-    if (str_empty(body->transactional_id) || body->acks != -1) {
-        produced->result->error_code = body->acks != -1 ? KE_INVALID_REQUIRED_ACKS : KE_INVALID_TXN_STATE;
-        return true;
-    }
-    if (!txn_guard_needed(node, partition, how.producer))
-        return false;
+    struct txn_guard_how how = {.txn_id = body->transactional_id, .add = request->version >= 12};
+    produced->result->error_code = check_for_txn(body);
+    if (produced->result->error_code)
+        return;
+    view_writer(produced, &how.producer);
     produced->guard.go = on_guarded;
     produced->producing->waiting++;
-    txn_guard(node, partition, &how, &produced->guard);
-    return true;
-}
-
-static void admit(struct node *node, struct partition *partition, struct produced *produced)
-{
-    if (partition->role != PARTITION_LEADER || !guard(node, partition, produced))
-        append(node, partition, produced);
-}
-
-/* ---- records that take long to look at ---- */
-
-void produce_init(struct node *node)
-{
-    list_init(&node->reviews);
-    node->review_most = UNPACKED_MOST;
-}
-
-static void start_reviews(struct node *node)
-{
-    while (node->reviewing < HELPERS && !list_empty(&node->reviews)) {
-        struct reviewing *next = container_of(node->reviews.next, struct reviewing, link);
-        list_unlink(&next->link);
-        node->reviewing++;
-        node->env->ops->submit(node->env, &next->job);
-    }
-}
-
-static void work(struct job *job)
-{
-    review_work(&((struct reviewing *)(void *)job)->review, BATCH_UNPACKED_MAX);
-}
-
-static void on_reviewed(struct job *job)
-{
-    struct produced *produced = ((struct reviewing *)(void *)job)->produced;
-    struct producing *producing = produced->producing;
-    struct request *request = producing->request;
-    struct node *node = request->server->owner;
-    struct partition *partition = replicas_find(&node->replicas, produced->topic_id, produced->asked->index);
-    node->reviewing--;
-    start_reviews(node);
-    if (producing->expired)
-        refuse(node, produced, KE_REQUEST_TIMED_OUT);
-    else if (!partition)
-        produced->result->error_code = KE_NOT_LEADER_OR_FOLLOWER;
-    else
-        admit(node, partition, produced);
-    if (request->conn)
-        conn_release(request->conn);
-    producing->waiting--;
-    finish_if_done(producing);
-}
-
-static bool is_plain(const struct partition *partition, const struct records *records)
-{
-    int codec =
-        records->size > BATCH_HEADER ? records->data[BATCH_ATTRIBUTES_AT + 1] & BATCH_CODEC : CODEC_NONE;
-    return codec == CODEC_NONE && partition->codec <= CODEC_NONE;
-}
-
-/* true: that takes long, and is done elsewhere. */
-static bool review(struct node *node, const struct partition *partition, struct produced *produced)
-{
-    struct request *request = produced->producing->request;
-    const struct records *records = &produced->asked->records;
-    struct reviewing *reviewing = arena_zalloc(&request->arena, sizeof *reviewing);
-    struct record_batch *batch = &reviewing->batch;
-    if (batch_view(records->data, (size_t)records->size, batch) || batch->size != records->size ||
-        batch->size > partition->max_message_bytes)
-        return false; /* What is wrong with it the log finds out. */
-    produced->reviewing = reviewing;
-    review_begin(&reviewing->review, partition, batch, env_wall(node->env));
-    reviewing->review.rules.spare = &node->codec_spare;
-    if (batch->size <= PACKED_MOST && review_work(&reviewing->review, node->review_most))
-        return false;
-    reviewing->review.rules.spare = NULL;
-    reviewing->job = (struct job){.work = work, .done = on_reviewed, .lane = &node->reviews};
-    reviewing->produced = produced;
-    produced->producing->waiting++;
-    conn_hold(request->conn);
-    list_push(&node->reviews, &reviewing->link);
-    start_reviews(node);
-    return true;
+    txn_guard(producing_node(produced->producing), partition, &how, &produced->guard);
 }
 
 /* ---- the request ---- */
+
+static void take(struct produced *produced, struct partition *partition)
+{
+    bool leads = partition->role == PARTITION_LEADER;
+    if (leads)
+        reviewing_begin(produced, partition);
+    bool quick = !leads || reviewing_is_quick(produced, 0);
+    if (!quick && !produced->producing->request->conn)
+        refuse(producing_node(produced->producing), produced, KE_REQUEST_TIMED_OUT);
+    else if (!quick)
+        reviewing_hand_over(produced);
+    else if (leads && produced_needs_guard(produced, partition))
+        guard(produced, partition);
+    else
+        append(produced, partition);
+}
+
+void produced_resume(struct produced *produced)
+{
+    struct partition *partition = produced_partition(produced);
+    if (produced->producing->expired)
+        refuse(producing_node(produced->producing), produced, KE_REQUEST_TIMED_OUT);
+    else if (!partition)
+        produced->result->error_code = KE_NOT_LEADER_OR_FOLLOWER;
+    else
+        take(produced, partition);
+}
 
 /* Consumers of that time cannot read it (KIP-110). */
 static bool is_too_new(const struct request *request, const struct produce_request_partition *asked)
@@ -412,9 +369,10 @@ static void produce_one(struct node *node, struct producing *producing, struct s
     struct produced *produced = &producing->waits[producing->wait_count++];
     *produced = (struct produced){
         .producing = producing, .asked = asked, .result = result, .topic_id = partition->topic_id};
-    if (partition->role != PARTITION_LEADER || is_plain(partition, &asked->records) ||
-        !review(node, partition, produced))
-        admit(node, partition, produced);
+    if (producing->lines_up && asked->records.size >= BATCH_HEADER)
+        line_join(produced);
+    else
+        take(produced, partition);
 }
 
 /* An error that concerns all of it. */
@@ -443,7 +401,10 @@ void handle_produce(struct node *node, struct request *request)
     int32_t partitions = 0;
     for (int32_t t = 0; t < asked->topics.count; t++)
         partitions += asked->topics.items[t].partitions.count;
-    *producing = (struct producing){.request = request, .response = response};
+    *producing =
+        (struct producing){.request = request, .response = response, .lines_up = line_is_for(request)};
+    list_init(&producing->behind);
+    producing->waiting = producing->lined = 1; /* Until all has been handed in. */
     producing->waits = arena_zalloc(arena, (size_t)partitions * sizeof *producing->waits);
     request->context = producing;
     wire_array(arena, &response->topics, produce_response_topic, asked->topics.count);
@@ -470,11 +431,8 @@ void handle_produce(struct node *node, struct request *request)
     response->throttle_time_ms = throttle(node, request, QUOTA_PRODUCE, (double)request->frame->size);
     if (asked->acks == 0)
         conn_throttle(request->conn, response->throttle_time_ms);
-    if (producing->waiting) {
-        request->timer.fire = on_timeout;
-        request->impatient = true;
-        timer_set(&node->timers, &request->timer, env_now(node->env) + asked->timeout_ms);
-    }
-    producing->started = true;
-    finish_if_done(producing);
+    producing->waiting--;
+    producing->lined--;
+    producing_go_on(producing);
+    line_keep_short(node);
 }

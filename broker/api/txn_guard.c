@@ -31,7 +31,8 @@ static void make_key(const struct partition *partition, int64_t producer_id, uin
     put_be64(key + 20, (uint64_t)producer_id);
 }
 
-bool txn_guard_needed(struct node *node, const struct partition *partition, struct txn_producer_id producer)
+bool txn_guard_needed(const struct node *node, const struct partition *partition,
+                      struct txn_producer_id producer)
 {
     uint8_t key[KEY_SIZE];
     const struct producer *known = producers_find(&partition->log->producers, producer.id);

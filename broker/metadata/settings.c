@@ -38,6 +38,12 @@ static const char *dynamic_value(const struct settings *settings, const char *na
     return value ? value : broker_setting_from(settings, SETTING_ALL_BROKERS, name);
 }
 
+const char *broker_setting_given(const struct settings *settings, const char *name)
+{
+    const char *value = dynamic_value(settings, name);
+    return value ? value : config_given(settings->config, name);
+}
+
 const char *broker_setting(const struct settings *settings, const char *name)
 {
     const char *value = dynamic_value(settings, name);

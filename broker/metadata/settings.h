@@ -34,6 +34,7 @@ enum setting_source topic_default_source(const struct settings *settings, const 
 
 /* NULL: it has no value. The text lives as long as the metadata stays as it is. */
 const char *broker_setting(const struct settings *settings, const char *name);
+const char *broker_setting_given(const struct settings *settings, const char *name); /* NULL: nobody has. */
 int64_t broker_setting_int(const struct settings *settings, const char *name);
 bool broker_setting_bool(const struct settings *settings, const char *name);
 

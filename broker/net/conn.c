@@ -3,7 +3,6 @@
 
 #include "broker/net/header.h"
 #include "broker/sasl/sasl.h"
-#include "common/bugs.h"
 #include "messages.h"
 
 #include <stdio.h>
@@ -56,21 +55,7 @@ void conn_update_pause(struct conn *conn)
     /* One thing after the other, then: what it asked for will give the memory back. */
     full |= conn->in_flight && budget_is_short(&conn->server->budget) && !conn_is_free(conn);
     stream_pause(&conn->stream, full || conn->closing || conn->waiting.next || conn->line.next ||
-                                    (conn->holds && !has_bug(BUG_HOLD_IGNORED)) ||
-                                    timer_is_set(&conn->pause));
-}
-
-void conn_hold(struct conn *conn)
-{
-    conn->holds++;
-    conn_update_pause(conn);
-}
-
-void conn_release(struct conn *conn)
-{
-    verify(conn->holds > 0);
-    conn->holds--;
-    conn_update_pause(conn);
+                                    conn_is_held(conn) || timer_is_set(&conn->pause));
 }
 
 /* Whoever was used last stands at the end. Yields the time in nanoseconds: one look at the clock is enough.
@@ -97,7 +82,7 @@ static void on_pause_over(struct timer *timer)
 {
     struct conn *conn = container_of(timer, struct conn, pause);
     if (conn->closing)
-        conn_close(conn);
+        conn_close_behind_writes(conn);
     else
         conn_update_pause(conn);
 }
@@ -437,7 +422,10 @@ static void on_end(struct stream *stream, enum err why, int32_t size)
     } else if (why == ERR_SCARCE) {
         complain(conn, "there is no memory for a request; its connection ends", size);
     }
-    conn_close(conn);
+    if (why == ERR_CLOSED)
+        conn_close_behind_writes(conn);
+    else
+        conn_close(conn);
 }
 
 bool request_outgrows(struct request *request)
@@ -476,6 +464,8 @@ bool request_unwrap(struct request *request, struct bytes inner, struct str user
 static void on_frame(struct stream *stream, struct frame *frame)
 {
     struct conn *conn = conn_of(stream);
+    if (conn_puts_back(conn, frame))
+        return;
     struct request *request = mem_zalloc(sizeof *request);
     request->server = conn->server;
     request->conn = conn;
@@ -520,6 +510,7 @@ static void on_ready(struct socket *socket, int events)
     if (speaks && (!turns_admit(conn) || ((events & SOCKET_READ) && budget_refuses(conn))))
         conn_update_pause(conn);
     stream_ready(&conn->stream, events);
+    conn->server->pouring |= speaks && conn->stream.partial;
     server_flush(conn->server);
     if (conn->stream.socket)
         conn_update_pause(conn);

@@ -58,6 +58,7 @@ struct server {
      */
     struct quantiles *times[REQUEST_KINDS];
     struct turns turns;
+    bool pouring;        /* In this turn somebody has sent a part of a request, and not its end. */
     int64_t complain_ms; /* Complaints are paid for until then: see server_may_complain(). */
 };
 
@@ -91,6 +92,8 @@ struct conn {
     bool preferred;     /* See conn_prefer(). */
     bool closing;       /* Ends when all replies are sent. */
     int holds;          /* See conn_hold(). */
+    int unwritten;      /* Batches of it that wait for the shards, until conn_written()... */
+    bool put_back;      /* ...and another request waits for them. */
     struct timer pause; /* It used more than it may: it is not read before this is over. */
 };
 
@@ -152,11 +155,7 @@ struct str request_user(const struct request *request);
 struct str request_host(const struct request *request);
 void conn_set_software(struct conn *conn, struct str name, struct str version);
 void conn_update_pause(struct conn *conn); /* Something has changed that decides whether it is read. */
-/* Something that it has said is looked at elsewhere: what it says next waits until conn_release(), so that
- * all keeps its order. */
-void conn_hold(struct conn *conn);
-void conn_release(struct conn *conn);
-void conn_prefer(struct conn *conn);                  /* It is another node's: see common/env.h. */
+void conn_prefer(struct conn *conn);       /* It is another node's: see common/env.h. */
 void conn_throttle(struct conn *conn, int64_t ms);    /* Reads nothing for so long. 0 is fine. */
 void conn_close_later(struct conn *conn, int64_t ms); /* Hears nothing any more, and ends after so long. */
 
@@ -181,5 +180,17 @@ bool request_outgrows(struct request *request);
 bool request_is_early(const struct request *request);
 void request_done(struct request *request);  /* Needs no reply: acks=0. */
 void request_abort(struct request *request); /* Closes the connection: nothing sensible can be said. */
+
+/* ---- holds.c ---- */
+
+/* Something that it has said is looked at elsewhere: what it says next waits until conn_release(), so that
+ * all keeps its order. */
+void conn_hold(struct conn *conn);
+void conn_release(struct conn *conn);
+void conn_written(struct conn *conn); /* One of those that are `unwritten` waits no more. */
+bool conn_is_held(const struct conn *conn);
+bool conn_puts_back(struct conn *conn, struct frame *frame); /* true: it comes again later. */
+/* At once if it waits for an answer that it does not take. */
+void conn_close_behind_writes(struct conn *conn);
 
 #endif

@@ -132,6 +132,14 @@ static void finish_frame(struct stream *stream)
     stream->on_frame(stream, frame);
 }
 
+void stream_put_back(struct stream *stream, struct frame *frame)
+{
+    verify(stream->paused && stream->rest.size == 0);
+    buf_put_u32(&stream->rest, (uint32_t)frame->size);
+    buf_put(&stream->rest, frame->data, frame->size);
+    frame_unref(frame);
+}
+
 static bool begin_frame(struct stream *stream)
 {
     int32_t size = (int32_t)get_be32(stream->head);

@@ -69,6 +69,8 @@ void stream_close(struct stream *stream);
 void stream_ready(struct stream *stream, int events); /* For the socket's `ready`. */
 /* Takes the buffer's memory and leaves it empty; so with the splices. `data` begins with the size. */
 void stream_send(struct stream *stream, struct buf *data, struct wire_splices *splices);
+/* For on_frame() of a stream that it has paused: the frame will come again. Takes the reference. */
+void stream_put_back(struct stream *stream, struct frame *frame);
 void stream_flush(struct stream *stream);
 void stream_pause(struct stream *stream, bool paused); /* Stops reading: back-pressure. */
 

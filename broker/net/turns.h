@@ -1,7 +1,7 @@
 /*
  * turns.h - how long clients may keep a node busy before it looks after everything else again.
  *
- * WHY. One thread does all the work of a node. A client that asks for much at a time, or for what is dear,
+ * WHY. One thread answers all requests of a node. A client that asks for much at a time, or for what is dear,
  * would hold up heartbeats, replicas and everybody else. So each connection has a share of a turn, and all of
  * them together have an end. Who still has something to say then stands in a line, is not read, and goes on
  * in one of the next turns. His requests are answered in their order, as ever.

@@ -14,51 +14,11 @@
  * Only partitions that are due are looked at for a request. The others rest until an answer names them or
  * their log moves, so a record costs the same beside any number of idle partitions.
  */
-#include "broker/node/node.h"
+#include "broker/node/fetcher.h"
 
-#include "common/bugs.h"
-
-#include <stdio.h>
-
-enum { RETRY_FIRST_MS = 2, RETRY_MS = 50, STORAGE_RETRY_MS = 1000 };
 enum { THROTTLED_MS = 1000 }; /* At most, since the rate may change. */
 enum { MISSED_MS = 250 };     /* So long the controller may take to say what became of a leader. */
 enum { FLUSH_MS = 100 };      /* So long all partitions of a leader wait for the flush of one. */
-
-struct fetcher {
-    struct node *node;
-    int32_t leader_id;
-    struct peer peer;
-    struct list due, resting; /* struct fetched. Of those that rest the leader knows all there is to know. */
-    int64_t broker_epoch;     /* Of this node, when they were put to rest. */
-    int32_t session_id, session_epoch;
-    VEC(struct partition_id) forgotten; /* To be told with the next request. */
-    int in_flight;                      /* Requests that wait for their answers: at most two. */
-    int64_t asked, answered;            /* How many there were; answers come in order. */
-    struct timer timer;                 /* For partitions that pause. */
-    int64_t missed_until_ms; /* Its connection broke, or none came about; 0: it has answered since. */
-};
-
-struct partition_id {
-    struct uuid topic_id;
-    int32_t index;
-};
-
-struct fetched {                  /* A partition as its leader last heard of it. */
-    struct partition_watch watch; /* First. */
-    struct list link;             /* In one of the fetcher's two lists. */
-    bool rests;
-    struct fetcher *fetcher;
-    struct partition *partition;
-    bool in_session;
-    int64_t named_in; /* The last request that named it, and what that said: */
-    int64_t offset, start_offset;
-    int32_t leader_epoch, last_epoch;
-    int64_t broker_epoch; /* Of this node: the leader counts only on who has the present one (KIP-903). */
-    int64_t pause_until_ms;
-    int64_t retry_ms;  /* How long it paused last; 0: all is well. */
-    bool awaits_flush; /* That is why it pauses. */
-};
 
 static void fetch(struct fetcher *fetcher);
 
@@ -74,7 +34,7 @@ static bool has_partitions(const struct fetcher *fetcher)
     return !list_empty(&fetcher->due) || !list_empty(&fetcher->resting);
 }
 
-static void set_rest(struct fetched *fetched, bool rests)
+void fetched_set_rest(struct fetched *fetched, bool rests)
 {
     if (fetched->rests == rests)
         return;
@@ -86,13 +46,13 @@ static void set_rest(struct fetched *fetched, bool rests)
 static void rouse_all(struct fetcher *fetcher)
 {
     list_each_safe(&fetcher->resting, link)
-        set_rest(fetched_of(link), false);
+        fetched_set_rest(fetched_of(link), false);
 }
 
 static void on_moved(struct partition_watch *watch, bool urgent)
 {
     (void)urgent;
-    set_rest(container_of(watch, struct fetched, watch), false);
+    fetched_set_rest(container_of(watch, struct fetched, watch), false);
 }
 
 static void wake_by(struct fetcher *fetcher, int64_t at_ms)
@@ -235,131 +195,10 @@ void fetcher_flushed(struct replicas *replicas, struct partition *partition)
 
 /* ---- answers ---- */
 
-static void pause(struct fetched *fetched, int64_t ms)
+void fetched_pause(struct fetched *fetched, int64_t ms)
 {
     fetched->pause_until_ms = env_now(fetched->fetcher->node->env) + ms;
     wake_by(fetched->fetcher, fetched->pause_until_ms);
-}
-
-/* Mostly one of the two has heard of a new epoch a moment before the other. */
-static void try_again(struct fetched *fetched)
-{
-    fetched->retry_ms = fetched->retry_ms ? fetched->retry_ms * 2 : RETRY_FIRST_MS;
-    if (fetched->retry_ms > RETRY_MS)
-        fetched->retry_ms = RETRY_MS;
-    pause(fetched, fetched->retry_ms);
-}
-
-static struct fetched *find(struct fetcher *fetcher, struct uuid topic_id, int32_t index)
-{
-    struct partition *partition = replicas_find(&fetcher->node->replicas, topic_id, index);
-    struct fetched *fetched = partition ? partition->fetcher : NULL;
-    return fetched && fetched->fetcher == fetcher ? fetched : NULL;
-}
-
-/* The logs part ways: KIP-279, KIP-595. */
-static int64_t common_end(const struct plog *log, int32_t epoch, int64_t leader_end)
-{
-    struct epoch_start mine = epochs_end_of(&log->epochs, epoch, log->end_offset);
-    return mine.epoch >= 0 && mine.offset < leader_end ? mine.offset : leader_end;
-}
-
-static enum err cut_back(struct partition *partition, int32_t epoch, int64_t leader_end)
-{
-    struct plog *log = partition->log;
-    int64_t end =
-        has_bug(BUG_CUT_TO_WATERMARK) ? partition->isr.high_watermark : common_end(log, epoch, leader_end);
-    /* It may be only an epoch without records that goes. */
-    log_event(partition->replicas->logger, end < log->end_offset ? LOG_INFO : LOG_DEBUG, "replica",
-              "cut records that the leader does not have",
-              "topic=%s partition=%d from=%lld to=%lld watermark=%lld", partition->topic, partition->index,
-              (long long)log->end_offset, (long long)end, (long long)partition->isr.high_watermark);
-    if (end < log->end_offset && end <= log->start_offset)
-        return partition_begin_at(partition, end);
-    enum err err = plog_cut_end(log, end);
-    if (partition->isr.high_watermark > log->end_offset)
-        partition->isr.high_watermark = log->end_offset;
-    if (partition->flushed_end > log->recovery_point)
-        partition->flushed_end = log->recovery_point;
-    partition_touch(partition);
-    return err;
-}
-
-static void take(struct fetched *fetched, const struct fetch_response_partition *answer, int64_t now)
-{
-    struct partition *partition = fetched->partition;
-    enum err err = OK;
-    set_rest(fetched, false);
-    if (!partition->log || fetched->leader_epoch != partition->state.leader_epoch)
-        return; /* The question was asked in another epoch. */
-    if (partition->dir->failed)
-        return; /* Perhaps just now, and its checkpoint has not come down: see lower_checkpoints(). */
-    if (fetched->named_in > fetched->fetcher->answered || fetched->offset != partition->log->end_offset)
-        return; /* Two requests were under way: the leader will hear, or has heard, of another offset. */
-    switch (answer->error_code) {
-    case KE_NONE: fetched->retry_ms = 0; break;
-    case KE_OFFSET_OUT_OF_RANGE:
-        /* The leader does not have what comes next any more: go on where its log begins. */
-        if (answer->log_start_offset < 0)
-            try_again(fetched);
-        else if (answer->log_start_offset > partition->log->end_offset || fetched->last_epoch < 0)
-            err = partition_begin_at(partition, answer->log_start_offset);
-        else
-            err = cut_back(partition, 0, answer->log_start_offset);
-        break;
-    case KE_KAFKA_STORAGE_ERROR: pause(fetched, STORAGE_RETRY_MS); return;
-    default: try_again(fetched); return;
-    }
-    if (!err && answer->diverging_epoch.epoch >= 0)
-        err = cut_back(partition, answer->diverging_epoch.epoch, answer->diverging_epoch.end_offset);
-    else if (!err && answer->error_code == KE_NONE)
-        err = partition_follow(partition, answer->records.data,
-                               answer->records.size > 0 ? (size_t)answer->records.size : 0,
-                               answer->high_watermark, answer->log_start_offset, now);
-    if (!err) {
-        partition_copied(partition, COPY_IN, answer->records.size > 0 ? answer->records.size : 0);
-        return;
-    }
-    if (err == ERR_FULL) { /* The directory has complained already. */
-        pause(fetched, STORAGE_RETRY_MS);
-        return;
-    }
-    log_event(partition->replicas->logger, LOG_WARN, "replica", "cannot follow the leader",
-              "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
-    if (err == ERR_IO)
-        replicas_dir_failed(partition->replicas, partition->dir, err);
-    pause(fetched, STORAGE_RETRY_MS);
-}
-
-/*
- * The checkpoint says how far a log was flushed. It has to come down before the log does, or a restart soon
- * afterwards would take the log for damaged. Once for all that this answer will cut; on an error nothing may
- * be.
- */
-static enum err lower_checkpoints(struct fetcher *fetcher, const struct fetch_response *response)
-{
-    bool any = false;
-    for (int32_t t = 0; t < response->topics.count; t++)
-        for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
-            const struct fetch_response_partition *answer = &response->topics.items[t].partitions.items[p];
-            bool diverged = answer->diverging_epoch.epoch >= 0;
-            if (!diverged && answer->error_code != KE_OFFSET_OUT_OF_RANGE)
-                continue;
-            struct fetched *fetched =
-                find(fetcher, response->topics.items[t].topic_id, answer->partition_index);
-            struct plog *log = fetched ? fetched->partition->log : NULL;
-            int64_t end = !log       ? INT64_MAX
-                          : diverged ? common_end(log, answer->diverging_epoch.epoch,
-                                                  answer->diverging_epoch.end_offset)
-                                     : answer->log_start_offset;
-            if (log && !diverged && end > log->end_offset)
-                end = 0; /* All of it goes, and the power may fail before its new start is written down. */
-            if (!log || end < 0 || end >= log->recovery_point)
-                continue;
-            log->recovery_point = end;
-            any = true;
-        }
-    return any ? replicas_checkpoint(&fetcher->node->replicas, true) : OK;
 }
 
 static void forget_session(struct fetcher *fetcher)
@@ -377,7 +216,6 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     struct node *node = fetcher->node;
     const struct fetch_response *response = body;
     int64_t now = env_now(node->env);
-    (void)arena;
     fetcher->in_flight--;
     fetcher->answered++;
     if (err || response->error_code) {
@@ -394,19 +232,11 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     if (response->session_id != fetcher->session_id)
         fetcher->session_epoch = 1;
     fetcher->session_id = response->session_id;
-    if (lower_checkpoints(fetcher, response)) {
+    if (fetcher_take(fetcher, response, arena)) {
         forget_session(fetcher);
         timer_set(&node->timers, &fetcher->timer, now + STORAGE_RETRY_MS);
         return;
     }
-    for (int32_t t = 0; t < response->topics.count; t++)
-        for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
-            const struct fetch_response_partition *answer = &response->topics.items[t].partitions.items[p];
-            struct fetched *fetched =
-                find(fetcher, response->topics.items[t].topic_id, answer->partition_index);
-            if (fetched)
-                take(fetched, answer, now);
-        }
     if (!response->session_id)
         forget_session(fetcher);
     fetch(fetcher);
@@ -480,16 +310,16 @@ static bool is_pausing(struct fetched *fetched)
         return true;
     if (flush_ms && flush_ms <= now) {
         fetched->awaits_flush = true;
-        pause(fetched, STORAGE_RETRY_MS);
+        fetched_pause(fetched, STORAGE_RETRY_MS);
         return true;
     }
     if (fetched->partition->dir->full) { /* Who asks and takes nothing would count as being in sync. */
-        pause(fetched, STORAGE_RETRY_MS);
+        fetched_pause(fetched, STORAGE_RETRY_MS);
         return true;
     }
     int64_t wait_ms = partition_copy_wait_ms(fetched->partition, COPY_IN, node->id);
     if (wait_ms > 0)
-        pause(fetched, wait_ms < THROTTLED_MS ? wait_ms : THROTTLED_MS);
+        fetched_pause(fetched, wait_ms < THROTTLED_MS ? wait_ms : THROTTLED_MS);
     return wait_ms > 0;
 }
 
@@ -517,7 +347,8 @@ static bool collect(struct fetcher *fetcher, struct arena *arena, struct fetch_r
         active = true;
         if (has_changed(fetched))
             put_partition(fetched, arena, &request->topics.items[count++], max_bytes);
-        set_rest(fetched, !partition->throttled[COPY_IN]); /* What others get can make that one pause. */
+        fetched_set_rest(fetched,
+                         !partition->throttled[COPY_IN]); /* What others get can make that one pause. */
     }
     request->topics.count = count;
     if (active)

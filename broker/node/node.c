@@ -1,8 +1,6 @@
 /* node.c - putting the parts together; see node.h. */
 #include "broker/node/node.h"
 
-#include "common/bugs.h"
-
 #include "broker/admin/admin.h"
 #include "broker/api/api.h"
 #include "broker/group/group.h"
@@ -420,6 +418,7 @@ void node_settle(struct node *node)
     settle_parts(node);
     if (!node->failed && turns_go_on(&node->server))
         settle_parts(node);
+    node->server.pouring = false;
     server_reap(&node->server);
     admin_settle(node->admin);
 }
@@ -432,5 +431,6 @@ void node_tick(struct node *node)
 
 int64_t node_next_ms(const struct node *node)
 {
-    return turns_wait(&node->server.turns) ? 0 : timers_next(&node->timers);
+    return turns_wait(&node->server.turns) || !list_empty(&node->line.batches) ? 0
+                                                                               : timers_next(&node->timers);
 }

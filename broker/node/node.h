@@ -1,5 +1,5 @@
 /*
- * node.h - one member of the cluster: everything it knows and does, on one thread.
+ * node.h - one member of the cluster: everything it knows and decides, on one thread.
  *
  * TURNS. The shell reports an event (a socket, a timer, a finished job), the node reacts, and at the end
  * of the turn node_settle() does once what the turn made necessary: watermarks, replies, metadata.
@@ -73,6 +73,12 @@ struct refusals {
     struct map all; /* Partition and producer -> struct refusal; the oldest first. */
 };
 
+struct line { /* Batches that wait for the next round of the shards, in api/produce_line.c. */
+    struct list batches;
+    size_t bytes;       /* That they come to at worst, unpacked. */
+    size_t shard_bytes; /* So many for each shard are enough for a round. */
+};
+
 struct node {
     struct env *env;
     struct timers timers;
@@ -110,17 +116,18 @@ struct node {
     struct telemetry telemetry;
     struct admin *admin; /* Answers over HTTP. */
     struct acl_rules acl_rules;
-    struct map fenced_since;        /* Broker id -> when it went out of service, plus one. */
-    struct list id_waits;           /* Producers without an id, in api/producer_ids.c. */
-    struct list seekers;            /* Who wants to know a leader or coordinator, in api/seekers.c. */
-    struct list retries;            /* Who waits for the next controller, in api/envelope.c. */
-    struct list listings;           /* Who asks for transactions by a pattern, in api/txn_list.c. */
-    struct list reviews;            /* Batches that wait for a helper, in api/produce.c... */
-    int reviewing;                  /* ...and how many of them have one. */
-    size_t review_most;             /* Batches that unfold to more bytes need one. */
-    struct codec_spare codec_spare; /* For the others. */
-    struct list findings;           /* Who looks for a time in many partitions, in api/offsets.c... */
-    struct timer finding_turn;      /* ...and when one of them goes on. */
+    struct map fenced_since; /* Broker id -> when it went out of service, plus one. */
+    struct list id_waits;    /* Producers without an id, in api/producer_ids.c. */
+    struct list seekers;     /* Who wants to know a leader or coordinator, in api/seekers.c. */
+    struct list retries;     /* Who waits for the next controller, in api/envelope.c. */
+    struct list listings;    /* Who asks for transactions by a pattern, in api/txn_list.c. */
+    struct line line;
+    struct list reviews; /* Batches that wait for a helper, in api/produce_review.c... */
+    int reviewing;       /* ...and how many of them have one. */
+    size_t review_most;  /* Batches that unfold to more bytes need one. */
+    struct codec_spare codec_spares[SHARDS_MAX]; /* For the others. */
+    struct list findings;      /* Who looks for a time in many partitions, in api/offsets.c... */
+    struct timer finding_turn; /* ...and when one of them goes on. */
     struct refusals refusals;
     struct map unmade; /* Topics that clients miss -> why they could not be made, in api/admin.c. */
     uint64_t unheard;  /* So often nobody said what became of such topics. */

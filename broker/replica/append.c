@@ -46,17 +46,13 @@ static int16_t write_batch(struct partition *partition, const struct append_how 
     enum err err = log_dir_take_room(partition->dir, size);
     if (!err)
         err = plog_append(log, data, size, how->now_ms);
-    if (err == ERR_IO)
-        replicas_dir_failed(partition->replicas, partition->dir, err);
-    replicas_complain(partition, err);
+    result->disk = err;
     if (err)
         return refuse(result, KE_KAFKA_STORAGE_ERROR, err_text(err));
     isr_on_append(&partition->isr, result->base_offset, how->now_ms);
-    partition->traffic->bytes_in += size;
-    partition->traffic->records_in += (uint64_t)(log->end_offset - result->base_offset);
+    result->size = size;
     result->wait_offset = log->end_offset;
     result->start_offset = log->start_offset;
-    partition_touch(partition);
     return KE_NONE;
 }
 
@@ -114,8 +110,8 @@ static bool overtakes(struct partition *partition, const struct record_batch *ba
                             wall_ms - broker_setting_int(replicas->settings, "producer.id.expiration.ms"));
 }
 
-int16_t partition_append(struct partition *partition, const struct append_how *how, uint8_t *data,
-                         size_t size, struct append_result *result)
+int16_t partition_write(struct partition *partition, const struct append_how *how, uint8_t *data, size_t size,
+                        struct append_result *result)
 {
     *result = (struct append_result){
         .base_offset = -1, .append_time = -1, .start_offset = -1, .newcomer = -1, .bad_record = -1};
@@ -160,4 +156,25 @@ int16_t partition_append(struct partition *partition, const struct append_how *h
             result->newcomer = batch.producer_id;
     }
     return take_client_batch(partition, how, data, &batch, result);
+}
+
+void partition_written(struct partition *partition, const struct append_result *result)
+{
+    if (result->disk == ERR_IO)
+        replicas_dir_failed(partition->replicas, partition->dir, result->disk);
+    if (result->disk)
+        replicas_complain(partition, result->disk);
+    if (!result->size)
+        return;
+    partition->traffic->bytes_in += result->size;
+    partition->traffic->records_in += (uint64_t)(result->wait_offset - result->base_offset);
+    partition_touch(partition);
+}
+
+int16_t partition_append(struct partition *partition, const struct append_how *how, uint8_t *data,
+                         size_t size, struct append_result *result)
+{
+    int16_t error = partition_write(partition, how, data, size, result);
+    partition_written(partition, result);
+    return error;
 }

@@ -259,6 +259,8 @@ enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why
     list_init(&replicas->touched);
     list_init(&replicas->isr_queue);
     scrubbing_init(replicas);
+    shards_init(&replicas->shards);
+    shards_configure(&replicas->shards, replicas->settings, env_cores(replicas->env));
     replicas->lag_ms = config_int(replicas->settings->config, "replica.lag.time.max.ms");
     find_all(&finding);
     if (finding.err)

@@ -64,35 +64,41 @@ enum err partition_begin_at(struct partition *partition, int64_t offset)
     return err;
 }
 
-enum err partition_follow(struct partition *partition, const uint8_t *data, size_t size,
-                          int64_t leader_watermark, int64_t leader_start, int64_t now_ms)
+enum err partition_copy(struct partition *partition, struct intake *intake, int64_t now_ms)
 {
     struct plog *log = partition->log;
+    const uint8_t *data = intake->data;
     int64_t end = log->end_offset;
     size_t whole;
-    enum err err = find_whole(data, size, partition->state.leader_epoch, &whole);
+    enum err err = find_whole(data, intake->size, partition->state.leader_epoch, &whole);
     if (!err && whole)
         err = log_dir_take_room(partition->dir, whole);
     /*
      * The leader has deleted all that this log has. It may have been another history, which nobody can tell
      * any more, so no file keeps it: a power failure could take the log back to an earlier start.
      */
-    if (!err && leader_start == end && log->start_offset < end && plog_active(log)->size > 0)
+    if (!err && intake->leader_start == end && log->start_offset < end && plog_active(log)->size > 0)
         err = plog_roll(log);
     if (!err && whole)
         err = begin_with_batch(partition, data, whole);
     if (!err && whole)
         err = plog_append(log, data, whole, now_ms);
-    if (err)
-        return err;
-    partition->old_watermark = whole ? 0 : partition->old_watermark;
-    partition->traffic->replica_bytes_in += whole;
-    partition->traffic->replica_records_in += (uint64_t)(log->end_offset - end);
-    if (leader_start > log->start_offset && leader_start <= log->end_offset)
-        plog_cut_start(log, leader_start);
-    int64_t watermark = leader_watermark < log->end_offset ? leader_watermark : log->end_offset;
+    intake->taken_size = whole;
+    intake->taken_count = log->end_offset - end;
+    return err;
+}
+
+void partition_follow(struct partition *partition, const struct intake *intake)
+{
+    struct plog *log = partition->log;
+    partition->old_watermark = intake->taken_size ? 0 : partition->old_watermark;
+    partition->traffic->replica_bytes_in += intake->taken_size;
+    partition->traffic->replica_records_in += (uint64_t)intake->taken_count;
+    if (intake->leader_start > log->start_offset && intake->leader_start <= log->end_offset)
+        plog_cut_start(log, intake->leader_start);
+    int64_t watermark =
+        intake->leader_watermark < log->end_offset ? intake->leader_watermark : log->end_offset;
     if (watermark > partition->isr.high_watermark || partition->isr.high_watermark > log->end_offset)
         partition->isr.high_watermark = watermark;
     partition_touch(partition);
-    return OK;
 }

@@ -93,6 +93,7 @@ struct partition {
     struct list watches;     /* struct partition_watch */
     struct list touched;     /* In replicas->touched. */
     bool is_touched;
+    uint32_t stint;   /* Its place in the next round of the shards, plus one; 0: it has none. */
     int64_t seen_end; /* End of the log when watches were last woken. */
     int64_t seen_stable, seen_start;
     bool flushing;
@@ -154,6 +155,7 @@ void review_begin(struct review *review, const struct partition *partition, cons
 /* false: it would take longer than to unpack `most` bytes, and nothing is known yet. Never of all that
  * BATCH_UNPACKED_MAX allows. */
 bool review_work(struct review *review, size_t most);
+size_t review_cost(const struct review *review); /* Of one that went well: like unpacking so many bytes. */
 void review_end(struct review *review);
 
 /* ---- append.c ---- */
@@ -165,6 +167,8 @@ struct append_result {
     int64_t newcomer;    /* A producer that was not known here; -1: it was, or has no id. */
     int32_t bad_record;  /* -1: not one of them in particular. */
     const char *reason;
+    size_t size;   /* What the log has grown by. */
+    enum err disk; /* Why it has not. */
 };
 
 struct append_how {
@@ -178,6 +182,10 @@ struct append_how {
 /* Takes one batch in; its header is changed in place. Yields Kafka's error code. */
 int16_t partition_append(struct partition *partition, const struct append_how *how, uint8_t *data,
                          size_t size, struct append_result *result);
+/* The same in two steps: what a shard can do, and what the node has to do afterwards, also on an error. */
+int16_t partition_write(struct partition *partition, const struct append_how *how, uint8_t *data, size_t size,
+                        struct append_result *result);
+void partition_written(struct partition *partition, const struct append_result *result);
 void partition_wait(struct partition *partition, struct commit_wait *wait);
 
 /* ---- read.c ---- */
@@ -248,8 +256,16 @@ NODISCARD enum err batches_whole(const uint8_t *data, size_t size, size_t *whole
 /* All records go, and those that come begin at `offset`, like the leader's. */
 NODISCARD enum err partition_begin_at(struct partition *partition, int64_t offset);
 
-/* Batches that the leader sent; the last may be cut short. ERR_CORRUPT: they are damaged. */
-NODISCARD enum err partition_follow(struct partition *partition, const uint8_t *data, size_t size,
-                                    int64_t leader_watermark, int64_t leader_start, int64_t now_ms);
+struct intake {          /* Of what the leader has sent. */
+    const uint8_t *data; /* Batches; the last may be cut short. */
+    size_t size;
+    int64_t leader_watermark, leader_start;
+    size_t taken_size; /* What the log has grown by. */
+    int64_t taken_count;
+};
+
+/* The log takes them in, which a shard can do. ERR_CORRUPT: they are damaged. */
+NODISCARD enum err partition_copy(struct partition *partition, struct intake *intake, int64_t now_ms);
+void partition_follow(struct partition *partition, const struct intake *intake); /* If that went well. */
 
 #endif

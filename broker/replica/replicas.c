@@ -24,6 +24,7 @@ void replicas_free(struct replicas *replicas)
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
         partition_close(partition);
     replicas_stop_jobs(replicas);
+    shards_free(&replicas->shards);
     map_free(&replicas->partitions);
     map_free(&replicas->wanted_dirs);
     map_free(&replicas->gone);
@@ -195,8 +196,10 @@ void replicas_broker_back(struct replicas *replicas, int32_t id)
 void replicas_configure(struct replicas *replicas, struct str topic)
 {
     struct partition *partition;
-    if (topic.size < 0)
+    if (topic.size < 0) {
         replicas_set_rates(replicas);
+        shards_configure(&replicas->shards, replicas->settings, env_cores(replicas->env));
+    }
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
         if (topic.size < 0 || str_is(topic, partition->topic))
             partition_configure(partition);

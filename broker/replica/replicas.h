@@ -11,6 +11,7 @@
 #define BROKER_REPLICA_REPLICAS_H
 
 #include "broker/replica/partition.h"
+#include "broker/replica/shards.h"
 #include "common/rate.h"
 #include "common/timers.h"
 
@@ -45,6 +46,7 @@ struct replicas {
     VEC(struct log_dir *) dirs;
     struct map partitions; /* Topic id and index -> struct partition. */
     struct traffics traffics;
+    struct shards shards;
     struct list touched;
     struct list isr_queue; /* Partitions whose ISR should change. */
     struct map

@@ -56,6 +56,16 @@ static void repack(struct review *review)
         refuse(review, KE_MESSAGE_TOO_LARGE, "the repacked batch is larger than max.message.bytes");
 }
 
+static size_t plain_size(const struct review *review)
+{
+    return review->report.unpacked ? review->report.unpacked : (size_t)review->batch->size;
+}
+
+size_t review_cost(const struct review *review)
+{
+    return plain_size(review) * (review->repacked.size ? PACKING_COST : 1);
+}
+
 bool review_work(struct review *review, size_t most)
 {
     const struct record_batch *batch = review->batch;
@@ -65,8 +75,7 @@ bool review_work(struct review *review, size_t most)
         return false;
     if (review->report.error || review->codec < 0 || review->codec == (int)batch_codec(batch))
         return true;
-    size_t size = review->report.unpacked ? review->report.unpacked : (size_t)batch->size;
-    if (size > most / PACKING_COST && !all)
+    if (plain_size(review) > most / PACKING_COST && !all)
         return false;
     repack(review);
     return true;

@@ -274,12 +274,10 @@ static void on_admin_door(evutil_socket_t fd, short what, void *context)
 static int network_threads(const struct process *process)
 {
     static const char name[] = "num.network.threads";
-    for (enum setting_source source = SETTING_BROKER; source <= SETTING_STATIC; source++) {
-        const char *text = broker_setting_from(&process->node->settings, source, name);
-        if (text)
-            return atoi(text);
-    }
-    int spare = (int)sysconf(_SC_NPROCESSORS_ONLN) - 2, most = atoi(broker_option(STR(name))->value);
+    const char *given = broker_setting_given(&process->node->settings, name);
+    if (given)
+        return atoi(given);
+    int spare = env_cores(process->node->env) - 2, most = atoi(broker_option(STR(name))->value);
     return spare < 0 ? 0 : spare < most ? spare : most;
 }
 

@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
+#include <sched.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -120,25 +121,46 @@ static int64_t lowest_limit(const char *root, const char *kind, char *group, con
     return size;
 }
 
-int64_t shell_memory_size(const char *root)
+struct limit {                       /* Of control groups. */
+    const char *name;                /* Of its file... */
+    const char *old_kind, *old_name; /* ...and in their first version. */
+};
+
+static int64_t apply_limit(const char *root, const struct limit *limit, int64_t size)
 {
-    int64_t size = (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE);
     char path[PATH_MAX], line[PATH_MAX];
     snprintf(path, sizeof path, "%s/proc/self/cgroup", root);
     FILE *file = fopen(path, "re");
-    while (file && fgets(line, sizeof line, file)) { /* "0::/GROUP", or of old "NUMBER:memory:/GROUP" */
+    while (file && fgets(line, sizeof line, file)) { /* "0::/GROUP", or of old "NUMBER:KIND,KIND:/GROUP" */
         char *kind = strchr(line, ':'), *group = kind ? strchr(kind + 1, ':') : NULL;
         if (!group)
             continue;
         group[1 + strcspn(group + 1, "\n")] = '\0';
+        kind[1 + strcspn(kind + 1, ",:")] = '\0';
         if (group == kind + 1)
-            size = lowest_limit(root, "", group + 1, "memory.max", size);
-        else if (strncmp(kind, ":memory:", 8) == 0)
-            size = lowest_limit(root, "/memory", group + 1, "memory.limit_in_bytes", size);
+            size = lowest_limit(root, "", group + 1, limit->name, size);
+        else if (strcmp(kind + 1, limit->old_kind + 1) == 0)
+            size = lowest_limit(root, limit->old_kind, group + 1, limit->old_name, size);
     }
     if (file)
         fclose(file);
     return size;
+}
+
+int64_t shell_memory_size(const char *root)
+{
+    return apply_limit(root, &(struct limit){"memory.max", "/memory", "memory.limit_in_bytes"},
+                       (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE));
+}
+
+int shell_cores(const char *root)
+{
+    enum { PERIOD_US = 100000 }; /* Quotas are parts of it with Docker, Kubernetes and systemd alike. */
+    cpu_set_t allowed;
+    bool known = sched_getaffinity(0, sizeof allowed, &allowed) == 0;
+    int64_t cores = known ? CPU_COUNT(&allowed) : sysconf(_SC_NPROCESSORS_ONLN);
+    int64_t us = apply_limit(root, &(struct limit){"cpu.max", "/cpu", "cpu.cfs_quota_us"}, cores * PERIOD_US);
+    return (int)((us + PERIOD_US - 1) / PERIOD_US);
 }
 
 /* Newer kernels tell it as the size of the directory. */
@@ -175,9 +197,25 @@ static void meet(struct env *env, const char *host)
     resolver_meet(((struct shell *)(void *)env)->resolver, host);
 }
 
-static const struct env_ops env_ops = {now_ms, wall_ms,  random_bytes,    shell_connect,
-                                       submit, log_line, shell_host_name, now_ns,
-                                       usage,  meet,     shell_finish};
+static void spread_out(struct env *env, struct spread *spread)
+{
+    struct shell *shell = (struct shell *)(void *)env;
+    if (!shell->crew)
+        shell->crew = crew_new();
+    crew_spread(shell->crew, spread);
+}
+
+static int count_cores(struct env *env)
+{
+    struct shell *shell = (struct shell *)(void *)env;
+    if (!shell->cores)
+        shell->cores = shell_cores("");
+    return shell->cores;
+}
+
+static const struct env_ops env_ops = {now_ms,       wall_ms,         random_bytes, shell_connect, submit,
+                                       log_line,     shell_host_name, now_ns,       usage,         meet,
+                                       shell_finish, spread_out,      count_cores};
 
 static void on_alarm(evutil_socket_t fd, short what, void *context)
 {
@@ -222,6 +260,8 @@ void shell_free(struct shell *shell)
 {
     if (shell->pool)
         job_pool_free(shell->pool);
+    if (shell->crew)
+        crew_free(shell->crew);
     resolver_free(shell->resolver);
     event_del(&shell->alarm);
     close(event_get_fd(&shell->alarm));

@@ -16,6 +16,7 @@
 #include <stdbool.h>
 
 struct shell;
+struct crew;
 struct job_pool;
 struct logger;
 struct resolver;
@@ -27,10 +28,12 @@ struct shell {
     struct event alarm;            /* A timer of the kernel... */
     int64_t alarm_ms;              /* ...and what it is set to; 0: nothing, or it has rung. */
     struct job_pool *pool;         /* For the disk. */
+    struct crew *crew;             /* For the shards; NULL: none was wanted yet. */
     struct resolver *resolver;     /* For other machines. */
     const struct logger *logger;   /* Of the node; NULL: there is none, or not yet. */
     struct tls *tls[REMOTE_KINDS]; /* For connections that are opened here; NULL: without. */
     int64_t start_ms;              /* Since 1970. */
+    int cores;                     /* 0: nobody has asked yet. */
     bool quiet;                    /* No log: for commands that are clients. */
     _Atomic int64_t lines_lost;    /* Of the log, as nobody has read them. */
 };
@@ -44,6 +47,7 @@ void shell_turn(struct shell *shell, int64_t until_ms);
 /* Bytes that this process may have: of the machine, its container or its service. `root`: "", or where a test
  * has its own /proc and /sys. */
 int64_t shell_memory_size(const char *root);
+int shell_cores(const char *root); /* The same for processors. */
 
 /* files.c */
 extern struct disk shell_disk;
@@ -73,6 +77,11 @@ int shell_bind(const char *host, int port);
 
 /* Is this piece of a file in memory? Otherwise it is fetched, and the socket reports SOCKET_WRITE then. */
 bool shell_file_is_near(struct socket *socket, struct file *file, int64_t pos, size_t size);
+
+/* crew.c */
+struct crew *crew_new(void);
+void crew_spread(struct crew *crew, struct spread *spread); /* Always from the same thread. */
+void crew_free(struct crew *crew);
 
 /* jobs.c */
 struct job_pool *job_pool_new(struct event_base *base, int threads); /* So many for each lane of jobs. */

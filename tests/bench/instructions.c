@@ -73,7 +73,7 @@ static void take_produced(const void *body)
     verify(response->topics.items[0].partitions.items[0].error_code == KE_NONE);
 }
 
-static void produce(const char *name, const char *topic_name, int16_t acks, int records)
+static void produce_to(const char *name, const char *topic_name, int partitions, int16_t acks, int records)
 {
     static const uint8_t value[1024];
     struct produce_request *request = wire_new(&arena, produce_request);
@@ -88,12 +88,30 @@ static void produce(const char *name, const char *topic_name, int16_t acks, int 
     request->timeout_ms = 10000;
     wire_array(&arena, &request->topics, produce_request_topic, 1);
     request->topics.items[0].name = str_of(topic_name);
-    wire_array(&arena, &request->topics.items[0].partitions, produce_request_partition, 1);
-    request->topics.items[0].partitions.items[0].records =
-        (struct records){.data = batch.data, .size = (int32_t)batch.size};
+    wire_array(&arena, &request->topics.items[0].partitions, produce_request_partition, partitions);
+    for (int i = 0; i < partitions; i++)
+        request->topics.items[0].partitions.items[i] =
+            (struct produce_request_partition){i, {.data = batch.data, .size = (int32_t)batch.size}};
     lab_ask(1, API_PRODUCE, 9, request, take_produced);
     count(name, 1);
     buf_free(&batch);
+}
+
+static void produce(const char *name, const char *topic_name, int16_t acks, int records)
+{
+    produce_to(name, topic_name, 1, acks, records);
+}
+
+/* One thread plays them all here: this is what rounds cost, without the waking of threads. */
+static void produce_by_shards(int shards)
+{
+    char settings[32], name[64];
+    snprintf(settings, sizeof settings, "num.io.threads=%d\n", shards);
+    snprintf(name, sizeof name, "produce 8 times 16 KiB, shards: %d", shards);
+    lab_begin_with(1, settings);
+    create_topics("eight", 1, 8, 1);
+    produce_to(name, "eight", 8, 1, 16);
+    lab_end();
 }
 
 static int32_t fetched;
@@ -247,6 +265,8 @@ int main(int argc, char **argv)
     create_topics("idle", 1, 1000, 3);
     produce("produce 1 KiB, three replicas, 1,000 rest", "all", -1, 1);
     lab_end();
+    for (int shards = 1; shards <= 4; shards *= 2)
+        produce_by_shards(shards);
     arena_free(&arena);
     return 0;
 }

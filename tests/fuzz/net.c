@@ -143,7 +143,11 @@ void fuzz_follow(const uint8_t *data, size_t size)
             put_be64(batch, (uint64_t)(end + (flags >> 4)));
             fuzz_sign(batch, part);
         }
-        enum err err = partition_follow(&partition, batch, part, watermark, start, 0);
+        struct intake intake = {
+            .data = batch, .size = part, .leader_watermark = watermark, .leader_start = start};
+        enum err err = partition_copy(&partition, &intake, 0);
+        if (!err)
+            partition_follow(&partition, &intake);
         verify(err || partition.isr.high_watermark <= partition.log->end_offset);
         verify(partition.log->start_offset <= partition.log->end_offset);
         plog_check(partition.log);

@@ -11,6 +11,8 @@
 #include "tests/fuzz/dream.h"
 #include "tests/fuzz/fuzz.h"
 
+#include <stdio.h>
+
 enum { PATIENCE_MS = 20, REQUESTS_MAX = 40 };
 
 /* ---- requests ---- */
@@ -65,10 +67,20 @@ static void ask(struct visit *visit, int32_t number)
     buf_free(&answer);
 }
 
+/* Every other input meets a node with several shards. */
+static const char *with_shards(char out[static 200], const char *settings, size_t size)
+{
+    snprintf(out, 200, "%snum.io.threads=%zu\n", settings, 1 + size % 2);
+    return out;
+}
+
 void fuzz_node(const uint8_t *data, size_t size)
 {
     struct visit visit = {.dream = {.in = cursor_of(data, size)}};
-    lab_begin_wild("auto.create.topics.enable=true\nnum.partitions=1\nlog.dirs=/data,/more\n", NULL);
+    char text[200];
+    lab_begin_wild(
+        with_shards(text, "auto.create.topics.enable=true\nnum.partitions=1\nlog.dirs=/data,/more\n", size),
+        NULL);
     for (int32_t i = 0; i < REQUESTS_MAX && cursor_left(&visit.dream.in) > 0 && lab_is_up(); i++)
         ask(&visit, i);
     verify(lab_is_up() || visit.as_controller);
@@ -100,8 +112,10 @@ static void answer(struct cursor *request, struct buf *out)
 void fuzz_answers(const uint8_t *data, size_t size)
 {
     answers = (struct dream){.in = cursor_of(data, size)};
-    lab_begin_wild(
-        "process.roles=broker\nlisteners=PLAINTEXT://n1:9092\ncontroller.quorum.voters=2@n2:9093\n", answer);
+    char text[200];
+    const char *settings =
+        "process.roles=broker\nlisteners=PLAINTEXT://n1:9092\ncontroller.quorum.voters=2@n2:9093\n";
+    lab_begin_wild(with_shards(text, settings, size), answer);
     for (int turns = 0; turns < REQUESTS_MAX && cursor_left(&answers.in) > 0 && lab_is_up(); turns++)
         lab_wait_ms(PATIENCE_MS * 10);
     lab_end();

@@ -141,6 +141,17 @@ def produce(node, topic, batch, version, acks=1):
     return struct.unpack_from(">h", ask(node, 0, version, request), 4 + len(text(topic)) + 8)[0]
 
 
+def produce_frame(topic, batches, acks):
+    """A request as it travels; `batches` is a list of (partition, batch)."""
+    body = struct.pack(">hhii", -1, acks, 30000, 1) + text(topic) + struct.pack(">i", len(batches))
+    body += b"".join(struct.pack(">ii", partition, len(batch)) + batch for partition, batch in batches)
+    return struct.pack(">ihhih", len(body) + 10, 0, 7, 0, -1) + body
+
+
+def metric(node, name):
+    return next(int(line.split()[1]) for line in node.get("/metrics").splitlines() if line.startswith(name + " "))
+
+
 def wear_out(node, txn_id, epoch):
     """Begins new lives of a transactional id until it is in this epoch; yields its producer id."""
     body = text(txn_id) + struct.pack(">i", 60000)

@@ -168,10 +168,10 @@ def test_settings_are_made_shown_and_explained(cluster):
         ("node.id", "brokers", "read-only")]
     assert "\ndefault       604800000\n" in cluster.cairn("config", "explain", "retention.ms")
     assert "did you mean log.dirs?" in cluster.cairn("config", "explain", "log.dirrs", status=1)
-    assert {"retention.ms", "listeners", "num.io.threads"} < {row["name"] for row in cluster.ask("config", "explain")}
+    assert {"retention.ms", "listeners", "background.threads"} < {row["name"] for row in cluster.ask("config", "explain")}
     # What Kafka changes at run time is taken here as well, and whoever looks is told that it is in vain.
-    cluster.cairn("config", "set", "num.io.threads=9", "--all-brokers")
-    wait_for(lambda: any("no effect here\" setting=num.io.threads" in node.log() for node in cluster.nodes.values()), "a word of it")
+    cluster.cairn("config", "set", "background.threads=9", "--all-brokers")
+    wait_for(lambda: any("no effect here\" setting=background.threads" in node.log() for node in cluster.nodes.values()), "a word of it")
     cluster.cairn("config", "set", "num.network.buffers=9", "--all-brokers", status=2)
     cluster.cairn("config", "set", "socket.send.buffer.bytes=9", "--all-brokers", status=1)
 

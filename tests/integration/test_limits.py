@@ -7,7 +7,7 @@ import time
 import pytest
 from kafka.record import MemoryRecordsBuilder
 
-from clients import kcat, read_all, set_quota, text
+from clients import kcat, produce_frame, read_all, set_quota, text
 from cluster import CAIRN, GUARD_S, wait_for
 
 API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, -1)
@@ -220,8 +220,7 @@ def batch_of(value, codec):
 
 
 def produce(topic, records, acks):
-    body = struct.pack(">hhii", -1, acks, 30000, 1) + text(topic) + struct.pack(">iii", 1, 0, len(records)) + records
-    return struct.pack(">ihhih", len(body) + 10, 0, 7, 0, -1) + body
+    return produce_frame(topic, [(0, records)], acks)
 
 
 @pytest.mark.parametrize("acks", [-1, 1, 0])

@@ -9,7 +9,7 @@ import signal
 import confluent_kafka
 import pytest
 
-from clients import Writer, check_complete, committed_offsets, lines_of
+from clients import Writer, check_complete, committed_offsets, lines_of, metric
 from cluster import CONTROLLER_PORT, GUARD_S, PATIENT, Node, wait_for
 from test_log import wait_compacted
 
@@ -41,10 +41,6 @@ def batches(path):
         found.append(pos)
         pos += 12 + int.from_bytes(data[pos + 8:pos + 12], "big")
     return found
-
-
-def metric(node, name):
-    return next(int(line.split()[1]) for line in node.get("/metrics").splitlines() if line.startswith(name + " "))
 
 
 def fill(cluster, topic):

@@ -98,6 +98,8 @@ static void put_settings(const struct machine *machine, struct buf *out)
                    plan->lock_ms);
     if (plan->scrub_ms)
         buf_printf(out, "log.scrub.interval.ms=%d\nlog.scrub.bytes.per.second=1000000000\n", plan->scrub_ms);
+    if (plan->shards > 1)
+        buf_printf(out, "num.io.threads=%d\n", plan->shards);
     if (plan->flush)
         buf_printf(out, "log.flush.interval.messages=1\n");
     if (plan->trim)
@@ -261,6 +263,8 @@ void broker_start(struct machine *machine)
     if (!err) {
         broker->node->coordinators.last_epoch = (int16_t)machine->world->plan.last_epoch;
         broker->node->review_most = (size_t)machine->world->plan.unpack_max;
+        broker->node->line.shard_bytes = (size_t)machine->world->plan.round_bytes;
+        broker->node->replicas.shards.worth_bytes = 1;
         open_doors(broker, true);
     }
     buf_free(&settings);

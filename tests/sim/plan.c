@@ -182,6 +182,15 @@ static void draw_disks(struct plan *plan, struct prng of)
     plan->faults[FAULT_DISK] = plan->min_isr > 1 && prng_below(&of, 3) == 0;
 }
 
+/* The odd number leaves the latest seeds of tests/sim/seeds what they were. */
+static void draw_shards(struct plan *plan, struct prng of)
+{
+    struct prng *prng = &of;
+    of.state ^= 0x1d22c16;
+    plan->shards = (int)PICK(1, 1, 1, 1, 2, 4);
+    plan->round_bytes = PICK(300, 1 << 20, 1 << 30);
+}
+
 void plan_draw(struct plan *plan, struct prng *prng)
 {
     *plan = (struct plan){0};
@@ -204,6 +213,7 @@ void plan_draw(struct plan *plan, struct prng *prng)
     draw_files(plan, *prng);
     draw_garbage(plan, *prng);
     draw_disks(plan, *prng);
+    draw_shards(plan, *prng);
 }
 
 const char *plan_topic(int i)
@@ -259,6 +269,8 @@ void plan_print(const struct plan *plan, struct buf *out)
                    (long long)plan->retention_ms);
     if (plan->codec)
         buf_printf(out, "; codec=%d unpack=%lld", plan->codec, (long long)plan->unpack_max);
+    if (plan->shards > 1)
+        buf_printf(out, "; %d shards of %lld bytes", plan->shards, (long long)plan->round_bytes);
     if (plan->takers)
         buf_printf(out, "; %d takers, lock=%d deliveries=%d", plan->takers, plan->lock_ms, plan->deliveries);
     if (plan->groups)

@@ -65,8 +65,10 @@ struct plan {
     int deliveries; /* That a record can have there. */
     int lock_ms;    /* So long a taker has it for himself. */
 
-    int codec;          /* Of what producers write. */
-    int64_t unpack_max; /* Batches that unfold to more bytes are looked at by helpers. */
+    int codec;           /* Of what producers write. */
+    int64_t unpack_max;  /* Batches that unfold to more bytes are looked at by helpers. */
+    int shards;          /* num.io.threads, if it is more than one... */
+    int64_t round_bytes; /* ...and how much for each makes a round begin before the turn ends. */
 
     int disks; /* Data directories of a node: one, or more. */
 

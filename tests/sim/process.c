@@ -99,8 +99,24 @@ static void host_name(struct env *env, char *name, size_t size)
     snprintf(name, size, "%s", own(env)->machine->host);
 }
 
-static const struct env_ops env_ops = {now_ms,    wall_ms, random_bytes, net_connect, submit, log_line,
-                                       host_name, now_ns,  NULL,         NULL,        NULL};
+/* Any piece may be the next, on any thread. That none touches what is another's is for TSan to see. */
+static void spread_out(struct env *env, struct spread *spread)
+{
+    struct world *world = own(env)->world;
+    size_t *left = mem_alloc(spread->pieces * sizeof *left);
+    for (size_t i = 0; i < spread->pieces; i++)
+        left[i] = i;
+    for (size_t count = spread->pieces; count > 0; count--) {
+        size_t *next = &left[world_draw(world, count)];
+        spread->work(spread, *next, (int)world_draw(world, (uint64_t)spread->threads));
+        *next = left[count - 1];
+    }
+    mem_free(left);
+}
+
+static const struct env_ops env_ops = {now_ms,   wall_ms,    random_bytes, net_connect, submit,
+                                       log_line, host_name,  now_ns,       NULL,        NULL,
+                                       NULL,     spread_out, NULL};
 
 static void report_jobs(struct process *process)
 {

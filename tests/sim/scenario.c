@@ -77,6 +77,14 @@ static void three_changing(struct plan *plan)
     changing_topics(plan);
 }
 
+static void sharded(struct plan *plan)
+{
+    three_nodes(plan);
+    plan->partitions = 6;
+    plan->shards = 2;
+    plan->round_bytes = 1 << 20;
+}
+
 static void scrubbed(struct plan *plan)
 {
     three_nodes(plan);
@@ -216,6 +224,7 @@ const struct scenario scenarios[] = {
     {"second-disk-kill", "/more", two_disks, kill},
     {"move", NULL, two_disks, move},
     {"move-second", "/more", two_disks, move},
+    {"shards", NULL, sharded, NULL},
 };
 const int scenario_count = countof(scenarios);
 

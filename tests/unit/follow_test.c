@@ -40,17 +40,20 @@ Test(follow, nothing_comes_from_a_leader_that_was_not_asked)
         OK);
     put_batch(&answer, 0, 4);
     put_batch(&answer, 1, 5);
-    cr_assert_eq(partition_follow(&partition, answer.data, answer.size, 0, 0, 1), OK);
+    cr_assert_eq(partition_copy(&partition, &(struct intake){.data = answer.data, .size = answer.size}, 1),
+                 OK);
     cr_expect_eq(partition.log->end_offset, 1, "an epoch begins with an answer");
     answer.size = 0;
     put_batch(&answer, 1, 5);
     put_batch(&answer, 2, 6);
-    cr_assert_eq(partition_follow(&partition, answer.data, answer.size, 0, 0, 1), OK);
+    cr_assert_eq(partition_copy(&partition, &(struct intake){.data = answer.data, .size = answer.size}, 1),
+                 OK);
     cr_expect_eq(partition.log->end_offset, 2, "the new leader would believe that both logs are the same");
     cr_expect_eq(epochs_last(&partition.log->epochs), 5);
     answer.size = 0;
     put_batch(&answer, 2, 6);
-    cr_expect_eq(partition_follow(&partition, answer.data, answer.size, 0, 0, 1), ERR_CORRUPT);
+    cr_expect_eq(partition_copy(&partition, &(struct intake){.data = answer.data, .size = answer.size}, 1),
+                 ERR_CORRUPT);
     cr_expect_eq(partition.log->end_offset, 2);
     buf_free(&answer);
     plog_close(partition.log);

@@ -53,3 +53,22 @@ Test(shell_memory, is_the_least_that_anybody_allows)
     snprintf(command, sizeof command, "rm -r %s", root);
     cr_expect_eq(system(command), 0);
 }
+
+Test(shell_memory, processors_are_counted_the_same_way)
+{
+    char command[64];
+    cr_assert(mkdtemp(root));
+    int machine = shell_cores(root);
+    put("/proc/self/cgroup", "0::/\n");
+    put("/sys/fs/cgroup/cpu.max", "max 100000\n");
+    cr_expect_eq(shell_cores(root), machine);
+    put("/sys/fs/cgroup/cpu.max", "50000 100000\n");
+    cr_expect_eq(shell_cores(root), 1);
+    put("/proc/self/cgroup", "9:cpu,cpuacct:/docker/1234\n");
+    put("/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "-1\n");
+    cr_expect_eq(shell_cores(root), machine);
+    put("/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "100000\n");
+    cr_expect_eq(shell_cores(root), 1);
+    snprintf(command, sizeof command, "rm -r %s", root);
+    cr_expect_eq(system(command), 0);
+}
