@@ -82,6 +82,17 @@ bool rot_is_mended(struct world *world, bool gone)
     return true;
 }
 
+int64_t rot_logs_searched(const struct world *world, int64_t since_us)
+{
+    const struct machine *machine = &world->machines[world->truth->rot.machine];
+    const struct node *node = world->truth->rot.machine ? broker_node(machine) : NULL;
+    const struct partition *partition;
+    int64_t count = 0;
+    for (size_t at = 0; node && map_next(&node->replicas.partitions, &at, &partition);)
+        count += partition->scrubbed_ms > 0 && partition->scrubbed_ms > (since_us - machine->born_us) / 1000;
+    return count;
+}
+
 bool rot_was_in(const struct world *world, struct place place)
 {
     for (size_t i = 0; i < world->truth->rotted.count; i++)

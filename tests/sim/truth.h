@@ -153,6 +153,8 @@ void rot_watch(struct world *world, const struct machine *machine); /* After eac
 void rot_strike(struct world *world, struct machine *machine);      /* If the others have all that it has. */
 /* Nobody reads damaged records. `gone`: there are none, not even in front of where a log begins. */
 bool rot_is_mended(struct world *world, bool gone);
+/* How many of its logs the node with the damage has begun to scrub since then; each counts once. */
+int64_t rot_logs_searched(const struct world *world, int64_t since_us);
 bool rot_was_in(const struct world *world, struct place place); /* Clients may have got some of it. */
 /* The leader's clock is behind the others', who have deleted by theirs what could replace his damaged
  * records. */
