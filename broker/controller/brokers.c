@@ -323,7 +323,9 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
         return KE_STALE_BROKER_EPOCH;
     struct live_broker *live = live_broker(controller, id);
     live->heard_ms = controller->report_ms = now_ms;
-    controller_hears(controller, id, now_ms);
+    /* Who can speak and not hear goes on reporting. To have fenced him was no false alarm. */
+    if (!live->hung || request->current_metadata_offset >= live->fenced_offset)
+        controller_hears(controller, id, now_ms);
     live->cut_off = false;
     live->met = true;
     controller_note_logs(live, request);

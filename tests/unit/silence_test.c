@@ -103,6 +103,19 @@ Test(silence, who_was_back_soon_gets_twice_the_time)
     cluster_end();
 }
 
+Test(silence, who_still_reports_but_hears_nothing_is_not_back)
+{
+    begin("1200");
+    for (int times = 0; times < 3; times++) {
+        int64_t known = cluster.controller->image->next_offset - 1;
+        cr_assert_eq(keep_silent(20000, false), HANG_MS);
+        cluster.now_ms += HANG_MS / 2;
+        cr_assert_not(serves_with(known));
+        cluster.now_ms += 2 * HANG_MS;
+    }
+    cluster_end();
+}
+
 Test(silence, a_controller_that_slept_itself_accuses_nobody)
 {
     begin("1200");
