@@ -32,6 +32,8 @@ struct file_ops {
     void (*close)(struct file *file);
     /* Reads without waiting for a disk. false: not all of it is in memory. NULL: nobody knows. */
     bool (*peek)(struct file *file, int64_t pos, void *data, size_t size);
+    /* Takes room on the disk if it can; the size stays. truncate() gives it back. May be NULL. */
+    void (*reserve)(struct file *file, int64_t pos, int64_t size);
 };
 
 struct file {

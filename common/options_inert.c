@@ -30,7 +30,6 @@ const struct option inert_options[] = {
     INERT("replica.socket.receive.buffer.bytes", INT, "65536", "Left to the kernel, which adapts it."),
     INERT("log.flush.offset.checkpoint.interval.ms", INT, "60000", "Checkpoints are written every five seconds."),
     INERT("log.flush.start.offset.checkpoint.interval.ms", INT, "60000", "Checkpoints are written every five seconds."),
-    DYNAMIC("log.preallocate", BOOLEAN, "false", "Segments grow as they are written."),
     DYNAMIC("log.local.retention.ms", LONG, "-2", "There is no remote storage."),
     DYNAMIC("log.local.retention.bytes", LONG, "-2", "There is no remote storage."),
     INERT("controller.quorum.append.linger.ms", INT, "25", "Metadata is written at once."),

@@ -250,6 +250,8 @@ enum err plog_roll(struct plog *log)
         return OK;     /* Nothing in it yet. */
     struct file *file; /* It may have been closed for being idle, and still have to reach the platter. */
     enum err err = segment_file(last, false, &file);
+    if (!err && (log->config.preallocate || last->reserved))
+        err = file->ops->truncate(file, last->size);
     if (!err)
         err = finish_segment(log, last);
     if (err)
@@ -372,6 +374,18 @@ static void note_batches(struct plog *log, struct segment *segment, const uint8_
     log->epochs_unsaved |= (new_epoch && !has_bug(BUG_EPOCH_UNSAVED)) || log->epochs_stale;
 }
 
+/* Kafka gives the file its full size. Here that would be a gigabyte for each partition, however quiet. */
+static void preallocate(const struct plog *log, struct segment *segment, struct file *file, int64_t end)
+{
+    enum { AHEAD_MOST = 16 << 20 };
+    if (!log->config.preallocate || !file->ops->reserve || end <= segment->reserved)
+        return;
+    int64_t wanted = end + (end < AHEAD_MOST ? end : AHEAD_MOST);
+    segment->reserved = wanted < log->config.segment_bytes ? wanted : log->config.segment_bytes;
+    if (segment->reserved > end)
+        file->ops->reserve(file, segment->size, segment->reserved - segment->size);
+}
+
 enum err plog_append(struct plog *log, const uint8_t *data, size_t size, int64_t now_ms)
 {
     struct record_batch first = {0};
@@ -389,6 +403,7 @@ enum err plog_append(struct plog *log, const uint8_t *data, size_t size, int64_t
     err = segment_file(segment, true, &file);
     if (err)
         return err;
+    preallocate(log, segment, file, segment->size + (int64_t)size);
     err = file->ops->write(file, segment->size, data, size);
     if (err) {
         /* A half-written batch must not stay: the next one belongs in its place. */

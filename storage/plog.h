@@ -26,6 +26,7 @@ struct plog_config {
     int64_t delete_retention_ms, min_compaction_lag_ms, max_compaction_lag_ms;
     double min_dirty_ratio;
     bool compact, remove; /* cleanup.policy */
+    bool preallocate;
 };
 
 struct tail_entry {       /* Batches that were written last, so that their readers need no index. */

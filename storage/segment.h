@@ -39,6 +39,7 @@ struct segment {
     char *path; /* Of the .log file; the others differ in their ending. */
     int64_t base;
     int64_t size;
+    int64_t reserved;          /* So far this process has asked for room on the disk. */
     struct file *file;         /* NULL: not open. */
     struct file *aborted_file; /* Its .txnindex, while that is added to. */
     bool used;                 /* Since plog_close_idle() last looked. */

@@ -261,6 +261,7 @@ void partition_configure(struct partition *partition)
         config->segment_ms = topic_setting_int(settings, topic, "segment.ms");
         config->index_interval_bytes = topic_setting_int(settings, topic, "index.interval.bytes");
         config->segment_index_bytes = topic_setting_int(settings, topic, "segment.index.bytes");
+        config->preallocate = topic_setting_bool(settings, topic, "preallocate");
         config->retention_ms = topic_setting_int(settings, topic, "retention.ms");
         config->retention_bytes = topic_setting_int(settings, topic, "retention.bytes");
         config->delete_retention_ms = topic_setting_int(settings, topic, "delete.retention.ms");

@@ -59,26 +59,33 @@ def feed(node, frames, requests, until, sent):
     sent.append(lots * requests)
 
 
+def feed_all(node, batch, batches):
+    """Yields how many requests there were."""
+    feeders, sent, until = [], [], time.monotonic() + SECONDS
+    for number in range(CONNECTIONS):
+        frames = b"".join(produce_frame("t", [((2 * number + first + each) % PARTITIONS, batch) for each in range(batches)], 1)
+                          for first in range(PARTITIONS))
+        feeders.append(threading.Thread(target=feed, args=(node, frames, PARTITIONS, until, sent)))
+        feeders[-1].start()
+    for feeder in feeders:
+        feeder.join()
+    return sum(sent)
+
+
 def measure(shards, codec, records, batches):
     """MB/s of records, CPU seconds for a GB of them, and threads called for each request."""
     cluster = Cluster(1, num_io_threads=shards, log_retention_check_interval_ms=300, log_segment_delete_delay_ms=0)
     try:
         node = cluster.start().nodes[1]
-        batch, requests, sent = make_batch(cluster, codec, records), PARTITIONS, []
+        batch = make_batch(cluster, codec, records)
         cluster.create("t", partitions=PARTITIONS, replicas=1, **{name: size // PARTITIONS for name, size in FLOWING.items()})
+        warming = feed_all(node, batch, batches)
         meter, begin = Meter(cluster), time.monotonic()
-        feeders = []
-        for number in range(CONNECTIONS):
-            frames = b"".join(produce_frame("t", [((2 * number + first + each) % PARTITIONS, batch) for each in range(batches)], 1)
-                              for first in range(requests))
-            feeders.append(threading.Thread(target=feed, args=(node, frames, requests, begin + SECONDS, sent)))
-            feeders[-1].start()
-        for feeder in feeders:
-            feeder.join()
+        requests = feed_all(node, batch, batches)
         seconds, cpu_s = time.monotonic() - begin, meter.used_cpu_s()
-        check_stored(cluster, "t", sum(sent) * batches * records)
-        megabytes = sum(sent) * batches * records * RECORD_BYTES / 1e6
-        return megabytes / seconds, cpu_s / megabytes * 1000, metric(node, "cairn_shard_calls_total") / sum(sent)
+        check_stored(cluster, "t", (warming + requests) * batches * records)
+        megabytes = requests * batches * records * RECORD_BYTES / 1e6
+        return megabytes / seconds, cpu_s / megabytes * 1000, metric(node, "cairn_shard_calls_total") / (warming + requests)
     finally:
         cluster.close()
 

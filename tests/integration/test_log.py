@@ -254,3 +254,24 @@ def test_a_replica_may_have_to_begin_in_the_middle_of_a_batch(clusters):
     follower.start()
     cluster.wait_in_sync("t")
     assert read_all(cluster, "t")[0] == [(i, b"%d" % i) for i in range(5, 10)]
+
+
+def test_room_that_was_taken_ahead_is_given_back_with_the_segment(clusters):
+    def spare(topic):
+        """Of its first segment."""
+        status = os.stat(os.path.join(cluster.nodes[1].disks[0], topic + "-0", "%020d.log" % 0))
+        return status.st_blocks * 512 - status.st_size
+
+    cluster = clusters(nodes=1)
+    cluster.create("usual")
+    cluster.create("ahead", preallocate="true", segment_ms=60000)
+    now_ms, value = int(time.time() * 1000), b"x" * 500000
+    writers = {topic: Writer(cluster, topic) for topic in ("usual", "ahead")}
+    for writer in writers.values():
+        writer.write(value, timestamp=now_ms)
+        writer.finish()
+    assert spare("usual") < 100000 and spare("ahead") > 400000
+    writers["ahead"].write(b"next", timestamp=now_ms + 120000)
+    writers["ahead"].finish()
+    assert spare("ahead") < 100000
+    assert read_all(cluster, "ahead")[0] == [(0, value), (1, b"next")]

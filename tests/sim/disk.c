@@ -142,8 +142,8 @@ static void file_close(struct file *file)
     mem_free(file);
 }
 
-static const struct file_ops file_ops = {file_read, file_write,      file_truncate, file_sync,
-                                         file_size, file_changed_ms, file_close,    NULL};
+static const struct file_ops file_ops = {file_read,       file_write, file_truncate, file_sync, file_size,
+                                         file_changed_ms, file_close, NULL,          NULL};
 
 /* ---- names ---- */
 
