@@ -6,6 +6,7 @@
  * one has worked: so topics are deleted by their ids, and one that such a try could bring back is not deleted
  * at all.
  */
+#include "tests/sim/brokers.h"
 #include "tests/sim/client.h"
 
 #include "tests/sim/broker.h"
@@ -213,10 +214,10 @@ static bool is_slow(const struct world *world, int machine)
 static void check_spread(const struct admin *admin)
 {
     const struct world *world = admin->client.process.world;
-    const struct image *latest = NULL;
+    const struct image *latest = brokers_image(world); /* The only node that knew may be dead by now. */
     for (int i = 1; i <= world->plan.nodes; i++) {
         const struct node *node = broker_node(&world->machines[i]);
-        if (node && (!latest || node->image->next_offset > latest->next_offset))
+        if (node && node->image->next_offset > latest->next_offset)
             latest = node->image;
     }
     for (int i = 1; i <= world->plan.nodes; i++) {
