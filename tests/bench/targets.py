@@ -37,12 +37,17 @@ TARGETS = {  # (workload, figure): (ratio, number)
 }
 
 # What a profile cannot say of a figure that misses its aim.
-WRITING = ("Each batch is one write into new pages of the page cache. Answers that leave together were tried and kept; a network "
-           "thread helps several writers (make bench W=threads). Not tried: to use old segments again, or to allocate ahead.")
+WRITING = ("Each batch is one write into new pages of the page cache, which a virtual machine may have to ask its host for. Answers "
+           "that leave together were tried and kept. A network thread and shards help several writers (make bench W=threads, "
+           "W=shards), and one client leaves no core for them. To allocate ahead (KAFKA_LOG_PREALLOCATE=true) brought no gain that "
+           "stood out of the noise. Not tried: to use old segments again.")
 WAKING = ("Four processes wake each other: a record goes to the leader and to two followers, and is acknowledged on the same way. "
           "Small records travel with their answer instead of by sendfile(). Not tried: to poll before sleeping.")
 TRIED = {
-    "M1": "A follower's fetch looks only at partitions with news. Each node still looks at all of them once a second.",
+    "S1": "A new cluster waits for its disk some twenty times, one after the other: for its identity, two votes and the first "
+          "records. Not tried: to sync the identity and the votes together.",
+    "M1": "The loop sets a timer of the kernel only when a deadline comes nearer; that gained nothing. "
+          "A follower's fetch looks only at partitions with news. Each node still looks at all of them once a second.",
     "N2": "Logs are opened side by side. Not tried: to open one only when it is wanted; damage would then be found late.",
     "P1": WRITING, "P1s": WRITING, "P2": WRITING, "P3": WRITING, "P3s": WRITING,
     "C1": "It is sendfile() already, and the client reads no faster.",
