@@ -16,7 +16,7 @@ void budget_count(struct conn *conn)
 {
     const struct stream *stream = &conn->stream;
     size_t bytes = conn->in_flight_bytes + conn->ready_bytes + stream->out_memory + stream->rest.size +
-                   (stream->partial ? stream->partial->size : 0);
+                   stream_partial_bytes(stream);
     conn->server->budget.used += (int64_t)bytes - (int64_t)conn->counted_bytes;
     conn->counted_bytes = bytes;
 }

@@ -1,7 +1,7 @@
 /* stream.c - see stream.h. */
 #include "broker/net/stream.h"
 
-enum { PARTS_AT_ONCE = 64, FIRST_CAP = 64 * 1024 };
+enum { PARTS_AT_ONCE = 64, FIRST_CAP = 64 * 1024, LAST_MOST = 4 * 1024 * 1024 };
 /* Of one peer, before the others have their turn. */
 enum { READ_AT_ONCE = 128 * 1024, WRITTEN_AT_ONCE = 4 * 1024 * 1024 };
 enum { GATHERED_MAX = 16 * 1024 };
@@ -69,7 +69,7 @@ void stream_close(struct stream *stream)
     stream->socket = NULL;
     frame_unref(stream->partial);
     stream->partial = NULL;
-    stream->head_size = 0; /* The next connection begins with a frame of its own. */
+    stream->head_size = stream->last_size = 0; /* The next connection begins with a frame of its own. */
     for (size_t i = stream->out_first; i < stream->out.count; i++)
         drop_part(&stream->out.items[i]);
     vec_free(&stream->out);
@@ -109,11 +109,20 @@ static bool grow_frame(struct stream *stream, size_t cap)
     return true;
 }
 
+size_t stream_partial_bytes(const struct stream *stream)
+{
+    const struct frame *frame = stream->partial;
+    if (!frame)
+        return 0;
+    return frame->cap > FIRST_CAP && frame->size < frame->cap / 2 ? frame->cap / 2 : frame->size;
+}
+
 static bool add_bytes(struct stream *stream, const uint8_t *data, size_t size)
 {
     struct frame *frame = stream->partial;
     if (frame->cap - frame->size < size) {
-        size_t cap = frame->cap ? frame->cap * 2 : FIRST_CAP;
+        size_t first = stream->last_size > FIRST_CAP / 2 ? stream->last_size * 2 : FIRST_CAP;
+        size_t cap = frame->cap ? frame->cap * 2 : first;
         if (!grow_frame(stream, cap < frame->size + size ? frame->size + size : cap))
             return false;
     }
@@ -129,6 +138,7 @@ static void finish_frame(struct stream *stream)
     struct frame *frame = stream->partial;
     stream->partial = NULL;
     stream->head_size = 0;
+    stream->last_size = frame->size < LAST_MOST ? frame->size : LAST_MOST;
     stream->on_frame(stream, frame);
 }
 

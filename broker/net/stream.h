@@ -2,8 +2,9 @@
  * stream.h - frames over a socket: four bytes of size, then so many bytes of message.
  *
  * MEMORY. A frame's buffer grows with what has arrived, never with what was announced, so a thousand
- * peers that announce 100 MiB each cost what they send. Small frames come out of one shared read. When the
- * stream is paused in the middle of it, the rest is kept for later: no frame comes out of a paused stream.
+ * peers that announce 100 MiB each cost what they send. Who has just sent a large frame gets that room again
+ * at once, as growing copies. Small frames come out of one shared read. When the stream is paused in the
+ * middle of it, the rest is kept for later: no frame comes out of a paused stream.
  *
  * GATHERING. Who sends many small frames would make a system call for each, and wake the other side as often.
  * With `gathers` they wait for stream_flush(), or for a few more.
@@ -48,6 +49,7 @@ struct stream {
     size_t frame_max;
     uint8_t head[4];
     size_t head_size;
+    size_t last_size; /* Of the frame before. */
     struct frame *partial;
     struct buf rest; /* Read before a pause, not looked at yet. */
     VEC(struct out_part) out;
@@ -71,6 +73,8 @@ void stream_ready(struct stream *stream, int events); /* For the socket's `ready
 void stream_send(struct stream *stream, struct buf *data, struct wire_splices *splices);
 /* For on_frame() of a stream that it has paused: the frame will come again. Takes the reference. */
 void stream_put_back(struct stream *stream, struct frame *frame);
+/* What the frame that is coming counts for. It takes twice that at most, or 64 KiB. */
+size_t stream_partial_bytes(const struct stream *stream);
 void stream_flush(struct stream *stream);
 void stream_pause(struct stream *stream, bool paused); /* Stops reading: back-pressure. */
 

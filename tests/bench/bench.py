@@ -40,7 +40,6 @@ SETTINGS = {"auto.create.topics.enable": "false", "socket.send.buffer.bytes": -1
 @contextlib.contextmanager
 def started(system, workload):
     cluster = system(workload.nodes, **SETTINGS)
-    cluster.window = None
     try:
         if workload.prepare:
             workload.prepare(cluster)
@@ -51,6 +50,7 @@ def started(system, workload):
             node.launch(command)
         wait_ready(cluster)
         cluster.started_ms = (time.monotonic() - begin) * 1000
+        cluster.start_window, cluster.window = (begin, time.monotonic()), None
         yield cluster
     finally:
         cluster.close()
@@ -62,13 +62,15 @@ def measure(system, workload):
 
 
 def profile(workload):
-    with started(Cluster, workload) as cluster:
-        samples = machine.Profile()
-        try:
+    samples = machine.Profile()
+    try:
+        with started(Cluster, workload) as cluster:
+            begin = time.monotonic()
             workload.run(cluster)
-        finally:
-            samples.end()
-    return samples.tell(cluster.window)
+            end = time.monotonic()
+    finally:
+        samples.end()
+    return samples.tell(cluster.window or (begin, end))
 
 
 def measure_pairs(systems, workload, pairs):

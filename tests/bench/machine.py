@@ -67,13 +67,13 @@ class Profile:
     def __init__(self):
         self.file = tempfile.NamedTemporaryFile(prefix="cairn-profile-")
         self.perf = subprocess.Popen(["perf", "record", "-q", "-a", "-g", "-e", "cpu-clock", "-F", str(SAMPLES_S),
-                                      "-k", "CLOCK_MONOTONIC", "-o", "-"], stdout=self.file, stderr=subprocess.DEVNULL)
-        self.begin = time.monotonic()
+                                      "-k", "CLOCK_MONOTONIC", "-o", "-", "sh", "-c", "echo begun >&2; exec sleep infinity"],
+                                     stdout=self.file, stderr=subprocess.PIPE)
+        any(line == b"begun\n" for line in self.perf.stderr)  # It starts its command when it is counting.
 
     def end(self):
-        self.window = (self.begin, time.monotonic())
         self.perf.send_signal(signal.SIGINT)
-        self.perf.wait()
+        self.perf.communicate()
 
     def _samples(self, begin, end):
         """(command, functions from the innermost one on) of each."""
@@ -86,9 +86,9 @@ class Profile:
             if frames and begin <= float(at) <= end:
                 yield command.strip(), [frame.split(None, 1)[-1] for frame in frames]
 
-    def tell(self, window=None):
+    def tell(self, window):
         """Two sentences: who had the cores, and what the brokers did with theirs."""
-        begin, end = window or self.window
+        begin, end = window
         owners, calls = collections.Counter(), collections.defaultdict(collections.Counter)
         for command, frames in self._samples(begin, end):
             owner = ("brokers" if command.startswith("cairn") else "clients" if re.match("load|rdk:|crowd|python", command)

@@ -314,6 +314,7 @@ def many_partitions(cluster):
     begin = time.monotonic()
     for topic in "t0", "t1":  # Apache Kafka makes no more than 10,000 records at once.
         cluster.create(topic, partitions=5000, replicas=1)
+        wait_for(lambda: cluster.run("topic", "describe", topic).returncode == 0, "the topic")  # Kafka tells of it later.
         check_stored(cluster, topic, 0)
     figures = {"made in ms": (time.monotonic() - begin) * 1000}
     wait_idle(cluster)
@@ -374,6 +375,7 @@ def start(cluster):
     figures = {"empty ms": cluster.started_ms}
     cluster.create("t", partitions=1000, replicas=1)
     figures["1,000 partitions ms"] = restarted_ms(cluster, lambda node: node.stop())
+    cluster.window = cluster.start_window  # The first aim is the hard one.
     return figures
 
 

@@ -354,6 +354,26 @@ Test(net, what_is_made_of_requests_counts_even_when_nobody_waits_any_more)
     end();
 }
 
+Test(net, room_that_is_given_in_advance_counts)
+{
+    static const uint8_t filling[KB * KB - 10];
+    begin(600000, 100 * KB * KB);
+    net.answer = 1;
+    struct far *stranger = comes(false), *known = comes(false);
+    asks(known, 1);
+    put_be32(known->sent.data, KB * KB);
+    buf_put(&known->sent, filling, sizeof filling);
+    buf_put_u32(&stranger->sent, 50 * KB * KB);
+    buf_put_u8(&stranger->sent, 0);
+    settle();
+    cr_expect_lt(net.server.budget.used, KB);
+    buf_put_u32(&known->sent, 50 * KB * KB);
+    buf_put_u8(&known->sent, 0);
+    settle();
+    cr_expect(net.server.budget.used >= KB * KB && net.server.budget.used < KB * KB + KB);
+    end();
+}
+
 Test(net, idle_connections_may_have_no_time_at_all, .timeout = 20)
 {
     begin(0, KB * KB);
