@@ -52,6 +52,8 @@ TRIED = {
     "P1": WRITING, "P1s": WRITING, "P2": WRITING, "P3": WRITING, "P3s": WRITING,
     "C1": "It is sendfile() already, and the client reads no faster.",
     "L1r": WAKING, "L1f": WAKING,
+    "F1": "No processor is the limit. A client that asks who leads a moment too early asks again after a quarter of a second "
+          "(topic.metadata.refresh.fast.interval.ms); with less there, no gap was that long. F1u has the median of ten.",
     "F1h": "No processor is the limit: librdkafka gives a request up after one and a half seconds, however soon another broker leads.",
     "F2h": "No processor is the limit: voters wait for controller.quorum.fetch.timeout.ms, two seconds as in Kafka.",
 }
