@@ -561,7 +561,7 @@ void server_accept(struct server *server, struct socket *socket, int listener, b
     conn->number = ++server->accepted;
     conn->listener = listener;
     conn->controller = controller;
-    conn->dearness = DEAR_FROM;
+    turns_welcome(conn);
     conn->broker_id = -1;
     conn->used_ms = now;
     conn->port = socket->port;

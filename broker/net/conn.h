@@ -82,7 +82,7 @@ struct conn {
     struct list gathered;   /* In server->gathered, if there is something to flush. */
     struct list waiting;    /* In the budget, until there is memory again. */
     struct list line;       /* In a line of turns, until its turn has come. */
-    int dearness;           /* High: it mostly asks for dear things. */
+    int32_t cost_ns;        /* What its visits have lately cost: see turns.h. */
     int64_t producer_id;    /* The last one that it brought and a partition did not know, plus one. */
     int64_t used_ms;
     uint64_t seen_moved; /* Of the stream, when the budget last looked. */

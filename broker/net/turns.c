@@ -1,20 +1,34 @@
 /* turns.c - see turns.h. */
 #include "broker/net/conn.h"
 
-enum { TURN_NS = 10000000, SHARE_NS = 1000000, DEAR_NS = SHARE_NS / 4 };
-enum { DEAR_STEP = 2, DEAR_MOST = 8 }; /* A cheap request counts for half a dear one. */
+enum { TURN_NS = 10000000, SHARE_NS = 1000000 };
+enum { MIDDLING_NS = SHARE_NS / 16, DEAR_NS = SHARE_NS / 4 }; /* Where these ranks begin, by conn->cost_ns. */
+enum {
+    VISIT_PARTS = 3
+};                   /* Many cheap requests at once cost as much as one that takes such a part of them. */
+enum { MEMORY = 8 }; /* The latest visit is one in so many, and counts as a share at most. */
 
 void turns_init(struct turns *turns)
 {
-    list_init(&turns->late);
-    list_init(&turns->dear);
+    for (int rank = 0; rank < RANKS; rank++)
+        list_init(&turns->lines[rank]);
+}
+
+/* Trust has to be earned, by a single cheap request. */
+void turns_welcome(struct conn *conn)
+{
+    conn->cost_ns = DEAR_NS;
+}
+
+static enum rank rank_of(const struct conn *conn)
+{
+    return conn->cost_ns < MIDDLING_NS ? RANK_MODEST : conn->cost_ns < DEAR_NS ? RANK_MIDDLING : RANK_DEAR;
 }
 
 static void stand_in_line(struct conn *conn)
 {
-    struct turns *turns = &conn->server->turns;
     list_unlink(&conn->line);
-    list_push(conn->dearness < DEAR_FROM ? &turns->late : &turns->dear, &conn->line);
+    list_push(&conn->server->turns.lines[rank_of(conn)], &conn->line);
 }
 
 bool turns_admit(struct conn *conn)
@@ -24,9 +38,9 @@ bool turns_admit(struct conn *conn)
     int64_t now_ns = env_now_ns(server->env);
     if (!turns->begun_ns)
         turns->begun_ns = now_ns;
-    bool over = now_ns - turns->begun_ns > TURN_NS || !list_empty(&turns->late);
-    if ((conn->dearness < DEAR_FROM && !over) || conn == turns->speaker || conn == server->budget.favoured ||
-        conn_is_free(conn)) {
+    enum rank rank = rank_of(conn);
+    bool open = rank != RANK_DEAR && now_ns - turns->begun_ns <= TURN_NS && list_empty(&turns->lines[rank]);
+    if (open || conn == turns->speaker || conn == server->budget.favoured || conn_is_free(conn)) {
         turns->speaker = conn;
         return true;
     }
@@ -62,14 +76,10 @@ void turns_check(struct conn *conn)
 void turns_end(struct conn *conn)
 {
     struct turns *turns = &conn->server->turns;
-    if (turns->spent_ns > turns->asked_count * (int64_t)DEAR_NS)
-        conn->dearness += DEAR_STEP;
-    else if (turns->spent_ns > SHARE_NS) /* Many cheap requests may only have had to wait; but not always. */
-        conn->dearness++;
-    else if (turns->asked_count && conn->dearness > 0)
-        conn->dearness--;
-    if (conn->dearness > DEAR_MOST)
-        conn->dearness = DEAR_MOST;
+    if (turns->asked_count) {
+        int64_t ns = turns->spent_ns / (turns->asked_count < VISIT_PARTS ? turns->asked_count : VISIT_PARTS);
+        conn->cost_ns += ((ns < SHARE_NS ? (int32_t)ns : SHARE_NS) - conn->cost_ns) / MEMORY;
+    }
     turns->spent_ns = turns->asked_count = 0;
     turns->speaker = NULL;
 }
@@ -92,10 +102,9 @@ bool turns_go_on(struct server *server)
 {
     struct turns *turns = &server->turns;
     bool any = turns_wait(turns);
-    if (any) {
-        hear(server, &turns->late, TURN_NS);
-        hear(server, &turns->dear, SHARE_NS);
-    }
+    for (int rank = 0; any && rank < RANKS; rank++)
+        if (!list_empty(&turns->lines[rank]))
+            hear(server, &turns->lines[rank], rank == RANK_MODEST ? TURN_NS : SHARE_NS);
     turns->begun_ns = 0;
     return any;
 }

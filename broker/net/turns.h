@@ -6,10 +6,13 @@
  * them together have an end. Who still has something to say then stands in a line, is not read, and goes on
  * in one of the next turns. His requests are answered in their order, as ever.
  *
- * TWO LINES. Who mostly asks for dear things waits among his like, for whom there is one share in each turn.
- * So a modest request waits for one dear one at most, however many clients ask for those. The time of a
- * single request says little, as the machine may have turned to something else meanwhile. It likes to do so
- * when an answer is sent, which is why that is not counted.
+ * EACH AMONG HIS LIKE. There is a line for each rank of what a visit has lately cost, and each line has time
+ * of its own in every turn. So a modest request waits for one share of each dearer line, however many clients
+ * stand there; and who makes himself cheap enough to stand beside it has little time left to take from it.
+ * With two ranks only, a crowd just below the border would hold up the modest for all its shares.
+ *
+ * The time of a single request says little, as the machine may have turned to something else meanwhile. It
+ * likes to do so when an answer is sent, which is why that is not counted.
  *
  * Brokers at a listener of their own, and controllers, never wait.
  */
@@ -21,8 +24,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Of conn->dearness. One begins there: trust has to be earned, by a single cheap request. */
-enum { DEAR_FROM = 4 };
+enum rank { RANK_MODEST, RANK_MIDDLING, RANK_DEAR, RANKS };
 
 struct conn;
 struct server;
@@ -33,11 +35,12 @@ struct turns {
     int64_t asked_ns;     /* ...when his request came; 0: he has the answer... */
     int64_t spent_ns;     /* ...and what was spent on those before... */
     int asked_count;      /* ...together with this one. */
-    struct list late;     /* Came when the turn was over, or had more to say than fits into a share... */
-    struct list dear;     /* ...and so did those who mostly ask for dear things. */
+    /* Who came when the turn was over, had more to say than fits into a share, or is dear. */
+    struct list lines[RANKS];
 };
 
 void turns_init(struct turns *turns);
+void turns_welcome(struct conn *conn); /* It is new. */
 /* It has something to say. false: it has to wait, and must not be read until its line has brought it here. */
 bool turns_admit(struct conn *conn);
 void turns_ask(struct conn *conn, int64_t now_ns);    /* A request has come... */
@@ -50,7 +53,8 @@ bool turns_go_on(struct server *server);
 /* Is there more to do at once? */
 static inline bool turns_wait(const struct turns *turns)
 {
-    return !list_empty(&turns->late) || !list_empty(&turns->dear);
+    return !list_empty(&turns->lines[RANK_MODEST]) || !list_empty(&turns->lines[RANK_MIDDLING]) ||
+           !list_empty(&turns->lines[RANK_DEAR]);
 }
 
 #endif

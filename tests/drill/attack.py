@@ -27,6 +27,7 @@ MB = 1 << 20
 came = multiprocessing.Value("i", 0)  # Connections since the attack began.
 API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, -1)
 ALL_SETTINGS = struct.pack(">ihhihibh1si??", 24, 32, 3, 1, -1, 1, 4, 1, b"1", -1, True, True)  # Half a millisecond each.
+TOPIC_SETTINGS = struct.pack(">ihhihibh4si??", 27, 32, 3, 1, -1, 1, 2, 4, TOPIC.encode(), -1, True, True)
 
 # ---- requests by hand ----
 
@@ -231,7 +232,21 @@ def ask_dear_things(address):
                 pass
 
 
-ATTACKS = [(announce, 64), (idle, 128), (slow_loris, 16), (knock, 16), (babble, 16), (ask_dear_things, 160)]
+def ask_middling_things(address):
+    """100 clients ask for one topic's settings, in tens"""
+    held = [connect(address) for _ in range(100)]
+    streams = [connection.makefile("rb") for connection in held]
+    for connection in held:
+        connection.sendall(TOPIC_SETTINGS * 10)
+    while True:
+        for connection, stream in zip(held, streams):
+            for _ in range(10):
+                read_answer(stream)
+            connection.sendall(TOPIC_SETTINGS * 10)
+
+
+ATTACKS = [(announce, 64), (idle, 128), (slow_loris, 16), (knock, 16), (babble, 16), (ask_dear_things, 160),
+           (ask_middling_things, 16)]
 
 
 # ---- the table ----

@@ -6,7 +6,7 @@
 
 #include <criterion/criterion.h>
 
-enum { PEERS_MAX = 8, KB = 1024 };
+enum { PEERS_MAX = 8, CROWD = 100, KB = 1024 };
 
 /* The other end of a connection. */
 struct far {
@@ -30,7 +30,7 @@ static struct {
     int64_t now_ms;
     int64_t work_ns; /* What was done since the beginning took so long... */
     int64_t cost_ns; /* ...and this is what a request takes of those who ask for dear things. */
-    struct far peers[PEERS_MAX];
+    struct far peers[CROWD + 1];
     int count;
     size_t answer; /* Bytes of each answer; 0: requests wait. */
     size_t memory; /* That is made of each request. */
@@ -121,9 +121,9 @@ static void begin(int64_t idle_ms, int64_t memory)
     server_init(&net.server, &env, &net.timers, &silence, &(struct conn_limits){100 * KB * KB, idle_ms});
     net.server.on_request = on_request;
     net.server.budget.most = memory;
-    net.server.admission.most_per_ip = PEERS_MAX;
-    admission_set(&net.server.admission.all, PEERS_MAX, PEERS_MAX, 0);
-    admission_set(&net.server.admission.listeners[0], PEERS_MAX, PEERS_MAX, 0);
+    net.server.admission.most_per_ip = countof(net.peers);
+    admission_set(&net.server.admission.all, countof(net.peers), INT32_MAX, 0);
+    admission_set(&net.server.admission.listeners[0], countof(net.peers), INT32_MAX, 0);
 }
 
 static const struct socket_ops far_ops = {
@@ -310,6 +310,47 @@ Test(net, a_modest_request_waits_for_one_dear_one)
     for (int i = 0; i < GREEDY; i++)
         cr_expect_eq(greedy[i]->answered, EACH);
     end();
+}
+
+/* Of the work that was done for others, until the answer came. */
+static int64_t wait_among(struct far *const *crowd, int at_once, struct far *modest)
+{
+    int64_t before = net.work_ns;
+    asks(modest, 1);
+    while (modest->answered < modest->asked) {
+        for (int i = 0; i < CROWD; i++)
+            asks(crowd[i], crowd[i]->answered == crowd[i]->asked ? at_once : 0);
+        turn();
+    }
+    return net.work_ns - before;
+}
+
+/* Of one modest client in a crowd, once all are known. */
+static int64_t longest_wait(int64_t cost_ns, int at_once)
+{
+    struct far *crowd[CROWD];
+    int64_t longest = 0;
+    begin(-1, 1000 * KB);
+    net.answer = 1;
+    net.cost_ns = cost_ns;
+    for (int i = 0; i < CROWD; i++)
+        (crowd[i] = comes(false))->dear = true;
+    struct far *modest = comes(false);
+    for (int i = 0; i < 1500; i++) {
+        int64_t ns = wait_among(crowd, at_once, modest);
+        longest = i >= 1000 && ns > longest ? ns : longest;
+    }
+    end();
+    memset(&net, 0, sizeof net);
+    return longest;
+}
+
+Test(net, no_crowd_finds_a_price_at_which_it_holds_up_the_modest)
+{
+    for (int64_t cost_ns = 20000; cost_ns < 2000000; cost_ns = cost_ns * 3 / 2)
+        for (int at_once = 1; at_once <= 27; at_once *= 3)
+            cr_expect_leq(longest_wait(cost_ns, at_once), 25000000, "%d of %lld ns", at_once,
+                          (long long)cost_ns);
 }
 
 Test(net, a_turn_ends_even_if_all_are_modest)
