@@ -32,6 +32,13 @@ bool epochs_note(struct epochs *epochs, int32_t epoch, int64_t offset);
  */
 struct epoch_start epochs_end_of(const struct epochs *epochs, int32_t epoch, int64_t log_end);
 
+/* May a record of `epoch` not follow one of `last`? Records without an epoch (below 0) come before all
+ * others. */
+static inline bool epoch_falls(int32_t last, int32_t epoch)
+{
+    return last >= 0 && epoch < last;
+}
+
 int32_t epochs_at(const struct epochs *epochs, int64_t offset); /* -1: unknown. */
 int32_t epochs_last(const struct epochs *epochs);               /* -1: none. */
 bool epochs_cut_end(struct epochs *epochs, int64_t end);        /* true: something went. */

@@ -344,9 +344,9 @@ static enum err check_run(const struct plog *log, const uint8_t *data, size_t si
             return err == ERR_RANGE ? ERR_CORRUPT : err;
         if (batch.base_offset < next)
             return ERR_RANGE;
-        if (batch.leader_epoch >= 0 && batch.leader_epoch < epoch)
+        if (epoch_falls(epoch, batch.leader_epoch))
             return ERR_CORRUPT;
-        epoch = batch.leader_epoch >= 0 ? batch.leader_epoch : epoch;
+        epoch = batch.leader_epoch;
         next = batch_next_offset(&batch);
         if (at == 0)
             *first = batch;

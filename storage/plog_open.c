@@ -144,7 +144,7 @@ static enum err examine(struct plog *log, struct segment *segment, const struct 
     /* Epochs only rise. One that falls is of records that were cut away, and came back when the power failed.
      */
     while (!(err = scan_next(&scan, &batch)) && batch.base_offset >= *next &&
-           (batch.leader_epoch < 0 || !checksums || batch.leader_epoch >= epochs_last(&log->epochs))) {
+           (!checksums || !epoch_falls(epochs_last(&log->epochs), batch.leader_epoch))) {
         note_epochs(&log->epochs, listed, &batch, *next);
         *next = batch_next_offset(&batch);
         *end = scan.pos;

@@ -177,6 +177,29 @@ Test(scrub, no_flipped_offset_or_epoch_is_copied)
     }
 }
 
+/* No checksum covers it, and nobody would be given such a batch. */
+Test(scrub, an_epoch_that_has_lost_its_sign_is_neither_taken_in_nor_kept_after_a_crash)
+{
+    struct world world;
+    struct buf bytes = {0};
+    begin_world(&world, 1);
+    world.log->config.segment_bytes = ALL_BYTES;
+    write_some(&world, 3);
+    int64_t end = world.log->end_offset, pos = plog_active(world.log)->size;
+    write_some(&world, 1);
+    read_file(&world, plog_active(world.log)->path, &bytes);
+    bytes.data[pos + 12] ^= 0x80;
+    write_byte(&world, plog_active(world.log)->path, pos + 12, bytes.data[pos + 12]);
+    char *dir = mem_copy_str(str_of(world.log->dir));
+    plog_close(world.log);
+    cr_assert_eq(open_log(&world, dir, 0, &world.log), OK);
+    cr_expect_eq(world.log->end_offset, end);
+    cr_expect_eq(plog_append(world.log, bytes.data + pos, bytes.size - (size_t)pos, 0), ERR_CORRUPT);
+    mem_free(dir);
+    buf_free(&bytes);
+    end_world(&world);
+}
+
 Test(scrub, what_has_rotted_in_front_of_the_start_holds_nobody_up)
 {
     struct world world;
