@@ -1,6 +1,8 @@
 /* produce.c - Produce: append to each partition, then wait for as many replicas as the client wants. */
 #include "broker/api/producing.h"
 
+enum { KEPT_MOST = 4096 }; /* Bytes of a request that are not worth dropping early. */
+
 static void on_timeout(struct timer *timer);
 
 /* KIP-951: who leads instead, so that the client needs not ask for metadata first. */
@@ -50,6 +52,18 @@ static void finish(struct producing *producing)
     request_reply(request, producing->response);
 }
 
+/* Followers copy from the log, and a client may be a hundred megabytes ahead of them. */
+static void drop_records(struct producing *producing)
+{
+    struct request *request = producing->request;
+    struct produce_response *response = producing->response;
+    if (!request->frame->data || request->frame->size <= KEPT_MOST || request->envelope)
+        return;
+    for (int32_t t = 0; t < response->topics.count; t++)
+        response->topics.items[t].name = arena_str(&request->arena, response->topics.items[t].name);
+    request_drop_bytes(request);
+}
+
 /* The time begins when all has been tried: what can be appended is, however little patience he has. */
 void producing_go_on(struct producing *producing)
 {
@@ -64,6 +78,8 @@ void producing_go_on(struct producing *producing)
     producing->started |= !producing->lined;
     if (!producing->waiting)
         finish(producing);
+    else if (producing->waiting == producing->copied)
+        drop_records(producing);
 }
 
 struct partition *produced_partition(const struct produced *produced)
@@ -80,6 +96,7 @@ static void on_committed(struct commit_wait *wait, int16_t error)
         produced->result->base_offset = -1;
     }
     produced->producing->waiting--;
+    produced->producing->copied--;
     producing_go_on(produced->producing);
 }
 
@@ -125,10 +142,12 @@ static void on_timeout(struct timer *timer)
         /* What no helper has begun to look at would only keep them from what somebody still waits for. */
         if (!reviewing_withdraw(produced) && !produced->wait.link.next && !produced->guard.link.next)
             continue; /* It is done, or will come to produced_resume(). */
-        if (produced->wait.link.next)
+        if (produced->wait.link.next) {
             produced->result->error_code = KE_REQUEST_TIMED_OUT;
-        else
+            producing->copied--;
+        } else {
             refuse(node, produced, KE_REQUEST_TIMED_OUT);
+        }
         list_unlink(&produced->wait.link);
         list_unlink(&produced->guard.link);
         producing->waiting--;
@@ -211,6 +230,7 @@ void produced_conclude(struct produced *produced, struct partition *partition, i
     produced->wait.done = on_committed;
     produced->wait.elsewhere = true;
     producing->waiting++;
+    producing->copied++;
     partition_wait(partition, &produced->wait);
 }
 

@@ -38,7 +38,8 @@ struct producing {
     struct request *request;
     struct produce_response *response;
     int waiting;
-    int lined;          /* Of those that wait, so many are in line, or `behind` another request... */
+    int copied;         /* Of those that wait, so many are in the log and being copied... */
+    int lined;          /* ...so many are in line, or `behind` another request... */
     int reviews;        /* ...and so many with helpers, or about to be. */
     struct list behind; /* What came later on the same connection, and waits for those. */
     int64_t unpacked;   /* Bytes so far, other than by helpers. Shards add to it. */

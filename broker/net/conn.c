@@ -103,11 +103,19 @@ static void count_request(struct request *request, size_t bytes)
     request->held_bytes = bytes;
 }
 
+void request_drop_bytes(struct request *request)
+{
+    verify(!request->envelope);
+    request->client_id = arena_str(&request->arena, request->client_id);
+    mem_free(request->frame->data);
+    request->frame->data = NULL;
+}
+
 /* From now on only the answer matters. */
 static void drop_question(struct request *request)
 {
     count_request(request, 0);
-    frame_unref(request->frame);
+    frame_free(request->frame);
     request->frame = NULL;
     arena_free(&request->arena);
 }

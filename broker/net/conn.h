@@ -172,6 +172,9 @@ void request_reply_as(struct request *request, int16_t version, const void *resp
 /* The same in two steps: what the response points to may change before the time has come to send it. */
 void request_prepare(struct request *request, const void *response);
 void request_send(struct request *request);
+/* Frees it as it came: texts and bytes in its body are void from now on. They count as before, so that its
+ * client gets no further ahead. Not for one in an envelope. */
+void request_drop_bytes(struct request *request);
 /* An answer can be a thousand times larger than its question. true: this one became too large, and the
  * request has ended. To be asked wherever a client can name the same thing again and again. */
 bool request_outgrows(struct request *request);

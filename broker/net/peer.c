@@ -124,7 +124,7 @@ static void on_frame(struct stream *stream, struct frame *frame)
     struct pending *pending =
         list_empty(&peer->waiting) ? NULL : (struct pending *)(void *)peer->waiting.next;
     if (!pending || header_take_answer(&in, pending->call.key, pending->call.version) != pending->id) {
-        frame_unref(frame);
+        frame_free(frame);
         lost(peer, ERR_CORRUPT);
         return;
     }
@@ -134,7 +134,7 @@ static void on_frame(struct stream *stream, struct frame *frame)
     enum err err = in.bad ? ERR_CORRUPT : wire_decode(message, pending->call.version, &in, &arena, &response);
     answer(pending, err, err ? NULL : response, &arena);
     arena_free(&arena);
-    frame_unref(frame);
+    frame_free(frame);
     if (peer->greeting == PEER_GREETS_SOON && peer->connected)
         greet(peer);
     arm(peer);

@@ -6,15 +6,9 @@ enum { PARTS_AT_ONCE = 64, FIRST_CAP = 64 * 1024, LAST_MOST = 4 * 1024 * 1024 };
 enum { READ_AT_ONCE = 128 * 1024, WRITTEN_AT_ONCE = 4 * 1024 * 1024 };
 enum { GATHERED_MAX = 16 * 1024 };
 
-struct frame *frame_ref(struct frame *frame)
+void frame_free(struct frame *frame)
 {
-    frame->refs++;
-    return frame;
-}
-
-void frame_unref(struct frame *frame)
-{
-    if (!frame || --frame->refs > 0)
+    if (!frame)
         return;
     mem_free(frame->data);
     mem_free(frame);
@@ -67,7 +61,7 @@ void stream_close(struct stream *stream)
         stream->socket->ops->close(stream->socket);
     stream->held = false;
     stream->socket = NULL;
-    frame_unref(stream->partial);
+    frame_free(stream->partial);
     stream->partial = NULL;
     stream->head_size = stream->last_size = 0; /* The next connection begins with a frame of its own. */
     for (size_t i = stream->out_first; i < stream->out.count; i++)
@@ -147,7 +141,7 @@ void stream_put_back(struct stream *stream, struct frame *frame)
     verify(stream->paused && stream->rest.size == 0);
     buf_put_u32(&stream->rest, (uint32_t)frame->size);
     buf_put(&stream->rest, frame->data, frame->size);
-    frame_unref(frame);
+    frame_free(frame);
 }
 
 static bool begin_frame(struct stream *stream)
@@ -158,7 +152,6 @@ static bool begin_frame(struct stream *stream)
         return false;
     }
     stream->partial = mem_zalloc(sizeof *stream->partial);
-    stream->partial->refs = 1;
     stream->partial->wanted = (size_t)size;
     return true;
 }

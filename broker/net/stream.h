@@ -21,15 +21,13 @@
 
 /* One message as it arrived. Requests hold on to it while they point into it. */
 struct frame {
-    int refs;
     uint8_t *data;
     size_t size; /* Bytes that are there. */
     size_t cap;
     size_t wanted; /* Of the whole message. */
 };
 
-struct frame *frame_ref(struct frame *frame);
-void frame_unref(struct frame *frame);
+void frame_free(struct frame *frame);
 
 struct out_part {
     uint8_t *data; /* Owned; NULL: a piece of `file`. */

@@ -69,7 +69,7 @@ static void on_frame(struct stream *stream, struct frame *frame)
     source->sum = crc32c(source->sum, frame->data, frame->size);
     source->frames++;
     check_header(frame);
-    frame_unref(frame);
+    frame_free(frame);
     if (source->cut)
         stream_pause(stream, prng_below(&source->prng, 2));
 }

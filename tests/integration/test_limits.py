@@ -1,4 +1,7 @@
 """Greedy and broken clients cost the others nothing."""
+import glob
+import os
+import signal
 import socket
 import struct
 import subprocess
@@ -7,7 +10,7 @@ import time
 import pytest
 from kafka.record import MemoryRecordsBuilder
 
-from clients import kcat, produce_frame, read_all, set_quota, text
+from clients import Writer, kcat, produce_frame, read_all, set_quota, text
 from cluster import CAIRN, GUARD_S, wait_for
 
 API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, -1)
@@ -258,3 +261,23 @@ def test_a_share_group_is_not_described_half_a_million_times(node, key):
     finally:
         reader.kill()
         reader.wait()
+
+
+def test_records_that_wait_for_followers_take_no_memory(clusters):
+    cluster = clusters(nodes=3)
+    cluster.create("t")
+    leader = cluster.leader("t")
+    followers = [node for node in cluster.nodes.values() if node is not leader]
+    writer = Writer(cluster, "t", enable_idempotence=False, acks="all")
+    writer.write("first")
+    writer.finish()
+    before = memory(leader)
+    for node in followers:
+        node.signal(signal.SIGSTOP)
+    for _ in range(50):
+        writer.write(bytes(MEGABYTE * 9 // 10))
+    wait_for(lambda: sum(map(os.path.getsize, glob.glob(leader.disks[0] + "/t-0/*.log"))) > 45 * MEGABYTE, "all to be appended")
+    assert memory(leader) - before < 20 * MEGABYTE or "/asan/" in CAIRN or "/tsan/" in CAIRN
+    for node in followers:
+        node.signal(signal.SIGCONT)
+    assert len(writer.finish()) == 51
