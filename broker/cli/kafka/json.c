@@ -32,8 +32,10 @@ static bool take(struct input *in, const char *word)
 static bool put_escaped(struct input *in, struct buf *out)
 {
     static const char names[] = "\"\\/bfnrt", values[] = "\"\\/\b\f\n\r\t";
+    if (!*in->at)
+        return false;
     char c = *in->at++, digits[5] = "";
-    const char *known = c ? strchr(names, c) : NULL;
+    const char *known = strchr(names, c);
     if (known) {
         buf_put_u8(out, (uint8_t)values[known - names]);
         return true;
