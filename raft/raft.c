@@ -190,6 +190,8 @@ void raft_become(struct raft *raft, enum raft_role role, int32_t epoch, int32_t 
 void raft_campaign(struct raft *raft, int64_t now_ms, bool pre_vote)
 {
     verify(raft_is_voter(raft) || raft->leaving);
+    if (!pre_vote && raft->durable.epoch == INT32_MAX)
+        return; /* No quorum counts so far: a peer has made it up. */
     if (pre_vote) {
         raft_become(raft, RAFT_PROSPECTIVE, raft->durable.epoch, -1, now_ms);
     } else {

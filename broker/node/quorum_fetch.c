@@ -219,7 +219,7 @@ static void cut_back(struct quorum *quorum, struct epoch_start common)
     log_event(&quorum->node->logger, LOG_INFO, "raft", "cut metadata that another leader never had",
               "from=%lld to=%lld", (long long)quorum->log->end_offset, (long long)end);
     enum err err = OK;
-    if (end < quorum->raft.high_watermark) {
+    if (end < quorum->raft.high_watermark || end < quorum->snapshot.offset) {
         log_event(&quorum->node->logger, LOG_ERROR, "raft", "the leader contradicts committed metadata",
                   "end=%lld", (long long)end);
         quorum->node->failed = true;
@@ -237,6 +237,16 @@ static void cut_back(struct quorum *quorum, struct epoch_start common)
         raft_on_flushed(&quorum->raft, quorum->log->recovery_point);
         voters_cut(quorum, quorum->log->end_offset);
     }
+}
+
+static bool is_usable(const struct fetch_response *response)
+{
+    if (response->error_code || response->topics.count != 1 ||
+        response->topics.items[0].partitions.count != 1)
+        return false;
+    const struct fetch_response_partition *partition = &response->topics.items[0].partitions.items[0];
+    return (partition->diverging_epoch.epoch < 0 || partition->diverging_epoch.end_offset >= 0) &&
+           (partition->snapshot_id.epoch < 0 || partition->snapshot_id.end_offset >= 0);
 }
 
 static void on_fetched(void *context, enum err err, void *body, struct arena *arena)
@@ -257,8 +267,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     quorum->fetching = NULL;
     if (!err && response->error_code == KE_INCONSISTENT_CLUSTER_ID)
         node_turned_away(node, &from->peer);
-    if (err || response->error_code || response->topics.count != 1 ||
-        response->topics.items[0].partitions.count != 1) {
+    if (err || !is_usable(response)) {
         quorum_pause_fetching(quorum);
         return;
     }
