@@ -178,6 +178,9 @@ FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/
 FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/sim/disk.c tests/bench/lab.c \
 	broker/shell/tls_name.c broker/cli/kafka/json.c)
 
+# To note each comparison in its loops would take two thirds of the time of a target, and lead nowhere.
+build/fuzz/common/guess.o: CFLAGS += -fno-sanitize-coverage=trace-cmp
+
 $(B)/fuzz: $(FUZZ_O) $(B)/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
 
@@ -235,7 +238,7 @@ cov: ## Which lines the tests run, and whether they are enough of those that rea
 
 SOURCES ?= $(shell find broker common protocol raft storage tests -name '*.[ch]')
 HEADERS ?= $(filter %.h,$(SOURCES))
-FORMAT := $(firstword $(shell command -v clang-format-14 clang-format))
+FORMAT = $(or $(shell command -v clang-format-14),clang-format)
 
 .PHONY: gates tidy purity headers clang format format-check
 gates: ## All five, and the proof that each stops what it is there for
@@ -263,6 +266,7 @@ format-check: ## Nothing would change in `make format`
 	@echo "format: $(words $(SOURCES)) files are in shape"
 
 format: ## Bring the sources into shape (clang-format 14)
+	@deploy/deps.sh gates
 	@$(FORMAT) -i $(SOURCES)
 
 .PHONY: clean help

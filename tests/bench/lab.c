@@ -165,12 +165,12 @@ static struct socket *tube_connect(struct env *env, const char *host, int port, 
 {
     (void)remote;
     bool known = host[0] == 'n' && host[1] > '0' && host[1] <= '0' + lab.nodes && !host[2];
-    verify(known || lab.stranger);
+    verify(known || lab.wild);
     struct place *place = &lab.places[known ? host[1] - '0' : CLIENT];
     struct tube *near = join((struct place *)(void *)env, place), *far = near->far;
     near->fresh = true;
     near->asks = env == &lab.places[CLIENT].env;
-    if (known && !place->node) {
+    if (known ? !place->node : !lab.stranger) {
         tube_close(&far->socket);
         return &near->socket;
     }

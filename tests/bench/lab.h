@@ -50,7 +50,7 @@ void lab_hang(int node, bool hangs); /* It does nothing, and hears later what wa
 /* The nodes will find this file. To be said before they begin. */
 void lab_put_file(const char *path, const void *data, size_t size);
 /* One node, which may end itself here. `settings` as above. All hosts that it does not know are played by
- * `stranger`, who hears a request and appends an answer, both without their size; NULL: there are none. */
+ * `stranger`, who hears a request and appends an answer, both without their size; NULL: they are down. */
 void lab_begin_wild(const char *settings, void (*stranger)(struct cursor *request, struct buf *answer));
 bool lab_is_up(void); /* Or it has ended itself. */
 

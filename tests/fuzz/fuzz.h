@@ -57,5 +57,7 @@ void fuzz_jaas(const uint8_t *data, size_t size);
 
 /* Makes the checksum of a batch right, so that what stands behind it is looked at. */
 void fuzz_sign(uint8_t *batch, size_t size);
+/* A copy for the caller to free, with right checksums as far as there are batches. */
+uint8_t *fuzz_sign_all(const uint8_t *data, size_t size);
 
 #endif

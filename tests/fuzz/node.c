@@ -17,24 +17,48 @@ enum { PATIENCE_MS = 20, REQUESTS_MAX = 40 };
 
 /* ---- requests ---- */
 
-struct visit {
-    struct dream dream;
-    struct tube *tubes[2]; /* By door. NULL: to be opened. */
-    bool as_controller;    /* Somebody came by that door. */
+struct line {
+    struct tube *tube; /* NULL: to be opened. */
+    struct request_header asked[REQUESTS_MAX];
+    int asked_count, done_count;
+    struct buf heard; /* The beginning of an answer. */
 };
 
-static void hear_answer(struct visit *visit, const struct request_header *header, const struct buf *answer)
+struct visit {
+    struct dream dream;
+    struct line lines[2]; /* By door. */
+    bool as_controller;   /* Somebody came by that door. */
+};
+
+/* However late they come, they come in order, and only who writes may want none. */
+static void hear_answer(struct visit *visit, struct line *line, struct cursor in)
 {
     struct arena arena = {0};
+    const struct request_header *header;
     void *body;
-    if (answer->size < 4)
-        return;
-    struct cursor in = cursor_of(answer->data + 4, answer->size - 4);
-    const struct wire_message *message = wire_apis[header->key].response;
+    verify(cursor_left(&in) >= 4);
+    do {
+        verify(line->done_count < line->asked_count);
+        header = &line->asked[line->done_count++];
+    } while (header->key == API_PRODUCE && header->correlation_id != (int32_t)get_be32(in.at));
     verify(header_take_answer(&in, header->key, header->version) == header->correlation_id);
+    if (header->key == API_API_VERSIONS) /* That may be answered in another version. */
+        return;
+    const struct wire_message *message = wire_apis[header->key].response;
     verify(wire_decode(message, header->version, &in, &arena, &body) == OK);
     dream_hear(&visit->dream, message, header->version, body);
     arena_free(&arena);
+}
+
+static void hear_answers(struct visit *visit, struct line *line)
+{
+    struct buf *heard = &line->heard;
+    while (heard->size >= 4 && heard->size - 4 >= get_be32(heard->data)) {
+        size_t size = get_be32(heard->data);
+        hear_answer(visit, line, cursor_of(heard->data + 4, size));
+        heard->size -= 4 + size;
+        memmove(heard->data, heard->data + 4 + size, heard->size);
+    }
 }
 
 static void ask(struct visit *visit, int32_t number)
@@ -47,24 +71,25 @@ static void ask(struct visit *visit, int32_t number)
     int16_t version =
         (int16_t)(message->max_version - (how >> 1) % (message->max_version - message->min_version + 1));
     struct request_header header = {key, version, number, how & 128 ? STR("__admin_client") : STR("c"), {0}};
-    struct buf request = {0}, answer = {0};
+    struct buf request = {0};
     buf_put_u32(&request, 0);
     header_put(&request, &header);
     visit->dream.items = 0;
     wire_encode(message, version, dream_message(&visit->dream, message, version), &request, NULL);
     put_be32(request.data, (uint32_t)request.size - 4);
-    if (!visit->tubes[door])
-        visit->tubes[door] = lab_dial(door);
+    struct line *line = &visit->lines[door];
+    if (!line->tube)
+        line->tube = lab_dial(door);
     visit->as_controller |= door == LAB_CONTROLLERS;
-    bool open = lab_say(visit->tubes[door], request.data, request.size, PATIENCE_MS, &answer);
+    line->asked[line->asked_count++] = header;
+    bool open = lab_say(line->tube, request.data, request.size, PATIENCE_MS, &line->heard);
+    hear_answers(visit, line);
     if (!open) {
-        lab_hang_up(visit->tubes[door]);
-        visit->tubes[door] = NULL;
-    } else if (key != API_API_VERSIONS) { /* That may be answered in another version. */
-        hear_answer(visit, &header, &answer);
+        lab_hang_up(line->tube);
+        buf_free(&line->heard);
+        *line = (struct line){0};
     }
     buf_free(&request);
-    buf_free(&answer);
 }
 
 /* Every other input meets a node with several shards. */
@@ -85,6 +110,8 @@ void fuzz_node(const uint8_t *data, size_t size)
         ask(&visit, i);
     verify(lab_is_up() || visit.as_controller);
     lab_end();
+    for (size_t i = 0; i < countof(visit.lines); i++)
+        buf_free(&visit.lines[i].heard);
     dream_free(&visit.dream);
 }
 
@@ -143,7 +170,8 @@ void fuzz_admin(const uint8_t *data, size_t size)
 
 /* ---- the start ---- */
 
-/* One of the files from which a node learns what its cluster is like. The first byte says which. */
+/* One of the files from which a node learns what its cluster is like. The first byte says which, and
+ * whether its checksums are made right. */
 void fuzz_startup(const uint8_t *data, size_t size)
 {
     static const char *const names[] = {
@@ -153,7 +181,9 @@ void fuzz_startup(const uint8_t *data, size_t size)
     };
     if (size == 0)
         return;
-    lab_put_file(names[data[0] % countof(names)], data + 1, size - 1);
+    uint8_t *copy = data[0] & 128 ? mem_copy(data + 1, size - 1) : fuzz_sign_all(data + 1, size - 1);
+    lab_put_file(names[data[0] % countof(names)], copy, size - 1);
+    mem_free(copy);
     lab_begin_wild("process.roles=controller\nlisteners=CONTROLLER://n1:9093\n", NULL);
     if (lab_is_up())
         lab_wait_ms(PATIENCE_MS);

@@ -91,6 +91,16 @@ void fuzz_sign(uint8_t *batch, size_t size)
     put_be32(batch + BATCH_CRC_AT, crc32c(0, batch + BATCH_ATTRIBUTES_AT, size - BATCH_ATTRIBUTES_AT));
 }
 
+uint8_t *fuzz_sign_all(const uint8_t *data, size_t size)
+{
+    uint8_t *copy = mem_copy(data, size);
+    struct record_batch batch;
+    for (size_t at = 0; at + BATCH_HEADER <= size && !batch_view(copy + at, size - at, &batch);
+         at += (size_t)batch.size)
+        fuzz_sign(copy + at, (size_t)batch.size);
+    return copy;
+}
+
 /* What a leader has taken in must be readable for everybody. */
 static void read_all(const struct record_batch *batch, bool good)
 {

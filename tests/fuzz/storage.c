@@ -87,17 +87,6 @@ static void scrub_all(struct plog *log)
     scrub_free(&scrub);
 }
 
-/* With right checksums, as far as there are batches. */
-static uint8_t *sign_all(const uint8_t *data, size_t size)
-{
-    uint8_t *copy = mem_copy(data, size);
-    struct record_batch batch;
-    for (size_t at = 0; at + BATCH_HEADER <= size && !batch_view(copy + at, size - at, &batch);
-         at += (size_t)batch.size)
-        fuzz_sign(copy + at, (size_t)batch.size);
-    return copy;
-}
-
 /* The second start finds nothing more to mend. */
 void fuzz_log(const uint8_t *data, size_t size)
 {
@@ -106,7 +95,7 @@ void fuzz_log(const uint8_t *data, size_t size)
     struct disk *disk = disk_begin(1);
     struct plog *log;
     verify(disk->ops->make_dir(disk, "/t-0") == OK);
-    uint8_t *copy = data[0] & 1 ? sign_all(data + 1, size - 1) : mem_copy(data + 1, size - 1);
+    uint8_t *copy = data[0] & 1 ? fuzz_sign_all(data + 1, size - 1) : mem_copy(data + 1, size - 1);
     put_file(disk, "/t-0/00000000000000000000.log", copy, size - 1);
     verify(open_log(disk, false, &log) == OK);
     int64_t end = log->end_offset;
@@ -131,7 +120,7 @@ void fuzz_compaction(const uint8_t *data, size_t size)
     compacted.compact = true;
     struct plog_how how = {.disk = disk, .logger = &quiet, .dir = "/t-0", .config = &compacted};
     verify(disk->ops->make_dir(disk, "/t-0") == OK);
-    uint8_t *copy = sign_all(data, size);
+    uint8_t *copy = fuzz_sign_all(data, size);
     put_file(disk, "/t-0/00000000000000000000.log", copy, size);
     verify(plog_open(&how, &log) == OK && plog_roll(log) == OK);
     int64_t end = log->end_offset;
@@ -197,7 +186,12 @@ void fuzz_beside(const uint8_t *data, size_t size)
     plog_close(log);
     snprintf(path, sizeof path, "/t-0/%s", names[(data[0] >> 1) % countof(names)]);
     put_file(disk, path, data + 1, size - 1);
-    verify(open_log(disk, data[0] & 1, &log) == OK);
+    bool clean = data[0] & 1;
+    enum err err = open_log(disk, clean, &log);
+    /* After an orderly end, a list of other epochs shows that the records are not those that were left. */
+    if (err == ERR_CORRUPT && clean && text_ends_with(path, "leader-epoch-checkpoint"))
+        err = open_log(disk, false, &log);
+    verify(err == OK);
     verify(log->end_offset == 60 && read_all(log) == sum);
     for (int64_t time = 0; time < 300; time += 7) {
         struct plog_time found;
