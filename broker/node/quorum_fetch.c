@@ -125,6 +125,15 @@ void quorum_drop_fetches(struct quorum *quorum)
     }
 }
 
+/* Only of brokers, as anybody can name ever new ids. The largest number says that he tells none (KIP-1166).
+ */
+static void note_known(struct node *node, int32_t id, int64_t watermark)
+{
+    if (image_broker(node->controller ? node->controller->image : node->image, id))
+        map_put_int(&node->quorum.known, id,
+                    (void *)(intptr_t)(watermark < 0 || watermark == INT64_MAX ? 1 : watermark + 1));
+}
+
 void quorum_on_fetch(struct node *node, struct request *request)
 {
     const struct fetch_request *asked = request->body;
@@ -150,9 +159,7 @@ void quorum_on_fetch(struct node *node, struct request *request)
     if (id >= 0 && node->controller)
         controller_hears(node->controller, id, env_now(node->env));
     if (id >= 0 && node->quorum.raft.role == RAFT_LEADER)
-        map_put_int(
-            &node->quorum.known, id,
-            (void *)(intptr_t)(partition->high_watermark + 1 > 0 ? partition->high_watermark + 1 : 1));
+        note_known(node, id, partition->high_watermark);
     if (answer(node, request, asked->max_wait_ms <= 0))
         return;
     struct parked *parked = mem_zalloc(sizeof *parked);

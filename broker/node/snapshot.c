@@ -164,7 +164,8 @@ static void cut_log(struct quorum *quorum)
 
 static void wait_for(struct quorum *quorum, int32_t id)
 {
-    if (id >= 0)
+    enum { MOST = 10000 }; /* Anybody can name ever new ids. */
+    if (id >= 0 && (quorum->latecomers.count < MOST || map_get_int(&quorum->latecomers, id)))
         map_put_int(&quorum->latecomers, id, (void *)(intptr_t)(env_now(quorum->node->env) + SILENT_MS));
 }
 
