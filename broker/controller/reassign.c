@@ -39,6 +39,20 @@ void controller_finish_reassignment(struct meta_partition *next)
     next->adding.count = next->removing.count = 0;
 }
 
+/* The new replicas are deleted. One of them that counts is given up only for an old one that is in sync now:
+ * of one that is merely eligible nobody knows whether it still has its disk. */
+static bool can_go_back(const struct meta_partition *partition)
+{
+    bool old_in_sync = false, old_counts = false, new_counts = false;
+    for (int32_t i = 0; i < partition->replicas.count; i++) {
+        int32_t id = partition->replicas.ids[i];
+        bool is_new = ids_has(&partition->adding, id);
+        old_in_sync |= !is_new && ids_has(&partition->isr, id);
+        *(is_new ? &new_counts : &old_counts) |= meta_counts_on(partition, id);
+    }
+    return old_in_sync || (old_counts && !new_counts);
+}
+
 static int16_t cancel(struct controller *controller, const struct topic *topic, struct meta_partition *next,
                       struct str *message)
 {
@@ -46,10 +60,7 @@ static int16_t cancel(struct controller *controller, const struct topic *topic, 
         *message = STR("No partition reassignment is in progress.");
         return KE_NO_REASSIGNMENT_IN_PROGRESS;
     }
-    bool any = false;
-    for (int32_t i = 0; i < next->replicas.count; i++)
-        any |= meta_counts_on(next, next->replicas.ids[i]) && !ids_has(&next->adding, next->replicas.ids[i]);
-    if (!any &&
+    if (!can_go_back(next) &&
         !topic_setting_bool(&controller->settings, str_of(topic->name), "unclean.leader.election.enable")) {
         *message =
             STR("Only the new replicas have all records: going back would need an unclean leader election.");
@@ -103,6 +114,7 @@ void controller_reassign(struct controller *controller,
                          const struct alter_partition_reassignments_request *request, struct arena *arena,
                          struct alter_partition_reassignments_response *response)
 {
+    struct map seen = {0};
     if (!controller_may(controller, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
         response->error_code = KE_CLUSTER_AUTHORIZATION_FAILED;
         response->error_message = STR("Cluster authorization failed.");
@@ -130,6 +142,11 @@ void controller_reassign(struct controller *controller,
                 result->error_message = STR("This server does not host this topic-partition.");
                 continue;
             }
+            if (topic_partition_again(&seen, topic, move->partition_index)) {
+                result->error_code = KE_INVALID_REQUEST;
+                result->error_message = STR("Duplicate partition.");
+                continue;
+            }
             struct meta_partition next = topic->partitions[move->partition_index];
             int32_t wanted = move->replicas.count, has = target_of(&next).count;
             if (!request->allow_replication_factor_change && wanted > 0 && wanted != has) { /* KIP-860 */
@@ -144,6 +161,7 @@ void controller_reassign(struct controller *controller,
                                              move->replicas.count, arena, &result->error_message);
         }
     }
+    map_free(&seen);
 }
 
 static void put_ids(struct arena *arena, const struct id_list *from, int32_t **items, int32_t *count)

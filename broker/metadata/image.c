@@ -2,8 +2,29 @@
 #include "broker/metadata/image.h"
 
 #include "common/mem.h"
+#include "common/siphash.h"
 
 /* ---- topics ---- */
+
+bool topic_partition_again(struct map *seen, const struct topic *topic, int32_t index)
+{
+    uint8_t key[sizeof topic->id + sizeof index];
+    memcpy(key, &topic->id, sizeof topic->id);
+    memcpy(key + sizeof topic->id, &index, sizeof index);
+    return map_put(seen, key, sizeof key, seen) != NULL;
+}
+
+uint64_t topic_look(struct str name)
+{
+    static const uint64_t no_secret[2];
+    char plain[TOPIC_NAME_MAX];
+    uint64_t hash[2];
+    verify(name.size >= 0 && name.size <= TOPIC_NAME_MAX);
+    for (int32_t i = 0; i < name.size; i++)
+        plain[i] = name.data[i] == '.' ? '_' : name.data[i];
+    siphash128(no_secret, plain, (size_t)name.size, hash);
+    return hash[0];
+}
 
 struct topic *topic_ref(struct topic *topic)
 {
@@ -192,8 +213,8 @@ bool image_fits(const struct image *image, const struct meta_record *record)
                record->broker.directory_count <= BROKER_DIRECTORIES_MAX &&
                record->broker.feature_count <= BROKER_FEATURES_MAX;
     case META_TOPIC:
-        return !str_empty(record->topic.name) && !image_topic(image, record->topic.name) &&
-               !image_topic_by_id(image, record->topic.id);
+        return !str_empty(record->topic.name) && record->topic.name.size <= TOPIC_NAME_MAX &&
+               !image_topic(image, record->topic.name) && !image_topic_by_id(image, record->topic.id);
     case META_TOPIC_GONE: return image_topic_by_id(image, record->topic.id);
     case META_PARTITION: {
         const struct topic *topic = image_topic_by_id(image, record->partition.topic_id);
@@ -233,6 +254,7 @@ void image_apply(struct image *image, const struct meta_record *record)
         topic->refs = 1;
         topic->id = record->topic.id;
         topic->name = mem_copy_text(record->topic.name.data, (size_t)record->topic.name.size);
+        topic->look = topic_look(record->topic.name);
         set_topic(image, topic);
         image->topics_version++;
         return;
@@ -397,7 +419,8 @@ void image_each_record(const struct image *image,
 
 struct topic *image_topic(const struct image *image, struct str name)
 {
-    return map_get_str(&image->topics, name);
+    /* A long name could be hashed once for each of millions of partitions. */
+    return name.size <= TOPIC_NAME_MAX ? map_get_str(&image->topics, name) : NULL;
 }
 
 struct topic *image_topic_by_id(const struct image *image, struct uuid id)

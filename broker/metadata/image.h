@@ -14,10 +14,14 @@
 #include "broker/metadata/tokens.h"
 #include "common/map.h"
 
+enum { TOPIC_NAME_MAX = 249 };
+#define METADATA_TOPIC "__cluster_metadata"
+
 struct topic {
     int refs;
     struct uuid id;
     char *name;
+    uint64_t look; /* See topic_look(). */
     int32_t partition_count;
     size_t partition_cap;
     struct meta_partition *partitions;
@@ -103,6 +107,11 @@ static inline const struct meta_partition *topic_partition(const struct topic *t
 {
     return topic && index >= 0 && index < topic->partition_count ? &topic->partitions[index] : NULL;
 }
+
+/* For a request that may name a partition only once. Notes it in `seen`; true: it was there. */
+bool topic_partition_again(struct map *seen, const struct topic *topic, int32_t index);
+/* The same number for valid names that differ only in '.' and '_', and almost never for others. */
+uint64_t topic_look(struct str name);
 
 struct topic *topic_ref(struct topic *topic);
 void topic_unref(struct topic *topic);

@@ -59,7 +59,6 @@ int64_t group_setting_int(const struct settings *settings, struct str group, con
  * many milliseconds to go back. false: it is none. */
 bool share_reset_parse(const char *text, int64_t *back_ms);
 
-enum { TOPIC_NAME_MAX = 249 };
 const char *topic_name_fault(struct str name); /* NULL: a topic can have this name. */
 /* Topics that the cluster keeps for itself. */
 bool topic_is_internal(struct str name);

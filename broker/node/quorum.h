@@ -26,7 +26,6 @@ struct node;
 
 /* Kafka's id of __cluster_metadata. */
 extern const struct uuid METADATA_TOPIC_ID;
-#define METADATA_TOPIC "__cluster_metadata"
 enum { KRAFT_VERSION = 1 }; /* Voters have directories, and their set can change. */
 
 struct quorum_peer {

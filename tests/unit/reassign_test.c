@@ -104,3 +104,24 @@ Test(reassignment, is_over_when_the_only_one_that_was_wanted_leads)
     cr_expect(stands_on(target, 1));
     cluster_end();
 }
+
+Test(reassignment, is_not_cancelled_for_a_replica_that_may_have_lost_its_disk)
+{
+    const int32_t home[] = {1}, target[] = {2, 3}, in_sync[] = {1, 2};
+    cluster_begin(3, NULL);
+    cr_assert_eq(cluster_config(RESOURCE_BROKER, "", "min.insync.replicas", CONFIG_SET, "2"), KE_NONE);
+    stand_on(home, 1);
+    cr_assert_eq(cluster_reassign(0, target, 2), KE_NONE);
+    cr_assert_eq(cluster_alter_isr(0, in_sync, 2), KE_NONE);
+    controller_fence(cluster.controller, 1, "test");
+    cr_assert(cluster_partition(0)->leader == 2 && meta_counts_on(cluster_partition(0), 1));
+    cr_expect_eq(cluster_reassign(0, NULL, -1), KE_INVALID_REPLICA_ASSIGNMENT);
+    cluster.disks[1].bytes[0] ^= 1;
+    cluster_start(1, NULL, -1);
+    cluster_beat(1, false);
+    cr_expect_eq(cluster_reassign(0, NULL, -1), KE_INVALID_REPLICA_ASSIGNMENT);
+    cr_assert_eq(cluster_alter_isr(0, in_sync, 2), KE_NONE);
+    cr_expect_eq(cluster_reassign(0, NULL, -1), KE_NONE);
+    cr_expect(stands_on(home, 1));
+    cluster_end();
+}
