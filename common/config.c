@@ -213,7 +213,7 @@ static bool check_text(const struct option *option, const char *text, struct buf
     default: break;
     }
     while (option->items != ITEMS_ANY && list_next(&at, &item))
-        if (!is_item(option->items, item, strcmp(item.data, text) == 0 && !*at)) {
+        if (!is_item(option->items, item, item.data == text && !*at)) {
             buf_printf(why, "%s: '%.*s' is not %s", option->name, STR_ARG(item),
                        option->items == ITEMS_REPLICAS ? "PARTITION:BROKER, nor * alone" : "ADDRESS:NUMBER");
             return false;

@@ -254,7 +254,7 @@ const struct option broker_options[] = {
     {.name = "log.cleaner.threads", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "1", .min = 0, .max = INT64_MAX,
      .doc = "How many logs are compacted at the same time."},
     {.name = "log.cleaner.dedupe.buffer.size", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "134217728", .min = 1048576, .max = INT64_MAX,
-     .doc = "Memory in which compaction notes keys, 24 bytes each; shared by log.cleaner.threads, at least 1 MiB for each."},
+     .doc = "Memory in which compaction notes keys, 24 bytes each; shared by log.cleaner.threads, between 1 MiB and 2 GiB for each."},
     {.name = "log.cleaner.io.buffer.load.factor", .type = OPTION_DOUBLE, .scope = OPTION_DYNAMIC, .value = "0.9", .min = 0, .max = 1,
      .doc = "How much of that memory may fill up. The fuller it is, the longer each key takes."},
     {.name = "log.cleaner.io.buffer.size", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "524288", .min = 0, .max = INT64_MAX,

@@ -27,9 +27,10 @@ struct pattern *pattern_new(struct str text, struct buf *why)
         buf_printf(why, "a pattern can have %d characters at most", PATTERN_MAX);
         return NULL;
     }
-    pcre2_code *code = pcre2_compile(
-        (PCRE2_SPTR)(text.data ? text.data : ""), (size_t)text.size,
-        PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_NEVER_BACKSLASH_C | PCRE2_AUTO_CALLOUT, &error, &at, NULL);
+    pcre2_code *code = pcre2_compile((PCRE2_SPTR)(text.data ? text.data : ""), (size_t)text.size,
+                                     PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_NEVER_BACKSLASH_C |
+                                         PCRE2_NEVER_UTF | PCRE2_NEVER_UCP | PCRE2_AUTO_CALLOUT,
+                                     &error, &at, NULL);
     if (!code) {
         PCRE2_UCHAR message[160];
         pcre2_get_error_message(error, message, sizeof message);

@@ -41,6 +41,15 @@ void timer_cancel(struct timers *timers, struct timer *timer);             /* Tw
 void timers_fire(struct timers *timers, int64_t now_ms);
 int64_t timers_next(const struct timers *timers); /* INT64_MAX: none. */
 
+/* Millions of years, and yet it can be added to any time. Kafka's settings say "never" by the largest number.
+ */
+#define FOR_EVER_MS (INT64_MAX / 4)
+
+static inline int64_t span_of(int64_t ms)
+{
+    return ms < FOR_EVER_MS ? ms : FOR_EVER_MS;
+}
+
 static inline bool timer_is_set(const struct timer *timer)
 {
     return timer->place != 0;

@@ -130,6 +130,9 @@ struct wire_splices {
 /* `splices` may be NULL when no records stand in files. Fields that `version` lacks are left out. */
 void wire_encode(const struct wire_message *message, int16_t version, const void *in, struct buf *out,
                  struct wire_splices *splices);
+/* The same. false: it was given up soon after `out` had more than `most` bytes, which are of no use. */
+bool wire_encode_within(size_t most, const struct wire_message *message, int16_t version, const void *in,
+                        struct buf *out, struct wire_splices *splices);
 
 /* Has the field of this struct its default? Then it is not sent if it is tagged. */
 bool wire_is_default(const struct wire_field *field, const void *in);

@@ -6,6 +6,7 @@ struct encoder {
     struct wire_splices *splices;
     int16_t version;
     bool flexible;
+    size_t most; /* Arrays end early once `out` is larger. */
 };
 
 static void write_length(struct encoder *e, int32_t length, bool wide)
@@ -90,7 +91,7 @@ static void write_field(struct encoder *e, const struct wire_field *field, const
         int32_t count = legal_length(may_be_null(e, field), array->count);
         write_length(e, count, true);
         size_t size = wire_value_size(field);
-        for (int32_t i = 0; i < count; i++)
+        for (int32_t i = 0; i < count && e->out->size <= e->most; i++)
             write_value(e, field, false, (const char *)array->items + (size_t)i * size);
     } else if (field->type == WIRE_STRUCT && field->null_version >= 0) {
         const void *inner = *(void *const *)at;
@@ -187,8 +188,15 @@ static void write_struct(struct encoder *e, const struct wire_struct *schema, co
 void wire_encode(const struct wire_message *message, int16_t version, const void *in, struct buf *out,
                  struct wire_splices *splices)
 {
+    wire_encode_within(SIZE_MAX, message, version, in, out, splices);
+}
+
+bool wire_encode_within(size_t most, const struct wire_message *message, int16_t version, const void *in,
+                        struct buf *out, struct wire_splices *splices)
+{
     verify(version >= message->min_version && version <= message->max_version);
-    struct encoder e = {
-        .out = out, .splices = splices, .version = version, .flexible = version >= message->flexible_version};
+    struct encoder e = {out, splices, version, .flexible = version >= message->flexible_version,
+                        .most = most};
     write_struct(&e, message->fields, in);
+    return out->size <= most;
 }

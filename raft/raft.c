@@ -245,6 +245,8 @@ static bool is_gone(const struct raft *raft, int64_t now_ms, int32_t epoch, int3
 
 void raft_on_epoch(struct raft *raft, int64_t now_ms, int32_t epoch, int32_t leader_id)
 {
+    if (leader_id < 0)
+        leader_id = -1; /* No other would be read again from the disk. */
     if (leader_id == raft->config.node_id)
         leader_id = -1; /* A memory of an earlier life: only a vote of today makes a leader. */
     if (raft->role == RAFT_FORMING) {

@@ -43,6 +43,8 @@ static void give_way(struct raft *raft, int64_t now_ms, const struct raft_vote *
 enum raft_verdict raft_on_vote(struct raft *raft, int64_t now_ms, const struct raft_vote *vote, bool *granted)
 {
     *granted = false;
+    if (vote->id < 0)
+        return RAFT_NOT_VOTER;
     if (vote->epoch > 0) /* Only a quorum that has formed gets that far. */
         raft_count_in(raft, vote->to_directory);
     if (raft->role == RAFT_FORMING) {

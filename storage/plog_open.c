@@ -127,6 +127,14 @@ static void note_epochs(struct epochs *epochs, const struct epochs *listed, cons
     epochs_note(epochs, batch->leader_epoch, batch->base_offset);
 }
 
+/* Epochs only rise. One that falls is damaged, or of records that were cut away and came back when the power
+ * failed. Those had an epoch: what is deleted and has none has only rotted, which does no harm there. */
+static bool is_remains(const struct plog *log, const struct record_batch *batch)
+{
+    return epoch_falls(epochs_last(&log->epochs), batch->leader_epoch) &&
+           (batch->leader_epoch >= 0 || batch_next_offset(batch) > log->start_offset);
+}
+
 /* Reads all of a segment. *end: where the correct batches stop; *next: the offset behind them. */
 static enum err examine(struct plog *log, struct segment *segment, const struct epochs *listed,
                         bool checksums, int64_t *end, int64_t *next)
@@ -141,10 +149,8 @@ static enum err examine(struct plog *log, struct segment *segment, const struct 
     *next = segment->base;
     scan_init(&scan, file, 0, segment->size, checksums);
     scan.needed_from = log->start_offset;
-    /* Epochs only rise. One that falls is of records that were cut away, and came back when the power failed.
-     */
     while (!(err = scan_next(&scan, &batch)) && batch.base_offset >= *next &&
-           (!checksums || !epoch_falls(epochs_last(&log->epochs), batch.leader_epoch))) {
+           !(checksums && is_remains(log, &batch))) {
         note_epochs(&log->epochs, listed, &batch, *next);
         *next = batch_next_offset(&batch);
         *end = scan.pos;
@@ -274,7 +280,8 @@ static enum err find_end(struct plog *log, int64_t recovery_point)
     if (err != ERR_RANGE)
         return err == ERR_IO || err_may_pass(err) ? err : ERR_CORRUPT;
     int32_t listed = epochs_at(&log->epochs, log->end_offset - 1);
-    if (log->end_offset < recovery_point || (epoch >= 0 && listed >= 0 && epoch != listed)) {
+    if (log->end_offset < recovery_point || log->end_offset < segment->base ||
+        (epoch >= 0 && listed >= 0 && epoch != listed)) {
         log_event(log->logger, LOG_ERROR, "storage", "a log does not end as it did when it was closed",
                   "dir=%s offset=%lld recovery_point=%lld epoch=%d listed_epoch=%d", log->dir,
                   (long long)log->end_offset, (long long)recovery_point, epoch, listed);

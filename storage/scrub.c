@@ -186,7 +186,7 @@ static enum err fill(const struct gap *gap, const uint8_t *data, size_t size, st
     struct record_batch batch;
     enum err err;
     while (!(err = batch_view(data + patch->size, size - patch->size, &batch))) {
-        bool whole = batch.base_offset == patch->next && batch.count == batch.last_offset_delta + 1;
+        bool whole = batch.base_offset == patch->next && batch.count == (int64_t)batch.last_offset_delta + 1;
         bool same = (gap->dense && whole) || has_bug(BUG_MENDED_BLINDLY);
         if (!batch_crc_ok(&batch))
             return ERR_CORRUPT;

@@ -234,7 +234,7 @@ static int32_t room_for(const struct fetch_session *session)
     struct rate *rate = session->follower ? NULL : request_quota(node, session->request, QUOTA_FETCH);
     if (rate && rate->most < (double)room) /* More would only make the pause longer. */
         room = (int64_t)rate->most;
-    return asked->max_bytes < room ? asked->max_bytes : (int32_t)room;
+    return asked->max_bytes < 0 ? 0 : asked->max_bytes < room ? asked->max_bytes : (int32_t)room;
 }
 
 /* Looks at what is ready, and answers if that is enough or if the client will wait no longer. */

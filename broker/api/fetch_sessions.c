@@ -99,7 +99,7 @@ struct slot_key {
 static struct slot_key key_of(struct uuid topic_id, struct str name, int32_t index)
 {
     struct slot_key key = {topic_id, index, 0};
-    for (int32_t i = 0; i < name.size && uuid_is_zero(topic_id); i++)
+    for (int32_t i = 0; i < name.size && i <= TOPIC_NAME_MAX && uuid_is_zero(topic_id); i++)
         key.name_hash = key.name_hash * 31 + (uint8_t)name.data[i];
     return key;
 }

@@ -14,7 +14,7 @@ static int64_t length_of(struct str text)
     int64_t length = 0;
     for (int32_t i = 0; i < text.size; i++)
         length += ((uint8_t)text.data[i] & 0xc0) != 0x80 ? 1 + ((uint8_t)text.data[i] >= 0xf0) : 0;
-    return length;
+    return length * 3 >= text.size ? length : text.size; /* No text has more bytes for each. */
 }
 
 static int16_t check_metadata(const struct node *node, struct str metadata)
@@ -24,12 +24,9 @@ static int16_t check_metadata(const struct node *node, struct str metadata)
                : KE_NONE;
 }
 
-/* All that a request commits becomes one batch of the log. With a long name for the group it can be a
- * thousand times larger than the request. */
 static int16_t check_room(const struct group *group)
 {
-    enum { BATCH_MAX = 16 * 1024 * 1024 };
-    return group->groups->shard->batch.records.size < BATCH_MAX ? KE_NONE : KE_INVALID_COMMIT_OFFSET_SIZE;
+    return coordinator_batch_is_full(group->groups->shard) ? KE_INVALID_COMMIT_OFFSET_SIZE : KE_NONE;
 }
 
 /* The group, if this member may commit to it. One that keeps offsets without members needs no joining. */
@@ -46,6 +43,8 @@ static int16_t open_group(struct node *node, struct str group_id, const struct c
     /* Kafka tells clients that know GROUP_ID_NOT_FOUND so, and they give up instead of joining again. */
     if (!*group && right->generation >= 0)
         return right->old ? KE_ILLEGAL_GENERATION : KE_UNKNOWN_MEMBER_ID;
+    if (!*group && !group_has_room(groups, group_id))
+        return KE_COORDINATOR_NOT_AVAILABLE;
     if (!*group)
         *group = group_make(groups, group_id);
     return group_check_commit(*group, right);
@@ -107,17 +106,17 @@ void handle_offset_commit(struct node *node, struct request *request)
                 (struct offset_commit_response_partition){from->partition_index, error};
             if (error)
                 continue;
-            group_commit(group,
-                         &(struct commit){.topic = str_of(topic->name),
-                                          .topic_id = topic->id,
-                                          .partition = from->partition_index,
-                                          .offset = from->committed_offset,
-                                          .leader_epoch = from->committed_leader_epoch,
-                                          .metadata = from->committed_metadata,
-                                          .expire_ms = body->retention_time_ms >= 0
-                                                           ? env_wall(node->env) + body->retention_time_ms
-                                                           : -1,
-                                          .producer_id = -1});
+            group_commit(group, &(struct commit){.topic = str_of(topic->name),
+                                                 .topic_id = topic->id,
+                                                 .partition = from->partition_index,
+                                                 .offset = from->committed_offset,
+                                                 .leader_epoch = from->committed_leader_epoch,
+                                                 .metadata = from->committed_metadata,
+                                                 .expire_ms = body->retention_time_ms >= 0
+                                                                  ? env_wall(node->env) +
+                                                                        span_of(body->retention_time_ms)
+                                                                  : -1,
+                                                 .producer_id = -1});
         }
     }
     if (refused) {

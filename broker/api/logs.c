@@ -98,7 +98,8 @@ void handle_describe_log_dirs(struct node *node, struct request *request)
     request_reply(request, response);
 }
 
-static int16_t alter_dir(struct node *node, struct str path, struct str topic_name, int32_t index)
+static int16_t alter_dir(struct node *node, struct map *seen, struct str path, struct str topic_name,
+                         int32_t index)
 {
     char name[SEGMENT_PATH_MAX];
     const struct topic *topic = image_topic(node->image, topic_name);
@@ -111,6 +112,8 @@ static int16_t alter_dir(struct node *node, struct str path, struct str topic_na
         return KE_KAFKA_STORAGE_ERROR;
     if (!topic || index < 0 || index >= topic->partition_count)
         return KE_REPLICA_NOT_AVAILABLE;
+    if (topic_partition_again(seen, topic, index))
+        return KE_INVALID_REQUEST;
     snprintf(name, sizeof name, "%s-%d", topic->name, index);
     replicas_want_dir(&node->replicas, name, dir);
     struct partition *partition = replicas_find(&node->replicas, topic->id, index);
@@ -127,6 +130,7 @@ void handle_alter_replica_log_dirs(struct node *node, struct request *request)
     struct arena *arena = &request->arena;
     const struct alter_replica_log_dirs_request *asked = request->body;
     struct alter_replica_log_dirs_response *response = wire_new(arena, alter_replica_log_dirs_response);
+    struct map seen = {0};
     int32_t count = 0;
     for (int32_t d = 0; d < asked->dirs.count; d++)
         count += asked->dirs.items[d].topics.count;
@@ -143,9 +147,10 @@ void handle_alter_replica_log_dirs(struct node *node, struct request *request)
             for (int32_t p = 0; p < topic->partitions.count; p++)
                 result->partitions.items[p] = (struct alter_replica_log_dirs_response_partition){
                     topic->partitions.items[p], refused ? refused
-                                                        : alter_dir(node, asked->dirs.items[d].path,
+                                                        : alter_dir(node, &seen, asked->dirs.items[d].path,
                                                                     topic->name, topic->partitions.items[p])};
         }
+    map_free(&seen);
     request_reply(request, response);
 }
 

@@ -247,10 +247,14 @@ static bool is_settled(const struct node *node, const struct request *request)
     for (size_t at = 0; asks_for_all(request) && map_next(&node->image->topics, &at, &topic);)
         if (!has_leaders(node, topic))
             return false;
-    for (int32_t i = 0; i < asked->topics.count; i++)
-        if (!has_leaders(node, asked_topic(node, &asked->topics.items[i])))
-            return false;
-    return true;
+    struct map seen = {0};
+    bool led = true;
+    for (int32_t i = 0; led && i < asked->topics.count; i++) {
+        const struct topic *named = asked_topic(node, &asked->topics.items[i]);
+        led = map_put_int(&seen, (intptr_t)named, &seen) || has_leaders(node, named);
+    }
+    map_free(&seen);
+    return led;
 }
 
 void handle_metadata(struct node *node, struct request *request)

@@ -33,9 +33,15 @@ struct places {
     struct map partitions; /* Number of the topic and of the partition -> times. */
 };
 
+/* A longer one is no topic's either, and would be hashed for each partition. */
+static struct str shorten(struct str name)
+{
+    return (struct str){name.data, name.size > TOPIC_NAME_MAX ? TOPIC_NAME_MAX + 1 : name.size};
+}
+
 static int64_t key_of(const struct places *places, struct str topic, int32_t partition)
 {
-    return (int64_t)(intptr_t)map_get_str(&places->topics, topic) << 32 | (uint32_t)partition;
+    return (int64_t)(intptr_t)map_get_str(&places->topics, shorten(topic)) << 32 | (uint32_t)partition;
 }
 
 static void note_places(const struct list_offsets_request *asked, struct places *places)
@@ -44,8 +50,8 @@ static void note_places(const struct list_offsets_request *asked, struct places 
         return;
     for (int32_t t = 0; t < asked->topics.count; t++) {
         const struct list_offsets_request_topic *topic = &asked->topics.items[t];
-        if (!map_get_str(&places->topics, topic->name))
-            map_put_str(&places->topics, topic->name, (void *)((intptr_t)t + 1));
+        if (!map_get_str(&places->topics, shorten(topic->name)))
+            map_put_str(&places->topics, shorten(topic->name), (void *)((intptr_t)t + 1));
         for (int32_t p = 0; p < topic->partitions.count; p++) {
             int64_t key = key_of(places, topic->name, topic->partitions.items[p].partition_index);
             intptr_t times = (intptr_t)map_get_int(&places->partitions, key);

@@ -169,9 +169,9 @@ static void explain(struct arena *arena, const struct append_result *appended,
 /* A client has one producer id, or a few in its life. Who brings ever new ones is not let fill the memory. */
 static void greet(struct node *node, struct conn *conn, int64_t newcomer)
 {
-    if (newcomer < 0 || !conn || conn->producer_id == newcomer + 1)
+    if (newcomer < 0 || !conn || conn->producer_id == (uint64_t)newcomer + 1)
         return;
-    conn->producer_id = newcomer + 1;
+    conn->producer_id = (uint64_t)newcomer + 1;
     conn_throttle(conn, expiry_pause_ms(&node->replicas, env_now(node->env)));
 }
 

@@ -136,7 +136,7 @@ static void serve_slot(struct serving *serving, struct share_slot *slot)
                               .max_records = serving->records,
                               .whole_batch = serving->served.count == 0,
                               .strict = serving->asked->share_acquire_mode == 1,
-                              .batch_size = serving->asked->batch_size,
+                              .batch_size = serving->asked->batch_size > 0 ? serving->asked->batch_size : 1,
                               .looks = &serving->session->node->sharing->looks};
     share_leader_take(leader, &take, &taken);
     share_leader_changed(leader);

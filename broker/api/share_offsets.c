@@ -10,6 +10,7 @@
 #include "broker/group/group.h"
 
 enum { ENDS_MS = 5000 };
+enum { LETTERS_MOST = 10000 }; /* Under way for all who ask, unless it is for a single group. */
 
 /* The group, if there is one here. */
 static int16_t find_group(struct node *node, struct str group_id, struct groups **groups,
@@ -60,9 +61,8 @@ static void on_end(void *context, enum err err, void *body, struct arena *arena)
     (void)arena;
     if (!err && response->topics.count == 1 && response->topics.items[0].partitions.count == 1 &&
         !response->topics.items[0].partitions.items[0].error_code) {
-        int64_t lag =
-            response->topics.items[0].partitions.items[0].offset - asked->out->start_offset - asked->done;
-        asked->out->lag = lag > 0 ? lag : 0;
+        int64_t end = response->topics.items[0].partitions.items[0].offset, start = asked->out->start_offset;
+        asked->out->lag = end > start && end - start > asked->done ? end - start - asked->done : 0;
     }
     end_one(asked->describing);
 }
@@ -200,7 +200,16 @@ static void list_partitions(struct node *node, struct request *request,
     refuse_hidden_topics(request, out, named);
 }
 
-static void ask_ledgers(struct describing *describing, struct str group_id, group_out *out)
+/* Each partition costs a letter. Who names more than there are repeats himself; others may ask again. */
+static int16_t check_letters(const struct node *node, int32_t count, int64_t under_way)
+{
+    return count > node->image->partition_count                ? KE_INVALID_REQUEST
+           : under_way > 0 && under_way + count > LETTERS_MOST ? KE_COORDINATOR_LOAD_IN_PROGRESS
+                                                               : KE_NONE;
+}
+
+static void ask_ledgers(struct describing *describing, struct str group_id, group_out *out,
+                        int64_t *under_way)
 {
     struct node *node = describing->request->server->owner;
     int32_t count = 0;
@@ -209,6 +218,12 @@ static void ask_ledgers(struct describing *describing, struct str group_id, grou
             count += !out->topics.items[t].partitions.items[p].error_code;
     if (count == 0)
         return;
+    out->error_code = check_letters(node, count, *under_way);
+    if (out->error_code) {
+        out->topics.count = 0;
+        return;
+    }
+    *under_way += count;
     struct share_round *round =
         share_round_new(&node->coordinators, API_READ_SHARE_GROUP_STATE_SUMMARY, count);
     struct group_asked *asked = arena_zalloc(&describing->request->arena, sizeof *asked);
@@ -242,9 +257,12 @@ void handle_describe_share_group_offsets(struct node *node, struct request *requ
             return;
         list_partitions(node, request, &body->groups.items[i], &groups[i]);
     }
+    int64_t under_way = 0;
+    list_each(&node->sharing->rounds, link)
+        under_way += container_of(link, struct share_round, link)->count;
     for (int32_t i = 0; i < body->groups.count; i++)
         if (!groups[i].error_code)
-            ask_ledgers(describing, groups[i].group_id, &groups[i]);
+            ask_ledgers(describing, groups[i].group_id, &groups[i], &under_way);
     end_one(describing);
 }
 
@@ -320,6 +338,10 @@ void handle_alter_share_group_offsets(struct node *node, struct request *request
                                      .start = body->topics.items[t].partitions.items[p].start_offset}));
         }
     }
+    if (!error)
+        error = check_letters(node, (int32_t)stops.count, 0);
+    if (!error && !group && !group_has_room(groups, body->group_id))
+        error = KE_COORDINATOR_NOT_AVAILABLE;
     if (!error && stops.count == 0) {
         on_altered(request, NULL, 0);
     } else if (!error) {

@@ -9,7 +9,6 @@
 #include "broker/share/letter.h"
 
 struct answer {
-    struct request *request;
     struct shard **shards; /* That had a part in it. */
     int32_t shard_count;
 };
@@ -19,9 +18,13 @@ static int16_t find_ledgers(struct node *node, struct answer *answer, struct sha
                             struct ledgers **ledgers)
 {
     struct shard *shard;
-    int16_t error = coordinator_find(&node->coordinators, COORDINATOR_SHARE,
-                                     share_id_key(id, &answer->request->arena), &shard);
-    if (!error && !coordinator_writable(shard))
+    struct arena arena = {0};
+    if (id.group.size > GROUP_ID_MAX)
+        return KE_INVALID_REQUEST;
+    int16_t error =
+        coordinator_find(&node->coordinators, COORDINATOR_SHARE, share_id_key(id, &arena), &shard);
+    arena_free(&arena);
+    if (!error && (!coordinator_writable(shard) || coordinator_batch_is_full(shard)))
         error = KE_COORDINATOR_NOT_AVAILABLE;
     if (error)
         return error;
@@ -60,7 +63,7 @@ static void run(struct node *node, struct request *request, const struct errand 
     struct arena *arena = &request->arena;
     struct share_answer *response = wire_make(arena, errand->response, 1);
     size_t most = node->coordinators.shards[COORDINATOR_SHARE].count + 1;
-    struct answer answer = {request, arena_alloc(arena, most * sizeof(struct shard *)), 0};
+    struct answer answer = {arena_alloc(arena, most * sizeof(struct shard *)), 0};
     response->results.items = wire_make(arena, errand->topic, body->topics.count);
     response->results.count = body->topics.count;
     for (int32_t t = 0; t < body->topics.count; t++) {

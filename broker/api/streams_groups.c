@@ -41,9 +41,11 @@ static void explain(struct streams_group_heartbeat_response *response, struct ar
 }
 
 /* Has them made in the name of the member, whose right it has to be. He hears why it failed the last time. */
-static void create_internal_topics(struct node *node, struct request *request, const struct task_plan *plan,
+static void create_internal_topics(struct node *node, struct request *request, struct streams *streams,
                                    struct streams_group_heartbeat_response *response)
 {
+    enum { AGAIN_MS = 100 }; /* A heartbeat of a few bytes may stand for a megabyte of settings. */
+    const struct task_plan *plan = &streams->plan;
     struct arena *arena = &request->arena;
     struct create_topics_request *create = wire_new(arena, create_topics_request);
     bool all = may_quietly(request, ACL_CREATE, ACL_CLUSTER, ACL_CLUSTER_NAME);
@@ -59,6 +61,9 @@ static void create_internal_topics(struct node *node, struct request *request, c
         if (!why && (why = map_get_str(&node->unmade, missing->name)))
             explain(response, arena, missing->name, why);
     }
+    if (env_now(node->env) < streams->create_ms)
+        return;
+    streams->create_ms = env_now(node->env) + AGAIN_MS;
     create_topics_for(node, request, create);
 }
 
@@ -83,7 +88,7 @@ void handle_streams_group_heartbeat(struct node *node, struct request *request)
         return;
     }
     if (body->member_epoch >= 0 && group->streams->plan.missing.count)
-        create_internal_topics(node, request, &group->streams->plan, response);
+        create_internal_topics(node, request, group->streams, response);
     coordinator_reply(groups->shard, request, response);
 }
 

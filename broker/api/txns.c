@@ -17,7 +17,7 @@ static int16_t find_txns(struct node *node, struct str id, struct txns **txns)
     if (str_empty(id))
         return KE_INVALID_REQUEST;
     int16_t error = coordinator_find(&node->coordinators, COORDINATOR_TXN, id, &shard);
-    if (!error && !coordinator_writable(shard))
+    if (!error && (!coordinator_writable(shard) || coordinator_batch_is_full(shard)))
         error = KE_COORDINATOR_NOT_AVAILABLE;
     if (!error)
         *txns = shard->state;

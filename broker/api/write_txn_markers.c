@@ -2,6 +2,8 @@
  * down. */
 #include "broker/api/api.h"
 
+enum { MARKERS_MOST = 100000 }; /* That one request writes. The others have to come again. */
+
 struct marking;
 
 struct marked {              /* One partition that waits for its replicas. */
@@ -83,7 +85,8 @@ void handle_write_txn_markers(struct node *node, struct request *request)
                     replicas_find_named(&node->replicas, topic->name, topic->partition_indexes.items[p]);
                 int64_t end;
                 result->partition_index = topic->partition_indexes.items[p];
-                result->error_code = refused     ? KE_CLUSTER_AUTHORIZATION_FAILED
+                result->error_code = refused                           ? KE_CLUSTER_AUTHORIZATION_FAILED
+                                     : marking->waiting > MARKERS_MOST ? KE_REQUEST_TIMED_OUT
                                      : partition ? write_marker(node, partition, marker, &end)
                                                  : KE_UNKNOWN_TOPIC_OR_PARTITION;
                 if (result->error_code)

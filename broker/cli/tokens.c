@@ -14,7 +14,7 @@ static struct str user_of(const char *text)
     return str_of(strncmp(text, USER_TYPE ":", sizeof USER_TYPE) == 0 ? text + sizeof USER_TYPE : text);
 }
 
-static int64_t span_of(const struct args *args, const char *option)
+static int64_t period_of(const struct args *args, const char *option)
 {
     const char *text = arg_text(args, option, NULL);
     return text ? span_parse(option, text) : -1;
@@ -50,7 +50,7 @@ int cli_token_create(const struct args *args)
     const char *owner = arg_text(args, "--owner", NULL), *renewer;
     request->owner_principal_type = owner ? STR(USER_TYPE) : STR_NULL;
     request->owner_principal_name = owner ? user_of(owner) : STR_NULL;
-    request->max_lifetime_ms = span_of(args, "--lifetime");
+    request->max_lifetime_ms = period_of(args, "--lifetime");
     wire_array(&arena, &request->renewers, create_delegation_token_request_renewer, args->argc);
     request->renewers.count = 0;
     for (int at = 0; (renewer = arg_next(args, "--renewer", &at));)
@@ -184,10 +184,10 @@ static int change_all(const struct args *args, struct change change)
 
 int cli_token_renew(const struct args *args)
 {
-    return change_all(args, (struct change){API_RENEW_DELEGATION_TOKEN, span_of(args, "--for")});
+    return change_all(args, (struct change){API_RENEW_DELEGATION_TOKEN, period_of(args, "--for")});
 }
 
 int cli_token_expire(const struct args *args)
 {
-    return change_all(args, (struct change){API_EXPIRE_DELEGATION_TOKEN, span_of(args, "--in")});
+    return change_all(args, (struct change){API_EXPIRE_DELEGATION_TOKEN, period_of(args, "--in")});
 }

@@ -109,14 +109,14 @@ static void delete_one(struct controller *controller, const matching *found)
 void controller_delete_acls(struct controller *controller, const struct delete_acls_request *request,
                             struct arena *arena, struct delete_acls_response *response)
 {
-    int64_t count = 0;
+    int64_t count = request->filters.count > CHANGES_MAX ? request->filters.count : 0; /* Each is a search. */
     struct str why = STR_NULL;
     int16_t refused = refusal(controller, &why);
     wire_array(arena, &response->filter_results, delete_acls_response_filter_result, request->filters.count);
     for (int32_t i = 0; i < request->filters.count; i++) {
         response->filter_results.items[i].error_code = refused;
         response->filter_results.items[i].error_message = why;
-        if (!refused)
+        if (!refused && count <= CHANGES_MAX)
             search(controller, &request->filters.items[i], arena, &response->filter_results.items[i]);
         count += response->filter_results.items[i].matching_acls.count;
     }

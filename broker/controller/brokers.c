@@ -8,6 +8,7 @@
 #include "broker/controller/controller.h"
 
 #include "common/bugs.h"
+#include "common/timers.h"
 
 static struct live_broker *live_broker(struct controller *controller, int32_t id)
 {
@@ -191,6 +192,14 @@ static const char *find_lacking(const struct controller *controller, const struc
     return NULL;
 }
 
+/* M2: two processes with one id. The older one must be gone before the newer one may come. */
+static bool is_twin(const struct controller *controller, const struct meta_broker *old,
+                    const struct live_broker *live, int64_t now_ms)
+{
+    return !old->fenced && !old->in_shutdown && now_ms - live->heard_ms < controller->session_ms &&
+           live->applied_offset > 0 && !live->cut_off && !has_bug(BUG_TWIN_ADMITTED);
+}
+
 int16_t controller_register(struct controller *controller, const struct broker_registration_request *request,
                             int64_t now_ms, int64_t *epoch)
 {
@@ -199,14 +208,12 @@ int16_t controller_register(struct controller *controller, const struct broker_r
         request->log_dirs.count > BROKER_DIRECTORIES_MAX || request->features.count > BROKER_FEATURES_MAX ||
         request->listeners.count < 1)
         return KE_INVALID_REGISTRATION;
-    struct live_broker *live = live_broker(controller, request->broker_id);
+    struct live_broker *live = old ? live_broker(controller, request->broker_id) : NULL;
     if (old && uuid_eq(old->incarnation, request->incarnation_id)) {
         *epoch = old->epoch; /* The answer was lost. */
         return KE_NONE;
     }
-    /* M2: two processes with one id. The older one must be gone before the newer one may come. */
-    if (old && !old->fenced && !old->in_shutdown && now_ms - live->heard_ms < controller->session_ms &&
-        live->applied_offset > 0 && !live->cut_off && !has_bug(BUG_TWIN_ADMITTED))
+    if (old && is_twin(controller, old, live, now_ms))
         return KE_DUPLICATE_BROKER_REGISTRATION;
 
     struct endpoint endpoints[BROKER_ENDPOINTS_MAX];
@@ -234,6 +241,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
                  has_bug(BUG_CRASH_FORGIVEN);
     struct uuid former = !old ? UUID_ZERO : disks >= DISKS_NEW ? old->directories[0] : old->former;
     bool known = old != NULL, cordoned = known && old->cordoned; /* Fencing it frees `old`. */
+    live = live_broker(controller, request->broker_id); /* Nothing is kept of a stranger who is refused. */
     controller_forget_logs(live);
     if (old && !has_bug(BUG_REGISTERED_OVER))
         controller_fence(controller, request->broker_id, "it was started again");
@@ -385,6 +393,12 @@ int16_t controller_unregister(struct controller *controller, int32_t id)
     return KE_NONE;
 }
 
+static int64_t balance_pause_ms(const struct config *config)
+{
+    int64_t seconds = config_int(config, "leader.imbalance.check.interval.seconds");
+    return seconds < FOR_EVER_MS / 1000 ? seconds * 1000 : FOR_EVER_MS;
+}
+
 void controller_tick(struct controller *controller, int64_t now_ms)
 {
     struct live_broker *live;
@@ -396,7 +410,7 @@ void controller_tick(struct controller *controller, int64_t now_ms)
         controller_review_leaders(controller);
     controller->review_due = false;
     const struct config *config = controller->settings.config;
-    int64_t pause = config_int(config, "leader.imbalance.check.interval.seconds") * 1000;
+    int64_t pause = balance_pause_ms(config);
     if (now_ms - controller->balance_ms >= pause) { /* Also if there is nothing to do: see the deadline. */
         controller->balance_ms = now_ms;
         if (config_bool(config, "auto.leader.rebalance.enable"))
@@ -408,8 +422,7 @@ void controller_tick(struct controller *controller, int64_t now_ms)
 int64_t controller_deadline(const struct controller *controller)
 {
     const struct config *config = controller->settings.config;
-    int64_t next =
-        controller->balance_ms + config_int(config, "leader.imbalance.check.interval.seconds") * 1000;
+    int64_t next = controller->balance_ms + balance_pause_ms(config);
     struct live_broker *live;
     for (size_t at = 0; map_next(&controller->live, &at, &live);)
         if (!live->waits && image_broker_alive(controller->image, live->id) &&

@@ -346,6 +346,22 @@ static bool is_idle(const struct controller *controller, int32_t type, struct st
            (change->operation == OP_DELETE && !(set && map_get_str(&set->values, change->key)));
 }
 
+enum { KEYS_MOST = 1000 }; /* Of one resource. A broker's can name any listener. */
+
+static int16_t check_room(const struct controller *controller, int32_t type, struct str name,
+                          const struct change *changes, int32_t count, struct buf *why)
+{
+    const struct config_set *set = image_config_set(controller->image, type, name);
+    size_t more = 0;
+    for (int32_t i = 0; i < count; i++)
+        more += changes[i].operation != OP_DELETE && !(set && map_get_str(&set->values, changes[i].key));
+    bool many = more > 0 && more + (set ? set->values.count : 0) > KEYS_MOST;
+    if (!many && !controller_is_full(controller))
+        return KE_NONE;
+    buf_printf(why, "%s", many ? "There are not so many settings." : TOO_MUCH_TEXT);
+    return many ? KE_INVALID_REQUEST : KE_POLICY_VIOLATION;
+}
+
 /* Nothing of a resource changes unless everything that is asked of it is right. */
 static int16_t change_resource(struct controller *controller, int32_t type, struct str name,
                                struct change *changes, int32_t count, bool validate_only, struct arena *arena,
@@ -355,6 +371,8 @@ static int16_t change_resource(struct controller *controller, int32_t type, stru
     int16_t error = check_right(controller, type, name, why);
     if (!error)
         error = check_resource(controller, type, name, why);
+    if (!error)
+        error = check_room(controller, type, name, changes, count, why);
     for (int32_t i = 0; i < count && !error; i++) {
         bool again = map_put_str(&seen, changes[i].key, changes) != NULL;
         if (again)
@@ -445,8 +463,17 @@ void controller_alter_configs(struct controller *controller, const struct alter_
     for (int32_t r = 0; r < request->resources.count; r++) {
         const struct alter_configs_request_resource *asked = &request->resources.items[r];
         struct alter_configs_response_response *result = &response->responses.items[r];
-        const struct config_set *set =
-            image_config_set(controller->image, asked->resource_type, asked->resource_name);
+        result->resource_type = asked->resource_type;
+        result->resource_name = asked->resource_name;
+        if (*times_of(&times, asked->resource_type, asked->resource_name, arena) > 1) {
+            result->error_code = KE_INVALID_REQUEST;
+            result->error_message = STR("Duplicate resource.");
+            continue;
+        }
+        const struct config_set *set = /* With more keys it is refused, whatever it has. */
+            asked->configs.count > 2 * KEYS_MOST
+                ? NULL
+                : image_config_set(controller->image, asked->resource_type, asked->resource_name);
         size_t most = (size_t)asked->configs.count + (set ? set->values.count : 0);
         struct change *changes = arena_alloc(arena, most * sizeof *changes);
         int32_t count = 0;
@@ -463,13 +490,6 @@ void controller_alter_configs(struct controller *controller, const struct alter_
                 changes[count++] = (struct change){arena_str(arena, key), STR_NULL, OP_DELETE};
         }
         struct buf why = {0};
-        result->resource_type = asked->resource_type;
-        result->resource_name = asked->resource_name;
-        if (*times_of(&times, asked->resource_type, asked->resource_name, arena) > 1) {
-            result->error_code = KE_INVALID_REQUEST;
-            result->error_message = STR("Duplicate resource.");
-            continue;
-        }
         result->error_code = change_resource(controller, asked->resource_type, asked->resource_name, changes,
                                              count, request->validate_only, arena, &why);
         result->error_message = take_text(&why, arena);

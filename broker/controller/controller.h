@@ -74,6 +74,14 @@ struct controller {
     } asker;
 };
 
+/* What one request decides has to fit into one batch of the log. To be asked for each item that can become
+ * much more than it took to name it. */
+static inline bool controller_is_full(const struct controller *controller)
+{
+    return controller->decided.records.size >= 16 * 1024 * 1024;
+}
+#define TOO_MUCH_TEXT "Unable to perform excessively large batch operation."
+
 static inline bool controller_may(const struct controller *controller, enum acl_operation operation,
                                   enum acl_resource resource, struct str name)
 {

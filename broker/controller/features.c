@@ -126,6 +126,11 @@ void controller_update_features(struct controller *controller, const struct upda
                                 struct update_features_response *response)
 {
     int32_t count = request->feature_updates.count;
+    if (count > FEATURES_MAX) {
+        response->error_code = KE_INVALID_REQUEST;
+        response->error_message = STR("The request names more features than there are.");
+        return;
+    }
     for (int32_t i = 0; i < count; i++) {
         const update *asked = &request->feature_updates.items[i];
         int8_t how = version > 0 ? asked->upgrade_type : asked->allow_downgrade ? SAFE_DOWNGRADE : UPGRADE;

@@ -356,6 +356,8 @@ static int16_t assign_one(struct controller *controller, int32_t id, const struc
         return KE_UNKNOWN_TOPIC_ID;
     if (index < 0 || index >= topic->partition_count)
         return KE_UNKNOWN_TOPIC_OR_PARTITION;
+    if (controller_is_full(controller))
+        return KE_POLICY_VIOLATION;
     struct meta_partition next = topic->partitions[index];
     if (!ids_has(&next.replicas, id))
         return KE_NOT_LEADER_OR_FOLLOWER;
@@ -406,6 +408,8 @@ void controller_assign_dirs(struct controller *controller,
             }
         }
     }
+    if (controller_is_full(controller)) /* A broker looks only here whether he has to tell it again. */
+        response->error_code = KE_POLICY_VIOLATION;
 }
 
 /* ---- elections on demand, and the slow way back to the preferred leaders ---- */

@@ -3,6 +3,7 @@
 
 /* What one request creates has to fit into one piece of the metadata log, and into memory. */
 enum { PARTITIONS_PER_REQUEST_MAX = 10000 };
+enum { FILE_NAME_MAX = 255 };
 #define TOO_MANY STR("Excessively large number of partitions per request.")
 #define TWICE STR("Duplicate topic name.")
 
@@ -12,8 +13,11 @@ static struct topic *look_alike(const struct controller *controller, struct str 
     struct topic *topic;
     if (!memchr(name.data, '.', (size_t)name.size) && !memchr(name.data, '_', (size_t)name.size))
         return NULL;
+    uint64_t look = topic_look(name);
     for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);) {
         size_t i = 0;
+        if (topic->look != look)
+            continue;
         while (
             i < (size_t)name.size && topic->name[i] &&
             (topic->name[i] == name.data[i] || (strchr("._", topic->name[i]) && strchr("._", name.data[i]))))
@@ -223,6 +227,11 @@ static int16_t create_topic(struct controller *controller, const struct create_t
     const char *bad = topic_name_fault(asked->name);
     if (bad)
         return refuse(message, KE_INVALID_TOPIC_EXCEPTION, str_of(bad));
+    if (str_is(asked->name, METADATA_TOPIC)) /* Its first partition would take the directory of the quorum. */
+        return refuse(message, KE_INVALID_REQUEST,
+                      STR("Creation of internal topic " METADATA_TOPIC " is prohibited."));
+    if (controller_is_full(controller))
+        return refuse(message, KE_POLICY_VIOLATION, STR(TOO_MUCH_TEXT));
     if (image_topic(controller->image, asked->name))
         return refuse(message, KE_TOPIC_ALREADY_EXISTS,
                       arena_printf(arena, "Topic '%.*s' already exists.", STR_ARG(asked->name)));
@@ -397,6 +406,9 @@ static int16_t add_partitions(struct controller *controller, const struct create
                 : arena_printf(arena,
                                "The topic %.*s currently has %d partition(s); %d would not be an increase.",
                                STR_ARG(asked->name), old, asked->count));
+    if (arena_printf(arena, "%s-%d", topic->name, asked->count - 1).size > FILE_NAME_MAX)
+        return refuse(message, KE_INVALID_PARTITIONS,
+                      STR("No directory could have the name of the last partition."));
     int32_t more = asked->count - old, replicas = topic->partitions[0].replicas.count;
     struct id_list *placed = arena_zalloc(arena, (size_t)more * sizeof *placed);
     if (asked->assignments.count >= 0) {

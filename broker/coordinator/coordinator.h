@@ -90,6 +90,13 @@ int16_t coordinator_find(const struct coordinators *coordinators, enum coordinat
 
 /* Are enough replicas in sync? Ask before changing the state: what is begun has to be written. */
 bool coordinator_writable(const struct shard *shard);
+
+/* All that a request changes becomes one batch of the log, which can be a thousand times larger than the
+ * request. To be asked wherever a client can name the same thing again and again. */
+static inline bool coordinator_batch_is_full(const struct shard *shard)
+{
+    return shard->batch.records.size >= 16 * 1024 * 1024;
+}
 /*
  * Adds a record to the batch in hand and yields the offset that it will have. `value` NULL removes the key.
  * Versions stand before both, as Kafka has it; that of a key is the number of its kind.

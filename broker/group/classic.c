@@ -48,7 +48,9 @@ static void complete_join(struct group *group)
             classic_remove(member, KE_UNKNOWN_MEMBER_ID);
     bool empty = classic_size(group) == 0;
     if (!empty && !elect_leader(group)) { /* Static members alone, and none is back yet. */
-        timer_set(timers_of(group), &classic->phase, now_ms(group) + longest_rebalance(group));
+        enum { LEAST_MS = 100 }; /* However little time they ask for, the node has other things to do. */
+        int32_t ms = longest_rebalance(group);
+        timer_set(timers_of(group), &classic->phase, now_ms(group) + (ms > LEAST_MS ? ms : LEAST_MS));
         return;
     }
     const char *chosen = empty ? NULL : classic_choose(group);

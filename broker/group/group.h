@@ -75,6 +75,8 @@ static inline struct coordinators *coordinators_of(const struct groups *groups)
 }
 
 struct group *group_find(const struct groups *groups, struct str id); /* NULL: none. */
+bool group_has_room(const struct groups *groups,
+                    struct str id); /* For one more without members: see room.h. */
 struct group *group_make(struct groups *groups, struct str id);
 /* Frees a group of which nothing is left, and ends its records. Its next epoch would be 1 again. */
 void group_drop_if_unused(struct group *group);

@@ -9,6 +9,11 @@ struct group *group_find(const struct groups *groups, struct str id)
     return map_get_str(&groups->by_id, id);
 }
 
+bool group_has_room(const struct groups *groups, struct str id)
+{
+    return !room_lacks(groups, 0, sizeof(struct group) + (size_t)id.size);
+}
+
 struct group *group_make(struct groups *groups, struct str id)
 {
     struct group *group = group_find(groups, id);
@@ -205,7 +210,7 @@ static void set_regular(struct groups *groups)
     struct coordinators *coordinators = coordinators_of(groups);
     timer_set(coordinators->timers, &groups->regular,
               env_now(coordinators->env) +
-                  config_int(coordinators->settings->config, "offsets.retention.check.interval.ms"));
+                  span_of(config_int(coordinators->settings->config, "offsets.retention.check.interval.ms")));
 }
 
 static void look_after(struct timer *timer)

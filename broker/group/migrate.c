@@ -24,7 +24,8 @@ static void read_owned(const struct group *group, const void *topics, int32_t co
     for (int32_t t = 0; t < count; t++) {
         const struct topic *topic = image_topic(image, owned[t].topic);
         for (int32_t p = 0; topic && p < owned[t].partitions.count; p++)
-            vec_push(&set->list, partition_of(topic->id, owned[t].partitions.items[p]));
+            if (owned[t].partitions.items[p] >= 0)
+                vec_push(&set->list, partition_of(topic->id, owned[t].partitions.items[p]));
     }
     pset_sort(set);
 }

@@ -230,7 +230,7 @@ static int64_t expiry_base(const struct group *group, const struct group_offset 
         int64_t since_ms = new ? group->epoch_ms : classic->since_ms;
         return since_ms > offset->commit_ms ? since_ms : offset->commit_ms;
     }
-    if (!new && (classic->state != CLASSIC_STABLE || strcmp(classic->protocol_type, "consumer") != 0))
+    if (!new && (classic->state != CLASSIC_STABLE || !str_is(str_of(classic->protocol_type), "consumer")))
         return -1;
     return topic_is_read(read, str_of(offset->topic)) ? -1 : offset->commit_ms;
 }

@@ -103,7 +103,8 @@ static void stay(struct group *group, struct share_member *member, struct reques
     group_name_client(request, &client_id, &client_host);
     bool changed =
         names_set(&member->names, body->subscribed_topic_names.items, body->subscribed_topic_names.count);
-    bool told = is_new || changed || strcmp(member->client_id, client_id) != 0 ||
+    /* The log may have told of a member only what it was given. */
+    bool told = !member->client_id || changed || strcmp(member->client_id, client_id) != 0 ||
                 strcmp(member->client_host, client_host) != 0 ||
                 (body->rack_id.size >= 0 && !(member->rack && str_is(body->rack_id, member->rack)));
     mem_free(member->client_id);

@@ -49,6 +49,7 @@ struct streams {
     int32_t endpoint_epoch; /* Rises when somebody who can be asked for his state has other tasks. */
     char *stopped_by;       /* A member that wants all of them to end; NULL: none. */
     struct timer delay;     /* Until tasks are shared out: others may come or go at about the same time. */
+    int64_t create_ms;      /* Missing topics are not asked for again before. */
     size_t counted;         /* Of the topology, see room.h. */
 };
 

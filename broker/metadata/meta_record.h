@@ -40,9 +40,10 @@ static inline bool ids_has(const struct id_list *list, int32_t id)
 
 static inline void ids_add(struct id_list *list, int32_t id)
 {
+    if (ids_has(list, id))
+        return;
     verify(list->count < REPLICAS_MAX);
-    if (!ids_has(list, id))
-        list->ids[list->count++] = id;
+    list->ids[list->count++] = id;
 }
 
 static inline void ids_remove(struct id_list *list, int32_t id)

@@ -8,9 +8,7 @@
 #include <stdio.h>
 
 enum { IN_FLIGHT_MAX = 128, OUT_BYTES_MAX = 64 * 1024 * 1024, REPLY_MEMORY_MAX = 1024 * 1024 };
-enum { ANSWER_MAX = 256 * 1024 * 1024, SOFTWARE_MAX = 100 };
-enum { DECODED_MAX = 64 * 1024 * 1024, IDLE_MIN_MS = 100, NS_PER_MS = 1000000 };
-static const int64_t FOR_EVER_MS = INT64_MAX / 4;
+enum { DECODED_MAX = 64 * 1024 * 1024, SOFTWARE_MAX = 100, IDLE_MIN_MS = 100, NS_PER_MS = 1000000 };
 
 static void check_idle(struct timer *timer);
 
@@ -178,7 +176,7 @@ void server_flush(struct server *server)
 
 /* ---- the end of a request ---- */
 
-static void finish(struct request *request)
+void request_done(struct request *request)
 {
     struct server *server = request->server;
     request->answered = true;
@@ -191,61 +189,6 @@ static void finish(struct request *request)
         request_free(request);
     }
     budget_settle(server);
-}
-
-static void prepare(struct request *request, int16_t version, const void *response)
-{
-    verify(!request->answered && request->reply.size == 0);
-    const struct wire_message *message = wire_apis[request->key].response;
-    if (request->server->on_reply)
-        request->server->on_reply(request, (void *)(uintptr_t)response);
-    struct request_header header = {request->key, version, request->correlation_id, STR_NULL, {0}};
-    struct buf *out = &request->reply, inner = {0};
-    buf_reserve(out, 128);
-    buf_put_u32(out, 0);
-    if (!request->envelope) {
-        header_put_answer(out, &header);
-        wire_encode(message, version, response, out, &request->splices);
-    } else {
-        header_put_answer(&inner, &header);
-        wire_encode(message, version, response, &inner, NULL);
-        header = (struct request_header){API_ENVELOPE, 0, request->envelope->correlation_id, STR_NULL, {0}};
-        header_put_answer(out, &header);
-        wire_encode(&envelope_response_message, 0,
-                    &(struct envelope_response){.response_data = {inner.data, (int32_t)inner.size}}, out,
-                    NULL);
-        buf_free(&inner);
-    }
-    size_t size = request->reply.size - 4 + request->splices.bytes;
-    verify(size <= INT32_MAX);
-    put_be32(request->reply.data, (uint32_t)size);
-}
-
-void request_prepare(struct request *request, const void *response)
-{
-    prepare(request, request->version, response);
-}
-
-void request_send(struct request *request)
-{
-    verify(request->reply.size > 0);
-    finish(request);
-}
-
-void request_reply_as(struct request *request, int16_t version, const void *response)
-{
-    prepare(request, version, response);
-    finish(request);
-}
-
-void request_reply(struct request *request, const void *response)
-{
-    request_reply_as(request, request->version, response);
-}
-
-void request_done(struct request *request)
-{
-    finish(request);
 }
 
 void request_abort(struct request *request)
@@ -434,17 +377,6 @@ static void on_end(struct stream *stream, enum err why, int32_t size)
         conn_close_behind_writes(conn);
     else
         conn_close(conn);
-}
-
-bool request_outgrows(struct request *request)
-{
-    if (request->arena.total <= ANSWER_MAX)
-        return false;
-    if (request->conn)
-        complain(request->conn, "a request asks for more than fits into an answer",
-                 (int32_t)request->frame->size);
-    request_abort(request);
-    return true;
 }
 
 static bool read_header(struct request *request, struct cursor in, struct sender *sender)

@@ -83,7 +83,7 @@ struct conn {
     struct list waiting;    /* In the budget, until there is memory again. */
     struct list line;       /* In a line of turns, until its turn has come. */
     int32_t cost_ns;        /* What its visits have lately cost: see turns.h. */
-    int64_t producer_id;    /* The last one that it brought and a partition did not know, plus one. */
+    uint64_t producer_id;   /* The last one that it brought and a partition did not know, plus one. */
     int64_t used_ms;
     uint64_t seen_moved; /* Of the stream, when the budget last looked. */
     int32_t broker_id;   /* Of a broker that registered or reported over it; -1: none. */
@@ -120,6 +120,7 @@ struct request {
     bool bare;                 /* It is a token of SASL without a header. */
     struct envelope *envelope; /* NULL: it has come by itself. */
     bool answered;
+    bool outgrown;    /* Its answer was too large: the connection ends instead. */
     struct buf reply; /* Encoded; empty until there is one. */
     struct wire_splices splices;
     int64_t arrived_ms, arrived_ns;

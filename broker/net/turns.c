@@ -14,7 +14,7 @@ void turns_init(struct turns *turns)
         list_init(&turns->lines[rank]);
 }
 
-/* Trust has to be earned, by a single cheap request. */
+/* Trust has to be earned: one cheap request leads out of the dearest rank, a dozen into the best. */
 void turns_welcome(struct conn *conn)
 {
     conn->cost_ns = DEAR_NS;
@@ -84,10 +84,14 @@ void turns_end(struct conn *conn)
     turns->speaker = NULL;
 }
 
-static void hear(struct server *server, struct list *line, int64_t ns)
+/* For so long, and then whoever speaks may finish. Yields how long it took. */
+static int64_t hear(struct server *server, enum rank rank, int64_t most_ns)
 {
-    int64_t end_ns = env_now_ns(server->env) + ns;
-    while (!list_empty(line) && env_now_ns(server->env) < end_ns) {
+    struct list *line = &server->turns.lines[rank];
+    if (list_empty(line))
+        return 0;
+    int64_t begin_ns = env_now_ns(server->env), ns = 0;
+    while (!list_empty(line) && ns < most_ns) {
         struct conn *conn = container_of(line->next, struct conn, line);
         list_unlink(&conn->line);
         conn_update_pause(conn);
@@ -95,16 +99,22 @@ static void hear(struct server *server, struct list *line, int64_t ns)
         if (!conn->stream.paused)
             conn->stream.socket->ready(conn->stream.socket, SOCKET_READ);
         server->turns.speaker = NULL;
+        ns = env_now_ns(server->env) - begin_ns;
     }
+    return ns;
 }
 
 bool turns_go_on(struct server *server)
 {
     struct turns *turns = &server->turns;
     bool any = turns_wait(turns);
-    for (int rank = 0; any && rank < RANKS; rank++)
-        if (!list_empty(&turns->lines[rank]))
-            hear(server, &turns->lines[rank], rank == RANK_MODEST ? TURN_NS : SHARE_NS);
+    if (any) {
+        /* Followers and busy producers are middling: a crowd of the modest leaves them as much as it takes.
+         */
+        int64_t ns = hear(server, RANK_MODEST, TURN_NS);
+        hear(server, RANK_MIDDLING, ns < SHARE_NS ? SHARE_NS : ns < TURN_NS ? ns : TURN_NS);
+        hear(server, RANK_DEAR, SHARE_NS);
+    }
     turns->begun_ns = 0;
     return any;
 }

@@ -9,7 +9,8 @@
  * EACH AMONG HIS LIKE. There is a line for each rank of what a visit has lately cost, and each line has time
  * of its own in every turn. So a modest request waits for one share of each dearer line, however many clients
  * stand there; and who makes himself cheap enough to stand beside it has little time left to take from it.
- * With two ranks only, a crowd just below the border would hold up the modest for all its shares.
+ * With two ranks only, a crowd just below the border would hold up the modest for all its shares. What is
+ * left: ranks go by the past, so who asks for one dear thing among many cheap ones is heard as a modest one.
  *
  * The time of a single request says little, as the machine may have turned to something else meanwhile. It
  * likes to do so when an answer is sent, which is why that is not counted.

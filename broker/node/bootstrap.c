@@ -62,7 +62,7 @@ bool bootstrap_levels(const struct node *node, int16_t levels[FEATURES_MAX])
         struct record record;
         if ((batch.attributes & BATCH_CONTROL) || !batch_crc_ok(&batch))
             continue;
-        enum err err = record_iter_init(&iter, &batch, SIZE_MAX);
+        enum err err = record_iter_init(&iter, &batch, BATCH_UNPACKED_MAX);
         while (!err && record_next(&iter, &record))
             take_record(node, &record, levels);
         record_iter_free(&iter);

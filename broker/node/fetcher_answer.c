@@ -103,6 +103,10 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
     fetched_set_rest(fetched, false);
     if (portion->copied ? partition->dir->failed : !is_awaited(fetched))
         return;
+    if (answer->diverging_epoch.epoch >= 0 && answer->diverging_epoch.end_offset < 0) {
+        try_again(fetched); /* No log ends there. */
+        return;
+    }
     switch (answer->error_code) {
     case KE_NONE: fetched->retry_ms = 0; break;
     case KE_OFFSET_OUT_OF_RANGE:

@@ -52,8 +52,17 @@ static void configure(struct node *node)
     limits_apply(node);
 }
 
+void node_take_settings(struct node *node)
+{
+    if (node->settings_due)
+        configure(node);
+    node->settings_due = false;
+}
+
 void node_apply(struct node *node, const struct meta_record *record)
 {
+    if (record->type != META_CONFIG || record->config.type != RESOURCE_BROKER)
+        node_take_settings(node);
     struct topic *gone =
         record->type == META_TOPIC_GONE ? image_topic_by_id(node->image, record->topic.id) : NULL;
     if (gone)
@@ -89,7 +98,7 @@ void node_apply(struct node *node, const struct meta_record *record)
             if (record->config.type == RESOURCE_TOPIC)
                 replicas_configure(&node->replicas, record->config.name);
             else if (record->config.type == RESOURCE_BROKER)
-                configure(node);
+                node->settings_due = true;
             else if (record->config.type == RESOURCE_CLIENT_METRICS)
                 node->telemetry.subscriptions.stale = true;
             break;

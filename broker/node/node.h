@@ -156,6 +156,7 @@ struct node {
      * of this broker (name -> text)? Otherwise `why` says why not. NULL: there are no keys. */
     bool (*try_keys)(void *keys, const struct map *own, struct buf *why);
     void *keys;
+    bool settings_due; /* See node_take_settings(). */
     bool keys_changed; /* Settings of them have; the shell reads them anew. */
     bool failed;       /* It must end, and not in good order. */
     bool closing;      /* node_destroy() is at work: nothing is tried again. */
@@ -183,6 +184,8 @@ int64_t node_next_ms(const struct node *node);
 /* ---- node.c, for the other files here ---- */
 void node_adopt(struct node *node, struct image *image); /* A snapshot took the place of the records. */
 void node_apply(struct node *node, const struct meta_record *record);
+/* After the last record. Settings of brokers that come in a row cost one look at all partitions. */
+void node_take_settings(struct node *node);
 
 /* May clients connect? Until the replicas know their roles a refusal is the best answer. */
 static inline bool node_serves_clients(const struct node *node)

@@ -219,7 +219,7 @@ enum err quorum_replay(struct image *image, const struct record_batch *batch,
         struct record_iter iter;
         struct record record;
         struct arena arena = {0};
-        err = record_iter_init(&iter, batch, SIZE_MAX);
+        err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
         while (!err && record_next(&iter, &record)) {
             struct meta_record change;
             size_t size = record.value.size > 0 ? (size_t)record.value.size : 0;
@@ -270,11 +270,14 @@ static void apply_committed(struct quorum *quorum)
         }
         if (err_may_pass(err))
             break; /* Turns come often enough. */
+        if (!err && bytes.size == 0)
+            break; /* A peer has put the watermark amid a batch. */
         if (err)
             dirs_metadata_failed(node, err);
         any = true;
     }
     buf_free(&bytes);
+    node_take_settings(node);
     node->acl_rules.known |= quorum->raft.high_watermark >= 0;
     if (any)
         lifecycle_applied(node);

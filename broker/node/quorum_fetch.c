@@ -216,6 +216,22 @@ static void take_records(struct quorum *quorum, const struct fetch_response_part
     }
 }
 
+static void contradicted(struct quorum *quorum, int64_t end)
+{
+    log_event(&quorum->node->logger, LOG_ERROR, "raft", "the leader contradicts committed metadata",
+              "end=%lld", (long long)end);
+    quorum->node->failed = true;
+}
+
+/* It takes the place of the whole log. */
+static void ask_for_snapshot(struct quorum *quorum, struct metadata_snapshot id)
+{
+    if (id.offset < quorum->raft.high_watermark && id.offset < quorum->log->end_offset)
+        contradicted(quorum, id.offset);
+    else
+        snapshot_fetch(quorum, id);
+}
+
 static void cut_back(struct quorum *quorum, struct epoch_start common)
 {
     /* The largest offset that both logs can share: the end of the common epoch in the shorter one. */
@@ -227,9 +243,7 @@ static void cut_back(struct quorum *quorum, struct epoch_start common)
               "from=%lld to=%lld", (long long)quorum->log->end_offset, (long long)end);
     enum err err = OK;
     if (end < quorum->raft.high_watermark || end < quorum->snapshot.offset) {
-        log_event(&quorum->node->logger, LOG_ERROR, "raft", "the leader contradicts committed metadata",
-                  "end=%lld", (long long)end);
-        quorum->node->failed = true;
+        contradicted(quorum, end);
         return;
     }
     /* `end` may be amid a batch, and then all of it goes; but nothing that is committed. */
@@ -252,8 +266,9 @@ static bool is_usable(const struct fetch_response *response)
         response->topics.items[0].partitions.count != 1)
         return false;
     const struct fetch_response_partition *partition = &response->topics.items[0].partitions.items[0];
+    int64_t snapshot = partition->snapshot_id.end_offset;
     return (partition->diverging_epoch.epoch < 0 || partition->diverging_epoch.end_offset >= 0) &&
-           (partition->snapshot_id.epoch < 0 || partition->snapshot_id.end_offset >= 0);
+           (partition->snapshot_id.epoch < 0 || (snapshot >= 0 && snapshot < INT64_MAX / 2));
 }
 
 static void on_fetched(void *context, enum err err, void *body, struct arena *arena)
@@ -303,8 +318,8 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         cut_back(quorum, (struct epoch_start){partition->diverging_epoch.epoch,
                                               partition->diverging_epoch.end_offset});
     else if (partition->snapshot_id.epoch >= 0)
-        snapshot_fetch(quorum, (struct metadata_snapshot){partition->snapshot_id.end_offset,
-                                                          partition->snapshot_id.epoch});
+        ask_for_snapshot(quorum, (struct metadata_snapshot){partition->snapshot_id.end_offset,
+                                                            partition->snapshot_id.epoch});
     else {
         if (partition->records.size <= 0)
             quorum_caught_up(quorum);

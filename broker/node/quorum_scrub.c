@@ -168,8 +168,11 @@ void quorum_scrub_given(struct quorum *quorum, int32_t id, int64_t offset)
 {
     struct quorum_scrubber *scrubber = &quorum->scrubber;
     int64_t now = env_now(quorum->node->env);
-    intptr_t before = (intptr_t)map_put_int(&scrubber->given, id, (void *)(intptr_t)(offset + 1));
-    if (before != offset + 1 || scrubber->busy || now - scrubber->begun_ms < SUSPECT_MS)
+    uintptr_t mark = offset < 0 ? 1 : (uintptr_t)offset + 1; /* A map keeps no zero. */
+    if (scrubber->given.count > 10000)                       /* Anybody can name ever new ids. */
+        map_free(&scrubber->given);
+    if ((uintptr_t)map_put_int(&scrubber->given, id, (void *)mark) != mark || scrubber->busy ||
+        now - scrubber->begun_ms < SUSPECT_MS)
         return;
     scrubber->suspicious = true;
     timer_set(&quorum->node->timers, &scrubber->timer, now);

@@ -103,7 +103,7 @@ static enum err note_batch(struct quorum *quorum, const struct record_batch *bat
     struct record_iter iter;
     struct record record;
     struct arena arena = {0};
-    enum err err = record_iter_init(&iter, batch, SIZE_MAX);
+    enum err err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
     while (!err && !(batch->attributes & BATCH_CONTROL) && record_next(&iter, &record)) {
         struct meta_record change;
         err = meta_decode(record.value.data, record.value.size > 0 ? (size_t)record.value.size : 0, &arena,

@@ -139,7 +139,7 @@ static enum err open_mechanism(struct node *node, struct sasl_door *door, const 
     if (err)
         return err;
     door->has[mechanism] = true;
-    door->session_ms[mechanism] = session ? strtoll(session, NULL, 10) : 0;
+    door->session_ms[mechanism] = session ? span_of(strtoll(session, NULL, 10)) : 0;
     if (mechanism == SASL_PLAIN)
         err = read_passwords(door, text ? &jaas : NULL, listener, why);
     else

@@ -47,7 +47,7 @@ static bool begins_with(const struct record_batch *batch, enum control_type type
     struct record record;
     if (!(batch->attributes & BATCH_CONTROL))
         return false;
-    bool does = !record_iter_init(&iter, batch, SIZE_MAX) && record_next(&iter, &record) &&
+    bool does = !record_iter_init(&iter, batch, BATCH_UNPACKED_MAX) && record_next(&iter, &record) &&
                 record.key.size == 4 && get_be16(record.key.data + 2) == type;
     record_iter_free(&iter);
     return does;

@@ -112,7 +112,7 @@ void voters_note(struct quorum *quorum, const struct record_batch *batch, int64_
     bool found = false;
     if (!(batch->attributes & BATCH_CONTROL))
         return;
-    enum err err = record_iter_init(&iter, batch, SIZE_MAX);
+    enum err err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
     while (!err && record_next(&iter, &record)) {
         struct arena arena = {0};
         void *voters;

@@ -99,8 +99,14 @@ static struct knock *go_to(struct node *node, const struct meta_broker *broker,
 
 static void knock_at(struct node *node, const struct meta_broker *broker)
 {
-    if (!broker->fenced && broker->endpoint_count && broker->id != node->id)
-        go_to(node, broker, &broker->endpoints[0], REMOTE_PORT, on_answer);
+    if (broker->fenced || !broker->endpoint_count || broker->id == node->id)
+        return;
+    list_each_safe(&node->knocks, link) { /* One at each door, however many connections have named him. */
+        struct knock *knock = (struct knock *)(void *)link;
+        if (knock->broker_id == broker->id && knock->question.size == 0)
+            free_knock(knock);
+    }
+    go_to(node, broker, &broker->endpoints[0], REMOTE_PORT, on_answer);
 }
 
 /* ---- who hangs ---- */
@@ -133,6 +139,8 @@ static void on_reaction(struct socket *socket, int events)
 /* A mere controller does not know how brokers speak to each other: it says it plainly at their first door. */
 static void ask(struct node *node, const struct meta_broker *broker)
 {
+    if (broker->endpoint_count == 0)
+        return;
     const struct endpoint *endpoint = &broker->endpoints[0];
     enum remote remote = REMOTE_PORT;
     for (int32_t i = 0; node->roles.broker && i < broker->endpoint_count; i++)

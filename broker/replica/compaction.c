@@ -137,7 +137,9 @@ static void begin(struct replicas *replicas, struct partition *partition, const 
     struct clean_how how = {
         .wall_ms = replicas_wall(replicas),
         .wall_doubted = replicas_doubt_wall(replicas),
-        .map_bytes = (size_t)(map_bytes < MAP_BYTES_MIN ? MAP_BYTES_MIN : map_bytes),
+        .map_bytes = (size_t)(map_bytes < MAP_BYTES_MIN ? MAP_BYTES_MIN
+                              : map_bytes < INT32_MAX   ? map_bytes
+                                                        : INT32_MAX),
         .map_load = setting_double(replicas, "log.cleaner.io.buffer.load.factor"),
         .write_bytes =
             (size_t)(broker_setting_int(replicas->settings, "log.cleaner.io.buffer.size") / threads)};
@@ -197,7 +199,8 @@ static void look_around(struct timer *timer)
     }
     /* Whoever finishes sets it to now. */
     timer_set(replicas->timers, timer,
-              env_now(replicas->env) + broker_setting_int(replicas->settings, "log.cleaner.backoff.ms"));
+              env_now(replicas->env) +
+                  span_of(broker_setting_int(replicas->settings, "log.cleaner.backoff.ms")));
 }
 
 void compaction_start(struct replicas *replicas)

@@ -110,7 +110,7 @@ static void note_name(void *context, const char *name)
         return;
     }
     long index = strtol(dash + 1, &end, 10);
-    if (!*end && end != dash + 1)
+    if (!*end && end != dash + 1 && index <= INT32_MAX)
         vec_push(&shelf->found, ((struct found){.name = mem_copy_text(name, strlen(name)),
                                                 .topic_size = (int32_t)(dash - name),
                                                 .index = (int32_t)index}));
@@ -261,7 +261,7 @@ enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why
     scrubbing_init(replicas);
     shards_init(&replicas->shards);
     shards_configure(&replicas->shards, replicas->settings, env_cores(replicas->env));
-    replicas->lag_ms = config_int(replicas->settings->config, "replica.lag.time.max.ms");
+    replicas->lag_ms = span_of(config_int(replicas->settings->config, "replica.lag.time.max.ms"));
     find_all(&finding);
     if (finding.err)
         buf_printf(

@@ -102,11 +102,13 @@ static void wake_watches(struct partition *partition)
 {
     int64_t end = partition->log->end_offset, stable = partition_stable_offset(partition);
     int64_t watermark = partition->isr.high_watermark, start = partition->log->start_offset;
-    bool more = end != partition->seen_end, visible = watermark + stable != partition->seen_stable;
+    int64_t sum =
+        (int64_t)((uint64_t)watermark + (uint64_t)stable); /* Neither falls while it stands still. */
+    bool more = end != partition->seen_end, visible = sum != partition->seen_stable;
     bool shorter = start != partition->seen_start; /* Followers do the same to their logs. */
     partition->seen_start = start;
     partition->seen_end = end;
-    partition->seen_stable = watermark + stable; /* Neither of them falls while its sum stands still. */
+    partition->seen_stable = sum;
     if (!more && !visible && !shorter)
         return;
     list_each_safe(&partition->watches, link) {
@@ -270,7 +272,8 @@ void partition_configure(struct partition *partition)
         config->min_dirty_ratio = topic_setting_double(settings, topic, "min.cleanable.dirty.ratio");
         config->compact = partition->keys_required;
         int64_t jitter_ms = topic_setting_int(settings, topic, "segment.jitter.ms");
-        if (jitter_ms > 0) /* The same for a partition each time, and different for each. */
+        if (jitter_ms > 0 &&
+            config->segment_ms > 0) /* The same for a partition each time, and different for each. */
             config->segment_ms -=
                 jitter_of(partition) % (jitter_ms < config->segment_ms ? jitter_ms : config->segment_ms);
         if (config->compact && config->max_compaction_lag_ms < config->segment_ms)

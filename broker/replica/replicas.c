@@ -196,13 +196,17 @@ void replicas_broker_back(struct replicas *replicas, int32_t id)
 void replicas_configure(struct replicas *replicas, struct str topic)
 {
     struct partition *partition;
-    if (topic.size < 0) {
-        replicas_set_rates(replicas);
-        shards_configure(&replicas->shards, replicas->settings, env_cores(replicas->env));
+    if (topic.size >= 0) {
+        const struct topic *known = image_topic(replicas->settings->image, topic);
+        for (int32_t i = 0; known && i < known->partition_count; i++)
+            if ((partition = replicas_find(replicas, known->id, i)))
+                partition_configure(partition);
+        return;
     }
+    replicas_set_rates(replicas);
+    shards_configure(&replicas->shards, replicas->settings, env_cores(replicas->env));
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
-        if (topic.size < 0 || str_is(topic, partition->topic))
-            partition_configure(partition);
+        partition_configure(partition);
 }
 
 void replicas_settle(struct replicas *replicas)

@@ -130,8 +130,8 @@ static void remove_done(struct job *job)
 
 void replicas_remove_later(struct replicas *replicas, const char *path, int64_t delay_ms)
 {
-    vec_push(&replicas->garbage,
-             ((struct garbage){mem_copy_text(path, strlen(path)), env_now(replicas->env) + delay_ms}));
+    vec_push(&replicas->garbage, ((struct garbage){mem_copy_text(path, strlen(path)),
+                                                   env_now(replicas->env) + span_of(delay_ms)}));
 }
 
 static void remove_garbage(struct replicas *replicas, int64_t now)
@@ -488,7 +488,7 @@ static void apply_retention(struct timer *timer)
             partition_touch(partition);
     }
     timer_set(replicas->timers, timer,
-              now + config_int(replicas->settings->config, "log.retention.check.interval.ms"));
+              now + span_of(config_int(replicas->settings->config, "log.retention.check.interval.ms")));
 }
 
 void replicas_start_jobs(struct replicas *replicas)
@@ -501,7 +501,7 @@ void replicas_start_jobs(struct replicas *replicas)
     replicas->retention.fire = apply_retention;
     timer_set(replicas->timers, &replicas->regular, now + REGULAR_MS);
     timer_set(replicas->timers, &replicas->retention,
-              now + config_int(replicas->settings->config, "log.retention.check.interval.ms"));
+              now + span_of(config_int(replicas->settings->config, "log.retention.check.interval.ms")));
 }
 
 void replicas_stop_jobs(struct replicas *replicas)

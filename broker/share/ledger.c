@@ -181,6 +181,8 @@ int16_t ledger_begin(struct ledgers *ledgers, struct share_id id, int32_t state_
 {
     struct ledger *ledger = ledger_find(ledgers, id);
     int16_t error = check_topic(ledgers, id);
+    if (!error && state_epoch == INT32_MAX) /* A leader may need the next one. */
+        error = KE_INVALID_REQUEST;
     if (!error && ledger && state_epoch != -1 && state_epoch < ledger->state_epoch)
         error = KE_FENCED_STATE_EPOCH;
     if (error)

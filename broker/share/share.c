@@ -153,8 +153,9 @@ void share_trim(struct share *share, int64_t log_start)
     if (log_start <= share->start)
         return;
     size_t gone = cut(share, log_start);
-    memmove(share->runs.items, share->runs.items + gone,
-            (share->runs.count - gone) * sizeof share->runs.items[0]);
+    if (gone)
+        memmove(share->runs.items, share->runs.items + gone,
+                (share->runs.count - gone) * sizeof share->runs.items[0]);
     share->runs.count -= gone;
     share->start = log_start;
     share->end = share->end > log_start ? share->end : log_start;
@@ -420,34 +421,56 @@ static bool is_later(const struct share_batch *a, const struct share_batch *b)
     return a->deliveries != b->deliveries ? a->deliveries > b->deliveries : a->state > b->state;
 }
 
-static void lay_over(share_batches *batches, struct share_batch news)
+/* Where what is left of `batches` from `at` and `from` on begins; INT64_MAX: nothing is. */
+static int64_t first_left(const share_batches *batches, size_t at, int64_t from)
+{
+    return at == batches->count              ? INT64_MAX
+           : batches->items[at].first > from ? batches->items[at].first
+                                             : from;
+}
+
+/* Both are sorted and disjoint. From border to border. */
+static void lay_over(share_batches *batches, const share_batches *news)
 {
     share_batches merged = {0};
-    for (size_t i = 0; i < batches->count; i++) {
-        struct share_batch old = batches->items[i];
-        if (old.last < news.first) {
-            push(&merged, old, old.first, old.last);
-            continue;
-        }
-        int64_t first = old.first > news.first ? old.first : news.first;
-        int64_t last = old.last < news.last ? old.last : news.last;
-        push(&merged, old, old.first, news.first - 1);
-        push(&merged, news, news.first, news.last < old.first ? news.last : old.first - 1);
-        push(&merged, is_later(&news, &old) ? news : old, first, last);
-        push(&merged, old, first > last ? first : last + 1, old.last);
-        if (news.first <= last)
-            news.first = last + 1;
+    int64_t from = INT64_MIN;
+    for (size_t o = 0, n = 0; o < batches->count || n < news->count;) {
+        int64_t old_first = first_left(batches, o, from), new_first = first_left(news, n, from);
+        int64_t first = old_first < new_first ? old_first : new_first;
+        const struct share_batch *old = old_first == first ? &batches->items[o] : NULL;
+        const struct share_batch *new = new_first == first ? &news->items[n] : NULL;
+        int64_t old_last = old ? old->last : old_first - 1, new_last = new ? new->last : new_first - 1;
+        int64_t last = old_last < new_last ? old_last : new_last;
+        push(&merged, !old || (new &&is_later(new, old)) ? *new : *old, first, last);
+        o += old && old_last == last;
+        n += new &&new_last == last;
+        from = last + 1;
     }
-    push(&merged, news, news.first, news.last);
     vec_free(batches);
     *batches = merged;
 }
 
+/* By halves, so that neither their number nor their order costs much. */
+static void sort_out(const struct share_batch *news, size_t count, share_batches *sorted)
+{
+    if (count == 1 && news->last < INT64_MAX)
+        push(sorted, *news, news->first, news->last);
+    if (count < 2)
+        return;
+    share_batches rest = {0};
+    sort_out(news, count / 2, sorted);
+    sort_out(news + count / 2, count - count / 2, &rest);
+    lay_over(sorted, &rest);
+    vec_free(&rest);
+}
+
 void share_merge(share_batches *batches, int64_t start, const struct share_batch *news, size_t count)
 {
+    share_batches sorted = {0};
     size_t kept = 0;
-    for (size_t i = 0; i < count; i++)
-        lay_over(batches, news[i]);
+    sort_out(news, count, &sorted);
+    lay_over(batches, &sorted);
+    vec_free(&sorted);
     for (size_t i = 0; i < batches->count; i++)
         if (batches->items[i].last >= start) {
             batches->items[kept] = batches->items[i];

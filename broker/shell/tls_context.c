@@ -1,6 +1,8 @@
 /* tls_context.c - how TLS is spoken, by the settings ssl.*; see tls.h. */
 #include "broker/shell/tls_parts.h"
 
+#include "common/timers.h"
+
 #include <stdio.h>
 
 static bool make_context(struct tls *tls)
@@ -135,7 +137,7 @@ enum err tls_open(const struct config *config, const char *listener, enum tls_si
     tls->owner = *owner;
     tls->side = side;
     tls->listener = listener ? mem_copy_text(listener, strlen(listener)) : NULL;
-    tls->setup_ms = config_int(config, "socket.connection.setup.timeout.ms");
+    tls->setup_ms = span_of(config_int(config, "socket.connection.setup.timeout.ms"));
     tls->bio = tls_make_bio();
     enum err err = tls_load(tls, config, why);
     if (err) {

@@ -13,6 +13,7 @@
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 /* One key store or trust store, as the settings have it. */
 struct store {
@@ -55,6 +56,11 @@ static enum err read_store(const struct config *config, const char *listener, st
     if (!store->location)
         return OK;
     struct buf *text = &store->text;
+    struct stat about; /* A client may have named it: a pipe would hold the node for ever. */
+    if (stat(store->location, &about) == 0 && (!S_ISREG(about.st_mode) || about.st_size > 16 * 1024 * 1024)) {
+        buf_printf(why, "%s: it is no plain file of at most 16 MiB", store->location);
+        return ERR_INVALID;
+    }
     enum err err = shell_read_text(store->location, text, why);
     if (err) {
         buf_printf(why, " (ssl.%s.location)", store->name);

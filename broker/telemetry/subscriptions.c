@@ -43,8 +43,9 @@ bool client_match_parse(const char *text, struct client_match *match, struct buf
 {
     struct str item;
     *match = (struct client_match){{NULL}};
-    while (list_next(&text, &item))
-        if (!parse_item(item, match)) {
+    for (int count = 1; list_next(&text, &item); count++)
+        if (count > 4 * TRAITS ||
+            !parse_item(item, match)) { /* Each is compiled, also one that is replaced. */
             buf_printf(why, "Illegal client matching pattern: %.*s", STR_ARG(item));
             client_match_free(match);
             return false;

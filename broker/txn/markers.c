@@ -70,10 +70,9 @@ static struct txn_partition *find_partition(const struct txn *txn, struct str to
 /* -1: nobody at the moment; -2: it was deleted. */
 static int32_t leader_of(const struct image *image, const struct txn_partition *partition)
 {
-    const struct topic *topic = image_topic(image, str_of(partition->topic));
-    return topic && partition->partition < topic->partition_count
-               ? topic->partitions[partition->partition].leader
-               : -2;
+    const struct meta_partition *known =
+        topic_partition(image_topic(image, str_of(partition->topic)), partition->partition);
+    return known ? known->leader : -2;
 }
 
 static void take_result(struct txn *txn, struct txn_partition *partition, int16_t error)

@@ -41,7 +41,8 @@ for target in "${targets[@]}"; do
     failed=$(($? != 0)) seconds=$((${used##*$'\n'})) spent=-
     runs=$(sed -n 's/^stat::number_of_executed_units: *//p' "$log")
     if [ -n "${KEEP:-}" ]; then
-        FUZZ=$target "$build/fuzz" "${limits[@]}" -merge=1 -use_counters=0 "$corpus" "$found" >"$log.merge" 2>&1
+        FUZZ=$target "$build/fuzz" "${limits[@]}" -merge=1 -use_counters=0 -artifact_prefix="$broken/" \
+            "$corpus" "$found" >"$log.merge" 2>&1
         spent=$(note_spent "$target" $seconds $failed)
     fi
     printf '%-14s %10s %8s %7s %9s %7s\n' "$target" "${runs:-?}" $seconds \

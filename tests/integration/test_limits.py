@@ -281,3 +281,20 @@ def test_records_that_wait_for_followers_take_no_memory(clusters):
     for node in followers:
         node.signal(signal.SIGCONT)
     assert len(writer.finish()) == 51
+
+
+def test_no_topic_takes_the_directory_of_the_quorum(clusters):
+    """Once it did, and the metadata of the whole cluster was gone."""
+    cluster = clusters(nodes=3, auto_create_topics_enable="true")
+    cluster.create("t")
+    kcat(cluster, "-P", "-t", "t", text="one\n")
+    done = cluster.run("topic", "create", "__cluster_metadata")
+    assert done.returncode and "is prohibited" in done.stderr
+    subprocess.run(["kcat", "-b", cluster.bootstrap, "-P", "-t", "__cluster_metadata", "-X", "message.timeout.ms=1000"],
+                   input=b"two\n", timeout=GUARD_S)
+    for node in cluster.nodes.values():
+        node.kill()
+    for node in cluster.nodes.values():
+        node.start()
+    cluster.wait_ready()
+    assert read_all(cluster, "t") == {0: [(0, b"one")]}

@@ -1,5 +1,6 @@
 """Listeners with TLS, and who the clients are that come by them."""
 import json
+import os
 import re
 import socket
 import ssl
@@ -216,9 +217,11 @@ def test_settings_that_make_no_sense_are_explained(clusters, tmp_path):
     certificates = Certificates(tmp_path, clusters(nodes=1, start=False))
     (tmp_path / "old.jks").write_bytes(b"\xfe\xed\xfe\xed\0\0\0\2")
     (tmp_path / "empty").write_text("")
+    os.mkfifo(tmp_path / "pipe")
     for settings, complaint in [
         ([], "SSL needs a key and a certificate"),
         (["ssl.keystore.location=/nowhere"], "/nowhere"),
+        (["ssl.keystore.location=" + certificates["pipe"]], "it is no plain file"),
         (["ssl.keystore.location=" + certificates["old.jks"]], "keytool -importkeystore"),
         (["ssl.keystore.location=" + certificates["empty"]], "it cannot be read with ssl.keystore.password"),
         (["ssl.keystore.location=" + certificates["ca.crt"]], "no private key can be read"),

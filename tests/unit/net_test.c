@@ -345,7 +345,7 @@ static int64_t longest_wait(int64_t cost_ns, int at_once)
     return longest;
 }
 
-Test(net, no_crowd_finds_a_price_at_which_it_holds_up_the_modest)
+Test(net, a_crowd_holds_up_the_modest_at_no_steady_price)
 {
     for (int64_t cost_ns = 20000; cost_ns < 2000000; cost_ns = cost_ns * 3 / 2)
         for (int at_once = 1; at_once <= 27; at_once *= 3)

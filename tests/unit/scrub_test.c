@@ -191,6 +191,14 @@ Test(scrub, an_epoch_that_has_lost_its_sign_is_neither_taken_in_nor_kept_after_a
     bytes.data[pos + 12] ^= 0x80;
     write_byte(&world, plog_active(world.log)->path, pos + 12, bytes.data[pos + 12]);
     char *dir = mem_copy_str(str_of(world.log->dir));
+    struct plog_how how = {
+        .disk = world.log->disk, .logger = world.log->logger, .dir = dir, .config = &world.config};
+    how.start_offset = world.log->end_offset;
+    write_some(&world, 1);
+    int64_t all = world.log->end_offset;
+    plog_close(world.log);
+    cr_assert_eq(plog_open(&how, &world.log), OK);
+    cr_expect_eq(world.log->end_offset, all, "it is deleted, and what stands behind it is good");
     plog_close(world.log);
     cr_assert_eq(open_log(&world, dir, 0, &world.log), OK);
     cr_expect_eq(world.log->end_offset, end);
@@ -198,6 +206,27 @@ Test(scrub, an_epoch_that_has_lost_its_sign_is_neither_taken_in_nor_kept_after_a
     mem_free(dir);
     buf_free(&bytes);
     end_world(&world);
+}
+
+Test(scrub, a_batch_whose_offset_has_fallen_out_of_its_segment_is_cut_away)
+{
+    for (int before = 0; before < 20; before++) {
+        struct world world;
+        begin_world(&world, 1);
+        world.log->config.segment_bytes = ALL_BYTES;
+        write_some(&world, 20);
+        cr_assert_eq(plog_roll(world.log), OK);
+        write_some(&world, before);
+        int64_t end = world.log->end_offset, pos = plog_active(world.log)->size;
+        write_some(&world, 1);
+        cr_assert_lt(end, 256);
+        write_byte(&world, plog_active(world.log)->path, pos + 7, 0);
+        if (before % 2)
+            cr_assert_eq(segment_rebuild_index(plog_active(world.log), 1), OK);
+        cr_assert_eq(plog_cut_end(world.log, end), OK);
+        cr_expect(world.log->end_offset == end && plog_active(world.log)->size == pos);
+        end_world(&world);
+    }
 }
 
 Test(scrub, what_has_rotted_in_front_of_the_start_holds_nobody_up)

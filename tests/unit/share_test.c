@@ -331,3 +331,25 @@ Test(share, does_what_a_list_of_single_records_would)
     }
     cr_assert_gt(finished, SEEDS / 10); /* Some get far, or this would prove little. */
 }
+
+/* One batch of the log, whose records are accepted and released in turn. Each was laid over all before it. */
+Test(share, a_million_words_are_merged_at_once_in_any_order, .timeout = 120)
+{
+    enum { WORDS = 1000000 };
+    share_batches known = {0}, news = {0};
+    for (int64_t i = 0; i < WORDS; i++) {
+        int64_t offset = i * 7919 % WORDS;
+        vec_push(&news, ((struct share_batch){.first = offset,
+                                              .last = offset,
+                                              .deliveries = 1,
+                                              .state = offset % 2 ? SHARE_ACKNOWLEDGED : SHARE_AVAILABLE}));
+    }
+    share_merge(&known, 10, news.items, news.count);
+    cr_assert_eq(known.count, WORDS - 10);
+    size_t wrong = 0;
+    for (size_t i = 0; i < known.count; i++)
+        wrong += known.items[i].first != (int64_t)i + 10 || known.items[i].last != known.items[i].first;
+    cr_expect_eq(wrong, 0);
+    vec_free(&known);
+    vec_free(&news);
+}
