@@ -481,13 +481,14 @@ int16_t classic_heartbeat(struct groups *groups, const struct heartbeat_request 
     struct group *group = group_find(groups, body->group_id);
     if (group && group->consumer)
         return migrate_heartbeat(group, body);
-    int16_t error =
-        group ? classic_check_member(group, body->member_id, body->group_instance_id) : KE_UNKNOWN_MEMBER_ID;
+    if (!group)
+        return KE_UNKNOWN_MEMBER_ID;
+    struct classic_member *member = classic_find(group, body->member_id);
+    int16_t error = classic_check_found(group, member, body->group_instance_id);
     if (error)
         return error;
     if (body->generation_id != group->classic.generation)
         return KE_ILLEGAL_GENERATION;
-    struct classic_member *member = classic_find(group, body->member_id);
     classic_heard(member);
     return group->classic.state == CLASSIC_PREPARING ? KE_REBALANCE_IN_PROGRESS : KE_NONE;
 }

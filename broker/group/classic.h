@@ -83,6 +83,9 @@ void classic_leave_all(struct group *group, int16_t error); /* The group goes on
 
 /* Is this member, with this instance id, in the group? Also says that it lives. */
 int16_t classic_check_member(struct group *group, struct str member_id, struct str instance_id);
+/* The same with what classic_find() has said. */
+int16_t classic_check_found(const struct group *group, const struct classic_member *member,
+                            struct str instance_id);
 void classic_heard(struct classic_member *member);
 /* The metadata of the chosen protocol; {NULL, 0}: none. */
 struct bytes classic_metadata(const struct group *group, const struct classic_member *member);

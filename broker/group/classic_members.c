@@ -97,12 +97,17 @@ void classic_heard(struct classic_member *member)
 
 int16_t classic_check_member(struct group *group, struct str member_id, struct str instance_id)
 {
-    const struct classic_member *member = classic_find(group, member_id);
+    return classic_check_found(group, classic_find(group, member_id), instance_id);
+}
+
+int16_t classic_check_found(const struct group *group, const struct classic_member *member,
+                            struct str instance_id)
+{
     if (instance_id.size >= 0) {
         const struct classic_member *owner = map_get_str(&group->classic.instances, instance_id);
         if (!owner)
             return KE_UNKNOWN_MEMBER_ID;
-        return str_is(member_id, owner->id) ? KE_NONE : KE_FENCED_INSTANCE_ID;
+        return owner == member ? KE_NONE : KE_FENCED_INSTANCE_ID;
     }
     return member && !member->pending ? KE_NONE : KE_UNKNOWN_MEMBER_ID;
 }
