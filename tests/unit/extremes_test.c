@@ -36,7 +36,9 @@ static void end(void)
     arena_free(&arena);
 }
 
-TestSuite(extremes, .timeout = 120); /* It stands for ever, not for a speed. */
+/* It stands for ever, not for a speed. All tests have the same: Criterion leaks a limit that an earlier one
+ * overtakes. */
+TestSuite(extremes, .timeout = 120);
 
 static struct str text_of(int32_t size, char each)
 {
