@@ -17,7 +17,7 @@ def show(what, columns, rows):
     before = None
     for units, *values in rows:
         each = [value / units for value in values]
-        marks = ["!" if before and one > 1.5 * old and one > 0 else " " for one, old in zip(each, before or each)]
+        marks = ["!" if before and one > 1.5 * old > 0 else " " for one, old in zip(each, before or each)]
         print("%10s" % format(units, ",") + "".join("%22.1f%13.4f%s" % cells for cells in zip(values, each, marks)), flush=True)
         before = each
 
@@ -37,7 +37,7 @@ def partitions(cluster, count):
     begin = time.monotonic()
     cluster.create("t", partitions=count, replicas=1)
     created_ms = (time.monotonic() - begin) * 1000
-    wait_idle(cluster)
+    wait_idle(cluster, rests=True)
     meter = Meter(cluster)
     time.sleep(10)
     memory_kb, idle_ms = (meter.memory_mb() - before) * 1024, meter.used_cpu_s() * 1000

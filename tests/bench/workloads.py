@@ -278,10 +278,12 @@ def l2(cluster):
 
 # ---- being there ----
 
-def wait_idle(cluster):
+def wait_idle(cluster, rests=False):
     """What the creation of topics leaves to do, new files to sync above all, is not idleness.
 
     Some never rest: they are idle when a second has cost about as much as the one before it, and those before that.
+    So does each second of a long row of syncs: of who is known to rest that is not believed. One quiet second
+    may be the one before the syncs begin.
     """
     costs = []
 
@@ -289,7 +291,7 @@ def wait_idle(cluster):
         meter = Meter(cluster)
         time.sleep(1)
         costs.append(meter.used_cpu_s())
-        return costs[-1] < 0.01 or (len(costs) > 10 and costs[-1] > 0.9 * min(costs[:-3]))
+        return (len(costs) > 1 and max(costs[-2:]) < 0.01) or (not rests and len(costs) > 10 and costs[-1] > 0.9 * min(costs[:-3]))
     wait_for(is_idle, "an idle cluster")
 
 

@@ -8,6 +8,7 @@ import os
 import random
 import shutil
 import signal
+import subprocess
 import tempfile
 import time
 
@@ -15,7 +16,7 @@ import loads
 import net
 from bad_disk import break_disk, failing_disks, mend_disk
 from clients import coordinator_of
-from cluster import Cluster
+from cluster import CAIRN, GUARD_S, Cluster
 
 FAULTS = {}
 # So long processes hang and links are cut: whoever is back sooner is waited for longer the next time.
@@ -55,12 +56,17 @@ def calm(cluster, load):
     return nothing
 
 
-def is_whole(cluster):
-    """Every replica is in sync and every controller has its vote."""
-    done = cluster.run("topic", "describe", "-o", "json")
+def sees_all_in_sync(node):
+    done = subprocess.run([CAIRN, "topic", "describe", "-o", "json", "--bootstrap-server", node.address],
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=GUARD_S * 2)
     rows = json.loads(done.stdout) if done.returncode == 0 else []
+    return bool(rows) and all(len(row["isr"]) == len(row["replicas"]) and row["leader"] > 0 for row in rows)
+
+
+def is_whole(cluster):
+    """Every replica is in sync and every controller has its vote. All are asked: one that was cut off knows of no trouble."""
     quorum = cluster.quorum()  # Who lost its disk is there twice at first: as a voter that is gone, and as an observer.
-    return (bool(rows) and all(len(row["isr"]) == len(row["replicas"]) and row["leader"] > 0 for row in rows)
+    return (all(map(sees_all_in_sync, cluster.nodes.values()))
             and len(quorum) == len(cluster.nodes) and all(row["role"] != "observer" for row in quorum))
 
 
