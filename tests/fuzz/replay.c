@@ -1,8 +1,7 @@
 /*
  * replay.c - runs every target on the inputs that are kept for it: replay FOLDER
  *
- * Each input is taken as it is and with small damages, which are the same every time: a few hundred, or fewer
- * where a target has so many inputs that each hour of fuzzing would make this longer.
+ * Each input is taken as it is and with a few hundred small damages, which are the same every time.
  */
 #include "common/prng.h"
 #include "tests/fuzz/fuzz.h"
@@ -11,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { INPUT_MAX = 64 * 1024, DAMAGES = 200, TARGET_DAMAGES = 65000 };
+enum { INPUT_MAX = 64 * 1024, DAMAGES = 200 };
 
 static size_t damage(struct prng *prng, uint8_t *data, size_t size)
 {
@@ -36,7 +35,7 @@ static void run(const struct fuzz_target *target, const uint8_t *data, size_t si
     mem_free(copy);
 }
 
-static bool replay(const struct fuzz_target *target, const char *path, int damages)
+static bool replay(const struct fuzz_target *target, const char *path)
 {
     static uint8_t data[INPUT_MAX], damaged[INPUT_MAX];
     FILE *file = fopen(path, "rb");
@@ -47,21 +46,11 @@ static bool replay(const struct fuzz_target *target, const char *path, int damag
     fprintf(stderr, "%s\n", path);
     run(target, data, size);
     struct prng prng = {size};
-    for (int i = 0; i < damages; i++) {
+    for (int i = 0; i < DAMAGES; i++) {
         memcpy(damaged, data, size);
         run(target, damaged, damage(&prng, damaged, size));
     }
     return true;
-}
-
-static int damages_for(DIR *dir)
-{
-    int count = 0;
-    while (dir && readdir(dir))
-        count++;
-    if (dir)
-        rewinddir(dir);
-    return count * DAMAGES <= TARGET_DAMAGES ? DAMAGES : TARGET_DAMAGES / count;
 }
 
 int main(int argc, char **argv)
@@ -71,10 +60,10 @@ int main(int argc, char **argv)
         char folder[512], path[1024];
         snprintf(folder, sizeof folder, "%s/%s", argv[1], fuzz_targets[i].name);
         DIR *dir = opendir(folder);
-        int inputs = 0, damages = damages_for(dir);
+        int inputs = 0;
         for (struct dirent *entry; dir && (entry = readdir(dir));) {
             snprintf(path, sizeof path, "%s/%s", folder, entry->d_name);
-            inputs += entry->d_name[0] != '.' && replay(&fuzz_targets[i], path, damages);
+            inputs += entry->d_name[0] != '.' && replay(&fuzz_targets[i], path);
         }
         if (dir)
             closedir(dir);

@@ -6,6 +6,7 @@
 
 #include <criterion/criterion.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 static struct arena arena;
 static int16_t error;
@@ -23,6 +24,8 @@ static void begin(const char *settings)
 #endif
     struct create_topics_request_topic made = {
         .name = STR("t"), .num_partitions = 2, .replication_factor = 1};
+    /* It stands for ever. Criterion would leak a limit of its own that a shorter one overtakes. */
+    alarm(120);
     lab_begin_with(1, settings);
     lab_be("root");
     lab_ask(1, API_CREATE_TOPICS, 7,
@@ -35,10 +38,6 @@ static void end(void)
     lab_end();
     arena_free(&arena);
 }
-
-/* It stands for ever, not for a speed. All tests have the same: Criterion leaks a limit that an earlier one
- * overtakes. */
-TestSuite(extremes, .timeout = 120);
 
 static struct str text_of(int32_t size, char each)
 {

@@ -571,7 +571,7 @@ Test(group, what_another_coordinator_noted_is_kept)
 }
 
 /* Whoever sends them in the worst order. In the square of their size these would take minutes. */
-Test(group, huge_requests_cost_no_more_than_others_by_the_partition, .timeout = 120)
+Test(group, huge_requests_cost_no_more_than_others_by_the_partition, .timeout = 60)
 {
     enum { COUNT = 200000 };
     struct partition_set set = {0};

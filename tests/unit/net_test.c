@@ -415,7 +415,7 @@ Test(net, room_that_is_given_in_advance_counts)
     end();
 }
 
-Test(net, idle_connections_may_have_no_time_at_all, .timeout = 120)
+Test(net, idle_connections_may_have_no_time_at_all, .timeout = 20)
 {
     begin(0, KB * KB);
     struct far *busy[] = {comes(false), comes(false)}, *idle = comes(false);

@@ -38,18 +38,18 @@ static bool is_noticed(int64_t more_offset, int32_t more_epoch)
     return set_aside;
 }
 
-Test(quorum_open, a_good_log_is_kept, .timeout = 120)
+Test(quorum_open, a_good_log_is_kept, .timeout = 30)
 {
     cr_expect_not(is_noticed(0, 0));
 }
 
 /* By either its log would seem to be the longest, and it would win against who has what is committed (R5). */
-Test(quorum_open, an_epoch_that_has_grown_is_damage, .timeout = 120)
+Test(quorum_open, an_epoch_that_has_grown_is_damage, .timeout = 30)
 {
     cr_expect(is_noticed(0, 64));
 }
 
-Test(quorum_open, an_offset_that_has_grown_is_damage, .timeout = 120)
+Test(quorum_open, an_offset_that_has_grown_is_damage, .timeout = 30)
 {
     cr_expect(is_noticed(1024, 0));
 }

@@ -6,6 +6,7 @@
 #include "protocol/kafka_error.h"
 
 #include <criterion/criterion.h>
+#include <unistd.h>
 
 enum { LOCK_MS = 100, RECORDS = 200, STEPS = 400, SEEDS = 300, MEMBERS = 3 };
 
@@ -333,10 +334,11 @@ Test(share, does_what_a_list_of_single_records_would)
 }
 
 /* One batch of the log, whose records are accepted and released in turn. Each was laid over all before it. */
-Test(share, a_million_words_are_merged_at_once_in_any_order, .timeout = 120)
+Test(share, a_million_words_are_merged_at_once_in_any_order)
 {
     enum { WORDS = 1000000 };
     share_batches known = {0}, news = {0};
+    alarm(120); /* See extremes_test.c. */
     for (int64_t i = 0; i < WORDS; i++) {
         int64_t offset = i * 7919 % WORDS;
         vec_push(&news, ((struct share_batch){.first = offset,

@@ -17,7 +17,7 @@ static void drain(int fd, struct buf *text)
         buf_put(text, part, (size_t)got);
 }
 
-Test(shell_log, a_reader_that_stops_does_not_stop_the_node, .timeout = 120)
+Test(shell_log, a_reader_that_stops_does_not_stop_the_node, .timeout = 60)
 {
     struct shell shell;
     int ends[2], out = dup(STDOUT_FILENO);

@@ -48,7 +48,7 @@ static void create_topics(int node)
     }
 }
 
-Test(snapshot, is_not_made_again_at_once_when_there_is_no_room, .timeout = 120)
+Test(snapshot, is_not_made_again_at_once_when_there_is_no_room, .timeout = 30)
 {
     lab_begin_with(1, settings);
     fill(1);
@@ -59,7 +59,7 @@ Test(snapshot, is_not_made_again_at_once_when_there_is_no_room, .timeout = 120)
     lab_end();
 }
 
-Test(snapshot, is_not_fetched_again_at_once_when_there_is_no_room, .timeout = 120)
+Test(snapshot, is_not_fetched_again_at_once_when_there_is_no_room, .timeout = 30)
 {
     lab_begin_with(3, settings);
     lab_kill(3);
@@ -110,7 +110,7 @@ static void take_slowly(int32_t in_epoch)
 }
 
 /* Or it would begin anew with every epoch, where the others are down. */
-Test(snapshot, is_taken_by_a_voter_in_its_time_and_the_leader_stays, .timeout = 120)
+Test(snapshot, is_taken_by_a_voter_in_its_time_and_the_leader_stays, .timeout = 30)
 {
     lab_begin(3);
     describe();
@@ -187,7 +187,7 @@ static void go_ahead(void)
     lab_wait_ms(WAIT_MS);
 }
 
-Test(snapshot, stays_with_the_log_behind_it_until_a_slow_one_has_caught_up, .timeout = 120)
+Test(snapshot, stays_with_the_log_behind_it_until_a_slow_one_has_caught_up, .timeout = 30)
 {
     struct metadata_snapshot id = begin_behind(settings);
     for (int i = 0; i < 4; i++) {
@@ -204,7 +204,7 @@ Test(snapshot, stays_with_the_log_behind_it_until_a_slow_one_has_caught_up, .tim
     lab_end();
 }
 
-Test(snapshot, does_not_stay_for_one_that_has_gone_silent, .timeout = 120)
+Test(snapshot, does_not_stay_for_one_that_has_gone_silent, .timeout = 30)
 {
     struct metadata_snapshot id = begin_behind(settings);
     cr_assert_eq(fetch_piece(id, 0), KE_NONE);
@@ -214,7 +214,7 @@ Test(snapshot, does_not_stay_for_one_that_has_gone_silent, .timeout = 120)
     lab_end();
 }
 
-Test(snapshot, does_not_stay_when_the_log_has_grown_too_long, .timeout = 120)
+Test(snapshot, does_not_stay_when_the_log_has_grown_too_long, .timeout = 30)
 {
     struct metadata_snapshot id = begin_behind(
         "metadata.log.max.record.bytes.between.snapshots=3000\nmetadata.max.retention.bytes=50000\n");
@@ -239,7 +239,7 @@ static int16_t create_late(void)
 }
 
 /* A node died when it had taken a later leader's snapshot, and had not yet dropped its own log. */
-Test(snapshot, is_not_followed_by_records_of_an_earlier_epoch, .timeout = 120)
+Test(snapshot, is_not_followed_by_records_of_an_earlier_epoch, .timeout = 30)
 {
     char old[100], later[100];
     struct metadata_snapshot id = begin_behind(settings);
@@ -279,7 +279,7 @@ static void watch(int node)
 }
 
 /* Or it would go on without anything that it has confirmed, and with its vote. */
-Test(snapshot, that_is_damaged_counts_as_a_loss_though_the_log_behind_it_is_empty, .timeout = 120)
+Test(snapshot, that_is_damaged_counts_as_a_loss_though_the_log_behind_it_is_empty, .timeout = 30)
 {
     lab_begin_with(3, "metadata.log.max.record.bytes.between.snapshots=1\n");
     watch(3);
@@ -295,7 +295,7 @@ Test(snapshot, that_is_damaged_counts_as_a_loss_though_the_log_behind_it_is_empt
     lab_end();
 }
 
-Test(snapshot, that_ends_behind_any_other_batch_than_its_last_is_damaged, .timeout = 120)
+Test(snapshot, that_ends_behind_any_other_batch_than_its_last_is_damaged, .timeout = 30)
 {
     for (int batches = 0; batches < 3; batches++) {
         struct record_batch batch;
@@ -317,7 +317,7 @@ Test(snapshot, that_ends_behind_any_other_batch_than_its_last_is_damaged, .timeo
 }
 
 /* The leader would not look at it for a week. */
-Test(snapshot, that_has_rotted_is_made_anew_when_a_follower_cannot_use_it, .timeout = 120)
+Test(snapshot, that_has_rotted_is_made_anew_when_a_follower_cannot_use_it, .timeout = 30)
 {
     lab_begin_with(3, settings);
     describe();
@@ -335,7 +335,7 @@ Test(snapshot, that_has_rotted_is_made_anew_when_a_follower_cannot_use_it, .time
 }
 
 /* As in is_not_followed_by_records_of_an_earlier_epoch, but the old log ends just where the snapshot does. */
-Test(snapshot, tells_the_last_epoch_and_not_the_log_that_it_was_to_replace, .timeout = 120)
+Test(snapshot, tells_the_last_epoch_and_not_the_log_that_it_was_to_replace, .timeout = 30)
 {
     char later[SEGMENT_PATH_MAX];
     lab_begin_with(1, "metadata.log.max.record.bytes.between.snapshots=1\n");
