@@ -178,8 +178,9 @@ FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/
 FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/sim/disk.c tests/bench/lab.c \
 	broker/shell/tls_name.c broker/cli/kafka/json.c)
 
-# To note each comparison in its loops would take two thirds of the time of a target, and lead nowhere.
-build/fuzz/common/guess.o: CFLAGS += -fno-sanitize-coverage=trace-cmp
+# To note each comparison in their loops would take much of a target's time, and lead nowhere.
+$(patsubst %,build/fuzz/%.o,common/guess common/map common/timers common/arena common/buf common/mem \
+	tests/bench/lab tests/sim/disk): CFLAGS += -fno-sanitize-coverage=trace-cmp
 
 $(B)/fuzz: $(FUZZ_O) $(B)/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
@@ -206,7 +207,7 @@ CROWD_O := $(patsubst %.c,build/release/%.o,broker/cli/client.c broker/cli/args.
 build/release/crowd: build/release/tests/bench/crowd.o $(CROWD_O) build/release/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
 
-INSTRUCTIONS_O := $(patsubst %,build/release/tests/%.o,bench/instructions bench/lab sim/disk)
+INSTRUCTIONS_O := $(patsubst %,build/release/tests/%.o,bench/instructions bench/lab bench/lab_disks sim/disk)
 build/release/instructions: $(INSTRUCTIONS_O) build/release/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
 

@@ -29,8 +29,11 @@ static size_t distance(const char *a, const char *b)
 
 void guess_try(struct guess *guess, const char *name, const char *candidate)
 {
-    size_t away = distance(name, candidate), most = strlen(name) / 2 + 1;
+    size_t length = strlen(name), other = strlen(candidate), most = length / 2 + 1;
     size_t limit = guess->best ? guess->away : most < 6 ? most : 6;
+    if (length >= other + limit || other >= length + limit) /* A long name would be dear to compare. */
+        return;
+    size_t away = distance(name, candidate);
     if (away < limit)
         *guess = (struct guess){candidate, away};
 }

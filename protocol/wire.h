@@ -91,6 +91,9 @@ enum { WIRE_API_COUNT = 95 };
 
 /* By API key; `name` is NULL where there is none. */
 extern const struct wire_api wire_apis[WIRE_API_COUNT];
+/* Messages that travel inside of records or of others, in the order of their schemas. */
+extern const struct wire_message *const wire_data[];
+extern const size_t wire_data_count;
 
 /* Of one value in the C struct, or one item of an array. */
 size_t wire_value_size(const struct wire_field *field);

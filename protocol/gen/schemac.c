@@ -31,6 +31,7 @@ struct node {
 struct message {
     char name[96];
     int min, max, flexible;
+    bool is_data;
     struct node *root; /* Its children are the fields. */
 };
 
@@ -169,6 +170,7 @@ static void parse_line(char *line, struct node **above)
         snprintf(name, sizeof name, "%s_%s", api, text);
     }
     *above = add_message(name, rest);
+    messages[message_count - 1].is_data = strcmp(text, "data") == 0;
 }
 
 static void parse_file(const char *path)
@@ -403,6 +405,10 @@ int main(int argc, char **argv)
                 apis[i].key, apis[i].name, apis[i].name, apis[i].name);
     }
     fprintf(header, "};\n\n#endif\n");
-    fprintf(source, "};\n");
+    fprintf(source, "};\n\nconst struct wire_message *const wire_data[] = {\n");
+    for (size_t i = 0; i < message_count; i++)
+        if (messages[i].is_data)
+            fprintf(source, "    &%s_message,\n", messages[i].name);
+    fprintf(source, "};\nconst size_t wire_data_count = sizeof wire_data / sizeof wire_data[0];\n");
     return fclose(header) || fclose(source);
 }

@@ -32,6 +32,7 @@ struct place {              /* Where a node runs; the first one is the client's.
     struct config config;
     struct node *node;
     bool hangs;
+    int64_t started_ms;
     int64_t most_reads; /* In one turn. */
 };
 
@@ -230,25 +231,6 @@ static const struct env_ops env_ops = {.now_ms = now_ms,
                                        .log = log_line,
                                        .host_name = host_name};
 
-/* These two are weak: unit tests have their own, which break disks. */
-__attribute__((weak)) bool machine_sync_fails(struct machine *machine)
-{
-    (void)machine;
-    return false;
-}
-
-__attribute__((weak)) bool machine_disk_op(struct machine *machine)
-{
-    (void)machine;
-    return true;
-}
-
-__attribute__((weak)) uint64_t world_draw(struct world *world, uint64_t limit)
-{
-    (void)world;
-    return limit / 2;
-}
-
 /* ---- turns ---- */
 
 static bool run_jobs(struct place *place)
@@ -310,20 +292,36 @@ static bool turn(struct place *place)
     return any;
 }
 
-/* Everybody's turn. Time goes on when nobody has anything to do. */
-static void step(void)
+static int64_t next_ms(const struct place *place)
+{
+    if (place->hangs || (place->node && place->node->failed))
+        return INT64_MAX;
+    return place->node ? node_next_ms(place->node) : timers_next(&lab.timers);
+}
+
+/* Everybody's turn. Time goes on when nobody has anything to do: until one has, or to `until_ms`. */
+static void step_until(int64_t until_ms)
 {
     bool any = false;
     for (int i = 0; i <= lab.nodes; i++)
         any |= turn(&lab.places[i]);
-    if (!any)
-        lab.now_ms++;
+    if (any)
+        return;
+    for (int i = 0; i <= lab.nodes && until_ms > lab.now_ms + 1; i++)
+        if (next_ms(&lab.places[i]) < until_ms)
+            until_ms = next_ms(&lab.places[i]);
+    lab.now_ms = until_ms > lab.now_ms ? until_ms : lab.now_ms + 1;
+}
+
+static void step(void)
+{
+    step_until(lab.now_ms + 1);
 }
 
 void lab_wait_ms(int64_t ms)
 {
     for (int64_t until = lab.now_ms + ms; lab.now_ms < until;)
-        step();
+        step_until(until);
 }
 
 int64_t lab_now_ms(void)
@@ -348,9 +346,10 @@ void lab_stop(int node)
 {
     struct node *stopped = lab.places[node].node;
     node_stop(stopped);
-    while (stopped->state != NODE_STOPPED)
+    while (stopped->state != NODE_STOPPED && !stopped->failed)
         step();
-    node_save(stopped);
+    if (!stopped->failed)
+        node_save(stopped);
     lab_kill(node);
 }
 
@@ -454,7 +453,7 @@ bool lab_say(struct tube *tube, const void *data, size_t size, int64_t ms, struc
     if (tube->far)
         buf_put(&tube->far->in, data, size);
     for (int64_t until = lab.now_ms + ms; tube->far && !is_answered(tube) && lab.now_ms < until;)
-        step();
+        step_until(until);
     buf_put(answer, tube->in.data, tube->in.size);
     tube->in.size = 0;
     return tube->far;
@@ -476,6 +475,7 @@ static void start_node(int number)
 {
     struct place *place = &lab.places[number];
     struct buf text = {0}, why = {0};
+    place->started_ms = lab.now_ms;
     buf_printf(
         &text,
         "node.id=%d\nprocess.roles=broker,controller\nlog.dirs=/data\ncontroller.listener.names=CONTROLLER\n"
@@ -512,7 +512,7 @@ void lab_begin_with(int nodes, const char *settings)
 static bool is_started(const struct place *place)
 {
     return !place->node || place->node->failed || place->node->state == NODE_RUNNING ||
-           (lab.wild && lab.now_ms > START_MS);
+           (lab.wild && lab.now_ms > place->started_ms + START_MS);
 }
 
 void lab_start(int node)

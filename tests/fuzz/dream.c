@@ -41,7 +41,7 @@ static const char *const words[] = {
     "__admin_client",
 };
 
-static int64_t dream_number(struct dream *dream)
+int64_t dream_number(struct dream *dream)
 {
     static const int64_t edges[] = {-1,        -2,        INT16_MAX, INT32_MAX, INT64_MAX,
                                     INT32_MIN, INT64_MIN, 1000,      60000,     1 << 20};
@@ -54,7 +54,7 @@ static int64_t dream_number(struct dream *dream)
 }
 
 /* A length is followed by as many bytes; longer ones choose a known word. */
-static struct str dream_text(struct dream *dream, bool null_ok)
+struct str dream_text(struct dream *dream, bool null_ok)
 {
     uint8_t choice = cursor_u8(&dream->in);
     if (choice == 0 || dream->in.bad)
@@ -110,22 +110,27 @@ static struct bytes dream_records(struct dream *dream)
     return keep(dream, &out);
 }
 
+struct bytes dream_versioned(struct dream *dream, const struct wire_message *message, uint8_t choice)
+{
+    int16_t version =
+        (int16_t)(message->min_version + choice % (message->max_version - message->min_version + 1));
+    struct buf out = {0};
+    buf_put_u16(&out, (uint16_t)version);
+    wire_encode(message, version, dream_message(dream, message, version), &out, NULL);
+    return keep(dream, &out);
+}
+
 /* What classic consumers tell each other through the coordinator; or any bytes. */
 static struct bytes dream_bytes(struct dream *dream, bool null_ok)
 {
     static const struct wire_message *const inner[] = {&consumer_protocol_subscription_message,
                                                        &consumer_protocol_assignment_message};
     uint8_t choice = cursor_u8(&dream->in);
-    struct buf out = {0};
     if (choice < 128) {
         struct str text = dream_text(dream, null_ok);
         return (struct bytes){(const uint8_t *)text.data, text.size};
     }
-    const struct wire_message *message = inner[choice & 1];
-    int16_t version = (int16_t)((choice >> 1) % (message->max_version + 1));
-    buf_put_u16(&out, (uint16_t)version);
-    wire_encode(message, version, dream_message(dream, message, version), &out, NULL);
-    return keep(dream, &out);
+    return dream_versioned(dream, inner[choice & 1], choice >> 1);
 }
 
 static void fill(struct dream *dream, const struct wire_struct *schema, int16_t version, void *out);

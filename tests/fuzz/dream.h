@@ -25,6 +25,10 @@ struct dream {
 
 /* Lives until dream_free(). */
 const void *dream_message(struct dream *dream, const struct wire_message *message, int16_t version);
+/* The same as bytes, after the version that `choice` picks. */
+struct bytes dream_versioned(struct dream *dream, const struct wire_message *message, uint8_t choice);
+int64_t dream_number(struct dream *dream);
+struct str dream_text(struct dream *dream, bool null_ok);
 /* Remembers what is said in it. */
 void dream_hear(struct dream *dream, const struct wire_message *message, int16_t version, const void *body);
 void dream_free(struct dream *dream);

@@ -9,34 +9,14 @@
 
 enum { UNPACKED_MAX = 1 << 20 };
 
-/* Messages that travel inside of records or of others. */
-static const struct wire_message *const inner[] = {
-    &consumer_protocol_subscription_message,
-    &consumer_protocol_assignment_message,
-    &leader_change_message_message,
-    &snapshot_header_record_message,
-    &snapshot_footer_record_message,
-    &kraft_version_record_message,
-    &voters_record_message,
-    &offset_commit_key_message,
-    &offset_commit_value_message,
-    &group_metadata_key_message,
-    &group_metadata_value_message,
-    &consumer_group_member_metadata_value_message,
-    &consumer_group_target_assignment_member_value_message,
-    &consumer_group_current_member_assignment_value_message,
-    &transaction_log_key_message,
-    &transaction_log_value_message,
-};
-
 /* All versions of all messages, numbered. NULL: there are not so many. */
 static const struct wire_message *pick(uint16_t number, int16_t *version)
 {
-    size_t count = (size_t)WIRE_API_COUNT * 2 + countof(inner);
+    size_t count = (size_t)WIRE_API_COUNT * 2 + wire_data_count;
     for (size_t i = 0; i < count; i++) {
         const struct wire_api *api = &wire_apis[i / 2 < WIRE_API_COUNT ? i / 2 : 0];
         const struct wire_message *message = i >= (size_t)WIRE_API_COUNT * 2
-                                                 ? inner[i - (size_t)WIRE_API_COUNT * 2]
+                                                 ? wire_data[i - (size_t)WIRE_API_COUNT * 2]
                                              : !api->name ? NULL
                                              : i % 2      ? api->response
                                                           : api->request;

@@ -1,7 +1,8 @@
 /*
  * replay.c - runs every target on the inputs that are kept for it: replay FOLDER
  *
- * Each input is taken as it is and with a few hundred small damages, which are the same every time.
+ * Each input is taken as it is and with a few hundred small damages, which are the same every time. The
+ * inputs are shared out among a process for each core.
  */
 #include "common/prng.h"
 #include "tests/fuzz/fuzz.h"
@@ -9,6 +10,8 @@
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 enum { INPUT_MAX = 64 * 1024, DAMAGES = 200 };
 
@@ -53,23 +56,42 @@ static bool replay(const struct fuzz_target *target, const char *path)
     return true;
 }
 
+/* One in `shares` of a target's inputs. false: it has none at all. */
+static bool replay_share(const char *root, const struct fuzz_target *target, long share, long shares)
+{
+    char folder[512], path[1024];
+    snprintf(folder, sizeof folder, "%s/%s", root, target->name);
+    DIR *dir = opendir(folder);
+    long inputs = 0;
+    bool good = dir != NULL;
+    for (struct dirent *entry; good && (entry = readdir(dir));) {
+        snprintf(path, sizeof path, "%s/%s", folder, entry->d_name);
+        if (entry->d_name[0] != '.' && inputs++ % shares == share)
+            good = replay(target, path);
+    }
+    if (dir)
+        closedir(dir);
+    return good && inputs > 0;
+}
+
+static bool replay_all(const char *root, const struct fuzz_target *target)
+{
+    long shares = sysconf(_SC_NPROCESSORS_ONLN), good = 0;
+    for (long share = 0; share < shares; share++)
+        if (fork() == 0)
+            exit(!replay_share(root, target, share, shares));
+    for (int status; wait(&status) > 0;)
+        good += status == 0;
+    if (good < shares)
+        fprintf(stderr, "FAILED: %s\n", target->name);
+    return good == shares;
+}
+
 int main(int argc, char **argv)
 {
-    int good = 0, bad = 0;
-    for (size_t i = 0; argc == 2 && i < fuzz_target_count; i++) {
-        char folder[512], path[1024];
-        snprintf(folder, sizeof folder, "%s/%s", argv[1], fuzz_targets[i].name);
-        DIR *dir = opendir(folder);
-        int inputs = 0;
-        for (struct dirent *entry; dir && (entry = readdir(dir));) {
-            snprintf(path, sizeof path, "%s/%s", folder, entry->d_name);
-            inputs += entry->d_name[0] != '.' && replay(&fuzz_targets[i], path);
-        }
-        if (dir)
-            closedir(dir);
-        good += inputs > 0;
-        bad += inputs == 0;
-    }
-    printf("%d passed, %d failed\n", good, bad);
-    return bad > 0 || good == 0;
+    size_t good = 0;
+    for (size_t i = 0; argc == 2 && i < fuzz_target_count; i++)
+        good += replay_all(argv[1], &fuzz_targets[i]);
+    printf("%zu passed, %zu failed\n", good, fuzz_target_count - good);
+    return good < fuzz_target_count;
 }

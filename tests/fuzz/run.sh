@@ -27,6 +27,8 @@ note_spent() (
     echo $sum
 ) 9<tests/fuzz/spent
 
+# To note who allocated each block is a tenth of the time. The input that breaks a target tells it later.
+export ASAN_OPTIONS=malloc_context_size=2
 TIMEFORMAT='%0U + %0S'
 limits=(-timeout=10 -rss_limit_mb=1024 -malloc_limit_mb=200)
 failures=0
