@@ -2,7 +2,8 @@
 
 A producer sends a record every ten milliseconds, come what may, and waits for all replicas. Meanwhile the leader of
 its partition is attacked in one way after the other. Times count from when a record was due. FAILED stands behind
-a row when the node took more memory than the attack may cost, or the good client saw an error.
+a row when the node took more memory than the attack may cost, or the good client saw an error, or waited
+longer than 100 ms for one record in a hundred.
 """
 import functools
 import multiprocessing
@@ -245,7 +246,15 @@ def ask_middling_things(address):
             connection.sendall(TOPIC_SETTINGS * 10)
 
 
-ATTACKS = [(announce, 64), (idle, 128), (slow_loris, 16), (knock, 16), (babble, 16), (ask_dear_things, 160),
+def never_read(address):
+    """100 clients ask for all settings and never read"""
+    held = [connect(address) for _ in range(100)]
+    for connection in held:
+        connection.sendall(ALL_SETTINGS * 1000)
+    signal.pause()
+
+
+ATTACKS = [(announce, 64), (idle, 64), (never_read, 160), (slow_loris, 16), (knock, 16), (babble, 16), (ask_dear_things, 160),
            (ask_middling_things, 16)]
 
 
@@ -283,7 +292,7 @@ def play(name, limit_mb, attack, node, pipe):
     during, errors = ask()
     attacker.kill()
     attacker.join()
-    good = most <= limit_mb and not errors + old and during
+    good = most <= limit_mb and not errors + old and during and sorted(during)[len(during) * 99 // 100] <= 0.1
     print("%-52s%7d%7.1f%7d  %s  %s%7d%s" % (name, came.value, most, most_files, percentiles(before), percentiles(during), len(errors + old),
                                            "" if good else "  FAILED %s" % (errors + old)[:1]), flush=True)
     return good

@@ -129,9 +129,9 @@ def pause(cluster, load):
     return nothing
 
 
-def hang(node):
+def hang(node, seconds=LONG_S):
     node.signal(signal.SIGSTOP)
-    time.sleep(LONG_S)
+    time.sleep(seconds)
     return lambda: node.signal(signal.SIGCONT)
 
 
@@ -146,6 +146,12 @@ def long_pause(cluster, load):
 def hang_controller(cluster, load):
     """the node that leads the quorum hangs; the others miss it after controller.quorum.fetch.timeout.ms, 2 s"""
     return hang(cluster.controller())
+
+
+@fault("woken up")
+def coma(cluster, load):
+    """a node hangs for 15 s, longer than its session lasts"""
+    return hang(some_node(cluster), 15)
 
 
 @fault("node started again", aim_ms=1000, load=loads.Group)
@@ -190,6 +196,31 @@ def cut_in(cluster, load):
     some_node(cluster).deafen()
     time.sleep(LONG_S)
     return cluster.mend_links
+
+
+@fault("links mended", cluster_class=net.FarCluster)
+def ring(cluster, load):
+    """two nodes do not reach each other, and both reach the third"""
+    cluster.part(*random.sample(list(cluster.nodes.values()), 2))
+    time.sleep(LONG_S)
+    return cluster.mend_links
+
+
+@fault("links mended", cluster_class=net.FarCluster)
+def loss(cluster, load):
+    """of the packets between nodes 1, 10 or 30 in a hundred get lost"""
+    cluster.lose(random.choice([0.01, 0.1, 0.3]))
+    time.sleep(LONG_S)
+    return cluster.mend_links
+
+
+@fault("line wide again", cluster_class=net.FarCluster)
+def narrow(cluster, load):
+    """the line from the others to a node has 1 Mbit a second"""
+    node = some_node(cluster)
+    node.narrow("1mbit")
+    time.sleep(LONG_S)
+    return node.narrow
 
 
 @fault("links fast again", cluster_class=net.SlowCluster)
@@ -265,4 +296,24 @@ def tear(cluster, load):
     node.kill()
     for path in glob.glob("%s/%s-*/*.log" % (node.disks[0], load.topic)):
         damage(path)
+    return node.start
+
+
+def flip_bits(node, *patterns):
+    """One in each file of these names."""
+    for path in (path for pattern in patterns for path in glob.glob(os.path.join(node.disks[0], pattern))):
+        with open(path, "r+b") as file:
+            data = bytearray(file.read())
+            if data:
+                data[random.randrange(len(data))] ^= 1 << random.randrange(8)
+                file.seek(0)
+                file.write(data)
+
+
+@fault("node started again", log_scrub_interval_ms=500)
+def rot(cluster, load):
+    """a node is stopped, and a bit flips in each file beside its logs, and in each checkpoint"""
+    node = some_node(cluster)
+    assert node.stop() == 0
+    flip_bits(node, "*-checkpoint", *("*/" + name for name in ("*index", "*.snapshot", "*-checkpoint")))
     return node.start

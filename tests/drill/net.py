@@ -30,7 +30,7 @@ def enter_room():
         with open("/proc/sys/net/ipv4/ip_forward", "w") as file:
             file.write("1")
         return None
-    for tool in ("ip", "iptables", "nsenter"):
+    for tool in ("ip", "tc", "iptables", "nsenter"):
         if not shutil.which(tool):
             return "there is no command `%s`" % tool
     for how in (["unshare", "-n"], ["unshare", "-rn"]):  # Who is not root may be it in a namespace.
@@ -46,7 +46,7 @@ class FarNode(Node):
         super().__init__(cluster, node_id)
         self.net = "10.77.%d" % next(_numbers)
         self.host = self.net + ".2"
-        card = "node" + self.net.rpartition(".")[2]
+        card = self.card = "node" + self.net.rpartition(".")[2]
         self.room = subprocess.Popen(["unshare", "-n", "sh", "-c", "echo; exec cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.room.stdout.readline()
         run("ip link add %s type veth peer name eth0 netns %d", card, self.room.pid)
@@ -63,6 +63,16 @@ class FarNode(Node):
         """Nothing that it says reaches the others."""
         run("iptables -A FORWARD -s %s -j DROP", self.host)
 
+    def narrow(self, rate=None):
+        """What the others say to it has a line of that rate; None: of any."""
+        if rate:
+            run("tc qdisc add dev %s root handle 1: htb", self.card)
+            run("tc class add dev %s parent 1: classid 1:1 htb rate %s", self.card, rate)
+            for other in self.cluster.nodes.values():
+                run("tc filter add dev %s parent 1: protocol ip u32 match ip src %s flowid 1:1", self.card, other.host)
+        else:
+            run("tc qdisc del dev %s root", self.card)
+
     def deafen(self):
         """Nothing that the others say reaches it."""
         run("iptables -A FORWARD -d %s -j DROP", self.host)
@@ -70,6 +80,14 @@ class FarNode(Node):
 
 class FarCluster(Cluster):
     node_class = FarNode
+
+    def part(self, one, other):
+        """These two do not reach each other."""
+        run("iptables -A FORWARD -s %s -d %s -j DROP", one.host, other.host)
+        run("iptables -A FORWARD -s %s -d %s -j DROP", other.host, one.host)
+
+    def lose(self, part):
+        run("iptables -A FORWARD -m statistic --mode random --probability %s -j DROP", part)
 
     def mend_links(self):
         run("iptables -F FORWARD")
