@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-uint32_t crc32c(uint32_t crc, const void *data, size_t size); /* Start with 0. */
+uint32_t crc32c(uint32_t crc, const void *data, size_t size);       /* Start with 0. */
+uint32_t crc32_legacy(uint32_t crc, const void *data, size_t size); /* That of messages before Kafka 0.11. */
 
 #endif

@@ -28,6 +28,16 @@
              ((vec)->count - (size_t)(i)-1) * sizeof *(vec)->items), \
      (vec)->count--)
 
+/* Of a queue whose items before `*first` are done with: they go once they are half of it. */
+#define vec_shed(vec, first)                                                                     \
+    do {                                                                                         \
+        if (*(first) > 0 && *(first) >= (vec)->count / 2) {                                      \
+            (vec)->count -= *(first);                                                            \
+            memmove((vec)->items, (vec)->items + *(first), (vec)->count * sizeof *(vec)->items); \
+            *(first) = 0;                                                                        \
+        }                                                                                        \
+    } while (0)
+
 #define vec_free(vec) (mem_free((vec)->items), (vec)->items = NULL, (vec)->count = 0, (vec)->cap = 0)
 
 #define vec_last(vec) ((vec)->items[(vec)->count - 1])

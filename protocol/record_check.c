@@ -100,13 +100,25 @@ static inline void skip(struct walker *w, int64_t size, int64_t *left)
     *left -= size;
 }
 
+static void refuse_batch(struct record_report *report, int16_t error, const char *reason)
+{
+    report->error = error;
+    report->reason = reason;
+    report->bad = (struct bad_records){0};
+}
+
 static void refuse(struct record_report *report, int16_t error, int32_t record, const char *reason)
 {
-    if (report->error)
+    struct bad_records *bad = &report->bad;
+    if (!report->error) {
+        refuse_batch(report, error, reason);
+        bad->first = record;
+    }
+    int32_t place = record - bad->first;
+    if (reason != report->reason || place / 8 >= (int32_t)sizeof bad->marks)
         return;
-    report->error = error;
-    report->record = record;
-    report->reason = reason;
+    bad->marks[place / 8] |= (uint8_t)(1 << place % 8);
+    bad->count++;
 }
 
 static void check_record(struct walker *w, const struct record_batch *batch, int32_t number,
@@ -154,7 +166,7 @@ static void check_record(struct walker *w, const struct record_batch *batch, int
 void records_check(const struct record_batch *batch, const struct record_rules *rules, size_t limit,
                    struct record_report *report)
 {
-    *report = (struct record_report){.max_timestamp = -1, .record = -1};
+    *report = (struct record_report){.max_timestamp = -1};
     const uint8_t *records = batch->data + BATCH_HEADER;
     size_t size = (size_t)batch->size - BATCH_HEADER;
     struct walker w;
@@ -166,7 +178,7 @@ void records_check(const struct record_batch *batch, const struct record_rules *
     if (batch_codec(batch) == CODEC_NONE) {
         w.end = records + size;
     } else if (!(w.unpacker = unpacker_open(batch_codec(batch), records, size, rules->spare))) {
-        refuse(report, KE_UNSUPPORTED_COMPRESSION_TYPE, -1, "unknown compression");
+        refuse_batch(report, KE_UNSUPPORTED_COMPRESSION_TYPE, "unknown compression");
         return;
     }
     for (int32_t i = 0; i < batch->count && !w.broken; i++)
@@ -174,8 +186,7 @@ void records_check(const struct record_batch *batch, const struct record_rules *
     if (!w.broken && (w.at != w.end || refill(&w)))
         w.broken = "there are more records than the batch says";
     if (w.broken) {
-        report->error = 0;
-        refuse(report, KE_INVALID_RECORD, -1, w.broken);
+        refuse_batch(report, KE_INVALID_RECORD, w.broken);
         report->too_many = w.broken == TOO_MUCH;
     }
     report->unpacked = w.passed;

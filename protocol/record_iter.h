@@ -41,10 +41,17 @@ struct record_rules {
     struct codec_spare *spare;            /* Of the thread that checks; may be NULL. */
 };
 
+/* Those that are refused for the same reason, as far as they are near the first one (KIP-467). */
+struct bad_records {
+    int32_t count; /* 0: it is the batch itself. */
+    int32_t first;
+    uint8_t marks[32]; /* A bit for each record from the first one on. */
+};
+
 struct record_report {
     int64_t max_timestamp; /* The true one. */
     int16_t error;         /* Kafka's code; 0: all is well. */
-    int32_t record;        /* Number of the first bad record, -1: the batch itself. */
+    struct bad_records bad;
     const char *reason;
     size_t unpacked; /* Bytes of compressed records, as far as they were looked at. */
     bool too_many;   /* ...which was not to their end, since there are more than `limit`. */

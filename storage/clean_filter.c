@@ -177,8 +177,9 @@ static void put_empty(const struct record_batch *batch, struct buf *out)
                   out);
 }
 
-/* Times stand as differences from the batch's base timestamp, whose place a delete horizon takes. */
-static void put_kept(struct clean_filter *filter, const struct record_batch *batch, bool set_horizon,
+/* Times stand as differences from the batch's base timestamp, whose place a delete horizon takes. That can
+ * make the records longer. false: too long to be unpacked again, and nothing was put. */
+static bool put_kept(struct clean_filter *filter, const struct record_batch *batch, bool set_horizon,
                      struct buf *out)
 {
     struct batch_change change = {.attributes = batch->attributes,
@@ -206,11 +207,14 @@ static void put_kept(struct clean_filter *filter, const struct record_batch *bat
         if (record->timestamp > latest)
             latest = record->timestamp;
     }
+    if (set_horizon && filter->records.size >= BATCH_UNPACKED_MAX)
+        return false;
     if (!(batch->attributes & BATCH_APPEND_TIME))
         change.max_timestamp = latest;
     change.records = filter->records.data;
     change.size = filter->records.size;
     batch_rewrite(batch, &change, out);
+    return true;
 }
 
 static enum err copy_records(struct clean_filter *filter, const struct record_batch *batch, bool set_horizon,
@@ -233,8 +237,8 @@ static enum err copy_records(struct clean_filter *filter, const struct record_ba
     set_horizon &= !(batch->attributes & BATCH_DELETE_HORIZON) && !filter->wall_doubted;
     if (!err && filter->kept.count == (size_t)batch->count && !set_horizon)
         buf_put(out, batch->data, (size_t)batch->size);
-    else if (!err && filter->kept.count)
-        put_kept(filter, batch, set_horizon, out);
+    else if (!err && filter->kept.count && !put_kept(filter, batch, set_horizon, out))
+        put_kept(filter, batch, false, out);
     record_iter_free(&iter);
     return err;
 }

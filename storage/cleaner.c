@@ -104,6 +104,7 @@ static bool open_source(struct cleaner *cleaner, struct plog *log, int64_t limit
         return false;
     cleaner->source = file_ref(file);
     cleaner->source_pos = 0;
+    cleaner->source_next = segment->base;
     cleaner->source_size = segment->size;
     cleaner->next = log->segments.items[number + 1]->base;
     return true;
@@ -297,8 +298,12 @@ static enum err read_source(struct cleaner *cleaner)
     scan_init(&scan, cleaner->source, start, cleaner->source_size, true);
     while (!err && scan.pos < scan.end && scan.pos - start < WORK_BYTES) {
         err = scan_next(&scan, &batch);
+        /* No checksum covers an offset. By a wrong one, transactions would be mistaken for one another. */
+        if (!err && (batch.base_offset < cleaner->source_next || batch_next_offset(&batch) > cleaner->next))
+            err = ERR_CORRUPT;
         if (err)
             break;
+        cleaner->source_next = batch_next_offset(&batch);
         bool last = scan.pos == scan.end && cleaner->next == cleaner->group_end;
         err = cleaner->phase == CLEAN_NOTE ? clean_filter_note(&cleaner->filter, &batch, cleaner->need.from)
                                            : copy_batch(cleaner, &batch, last);

@@ -46,6 +46,7 @@ struct cleaner {
     bool full;     /* The map is. */
     struct file *source;
     int64_t source_pos, source_size;
+    int64_t source_next;      /* Offset behind the last batch that was read of it. */
     int64_t group, group_end; /* The segments that become one: from, and up to. */
     struct segment *target;
     struct file *files[SEGMENT_FILES]; /* Of `target`. */

@@ -86,7 +86,12 @@ static enum err read_meta(struct log_dir *dir, int32_t node_id, struct uuid new_
         buf_printf(why, "%s belongs to node %d, and this is node %d (node.id)", path, dir->node_id, node_id);
         err = ERR_INVALID;
     }
-    if (!err && !has_id) /* Written by a Kafka that had no directory ids. */
+    if (!err && id &&
+        !has_id) { /* Under a new one it would be another voter, and its replicas would be lost. */
+        buf_printf(why, "%s is damaged: its directory.id is no id", path);
+        err = ERR_INVALID;
+    }
+    if (!err && !id) /* Written by a Kafka that had no directory ids. */
         err = log_dir_save(dir);
     mem_free(node);
     mem_free(id);
@@ -179,6 +184,12 @@ static enum err check_writable(const struct log_dir *dir)
 enum err log_dir_open(struct disk *disk, const struct logger *logger, const char *path, int32_t node_id,
                       struct uuid new_id, struct log_dir **out, struct buf *why)
 {
+    enum { INSIDE_MAX = 400 }; /* Names of a partition and of a file in it. */
+    if (strlen(path) > SEGMENT_PATH_MAX - INSIDE_MAX) {
+        buf_printf(why, "%.40s...: a directory's name may have %d bytes at most", path,
+                   SEGMENT_PATH_MAX - INSIDE_MAX);
+        return ERR_INVALID;
+    }
     struct log_dir *dir = mem_zalloc(sizeof *dir);
     dir->disk = disk;
     dir->logger = logger;

@@ -268,4 +268,10 @@ void plog_note_aborted(struct plog *log, struct segment *segment, const struct e
 /* Forgets those whose markers stand at or above `end`. */
 NODISCARD enum err plog_cut_aborted(struct plog *log, struct segment *segment, int64_t end);
 
+/* Of a step after which files and memory no longer agree: another try would not make that good. */
+static inline enum err plog_halfway(enum err err)
+{
+    return err ? ERR_IO : OK;
+}
+
 #endif

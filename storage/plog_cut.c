@@ -85,7 +85,9 @@ enum err plog_restart(struct plog *log, int64_t offset)
     epochs_free(&log->epochs);
     plog_save_epochs(log);
     enum err begun = segment_begin(segment);
-    return err ? err : err_may_pass(begun) ? OK : begun; /* The first record can make its file as well. */
+    return err                   ? plog_halfway(err)
+           : err_may_pass(begun) ? OK
+                                 : begun; /* The first record can make its file as well. */
 }
 
 /*
@@ -168,9 +170,9 @@ enum err plog_cut_end(struct plog *log, int64_t offset)
     if (!err)
         err = segment_file(segment, false, &file);
     if (!err)
-        err = plog_drop_from(log, number + 1);
+        err = plog_halfway(plog_drop_from(log, number + 1));
     if (!err)
-        err = file->ops->truncate(file, pos);
+        err = plog_halfway(file->ops->truncate(file, pos));
     if (err) {
         producers_clear(&producers);
         return err;
@@ -186,6 +188,26 @@ enum err plog_cut_end(struct plog *log, int64_t offset)
     return err;
 }
 
+/* A rotten batch is known by the end of the good one before it, which may be far in front of the start. */
+static void forget_deleted_rot(struct plog *log)
+{
+    struct segment *first = log->segments.items[0];
+    int64_t start_pos = 0;
+    int32_t size;
+    size_t kept = 0;
+    if (log->start_offset == log->end_offset)
+        start_pos = INT64_MAX;
+    else if (log->start_offset > first->base && plog_locate(log, first, log->start_offset, &start_pos, &size))
+        start_pos = 0;
+    for (size_t i = 0; i < log->rotten.count; i++) {
+        const struct rot rot = log->rotten.items[i];
+        if (rot.base > first->base ||
+            (rot.base == first->base && (rot.pos >= start_pos || rot.offset >= log->start_offset)))
+            log->rotten.items[kept++] = rot;
+    }
+    log->rotten.count = kept;
+}
+
 void plog_cut_start(struct plog *log, int64_t offset)
 {
     verify(offset <= log->end_offset);
@@ -197,7 +219,8 @@ void plog_cut_start(struct plog *log, int64_t offset)
         vec_remove(&log->segments, 0);
         plog_discard(log, segment);
     }
-    plog_forget_rot(log, 0, log->start_offset);
+    if (log->rotten.count)
+        forget_deleted_rot(log);
     if (log->segments.count != before)
         plog_keep_snapshots(log, log->segments.items[0]->base, log->end_offset);
     if (epochs_cut_start(&log->epochs, log->start_offset))

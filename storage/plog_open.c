@@ -41,6 +41,21 @@ static void sort_name(void *context, const char *name)
         listing->err = plog_set_aside(log, path);
 }
 
+/* They would pass for damage, and be cut away. Formats only rose, so a log that has any begins with them. */
+static enum err refuse_legacy(const struct plog *log, const struct segment *segment)
+{
+    struct batch_scan scan;
+    scan_init(&scan, segment->file, 0, segment->size, false);
+    bool legacy = scan_is_legacy(&scan);
+    scan_free(&scan);
+    if (legacy)
+        log_event(log->logger, LOG_ERROR, "storage",
+                  "a log has messages of format v0 or v1, as before Kafka 0.11; it is left as it is, and "
+                  "offline. Let Kafka delete them, or copy its records to a new topic",
+                  "file=%s", segment->path);
+    return legacy ? ERR_UNSUPPORTED : OK;
+}
+
 /* *bare: the base of the first one with records and without an index; INT64_MAX: there is none. */
 static enum err add_segments(struct plog *log, int64_t start, int64_t *bare)
 {
@@ -57,6 +72,8 @@ static enum err add_segments(struct plog *log, int64_t start, int64_t *bare)
         err = segment_file(segment, false, &file);
         if (!err)
             segment->size = file->ops->size(file);
+        if (!err && i == 0)
+            err = refuse_legacy(log, segment);
         while (at < listing.indexed.count && listing.indexed.items[at] < segment->base)
             at++;
         bool indexed = at < listing.indexed.count && listing.indexed.items[at] == segment->base;
@@ -101,8 +118,9 @@ static enum err load_epochs(struct plog *log)
     int64_t version, count, epoch, offset;
     good = good && take_number(&at, '\n', &version) && version == 0 && take_number(&at, '\n', &count);
     for (int64_t i = 0; good && i < count; i++)
-        good = take_number(&at, ' ', &epoch) && take_number(&at, '\n', &offset) && epoch <= INT32_MAX &&
-               epochs_note(&log->epochs, (int32_t)epoch, offset) && log->epochs.list.count == (size_t)i + 1;
+        good = take_number(&at, ' ', &epoch) && take_number(&at, '\n', &offset) && epoch >= 0 &&
+               epoch <= INT32_MAX && offset >= 0 && epochs_note(&log->epochs, (int32_t)epoch, offset) &&
+               log->epochs.list.count == (size_t)i + 1;
     buf_free(&text);
     if (!good)
         epochs_free(&log->epochs);

@@ -54,7 +54,7 @@ enum err plog_swap(struct plog *log, size_t first, size_t count, struct segment 
         if (err)
             segment_free(log->segments.items[i]);
         else
-            err = plog_discard(log, log->segments.items[i]);
+            err = plog_halfway(plog_discard(log, log->segments.items[i]));
     }
     if (!err)
         err = rename_files(log, next, ".swap", "");

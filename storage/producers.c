@@ -26,6 +26,8 @@ int16_t producers_check(const struct producers *producers, const struct record_b
         return KE_NONE; /* Whatever it wrote is long gone: any sequence may begin. */
     if (batch->producer_epoch < producer->epoch)
         return KE_INVALID_PRODUCER_EPOCH;
+    if (producer->txn_first_offset >= 0 && !(batch->attributes & BATCH_TRANSACTIONAL))
+        return KE_INVALID_TXN_STATE; /* Under a later epoch it would keep the marker out. */
     if (batch->producer_epoch > producer->epoch)
         return batch->base_sequence == 0 ? KE_NONE : KE_OUT_OF_ORDER_SEQUENCE_NUMBER;
 

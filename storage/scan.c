@@ -1,6 +1,9 @@
 /* scan.c - stepping through the batches of a file; see segment.h. */
 #include "storage/segment.h"
 
+#include "common/crc32c.h"
+#include "common/cursor.h"
+
 enum { SCAN_WINDOW = 64 * 1024 };
 
 void scan_init(struct batch_scan *scan, struct file *file, int64_t pos, int64_t end, bool whole)
@@ -57,6 +60,29 @@ enum err scan_next(struct batch_scan *scan, struct record_batch *batch)
     }
     scan->pos += batch->size;
     return OK;
+}
+
+bool scan_is_legacy(struct batch_scan *scan)
+{
+    enum { CRC_AT = BATCH_PREFIX, MAGIC_AT = CRC_AT + 4, LEAST = MAGIC_AT + 10 };
+    uint8_t head[LEAST];
+    size_t have;
+    int64_t start = scan->pos;
+    if (scan->end - start < LEAST || scan->file->ops->read(scan->file, start, head, LEAST, &have) ||
+        have < LEAST)
+        return false;
+    int64_t end = start + BATCH_PREFIX + get_be32(head + 8);
+    uint32_t crc = 0;
+    if (head[MAGIC_AT] > 1 || end < start + LEAST || end > scan->end)
+        return false;
+    for (scan->pos += MAGIC_AT; scan->pos < end && !fill(scan, 1, &have) && have;
+         scan->pos += (int64_t)have) {
+        have = (int64_t)have < end - scan->pos ? have : (size_t)(end - scan->pos);
+        crc = crc32_legacy(crc, scan->window.data + (scan->pos - scan->window_pos), have);
+    }
+    bool whole = scan->pos == end;
+    scan->pos = start;
+    return whole && crc == get_be32(head + CRC_AT);
 }
 
 void scan_free(struct batch_scan *scan)

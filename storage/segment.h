@@ -133,6 +133,8 @@ void scan_init(struct batch_scan *scan, struct file *file, int64_t pos, int64_t 
  * ERR_RANGE: the end, or a batch that is cut short by it. ERR_CORRUPT: damage at scan->pos.
  */
 NODISCARD enum err scan_next(struct batch_scan *scan, struct record_batch *batch);
+/* Does a whole message of format 0 or 1 stand at scan->pos, and not just damage that looks like one? */
+bool scan_is_legacy(struct batch_scan *scan);
 void scan_free(struct batch_scan *scan);
 
 /* Where a batch begins that stands two or more in front of the one at `pos`; or 0. */

@@ -66,8 +66,10 @@ static void on_surveyed(struct survey_wait *wait)
 {
     struct group_question *question = (struct group_question *)(void *)wait;
     struct buf body = {0};
-    status_print_groups(question->survey, &body);
-    http_reply(question->conn, 200, JSON, &body);
+    if (!http_puts_off(question->conn)) {
+        status_print_groups(question->survey, &body);
+        http_reply(question->conn, 200, JSON, &body);
+    }
     mem_free(question);
 }
 
@@ -81,8 +83,14 @@ static void on_asker_gone(struct http_conn *conn)
 static void on_groups(struct http_conn *conn, const struct http_request *request)
 {
     struct admin *admin = conn->http->owner;
-    struct group_question *question = mem_zalloc(sizeof *question);
     (void)request;
+    if (admin->node->listeners.inter_broker < 0) {
+        struct buf body = {0};
+        buf_printf(&body, "This node is only a controller: ask a broker about groups.\n");
+        http_reply(conn, 404, TEXT, &body);
+        return;
+    }
+    struct group_question *question = mem_zalloc(sizeof *question);
     *question = (struct group_question){{.done = on_surveyed}, conn, &admin->all_groups};
     conn->work = question;
     conn->on_gone = on_asker_gone;
@@ -110,7 +118,9 @@ static void on_request(struct http_conn *conn, const struct http_request *reques
 {
     for (size_t i = 0; i < countof(routes); i++)
         if (str_is(request->path, routes[i].path)) {
-            routes[i].answer(conn, request);
+            /* A probe must not fail because somebody else does not read. */
+            if (routes[i].answer == on_alive || routes[i].answer == on_ready || !http_puts_off(conn))
+                routes[i].answer(conn, request);
             return;
         }
     struct buf body = {0};
@@ -126,6 +136,7 @@ struct admin *admin_new(struct node *node)
     struct admin *admin = mem_zalloc(sizeof *admin);
     admin->node = node;
     admin->idle = -1;
+    list_init(&admin->reporting);
     survey_init(&admin->own_groups, node, false);
     survey_init(&admin->all_groups, node, true);
     http_init(&admin->http, node->env, &node->timers);

@@ -30,7 +30,8 @@ struct admin {
     int64_t seen_ns;          /* ...which was then. */
     double idle; /* Part of the time before that in which the node had nothing to do; -1: not known. */
     uint64_t reports;
-    struct buf summary;     /* Of brokers and topics, for status.c... */
+    struct list reporting; /* Answers to Prometheus: the first one is being made, the others wait for that. */
+    struct buf summary;    /* Of brokers and topics, for status.c... */
     int64_t summary_offset; /* ...as of so much metadata. */
 };
 

@@ -8,6 +8,9 @@
 
 #include "common/buf.h"
 
+/* Of what clients have a say in, their groups and their own metrics: so many bytes each. */
+enum { EXPOSITION_MAX = 32 * 1024 * 1024 };
+
 /* `type`: "gauge", "counter", "summary" or "untyped". Neither text may need escaping. */
 void metric_begin(struct buf *out, const char *name, const char *type, const char *help);
 /* `labels` as label_put() made them, or empty. */

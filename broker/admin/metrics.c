@@ -2,7 +2,8 @@
  * metrics.c - an answer to Prometheus; see admin.h.
  *
  * A broker can have fifty thousand partitions, and clients wait while it writes about them. So it does so in
- * small pieces, a turn of the node for each. Every metric has a buffer of its own meanwhile.
+ * small pieces, a turn of the node for each. Every metric has a buffer of its own meanwhile. One answer is
+ * made at a time, for they can be large.
  */
 #include "broker/admin/admin.h"
 #include "broker/admin/exposition.h"
@@ -127,6 +128,7 @@ struct told {
 };
 
 struct report {
+    struct list link; /* First. In admin->reporting. */
     struct admin *admin;
     struct http_conn *conn;
     struct timer timer;
@@ -142,7 +144,13 @@ struct report {
 
 static void report_free(struct report *report)
 {
-    timer_cancel(&report->admin->node->timers, &report->timer);
+    struct admin *admin = report->admin;
+    bool was_first = admin->reporting.next == &report->link;
+    list_unlink(&report->link);
+    if (was_first && !list_empty(&admin->reporting))
+        timer_set(&admin->node->timers, &((struct report *)(void *)admin->reporting.next)->timer,
+                  env_now(admin->node->env));
+    timer_cancel(&admin->node->timers, &report->timer);
     list_unlink(&report->groups.link);
     for (size_t i = 0; i < countof(report->out); i++)
         buf_free(&report->out[i]);
@@ -303,13 +311,23 @@ static void on_groups(struct survey_wait *wait)
     timer_set(&report->admin->node->timers, &report->timer, env_now(report->admin->node->env));
 }
 
+static void begin(struct timer *timer)
+{
+    struct report *report = container_of(timer, struct report, timer);
+    timer->fire = go_on;
+    if (http_puts_off(report->conn))
+        report_free(report);
+    else
+        survey_ask(&report->admin->own_groups, &report->groups);
+}
+
 void metrics_answer(struct admin *admin, struct http_conn *conn)
 {
     struct report *report = mem_zalloc(sizeof *report);
     report->admin = admin;
     report->conn = conn;
     report->number = ++admin->reports;
-    report->timer.fire = go_on;
+    report->timer.fire = begin;
     report->groups.done = on_groups;
     for (size_t i = 0; i < countof(columns); i++) {
         metric_begin(&report->out[1 + i], columns[i].name, columns[i].scope == TOPIC ? "counter" : "gauge",
@@ -318,5 +336,7 @@ void metrics_answer(struct admin *admin, struct http_conn *conn)
     }
     conn->work = report;
     conn->on_gone = on_gone;
-    survey_ask(&admin->own_groups, &report->groups);
+    list_push(&admin->reporting, &report->link);
+    if (admin->reporting.next == &report->link)
+        begin(&report->timer);
 }

@@ -20,8 +20,10 @@ static struct family *family_of(struct map *families, const struct client_figure
     return family;
 }
 
-static void tell_client(struct map *families, const struct telemetry_client *client)
+/* `size`: of all lines so far. Yields for how many there is no room. */
+static int64_t tell_client(struct map *families, const struct telemetry_client *client, size_t *size)
 {
+    int64_t left_out = 0;
     struct buf labels = {0};
     struct client_figure figure;
     const char *name, *value;
@@ -34,9 +36,15 @@ static void tell_client(struct map *families, const struct telemetry_client *cli
             figure_label(&figure, &name, &value);
             label_put(&labels, name, str_of(value));
         }
-        metric_put_real(&family->lines, family->name, &labels, figure.value);
+        size_t before = family->lines.size;
+        if (*size < EXPOSITION_MAX)
+            metric_put_real(&family->lines, family->name, &labels, figure.value);
+        else
+            left_out++;
+        *size += family->lines.size - before;
     }
     buf_free(&labels);
+    return left_out;
 }
 
 void metrics_of_clients(struct node *node, struct buf *out)
@@ -45,11 +53,12 @@ void metrics_of_clients(struct node *node, struct buf *out)
     struct map families = {0};
     struct family *family;
     int64_t left_out = 0, now_ms = env_now(node->env);
+    size_t size = 0;
     telemetry_sweep(telemetry, now_ms);
     list_each(&telemetry->clients, link) {
         const struct telemetry_client *client = (const struct telemetry_client *)(const void *)link;
         if (telemetry_counts(client, now_ms))
-            tell_client(&families, client);
+            left_out += tell_client(&families, client, &size);
         left_out += client->figures.left_out;
     }
     for (size_t at = 0; map_next(&families, &at, &family);) {

@@ -16,11 +16,21 @@ struct telling {
     struct buf out[FIGURES];
     struct buf labels;
     bool by_partition;
+    size_t size;
+    int64_t left_out;
 };
 
+/* What is below zero is not known, and not told. */
 static void put(struct telling *telling, enum figure figure, int64_t value)
 {
-    metric_put(&telling->out[figure], names[figure][0], &telling->labels, value);
+    struct buf *out = &telling->out[figure];
+    size_t before = out->size;
+    /* Sums have more room: alarms hang on them. */
+    if (value >= 0 && telling->size >= (figure <= LAG ? EXPOSITION_MAX / 2 : EXPOSITION_MAX))
+        telling->left_out++;
+    else if (value >= 0)
+        metric_put(out, names[figure][0], &telling->labels, value);
+    telling->size += out->size - before;
 }
 
 /* A topic's places, which stand together. Yields how many there are. */
@@ -35,14 +45,13 @@ static int32_t tell_topic(struct telling *telling, const struct surveyed_group *
     for (; i < group->place_count && str_eq(group->places[i].at->topic, topic); i++) {
         const struct group_place *place = &group->places[i];
         int64_t lag = place_lag(place);
-        offsets += place->offset;
-        lags += lag > 0 ? lag : 0;
+        offsets = sum_capped(offsets, place->offset);
+        lags = lag < 0 || lags < 0 ? -1 : sum_capped(lags, lag);
         if (!telling->by_partition)
             continue;
         buf_printf(&telling->labels, ",partition=\"%d\"", place->at->partition);
         put(telling, OFFSET, place->offset);
-        if (lag >= 0)
-            put(telling, LAG, lag);
+        put(telling, LAG, lag);
         telling->labels.size = topic_size;
     }
     put(telling, OFFSET_SUM, offsets);
@@ -69,5 +78,7 @@ void metrics_of_groups(const struct survey *survey, bool by_partition, struct bu
         }
         buf_free(&telling.out[i]);
     }
+    metric_gauge(out, "kafka_consumergroup_left_out", "Figures of groups for which there is no room",
+                 telling.left_out);
     buf_free(&telling.labels);
 }

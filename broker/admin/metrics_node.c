@@ -116,6 +116,20 @@ static void tell_connections(const struct node *node, struct buf *out)
     }
 }
 
+static void tell_dropped(const struct node *node, struct buf *out)
+{
+    static const char *const name = "kafka_server_socket_server_metrics_connection_dropped_total";
+    static const char *const reasons[DROPPED_KINDS] = {"garbage", "crowd", "memory",
+                                                       "idle",    "slow",  "authentication"};
+    metric_begin(out, name, "counter", "Connections that this node has ended or turned away");
+    for (int i = 0; i < DROPPED_KINDS; i++) {
+        struct buf labels = {0};
+        label_put(&labels, "reason", str_of(reasons[i]));
+        metric_put(out, name, &labels, (int64_t)node->server.dropped[i]);
+        buf_free(&labels);
+    }
+}
+
 static void tell_certificates(const struct node *node, struct buf *out)
 {
     static const char *const name = "kafka_server_certificate_days";
@@ -269,6 +283,7 @@ void metrics_of_node(struct admin *admin, struct buf *out)
     tell_raft(node, out);
     tell_requests(node, out);
     tell_connections(node, out);
+    tell_dropped(node, out);
     tell_certificates(node, out);
     if (node->roles.broker)
         tell_replicas(admin, out);

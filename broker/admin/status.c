@@ -294,7 +294,7 @@ void status_print_groups(const struct survey *survey, struct buf *out)
         rows[i] = (struct group_row){.group = group};
         for (int32_t p = 0; p < group->place_count; p++) {
             int64_t lag = place_lag(&group->places[p]);
-            rows[i].lag += lag > 0 ? lag : 0;
+            rows[i].lag = sum_capped(rows[i].lag, lag > 0 ? lag : 0);
         }
     }
     qsort(rows, count, sizeof *rows, by_lag);

@@ -195,6 +195,15 @@ static void on_streams(void *context, enum err err, void *body, struct arena *ar
     go_on(survey);
 }
 
+static void on_share(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct survey *survey = take(context).survey;
+    (void)arena;
+    if (!err)
+        DESCRIBE(survey, (const struct share_group_describe_response *)body);
+    go_on(survey);
+}
+
 /* Of some groups of one coordinator, from number `first` on. */
 static void ask_about(struct survey *survey, size_t first, size_t count)
 {
@@ -204,10 +213,12 @@ static void ask_about(struct survey *survey, size_t first, size_t count)
     struct describe_groups_request *classic = wire_new(&arena, describe_groups_request);
     struct consumer_group_describe_request *consumer = wire_new(&arena, consumer_group_describe_request);
     struct streams_group_describe_request *streams = wire_new(&arena, streams_group_describe_request);
+    struct share_group_describe_request *share = wire_new(&arena, share_group_describe_request);
     wire_array(&arena, &offsets->groups, offset_fetch_request_group, (int32_t)count);
     classic->groups.items = arena_alloc(&arena, count * sizeof(struct str));
     consumer->group_ids.items = arena_alloc(&arena, count * sizeof(struct str));
     streams->group_ids.items = arena_alloc(&arena, count * sizeof(struct str));
+    share->group_ids.items = arena_alloc(&arena, count * sizeof(struct str));
     for (size_t i = 0; i < count; i++) {
         const struct surveyed_group *group = &survey->groups.items[first + i];
         offsets->groups.items[i].group_id = group->id;
@@ -216,6 +227,8 @@ static void ask_about(struct survey *survey, size_t first, size_t count)
             consumer->group_ids.items[consumer->group_ids.count++] = group->id;
         else if (str_is(group->type, "streams"))
             streams->group_ids.items[streams->group_ids.count++] = group->id;
+        else if (str_is(group->type, "share"))
+            share->group_ids.items[share->group_ids.count++] = group->id;
         else
             classic->groups.items[classic->groups.count++] = group->id;
     }
@@ -226,6 +239,8 @@ static void ask_about(struct survey *survey, size_t first, size_t count)
         ask(survey, coordinator, API_CONSUMER_GROUP_DESCRIBE, 1, consumer, on_consumer);
     if (streams->group_ids.count)
         ask(survey, coordinator, API_STREAMS_GROUP_DESCRIBE, 0, streams, on_streams);
+    if (share->group_ids.count)
+        ask(survey, coordinator, API_SHARE_GROUP_DESCRIBE, 1, share, on_share);
     arena_free(&arena);
 }
 
@@ -245,6 +260,7 @@ static void on_listed(void *context, enum err err, void *body, struct arena *are
                                           .state = arena_str(&survey->memory, from->group_state),
                                           .type = arena_str(&survey->memory, from->group_type),
                                           .reasons = STR_NULL,
+                                          .members = -1,
                                           .coordinator = question.broker}));
         map_put_str(&survey->by_id, from->group_id, (void *)survey->groups.count);
     }

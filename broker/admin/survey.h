@@ -24,9 +24,9 @@ struct group_place {
 };
 
 struct surveyed_group {
-    struct str id, state, type; /* "classic" or "consumer" */
+    struct str id, state, type; /* "classic", "consumer", "streams" or "share" */
     struct str reasons; /* Of rebalances, the latest first: "MS TEXT" and a line's end each; or null. */
-    int32_t coordinator, members;
+    int32_t coordinator, members; /* The latter -1: nobody has said. */
     struct group_place *places;
     int32_t place_count;
 };
@@ -54,6 +54,12 @@ void survey_init(struct survey *survey, struct node *node, bool everywhere);
 void survey_free(struct survey *survey);
 /* `done` may be called at once. */
 void survey_ask(struct survey *survey, struct survey_wait *wait);
+
+/* Of two that are not below zero. Offsets are what clients say. */
+static inline int64_t sum_capped(int64_t one, int64_t other)
+{
+    return one > INT64_MAX - other ? INT64_MAX : one + other;
+}
 
 /* How many records are left to be read; -1: not known. */
 static inline int64_t place_lag(const struct group_place *place)

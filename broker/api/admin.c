@@ -154,8 +154,19 @@ ADMIN_HANDLER(alter_reassignments, alter_partition_reassignments_response, true,
               controller_reassign(controller, request->body, arena, response))
 ADMIN_HANDLER(list_reassignments, list_partition_reassignments_response, true,
               controller_list_reassignments(controller->image, request->body, arena, response))
+
+static struct voter_ids voters_of(const struct node *node, struct arena *arena)
+{
+    const struct raft *raft = &node->quorum.raft;
+    int32_t *ids = arena_alloc(arena, raft->voters.count * sizeof *ids);
+    for (size_t i = 0; i < raft->voters.count; i++)
+        ids[i] = raft->voters.items[i].id;
+    return (struct voter_ids){ids, raft->voters.count};
+}
+
 ADMIN_HANDLER(update_features, update_features_response, true,
-              controller_update_features(controller, request->body, request->version, arena, response))
+              controller_update_features(controller, voters_of(node, arena), request->body, request->version,
+                                         arena, response))
 ADMIN_HANDLER(unregister_broker, unregister_broker_response, true,
               response->error_code = controller_unregister(
                   controller, ((const struct unregister_broker_request *)request->body)->broker_id))
@@ -184,6 +195,16 @@ void handle_broker_registration(struct node *node, struct request *request)
         if (!response->error_code)
             request->conn->broker_id = asked->broker_id;
     }
+    reply_when_committed(node, request, response, false);
+}
+
+void handle_controller_registration(struct node *node, struct request *request)
+{
+    struct controller_registration_response *response =
+        wire_new(&request->arena, controller_registration_response);
+    struct controller *controller = controller_now(node);
+    REFUSE_WITHOUT_CONTROLLER()
+    response->error_code = controller_register_voter(controller, request->body);
     reply_when_committed(node, request, response, false);
 }
 

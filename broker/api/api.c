@@ -75,6 +75,7 @@ const struct api apis[] = {
     {API_ALLOCATE_PRODUCER_IDS, 0, 0, 0, ON_CONTROLLER, false, handle_allocate_producer_ids},
     {API_CONSUMER_GROUP_HEARTBEAT, 0, 1, 0, ON_BROKER, false, handle_consumer_group_heartbeat},
     {API_CONSUMER_GROUP_DESCRIBE, 0, 1, 0, ON_BROKER, false, handle_consumer_group_describe},
+    {API_CONTROLLER_REGISTRATION, 0, 0, 0, ON_CONTROLLER, false, handle_controller_registration},
     {API_SHARE_GROUP_HEARTBEAT, 1, 1, 1, ON_BROKER, false, handle_share_group_heartbeat},
     {API_SHARE_GROUP_DESCRIBE, 1, 1, 1, ON_BROKER, false, handle_share_group_describe},
     {API_SHARE_FETCH, 1, 2, 1, ON_BROKER, false, handle_share_fetch},
@@ -115,7 +116,7 @@ enum { NS_PER_PERCENT = 10000000 };
 static void complain(struct request *request, const char *what)
 {
     struct server *server = request->server;
-    if (server_may_complain(server))
+    if (server_drops(server, DROPPED_GARBAGE))
         log_event(server->logger, LOG_WARN, "api", what, "api=%d version=%d peer=%s client=\"%.*s\"",
                   request->key, request->version, request->conn ? request->conn->peer : "gone",
                   STR_ARG(request->client_id));

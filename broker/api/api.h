@@ -110,6 +110,7 @@ void handle_list_reassignments(struct node *node, struct request *request);
 void handle_update_features(struct node *node, struct request *request);
 void handle_unregister_broker(struct node *node, struct request *request);
 void handle_broker_registration(struct node *node, struct request *request);
+void handle_controller_registration(struct node *node, struct request *request);
 void handle_broker_heartbeat(struct node *node, struct request *request);
 void handle_alter_partition(struct node *node, struct request *request);
 void handle_assign_replicas_to_dirs(struct node *node, struct request *request);

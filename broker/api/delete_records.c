@@ -17,8 +17,7 @@ struct deleting { /* In the request's arena. */
     struct request *request;
     struct delete_records_response *response;
     int32_t waiting; /* And one more while partitions are still being added. */
-    bool any;        /* Whoever may delete nothing shall not make us write to the disk. */
-    int32_t count;
+    int32_t count;   /* Whoever may delete nothing shall not make us write to the disk. */
     struct deleted *list;
 };
 
@@ -85,17 +84,33 @@ static void delete_one(struct node *node, struct deleting *deleting, struct str 
     result->error_code = move_start(node, topic, asked->partition_index, &offset, &partition);
     if (result->error_code)
         return;
-    deleting->any = true;
     result->low_watermark = partition_low_watermark(partition);
-    if (result->low_watermark >= offset)
-        return;
     struct deleted *deleted = &deleting->list[deleting->count++];
     *deleted = (struct deleted){.wait = {.offset = offset, .done = on_started},
                                 .deleting = deleting,
                                 .partition = partition,
                                 .result = result};
+    if (result->low_watermark >= offset)
+        return;
     deleting->waiting++;
     list_push(&partition->start_waits, &deleted->wait.link);
+}
+
+/* What was deleted must not come back with a restart. Whole segments need no checkpoint for that. */
+static void write_down(struct node *node, struct deleting *deleting)
+{
+    if (!deleting->count || !replicas_checkpoint(&node->replicas, false))
+        return;
+    for (int32_t i = 0; i < deleting->count; i++) {
+        struct deleted *deleted = &deleting->list[i];
+        const struct plog *log = deleted->partition->log;
+        if (log && log->start_offset == log->segments.items[0]->base)
+            continue;
+        deleting->waiting -= deleted->wait.link.next != NULL;
+        list_unlink(&deleted->wait.link);
+        deleted->result->error_code = KE_KAFKA_STORAGE_ERROR;
+        deleted->result->low_watermark = -1;
+    }
 }
 
 void handle_delete_records(struct node *node, struct request *request)
@@ -124,8 +139,7 @@ void handle_delete_records(struct node *node, struct request *request)
                 delete_one(node, deleting, topic->name, &topic->partitions.items[p],
                            &out->partitions.items[p]);
     }
-    if (deleting->any) /* What was deleted must not come back with a restart. */
-        replicas_checkpoint(&node->replicas, false);
+    write_down(node, deleting);
     request->context = deleting;
     request->timer.fire = on_timeout;
     if (deleting->waiting > 1)

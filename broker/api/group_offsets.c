@@ -24,9 +24,18 @@ static int16_t check_metadata(const struct node *node, struct str metadata)
                : KE_NONE;
 }
 
-static int16_t check_room(const struct group *group)
+/* Without memory a group still goes on where it has been before. */
+static int16_t check_room(const struct group *group, const struct topic *topic, int32_t partition,
+                          struct str metadata)
 {
-    return coordinator_batch_is_full(group->groups->shard) ? KE_INVALID_COMMIT_OFFSET_SIZE : KE_NONE;
+    struct shard *shard = group->groups->shard;
+    if (coordinator_batch_is_full(shard))
+        return KE_INVALID_COMMIT_OFFSET_SIZE;
+    if (coordinators_may_keep(shard->coordinators, LASTING_OFFSETS))
+        return KE_NONE;
+    const struct group_offset *before = group_committed(group, str_of(topic->name), partition);
+    bool modest = before && (metadata.size <= 64 || (size_t)metadata.size <= strlen(before->metadata));
+    return modest ? KE_NONE : KE_COORDINATOR_NOT_AVAILABLE;
 }
 
 /* The group, if this member may commit to it. One that keeps offsets without members needs no joining. */
@@ -101,7 +110,7 @@ void handle_offset_commit(struct node *node, struct request *request)
                                 ? KE_UNKNOWN_TOPIC_ID
                                 : check_partition(topic, from->partition_index);
             error = error ? error : check_metadata(node, from->committed_metadata);
-            error = error ? error : check_room(group);
+            error = error ? error : check_room(group, topic, from->partition_index, from->committed_metadata);
             out->partitions.items[p] =
                 (struct offset_commit_response_partition){from->partition_index, error};
             if (error)
@@ -171,7 +180,7 @@ static void commit_in_txn(struct node *node, struct request *request, int16_t re
                             : refused ? refused
                                       : check_partition(topic, from->partition_index);
             error = error ? error : check_metadata(node, from->committed_metadata);
-            error = error ? error : check_room(group);
+            error = error ? error : check_room(group, topic, from->partition_index, from->committed_metadata);
             out->partitions.items[p] =
                 (struct txn_offset_commit_response_partition){from->partition_index, error};
             if (error)

@@ -159,11 +159,16 @@ static void explain(struct arena *arena, const struct append_result *appended,
                     struct produce_response_partition *result)
 {
     result->error_message = str_of(appended->reason);
-    if (appended->bad_record < 0)
+    const struct bad_records *bad = &appended->bad;
+    enum { TOLD_BYTES_MAX = 16 * 1024 * 1024 }; /* After that one for each batch is enough. */
+    if (bad->count == 0)
         return;
-    wire_array(arena, &result->record_errors, produce_response_record_error, 1);
-    result->record_errors.items[0] =
-        (struct produce_response_record_error){appended->bad_record, str_of(appended->reason)};
+    wire_array(arena, &result->record_errors, produce_response_record_error,
+               arena->total < TOLD_BYTES_MAX ? bad->count : 1);
+    for (int32_t i = 0, told = 0; told < result->record_errors.count; i++)
+        if (bad->marks[i / 8] >> i % 8 & 1)
+            result->record_errors.items[told++] =
+                (struct produce_response_record_error){bad->first + i, str_of(appended->reason)};
 }
 
 /* A client has one producer id, or a few in its life. Who brings ever new ones is not let fill the memory. */
@@ -195,7 +200,7 @@ int16_t produced_write(const struct produced *produced, struct partition *partit
     bool numbered = view_offer(produced, partition, &offer);
     /* To a partition that knows nothing of a producer any of his batches could be the first. */
     if (numbered && refusals_await_another(&node->refusals, &offer)) {
-        *appended = (struct append_result){.bad_record = -1};
+        *appended = (struct append_result){0};
         return KE_OUT_OF_ORDER_SEQUENCE_NUMBER;
     }
     int16_t error = partition_write(partition, &how, data, (size_t)records->size, appended);
@@ -315,6 +320,12 @@ static void guard(struct produced *produced, struct partition *partition)
     if (produced->result->error_code)
         return;
     view_writer(produced, &how.producer);
+    const struct txn_guard *first = produced->producing->first_guard;
+    if (first && (first->producer.id != how.producer.id || first->producer.epoch != how.producer.epoch)) {
+        produced->result->error_code = KE_INVALID_PRODUCER_ID_MAPPING; /* A request is of one producer. */
+        return;
+    }
+    produced->producing->first_guard = &produced->guard;
     produced->guard.go = on_guarded;
     produced->producing->waiting++;
     txn_guard(producing_node(produced->producing), partition, &how, &produced->guard);

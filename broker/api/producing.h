@@ -38,11 +38,12 @@ struct producing {
     struct request *request;
     struct produce_response *response;
     int waiting;
-    int copied;         /* Of those that wait, so many are in the log and being copied... */
-    int lined;          /* ...so many are in line, or `behind` another request... */
-    int reviews;        /* ...and so many with helpers, or about to be. */
-    struct list behind; /* What came later on the same connection, and waits for those. */
-    int64_t unpacked;   /* Bytes so far, other than by helpers. Shards add to it. */
+    int copied;                          /* Of those that wait, so many are in the log and being copied... */
+    int lined;                           /* ...so many are in line, or `behind` another request... */
+    int reviews;                         /* ...and so many with helpers, or about to be. */
+    struct list behind;                  /* What came later on the same connection, and waits for those. */
+    int64_t unpacked;                    /* Bytes so far, other than by helpers. Shards add to it. */
+    const struct txn_guard *first_guard; /* NULL: none has asked a coordinator. */
     bool lines_up;
     bool started; /* All partitions have been tried. */
     bool expired; /* It has waited too long, or the client is gone. */

@@ -39,7 +39,7 @@ static void complain(const struct request *request, const char *why)
 {
     struct node *node = request->server->owner;
     const struct conn *conn = request->conn;
-    if (server_may_complain(&node->server))
+    if (server_drops(&node->server, DROPPED_UNPROVED))
         log_event(&node->logger, LOG_WARN, "net", "turned away a client that did not prove who it is",
                   "peer=%s listener=%s user=\"%.*s\" reason=\"%s\"", conn->peer,
                   node->listeners.list[conn->listener].name,

@@ -8,17 +8,24 @@
  * add it. Everything else that the producer sends meanwhile waits in line, so its order stays.
  *
  * THE RACE that this must win: the coordinator says yes, then ends the transaction, and its marker overtakes
- * the answer. A marker therefore makes an open question stale, and it is asked again.
+ * the answer. A marker therefore makes an open question stale, and it is asked again. So does another leader
+ * meanwhile, who may have got the marker.
  */
 #include "broker/api/api.h"
 
 enum { CALL_MS = 5000, KEY_SIZE = 16 + 4 + 8 };
+enum {
+    QUESTION_BYTES = 1024,
+    QUESTIONS_BYTES_MAX = 8 * 1024 * 1024
+}; /* What one takes besides its id; and all. */
 
 struct question {
     struct node *node;
     uint8_t key[KEY_SIZE];
     char *topic, *txn_id;
-    int32_t partition;
+    struct uuid topic_id;
+    int32_t partition, leader_epoch;
+    size_t counted;
     struct txn_producer_id producer;
     bool add, stale;
     struct list guards; /* In the order in which they came. */
@@ -58,6 +65,19 @@ static int16_t result_of(enum err err, const struct add_partitions_to_txn_respon
 }
 
 static void ask(struct question *question);
+
+static void count(struct question *question, size_t bytes)
+{
+    question->node->txn_question_bytes += bytes - question->counted;
+    question->counted = bytes;
+}
+
+static int32_t leader_epoch_now(const struct question *question)
+{
+    const struct partition *partition =
+        replicas_find(&question->node->replicas, question->topic_id, question->partition);
+    return partition ? partition->state.leader_epoch : -1;
+}
 
 /*
  * The answer is about one epoch of the producer, and one transactional id. Who came with another epoch, a
@@ -99,6 +119,7 @@ static void conclude(struct question *question, int16_t error)
     }
     if (known)
         map_remove(&question->node->txn_questions, question->key, sizeof question->key);
+    count(question, 0);
     mem_free(question->topic);
     mem_free(question->txn_id);
     mem_free(question);
@@ -109,7 +130,8 @@ static void on_answer(void *context, enum err err, void *response, struct arena 
     struct question *question = context;
     int16_t error = result_of(err, response);
     (void)arena;
-    if (!error && question->stale && !question->node->closing)
+    if (!error && !question->node->closing &&
+        (question->stale || question->leader_epoch != leader_epoch_now(question)))
         ask(question);
     else
         conclude(question, error);
@@ -128,6 +150,8 @@ static void ask(struct question *question)
         return;
     }
     question->stale = false;
+    question->leader_epoch = leader_epoch_now(question);
+    count(question, QUESTION_BYTES + 2 * strlen(question->txn_id));
     struct add_partitions_to_txn_request *request = wire_new(&arena, add_partitions_to_txn_request);
     wire_array(&arena, &request->transactions, add_partitions_to_txn_request_transaction, 1);
     struct add_partitions_to_txn_request_transaction *txn = &request->transactions.items[0];
@@ -157,11 +181,16 @@ void txn_guard(struct node *node, struct partition *partition, const struct txn_
         list_push(&question->guards, &guard->link);
         return;
     }
+    if (node->txn_question_bytes >= QUESTIONS_BYTES_MAX) {
+        guard->go(guard, KE_COORDINATOR_NOT_AVAILABLE);
+        return;
+    }
     question = mem_zalloc(sizeof *question);
     question->node = node;
     memcpy(question->key, key, sizeof key);
     question->topic = mem_copy_text(partition->topic, strlen(partition->topic));
     question->txn_id = mem_copy_str(how->txn_id);
+    question->topic_id = partition->topic_id;
     question->partition = partition->index;
     question->producer = how->producer;
     question->add = how->add;

@@ -263,9 +263,19 @@ struct uuid controller_new_id(struct controller *controller); /* Of a topic or a
 int64_t controller_take_producer_ids(struct controller *controller, int32_t count);
 
 /* ---- features.c ---- */
-void controller_update_features(struct controller *controller, const struct update_features_request *request,
-                                int16_t version, struct arena *arena,
-                                struct update_features_response *response);
+struct voter_ids {
+    const int32_t *items;
+    size_t count;
+};
+void controller_update_features(struct controller *controller, struct voter_ids voters,
+                                const struct update_features_request *request, int16_t version,
+                                struct arena *arena, struct update_features_response *response);
+
+/* KIP-919. Yields Kafka's error code. */
+int16_t controller_register_voter(struct controller *controller,
+                                  const struct controller_registration_request *request);
+/* Does the metadata say of this controller just what this version can do? */
+bool features_are_registered(const struct image *image, int32_t id);
 
 /* What this version can do, and what a new cluster begins with: the levels of Apache Kafka 4.3. */
 struct feature_range {

@@ -7,6 +7,8 @@
  */
 #include "broker/controller/controller.h"
 
+#include <stdio.h>
+
 const struct feature_range features[] = {
     {"metadata.version", 7, 30, 30},
     {"kraft.version", 0, 1, 1},
@@ -32,6 +34,57 @@ const struct feature_range *feature_range(struct str name)
     return NULL;
 }
 
+/* ---- controllers that are no brokers ---- */
+
+/* A setting of each, "MIN-MAX", for each feature that it has named. */
+static const char *registered_range(const struct image *image, int32_t id, const char *feature)
+{
+    char name[16];
+    return image_config(image, RESOURCE_CONTROLLER, (struct str){name, snprintf(name, sizeof name, "%d", id)},
+                        feature);
+}
+
+static bool is_registered_as(const struct image *image, int32_t id, const char *feature, int16_t min,
+                             int16_t max, char text[static 16])
+{
+    const char *known = registered_range(image, id, feature);
+    snprintf(text, 16, "%d-%d", min, max);
+    return known && strcmp(known, text) == 0;
+}
+
+bool features_are_registered(const struct image *image, int32_t id)
+{
+    char text[16];
+    for (size_t i = 0; i < feature_count; i++)
+        if (!is_registered_as(image, id, features[i].name, features[i].min, features[i].max, text))
+            return false;
+    return true;
+}
+
+/* Features that are not known here cannot be raised here. A later version asks again until it sees all of its
+ * own. */
+int16_t controller_register_voter(struct controller *controller,
+                                  const struct controller_registration_request *request)
+{
+    char name[16], text[16];
+    if (request->controller_id < 0 || request->features.count > BROKER_FEATURES_MAX)
+        return KE_INVALID_REQUEST;
+    snprintf(name, sizeof name, "%d", request->controller_id);
+    for (size_t f = 0; f < feature_count; f++) {
+        struct controller_registration_request_feature said = {0};
+        for (int32_t i = 0; i < request->features.count; i++)
+            if (str_is(request->features.items[i].name, features[f].name))
+                said = request->features.items[i];
+        if (!is_registered_as(controller->image, request->controller_id, features[f].name,
+                              said.min_supported_version, said.max_supported_version, text))
+            controller_set_config(controller, RESOURCE_CONTROLLER, str_of(name), str_of(features[f].name),
+                                  str_of(text));
+    }
+    return KE_NONE;
+}
+
+/* ---- changes ---- */
+
 typedef struct update_features_request_feature_update update;
 
 static const char *why_unsupported(const struct feature_range *range, int32_t level, const char *who,
@@ -44,9 +97,25 @@ static const char *why_unsupported(const struct feature_range *range, int32_t le
                     : arena_printf(arena, "%s %d only supports versions %d-%d", who, id, min, max).data;
 }
 
-/* One old broker is enough to hold the others back. */
-static const char *why_not_everywhere(const struct controller *controller, struct str name, int32_t level,
-                                      struct arena *arena)
+static const char *why_not_at_voter(const struct controller *controller, int32_t id, const char *feature,
+                                    int32_t level, struct arena *arena)
+{
+    const char *text = registered_range(controller->image, id, feature);
+    struct feature_range range = {0};
+    if (id == controller->settings.node_id || image_broker(controller->image, id))
+        return NULL;
+    if (text && sscanf(text, "%5hd-%5hd", &range.min, &range.max) == 2)
+        return why_unsupported(&range, level, "Controller", id, arena);
+    return level <= image_feature(controller->image, feature)
+               ? NULL
+               : arena_printf(arena, "controller %d has not registered, and may not support this feature.",
+                              id)
+                     .data;
+}
+
+/* One old node is enough to hold the others back. */
+static const char *why_not_everywhere(const struct controller *controller, struct voter_ids voters,
+                                      struct str name, int32_t level, struct arena *arena)
 {
     const char *why =
         why_unsupported(feature_range(name), level, "Local controller", controller->settings.node_id, arena);
@@ -59,6 +128,8 @@ static const char *why_not_everywhere(const struct controller *controller, struc
                                                (int16_t)broker->info.features[i].max, 0};
         why = why_unsupported(&range, level, "Broker", broker->info.id, arena);
     }
+    for (size_t i = 0; !why && feature_range(name) && i < voters.count; i++)
+        why = why_not_at_voter(controller, voters.items[i], feature_range(name)->name, level, arena);
     return why;
 }
 
@@ -87,8 +158,9 @@ static int32_t metadata_then(const struct controller *controller,
 }
 
 /* Null: it may change. */
-static struct str refuse(const struct controller *controller, const struct update_features_request *request,
-                         const update *asked, int8_t how, struct arena *arena)
+static struct str refuse(const struct controller *controller, struct voter_ids voters,
+                         const struct update_features_request *request, const update *asked, int8_t how,
+                         struct arena *arena)
 {
     int32_t level = asked->max_version_level;
     struct str name = asked->feature;
@@ -97,7 +169,7 @@ static struct str refuse(const struct controller *controller, const struct updat
     const char *why = how < UPGRADE || how > UNSAFE_DOWNGRADE
                           ? "The controller does not support the given upgrade type."
                       : level < 0 ? "A feature version cannot be less than 0."
-                                  : why_not_everywhere(controller, name, level, arena);
+                                  : why_not_everywhere(controller, voters, name, level, arena);
     if (!why && level < now && how == UPGRADE)
         why =
             "Can't downgrade the version of this feature without setting the upgrade type to either safe or "
@@ -121,9 +193,9 @@ static struct str refuse(const struct controller *controller, const struct updat
 }
 
 /* All of the updates or none. */
-void controller_update_features(struct controller *controller, const struct update_features_request *request,
-                                int16_t version, struct arena *arena,
-                                struct update_features_response *response)
+void controller_update_features(struct controller *controller, struct voter_ids voters,
+                                const struct update_features_request *request, int16_t version,
+                                struct arena *arena, struct update_features_response *response)
 {
     int32_t count = request->feature_updates.count;
     if (count > FEATURES_MAX) {
@@ -134,7 +206,7 @@ void controller_update_features(struct controller *controller, const struct upda
     for (int32_t i = 0; i < count; i++) {
         const update *asked = &request->feature_updates.items[i];
         int8_t how = version > 0 ? asked->upgrade_type : asked->allow_downgrade ? SAFE_DOWNGRADE : UPGRADE;
-        struct str why = refuse(controller, request, asked, how, arena);
+        struct str why = refuse(controller, voters, request, asked, how, arena);
         if (why.size < 0)
             continue;
         response->error_code = KE_INVALID_UPDATE_VERSION;

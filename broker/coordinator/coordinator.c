@@ -186,6 +186,23 @@ int16_t coordinator_find(const struct coordinators *coordinators, enum coordinat
 
 /* ---- writing ---- */
 
+bool coordinators_may_keep(struct coordinators *coordinators, enum lasting what)
+{
+    enum { LEAST = 64 * 1024 * 1024, COMPLAIN_MS = 60 * 1000 };
+    int64_t used = coordinators->lasting_bytes[what];
+    if (used < LEAST || used < coordinators->budget->most / 4)
+        return true;
+    int64_t now = env_now(coordinators->env);
+    if (now >= coordinators->complain_ms) {
+        coordinators->complain_ms = now + COMPLAIN_MS;
+        log_event(coordinators->logger, LOG_WARN, "coordinator",
+                  "memory is used up, and new ones are refused; see queued.max.request.bytes",
+                  "of=\"%s\" used=%lld", what == LASTING_OFFSETS ? "committed offsets" : "transactional ids",
+                  (long long)used);
+    }
+    return false;
+}
+
 bool coordinator_writable(const struct shard *shard)
 {
     return !shard->lost && isr_suffices(&shard->partition->isr);

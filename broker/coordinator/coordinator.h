@@ -55,6 +55,9 @@ struct shard {
     struct list replies;       /* That wait for a commit. */
 };
 
+/* What stays for days, under names that clients choose. */
+enum lasting { LASTING_OFFSETS, LASTING_TXNS, LASTING_KINDS };
+
 struct coordinators {
     struct env *env;
     struct timers *timers;
@@ -68,6 +71,7 @@ struct coordinators {
     const struct budget *budget;       /* Of requests, by which others are measured. */
     int64_t told_bytes;                /* In memory, of members of groups: see group/room.h, */
     int64_t complain_ms;               /* which says until then no more that there is none. */
+    int64_t lasting_bytes[LASTING_KINDS];
     /* Asks another broker, or this one. */
     void (*ask_broker)(void *node, int32_t id, const struct call *call, const void *request);
     const struct coordinator_kind *kinds[COORDINATOR_TYPES]; /* NULL: not built. */
@@ -87,6 +91,10 @@ int32_t coordinator_partition(struct str key, int32_t partitions);
 /* KE_NOT_COORDINATOR, KE_COORDINATOR_LOAD_IN_PROGRESS, or the shard that owns the key. */
 int16_t coordinator_find(const struct coordinators *coordinators, enum coordinator_type type, struct str key,
                          struct shard **shard);
+
+/* May there be more of it? Each kind has a quarter of what requests may take (net/budget.h), as groups have.
+ * What is there already is served in any case, and so is what a shard finds when it loads. */
+bool coordinators_may_keep(struct coordinators *coordinators, enum lasting what);
 
 /* Are enough replicas in sync? Ask before changing the state: what is begun has to be written. */
 bool coordinator_writable(const struct shard *shard);

@@ -10,10 +10,18 @@ struct txn_offsets {
 
 /* ---- the offsets of a group ---- */
 
-static void free_offset(struct group_offset *offset)
+static void count(const struct groups *groups, const struct group_offset *offset, int sign)
+{
+    enum { EXTRA = 128 }; /* Its place in a map, and what three blocks of memory cost. */
+    coordinators_of(groups)->lasting_bytes[LASTING_OFFSETS] +=
+        sign * (int64_t)(sizeof *offset + EXTRA + 2 * strlen(offset->topic) + strlen(offset->metadata));
+}
+
+static void free_offset(const struct groups *groups, struct group_offset *offset)
 {
     if (!offset)
         return;
+    count(groups, offset, -1);
     mem_free(offset->topic);
     mem_free(offset->metadata);
     mem_free(offset);
@@ -30,7 +38,7 @@ const struct group_offset *group_committed(const struct group *group, struct str
 }
 
 /* Keeps the later one. Takes over what `offset` points to. */
-static void keep(struct map *offsets, struct group_offset *offset)
+static void keep(const struct groups *groups, struct map *offsets, struct group_offset *offset)
 {
     uint8_t key[PARTITION_KEY_MAX];
     size_t size = partition_key(str_of(offset->topic), offset->partition, key);
@@ -41,7 +49,8 @@ static void keep(struct map *offsets, struct group_offset *offset)
         return;
     }
     struct group_offset *kept = mem_copy(offset, sizeof *offset);
-    free_offset(map_put(offsets, key, size, kept));
+    count(groups, kept, 1);
+    free_offset(groups, map_put(offsets, key, size, kept));
 }
 
 /* With what open transactions would commit: that was written before, and compaction takes it away. */
@@ -50,11 +59,11 @@ static void drop(struct group *group, struct str topic, int32_t partition)
     uint8_t key[PARTITION_KEY_MAX];
     size_t size = partition_key(topic, partition, key);
     struct txn_offsets *txn;
-    free_offset(map_remove(&group->offsets, key, size));
+    free_offset(group->groups, map_remove(&group->offsets, key, size));
     for (size_t at = 0; map_next(&group->groups->txns, &at, &txn);) {
         struct map *offsets = map_get_str(&txn->groups, str_of(group->id));
         if (offsets)
-            free_offset(map_remove(offsets, key, size));
+            free_offset(group->groups, map_remove(offsets, key, size));
     }
 }
 
@@ -62,7 +71,7 @@ void group_free_offsets(struct group *group)
 {
     struct group_offset *offset;
     for (size_t at = 0; map_next(&group->offsets, &at, &offset);)
-        free_offset(offset);
+        free_offset(group->groups, offset);
     map_free(&group->offsets);
 }
 
@@ -81,7 +90,7 @@ static void keep_for_txn(struct groups *groups, int64_t producer_id, struct str 
         offsets = mem_zalloc(sizeof *offsets);
         map_put_str(&txn->groups, group, offsets);
     }
-    keep(offsets, offset);
+    keep(groups, offsets, offset);
 }
 
 void offsets_on_marker(struct groups *groups, int64_t producer_id, bool commit)
@@ -94,10 +103,11 @@ void offsets_on_marker(struct groups *groups, int64_t producer_id, bool commit)
         struct group_offset *offset;
         for (size_t o = 0; map_next(offsets, &o, &offset);) {
             if (commit) {
-                keep(&group->offsets, offset);
+                count(groups, offset, -1);
+                keep(groups, &group->offsets, offset);
                 mem_free(offset);
             } else {
-                free_offset(offset);
+                free_offset(groups, offset);
             }
         }
         map_free(offsets);
@@ -205,7 +215,7 @@ void group_commit(struct group *group, const struct commit *commit)
     if (commit->producer_id >= 0 && !has_bug(BUG_OFFSETS_AT_ONCE))
         keep_for_txn(groups, commit->producer_id, str_of(group->id), &offset);
     else
-        keep(&group->offsets, &offset);
+        keep(groups, &group->offsets, &offset);
 }
 
 void group_forget_offset(struct group *group, struct str topic, int32_t partition)
@@ -275,8 +285,9 @@ void offsets_replay(struct groups *groups, const struct offset_commit_key *key,
                                   .commit_ms = value->commit_timestamp,
                                   .expire_ms = value->expire_timestamp,
                                   .record = record->offset};
+    struct group *group = group_make(groups, key->group); /* Who wants stable offsets has to hear of it. */
     if (batch->attributes & BATCH_TRANSACTIONAL)
-        keep_for_txn(groups, batch->producer_id, key->group, &offset);
+        keep_for_txn(groups, batch->producer_id, str_of(group->id), &offset);
     else
-        keep(&group_make(groups, key->group)->offsets, &offset);
+        keep(groups, &group->offsets, &offset);
 }

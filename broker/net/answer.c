@@ -9,7 +9,7 @@ enum { ANSWER_MAX = 256 * 1024 * 1024 }; /* In memory. Records that stay in thei
 static void give_up(struct request *request)
 {
     struct server *server = request->server;
-    if (request->conn && server_may_complain(server))
+    if (request->conn && server_drops(server, DROPPED_MEMORY))
         log_event(server->logger, LOG_WARN, "net", "a request asks for more than fits into an answer",
                   "peer=%s size=%zu", request->conn->peer, request->frame->size);
     request_abort(request);

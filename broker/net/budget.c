@@ -94,7 +94,8 @@ static bool holds_up_others(const struct conn *conn)
 {
     const struct server *server = conn->server;
     int64_t fair = server->budget.used / (server->admission.all.count + 1);
-    bool is_greedy = (int64_t)conn->in_flight_bytes > (fair > MODEST ? fair : MODEST);
+    size_t held = conn->in_flight ? conn->in_flight_bytes + conn->ready_bytes + conn->stream.rest.size : 0;
+    bool is_greedy = (int64_t)held > (fair > MODEST ? fair : MODEST);
     bool could_move = conn->stream.out_memory || (conn->stream.partial && !conn->stream.paused) || is_greedy;
     return could_move && !conn_is_free(conn) && conn->stream.moved - conn->seen_moved < MOVED_MIN;
 }
@@ -106,7 +107,7 @@ static void look_around(struct timer *timer)
     list_each_safe(&server->conns, link) {
         struct conn *conn = (struct conn *)(void *)link;
         if (budget->looked && budget_is_short(budget) && holds_up_others(conn)) {
-            if (server_may_complain(server))
+            if (server_drops(server, DROPPED_MEMORY))
                 log_event(server->logger, LOG_WARN, "net",
                           "memory for requests is short, and a client that holds some does not move",
                           "peer=%s bytes=%zu", conn->peer, conn->counted_bytes);

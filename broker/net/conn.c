@@ -8,9 +8,7 @@
 #include <stdio.h>
 
 enum { IN_FLIGHT_MAX = 128, OUT_BYTES_MAX = 64 * 1024 * 1024, REPLY_MEMORY_MAX = 1024 * 1024 };
-enum { DECODED_MAX = 64 * 1024 * 1024, SOFTWARE_MAX = 100, IDLE_MIN_MS = 100, NS_PER_MS = 1000000 };
-
-static void check_idle(struct timer *timer);
+enum { DECODED_MAX = 64 * 1024 * 1024, SOFTWARE_MAX = 100, NS_PER_MS = 1000000 };
 
 static void wake_up(struct timer *timer)
 {
@@ -26,14 +24,9 @@ void server_init(struct server *server, struct env *env, struct timers *timers, 
     list_init(&server->dead);
     server->admission.reserved = -1;
     server->admission_timer.fire = wake_up;
-    server->idle_timer.fire = check_idle;
-    if (limits->idle_ms < 0 || limits->idle_ms > FOR_EVER_MS)
-        server->limits.idle_ms = FOR_EVER_MS;
-    else if (limits->idle_ms < IDLE_MIN_MS) /* Or there would be nothing to do but look for the idle. */
-        server->limits.idle_ms = IDLE_MIN_MS;
     budget_init(server);
     turns_init(&server->turns);
-    check_idle(&server->idle_timer);
+    deadlines_init(server);
 }
 
 static struct conn *conn_of(struct stream *stream)
@@ -52,13 +45,13 @@ void conn_update_pause(struct conn *conn)
     budget_count(conn);
     /* One thing after the other, then: what it asked for will give the memory back. */
     full |= conn->in_flight && budget_is_short(&conn->server->budget) && !conn_is_free(conn);
-    stream_pause(&conn->stream, full || conn->closing || conn->waiting.next || conn->line.next ||
-                                    conn_is_held(conn) || timer_is_set(&conn->pause));
+    full |= conn->closing || conn->waiting.next || conn_is_held(conn) || timer_is_set(&conn->pause);
+    conn->was_paused |= full; /* The line moves too fast to be an excuse. */
+    stream_pause(&conn->stream, full || conn->line.next);
 }
 
-/* Whoever was used last stands at the end. Yields the time in nanoseconds: one look at the clock is enough.
- */
-static int64_t note_use(struct conn *conn)
+/* One look at the clock is enough for the caller too. */
+int64_t conn_note_use(struct conn *conn)
 {
     int64_t now_ns = env_now_ns(conn->server->env);
     conn->used_ms = now_ns / NS_PER_MS;
@@ -148,7 +141,7 @@ static void flush_replies(struct conn *conn)
         if (!request->answered)
             break;
         if (!now_ns) {
-            now_ns = note_use(conn);
+            now_ns = conn_note_use(conn);
             turns_answer(conn, now_ns);
         }
         note_time(request, now_ns);
@@ -228,6 +221,7 @@ void conn_close(struct conn *conn)
     budget_leave(conn);
     senders_leave(conn);
     timer_cancel(server->timers, &conn->pause);
+    timer_cancel(server->timers, &conn->deadline);
     list_each_safe(&conn->requests, link) {
         struct request *request = (struct request *)(void *)link;
         size_t bytes = request->held_bytes;
@@ -315,25 +309,6 @@ void server_close_all(struct server *server)
     admission_free(&server->admission);
 }
 
-static void check_idle(struct timer *timer)
-{
-    struct server *server = container_of(timer, struct server, idle_timer);
-    int64_t now = env_now(server->env), next = now + server->limits.idle_ms;
-    list_each_safe(&server->conns, link) {
-        struct conn *conn = (struct conn *)(void *)link;
-        if (conn->used_ms + server->limits.idle_ms > now) {
-            next = conn->used_ms + server->limits.idle_ms;
-            break;
-        }
-        /* A half-read frame does not count as use: that is how slow loris would stay for ever. */
-        if (list_empty(&conn->requests) && !conn->line.next)
-            conn_close(conn);
-        else
-            note_use(conn);
-    }
-    timer_set(server->timers, timer, next);
-}
-
 /* ---- arrivals ---- */
 
 bool server_may_complain(struct server *server)
@@ -347,10 +322,16 @@ bool server_may_complain(struct server *server)
     return true;
 }
 
-/* In words that help: these lines are read in panic. */
-static void complain(struct conn *conn, const char *what, int32_t size)
+bool server_drops(struct server *server, enum dropped why)
 {
-    if (server_may_complain(conn->server))
+    server->dropped[why]++;
+    return server_may_complain(server);
+}
+
+/* In words that help: these lines are read in panic. */
+static void complain(struct conn *conn, enum dropped why, const char *what, int32_t size)
+{
+    if (server_drops(conn->server, why))
         log_event(conn->server->logger, LOG_WARN, "net", what, "peer=%s size=%d", conn->peer, size);
 }
 
@@ -364,14 +345,15 @@ static void on_end(struct stream *stream, enum err why, int32_t size)
                                         "This is a Kafka port: it does not speak HTTP.\n";
             struct iovec part = {(void *)(uintptr_t)reply, sizeof reply - 1};
             stream->socket->ops->write(stream->socket, &part, 1);
-            complain(conn, "an HTTP request came to a Kafka port", size);
+            complain(conn, DROPPED_GARBAGE, "an HTTP request came to a Kafka port", size);
         } else if (head >> 16 == 0x1603) {
-            complain(conn, "a TLS handshake came to a listener without TLS", size);
+            complain(conn, DROPPED_GARBAGE, "a TLS handshake came to a listener without TLS", size);
         } else {
-            complain(conn, "a request has an impossible size; is the client speaking Kafka?", size);
+            complain(conn, DROPPED_GARBAGE, "a request has an impossible size; is the client speaking Kafka?",
+                     size);
         }
     } else if (why == ERR_SCARCE) {
-        complain(conn, "there is no memory for a request; its connection ends", size);
+        complain(conn, DROPPED_MEMORY, "there is no memory for a request; its connection ends", size);
     }
     if (why == ERR_CLOSED)
         conn_close_behind_writes(conn);
@@ -410,7 +392,7 @@ static void on_frame(struct stream *stream, struct frame *frame)
     request->server = conn->server;
     request->conn = conn;
     request->frame = frame;
-    request->arrived_ns = note_use(conn);
+    request->arrived_ns = conn_note_use(conn);
     turns_ask(conn, request->arrived_ns);
     request->arrived_ms = conn->used_ms;
     /* No sensible request has more in it, apart from records, which stay where they are. */
@@ -424,7 +406,7 @@ static void on_frame(struct stream *stream, struct frame *frame)
     request->key = request->bare ? API_SASL_AUTHENTICATE : 0;
     struct sender sender = {0};
     if (!request->bare && !read_header(request, cursor_of(frame->data, frame->size), &sender)) {
-        complain(conn, "a request has a broken header", (int32_t)frame->size);
+        complain(conn, DROPPED_GARBAGE, "a request has a broken header", (int32_t)frame->size);
         request_abort(request);
         return;
     }
@@ -450,7 +432,10 @@ static void on_ready(struct socket *socket, int events)
     if (speaks && (!turns_admit(conn) || ((events & SOCKET_READ) && budget_refuses(conn))))
         conn_update_pause(conn);
     stream_ready(&conn->stream, events);
-    conn->server->pouring |= speaks && conn->stream.partial;
+    if (conn->stream.head_size) {
+        conn->server->pouring |= speaks && conn->stream.partial;
+        deadline_for_frame(conn);
+    }
     server_flush(conn->server);
     if (conn->stream.socket)
         conn_update_pause(conn);
@@ -491,7 +476,7 @@ void server_accept(struct server *server, struct socket *socket, int listener, b
     int64_t now = env_now(server->env);
     if (!controller && !admission_enter(&server->admission, listener, str_of(peer), now)) {
         socket->ops->close(socket);
-        if (server_may_complain(server))
+        if (server_drops(server, DROPPED_CROWD))
             log_event(server->logger, LOG_WARN, "net",
                       "refused a connection: there are too many from this address", "peer=%s", peer);
         return;
@@ -518,5 +503,6 @@ void server_accept(struct server *server, struct socket *socket, int listener, b
     stream_open(&conn->stream, socket, &server->scratch, server->limits.request_max);
     if (server->on_open)
         server->on_open(conn);
+    deadline_begin(conn);
     server_make_room(server);
 }

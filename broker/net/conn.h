@@ -28,6 +28,18 @@ struct sasl;
 struct conn_limits {
     size_t request_max; /* socket.request.max.bytes */
     int64_t idle_ms;    /* connections.max.idle.ms; below zero: without limit. */
+    int64_t login_ms;   /* socket.connection.setup.timeout.ms */
+};
+
+/* Why a connection was ended from this side. Log lines are few in a flood: these numbers tell its size. */
+enum dropped {
+    DROPPED_GARBAGE, /* What it said was no request that is served here. */
+    DROPPED_CROWD,   /* Too many from its address, or no descriptors. */
+    DROPPED_MEMORY,  /* It held or wanted too much. */
+    DROPPED_IDLE,
+    DROPPED_SLOW,     /* In the middle of a request. */
+    DROPPED_UNPROVED, /* TLS or SASL failed, or took too long. */
+    DROPPED_KINDS,
 };
 
 /* Fetches of followers are counted apart, behind all others. */
@@ -60,6 +72,7 @@ struct server {
     struct turns turns;
     bool pouring;        /* In this turn somebody has sent a part of a request, and not its end. */
     int64_t complain_ms; /* Complaints are paid for until then: see server_may_complain(). */
+    uint64_t dropped[DROPPED_KINDS];
 };
 
 struct conn {
@@ -88,13 +101,16 @@ struct conn {
     uint64_t seen_moved; /* Of the stream, when the budget last looked. */
     int32_t broker_id;   /* Of a broker that registered or reported over it; -1: none. */
     struct sender sender;
-    bool copies;        /* A follower has fetched over it. */
-    bool preferred;     /* See conn_prefer(). */
-    bool closing;       /* Ends when all replies are sent. */
-    int holds;          /* See conn_hold(). */
-    int unwritten;      /* Batches of it that wait for the shards, until conn_written()... */
-    bool put_back;      /* ...and another request waits for them. */
-    struct timer pause; /* It used more than it may: it is not read before this is over. */
+    bool copies;           /* A follower has fetched over it. */
+    bool preferred;        /* See conn_prefer(). */
+    bool closing;          /* Ends when all replies are sent. */
+    int holds;             /* See conn_hold(). */
+    int unwritten;         /* Batches of it that wait for the shards, until conn_written()... */
+    bool put_back;         /* ...and another request waits for them. */
+    struct timer pause;    /* It used more than it may: it is not read before this is over. */
+    struct timer deadline; /* Of its login, or of a request that has begun: see deadlines.c. */
+    uint64_t due_moved;    /* Of the stream, when that was set. */
+    bool was_paused;       /* Since then, so that it is not to blame. */
 };
 
 /* Of a request that a broker passes on for a client (KIP-590). */
@@ -141,6 +157,7 @@ void server_accept(struct server *server, struct socket *socket, int listener, b
 /* What clients do wrong is logged once a second in the long run, and ten times at once, so that the second
  * fault is seen beside the first one: nobody fills the disk. */
 bool server_may_complain(struct server *server);
+bool server_drops(struct server *server, enum dropped why); /* Counts it, and yields the same. */
 void server_flush(struct server *server); /* After anything that may have answered requests. */
 void server_reap(struct server *server);  /* At the end of each turn. */
 void server_close_all(struct server *server);
@@ -156,6 +173,7 @@ struct str request_user(const struct request *request);
 struct str request_host(const struct request *request);
 void conn_set_software(struct conn *conn, struct str name, struct str version);
 void conn_update_pause(struct conn *conn); /* Something has changed that decides whether it is read. */
+int64_t conn_note_use(struct conn *conn);  /* It is not idle. Yields the time in nanoseconds. */
 void conn_prefer(struct conn *conn);       /* It is another node's: see common/env.h. */
 void conn_throttle(struct conn *conn, int64_t ms);    /* Reads nothing for so long. 0 is fine. */
 void conn_close_later(struct conn *conn, int64_t ms); /* Hears nothing any more, and ends after so long. */
@@ -184,6 +202,12 @@ bool request_outgrows(struct request *request);
 bool request_is_early(const struct request *request);
 void request_done(struct request *request);  /* Needs no reply: acks=0. */
 void request_abort(struct request *request); /* Closes the connection: nothing sensible can be said. */
+
+/* ---- deadlines.c ---- */
+
+void deadlines_init(struct server *server);
+void deadline_begin(struct conn *conn);     /* It was accepted. */
+void deadline_for_frame(struct conn *conn); /* It has said a part of a request. */
 
 /* ---- holds.c ---- */
 

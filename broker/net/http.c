@@ -122,6 +122,14 @@ static void refuse(struct http_conn *conn, int status)
     http_reply(conn, status, "text/plain", &body);
 }
 
+bool http_puts_off(struct http_conn *conn)
+{
+    if (conn->http->out_bytes <= HTTP_OUT_MAX)
+        return false;
+    refuse(conn, 503);
+    return true;
+}
+
 /* Takes up the next request, if all of its head is there. */
 static void take_request(struct http_conn *conn)
 {
@@ -141,8 +149,6 @@ static void take_request(struct http_conn *conn)
     conn->keep = request.keep;
     if (status != 200)
         refuse(conn, status);
-    else if (conn->http->out_bytes > HTTP_OUT_MAX)
-        refuse(conn, 503);
     else
         conn->http->on_request(conn, &request);
     memmove(conn->in.data, conn->in.data + taken, conn->in.size - taken);

@@ -77,6 +77,8 @@ void http_accept(struct http *http, struct socket *socket); /* Takes it over. */
 void http_reply(struct http_conn *conn, int status, const char *type, struct buf *body);
 /* The same with a large one that stands in pieces, to spare the time to join them. */
 void http_reply_parts(struct http_conn *conn, int status, const char *type, struct buf *parts, int count);
+/* To be asked before a large answer is made. true: too much waits to be taken, and he was told so. */
+bool http_puts_off(struct http_conn *conn);
 void http_reap(struct http *http); /* At the end of each turn. */
 void http_close_all(struct http *http);
 

@@ -272,6 +272,8 @@ static void write_all(struct stream *stream)
     }
     if (stream->out_first == stream->out.count)
         stream->out.count = stream->out_first = 0;
+    else
+        vec_shed(&stream->out, &stream->out_first);
     update_wants(stream);
 }
 

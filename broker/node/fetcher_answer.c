@@ -163,10 +163,11 @@ static enum err lower_checkpoints(struct fetcher *fetcher, const struct fetch_re
                                      : answer->log_start_offset;
             if (log && !diverged && end > log->end_offset)
                 end = 0; /* All of it goes, and the power may fail before its new start is written down. */
-            if (!log || end < 0 || end >= log->recovery_point)
+            if (!log || end < 0)
                 continue;
-            log->recovery_point = end;
-            any = true;
+            any |= end < log->recovery_point || fetcher->node->replicas.checkpoint_failed;
+            if (end < log->recovery_point)
+                log->recovery_point = end;
         }
     return any ? replicas_checkpoint(&fetcher->node->replicas, true) : OK;
 }
@@ -204,12 +205,24 @@ static struct portion *copy_in_round(struct fetcher *fetcher, const struct fetch
     return portions;
 }
 
+/* true: its log begins earlier than it did, or is less far compacted. */
+static bool take_and_compare(struct fetched *fetched, const struct fetch_response_partition *answer,
+                             struct portion *portion)
+{
+    const struct partition *partition = fetched->partition;
+    int64_t start = partition->log ? partition->log->start_offset : 0,
+            clean = partition->log ? partition->log->clean_offset : 0;
+    take(fetched, answer, portion);
+    return partition->log && (partition->log->start_offset < start || partition->log->clean_offset < clean);
+}
+
 enum err fetcher_take(struct fetcher *fetcher, const struct fetch_response *response, struct arena *arena)
 {
     enum err err = lower_checkpoints(fetcher, response);
     if (err)
         return err;
     struct portion *portions = copy_in_round(fetcher, response, arena);
+    bool fell = false;
     for (int32_t t = 0; t < response->topics.count; t++)
         for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
             const struct fetch_response_partition *answer = &response->topics.items[t].partitions.items[p];
@@ -217,7 +230,9 @@ enum err fetcher_take(struct fetcher *fetcher, const struct fetch_response *resp
                 find(fetcher, response->topics.items[t].topic_id, answer->partition_index);
             struct portion *portion = portions ? portions++ : &(struct portion){0};
             if (fetched)
-                take(fetched, answer, portion);
+                fell |= take_and_compare(fetched, answer, portion);
         }
+    if (fell) /* Or what is copied next would be hidden after a restart, or be taken for compacted. */
+        replicas_checkpoint(&fetcher->node->replicas, true);
     return OK;
 }

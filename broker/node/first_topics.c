@@ -56,27 +56,23 @@ static void create_missing(struct timer *timer)
 {
     struct node *node = container_of(timer, struct node, first_topics);
     const char *at = config_text(node->config, "create.topics");
-    struct arena arena = {0};
-    struct create_topics_request *request = wire_new(&arena, create_topics_request);
-    int32_t most = 0, count = 0;
-    for (const char *c = at; *c; c++)
-        most += *c == ',';
-    wire_array(&arena, &request->topics, create_topics_request_topic, most + 1);
+    bool missing = false;
     for (struct str item; list_next(&at, &item);) {
-        struct create_topics_request_config *config = arena_alloc(&arena, sizeof *config);
-        struct str name = read_item(item, &request->topics.items[count], config)
-                              ? request->topics.items[count].name
-                              : STR("");
-        if (image_topic(node->image, name))
-            map_put_str(&node->topics_met, name, node);
-        count += name.size && !map_get_str(&node->topics_met, name);
+        struct create_topics_request_config config;
+        wish topic = {0};
+        if (!read_item(item, &topic, &config))
+            continue;
+        if (image_topic(node->image, topic.name))
+            map_put_str(&node->topics_met, topic.name, node);
+        if (map_get_str(&node->topics_met, topic.name))
+            continue;
+        missing = true;
+        if (node->state ==
+            NODE_RUNNING) /* Each by itself: what the controller refuses keeps no other away. */
+            create_topics_for(node, NULL, &(struct create_topics_request){.topics = {&topic, 1}});
     }
-    request->topics.count = count;
-    if (count > 0 && node->state == NODE_RUNNING)
-        create_topics_for(node, NULL, request);
-    if (count > 0)
+    if (missing)
         timer_set(&node->timers, timer, env_now(node->env) + AGAIN_MS);
-    arena_free(&arena);
 }
 
 void first_topics_begin(struct node *node)

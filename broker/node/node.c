@@ -306,7 +306,8 @@ static void init_basics(struct node *node, struct env *env, const struct config 
     list_init(&node->retries);
     list_init(&node->listings);
     struct conn_limits limits = {.request_max = (size_t)config_int(config, "socket.request.max.bytes"),
-                                 .idle_ms = config_int(config, "connections.max.idle.ms")};
+                                 .idle_ms = config_int(config, "connections.max.idle.ms"),
+                                 .login_ms = config_int(config, "socket.connection.setup.timeout.ms")};
     server_init(&node->server, env, &node->timers, &node->logger, &limits);
     if (config_int(config, "queued.max.request.bytes") > 0)
         node->server.budget.most = config_int(config, "queued.max.request.bytes");

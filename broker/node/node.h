@@ -105,10 +105,11 @@ struct node {
     struct replicas replicas;
     struct mender mender;
     struct channel channel;
-    struct map fetchers;      /* Leader's id -> struct fetcher. */
-    struct list knocks;       /* In watchman.c. */
-    struct map colleagues;    /* struct peer, two for each broker: see ask_broker(). */
-    struct map txn_questions; /* In api/txn_guard.c. */
+    struct map fetchers;       /* Leader's id -> struct fetcher. */
+    struct list knocks;        /* In watchman.c. */
+    struct map colleagues;     /* struct peer, two for each broker: see ask_broker(). */
+    struct map txn_questions;  /* In api/txn_guard.c, */
+    size_t txn_question_bytes; /* and what they take. */
     struct fetch_sessions *sessions;
     struct sharing *sharing; /* In api/share_sessions.c. */
     struct coordinators coordinators;

@@ -20,6 +20,7 @@ struct look {
     struct metadata_snapshot id;
     int64_t pos, size; /* ...up to where it was good. */
     int64_t moved, piece_ms;
+    bool unfinished; /* The snapshot has a header, and what was read of it does not end with a footer. */
     enum err err;
 };
 
@@ -37,8 +38,14 @@ static void work(struct job *job)
     }
     int64_t from = look->pos;
     scan_init(&scan, look->file, from, look->size, true);
-    while (!look->err && scan.pos < scan.end && scan.pos - from < PIECE_BYTES)
+    while (!look->err && scan.pos < scan.end && scan.pos - from < PIECE_BYTES) {
+        bool first = scan.pos == 0;
         look->err = scan_next(&scan, &batch);
+        if (!look->err && (batch.attributes & BATCH_CONTROL))
+            look->unfinished = first;
+    }
+    if (!look->err && scan.pos == scan.end && (look->unfinished || look->size == 0))
+        look->err = ERR_CORRUPT;
     look->pos = scan.pos;
     look->moved = scan.pos - from;
     scan_free(&scan);
@@ -81,24 +88,6 @@ static void finish(struct look *look, enum err err)
                   "error=\"%s\"", err_text(err));
 }
 
-/* The log is done. false: there is no snapshot, or none that can be read now. */
-static bool take_snapshot(struct look *look)
-{
-    struct quorum *quorum = look->quorum;
-    char path[SEGMENT_PATH_MAX];
-    look->id = quorum->snapshot;
-    if (look->id.offset == 0)
-        return false;
-    snapshot_path(quorum, look->id, path);
-    look->err = quorum->node->env->disk->ops->open(quorum->node->env->disk, path,
-                                                   FILE_READ_ONLY | FILE_FRESH | FILE_PASSING, &look->file);
-    if (look->err)
-        look->file = NULL;
-    else
-        look->size = look->file->ops->size(look->file);
-    return !look->err;
-}
-
 /* What became of the last piece of the snapshot? false: there is no more. */
 static bool judge_snapshot(struct look *look)
 {
@@ -114,6 +103,24 @@ static bool judge_snapshot(struct look *look)
         found(quorum, path, look->id.offset, look->pos);
     }
     return false;
+}
+
+/* The log is done. false: there is no snapshot, or none that can be read now. */
+static bool take_snapshot(struct look *look)
+{
+    struct quorum *quorum = look->quorum;
+    char path[SEGMENT_PATH_MAX];
+    look->id = quorum->snapshot;
+    if (look->id.offset == 0)
+        return false;
+    snapshot_path(quorum, look->id, path);
+    look->err = quorum->node->env->disk->ops->open(quorum->node->env->disk, path,
+                                                   FILE_READ_ONLY | FILE_FRESH | FILE_PASSING, &look->file);
+    if (look->err)
+        look->file = NULL;
+    else
+        look->size = look->file->ops->size(look->file);
+    return !look->err || judge_snapshot(look); /* One that is gone is damaged too. */
 }
 
 /* The next piece. */

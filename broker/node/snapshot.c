@@ -100,7 +100,7 @@ static void note(void *context, const char *name)
         vec_push(&((struct listing *)context)->found, ((struct metadata_snapshot){offset, epoch}));
 }
 
-/* One that never became whole, when this node or its leader ended. */
+/* One that never became whole, when this node or its leader ended, or the way was cut. */
 static void drop_part(void *context, const char *name)
 {
     const struct quorum *quorum = context;
@@ -539,7 +539,9 @@ void snapshot_fetch(struct quorum *quorum, struct metadata_snapshot id)
     path_of(quorum, id, ".part", part);
     struct disk *disk = quorum->node->env->disk;
     struct file *file = NULL;
-    enum err err = disk->ops->open(disk, part, FILE_CREATE, &file);
+    enum err err = quorum->making_snapshot ? OK : disk->ops->list(disk, quorum->dir, drop_part, quorum);
+    if (!err)
+        err = disk->ops->open(disk, part, FILE_CREATE, &file);
     if (!err)
         err = file->ops->truncate(file, 0);
     if (err) {

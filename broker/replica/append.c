@@ -62,10 +62,10 @@ static int16_t take_reviewed(struct partition *partition, const struct append_ho
     const struct record_batch *batch = review->batch;
     const struct record_report *report = &review->report;
     size_t size = (size_t)batch->size;
-    result->bad_record = report->record;
-    result->reason = report->reason;
-    if (report->error)
-        return report->error;
+    if (report->error) {
+        result->bad = report->bad;
+        return refuse(result, report->error, report->reason);
+    }
     if (review->repacked.size) {
         data = review->repacked.data;
         size = review->repacked.size;
@@ -113,8 +113,8 @@ static bool overtakes(struct partition *partition, const struct record_batch *ba
 int16_t partition_write(struct partition *partition, const struct append_how *how, uint8_t *data, size_t size,
                         struct append_result *result)
 {
-    *result = (struct append_result){
-        .base_offset = -1, .append_time = -1, .start_offset = -1, .newcomer = -1, .bad_record = -1};
+    *result =
+        (struct append_result){.base_offset = -1, .append_time = -1, .start_offset = -1, .newcomer = -1};
     int16_t error = partition_check_leader(partition, -1);
     if (error)
         return error;

@@ -10,7 +10,7 @@
 
 #include <stdlib.h>
 
-enum { AFTER_FULL_MS = 60000, MAP_BYTES_MIN = 1024 * 1024 };
+enum { AFTER_FULL_MS = 60000, AFTER_DAMAGE_MS = 3600000, BACKOFF_MIN_MS = 10, MAP_BYTES_MIN = 1024 * 1024 };
 
 struct compaction {
     struct job job;              /* First. */
@@ -43,7 +43,9 @@ static void on_failure(struct partition *partition, enum err err)
                   "cannot compact a log now; trying again in a minute", "topic=%s partition=%d error=\"%s\"",
                   partition->topic, partition->index, err_text(err));
     } else if (err != ERR_CLOSED) { /* That one was cut, or is not to be compacted any more. */
-        partition->compact_ms = INT64_MAX;
+        partition->compact_ms = env_now(replicas->env) + AFTER_DAMAGE_MS; /* Retention may take it away. */
+        if (err == ERR_CORRUPT && partition->log)
+            partition_suspect(partition, 0, partition->log->end_offset);
         log_event(replicas->logger, LOG_ERROR, "compaction", "a log cannot be compacted and will grow",
                   "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
     }
@@ -197,10 +199,10 @@ static void look_around(struct timer *timer)
         begin(replicas, partition, &need);
         running++;
     }
+    int64_t backoff_ms = span_of(broker_setting_int(replicas->settings, "log.cleaner.backoff.ms"));
     /* Whoever finishes sets it to now. */
     timer_set(replicas->timers, timer,
-              env_now(replicas->env) +
-                  span_of(broker_setting_int(replicas->settings, "log.cleaner.backoff.ms")));
+              env_now(replicas->env) + (backoff_ms > BACKOFF_MIN_MS ? backoff_ms : BACKOFF_MIN_MS));
 }
 
 void compaction_start(struct replicas *replicas)

@@ -87,6 +87,7 @@ struct opened_log replica_open_log(const struct log_dir *dir, const char *name, 
 enum err partition_take_log(struct partition *partition, struct opened_log opened)
 {
     partition->configured = false;
+    partition->compact_ms = 0;
     partition->log = opened.log;
     partition->damaged = opened.err == ERR_CORRUPT;
     if (opened.err) {

@@ -165,7 +165,7 @@ struct append_result {
     int64_t start_offset;
     int64_t wait_offset; /* acks=all is fulfilled once all below is committed. */
     int64_t newcomer;    /* A producer that was not known here; -1: it was, or has no id. */
-    int32_t bad_record;  /* -1: not one of them in particular. */
+    struct bad_records bad;
     const char *reason;
     size_t size;   /* What the log has grown by. */
     enum err disk; /* Why it has not. */

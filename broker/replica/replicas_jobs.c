@@ -237,6 +237,9 @@ enum err replicas_checkpoint(struct replicas *replicas, bool sync)
         if (err != ERR_IO && !first)
             first = err;
     }
+    replicas->checkpoint_due |= first != OK;
+    if (sync)
+        replicas->checkpoint_failed = first != OK;
     return first;
 }
 

@@ -48,7 +48,7 @@ static void on_client_failure(void *context, struct socket *socket, const char *
     const struct lock *lock = context;
     const struct conn *conn = socket->owner;
     (void)host;
-    if (server_may_complain(conn->server))
+    if (server_drops(conn->server, DROPPED_UNPROVED))
         log_event(conn->server->logger, LOG_WARN, "net", "TLS with a client failed",
                   "peer=%s listener=%s reason=\"%s\"", conn->peer, lock->listener, why);
 }

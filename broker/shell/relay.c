@@ -4,6 +4,9 @@
 #include "broker/shell/tls.h"
 #include "common/vec.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 enum {
     READ_SIZE = 64 * 1024,
     IN_MAX = 128 * 1024,     /* Read, but not taken by the node yet. */
@@ -226,6 +229,7 @@ static void on_order(struct job *job)
     self->ordered = false;
     bool ending = self->ending, preferred = self->preferred;
     self->preferred = false;
+    vec_shed(&self->sending.parts, &self->sending.first);
     for (size_t i = 0; i < self->out.parts.count; i++)
         vec_push(&self->sending.parts, self->out.parts.items[i]);
     self->out.parts.count = 0;
@@ -250,14 +254,30 @@ static void *run(void *context)
     return NULL;
 }
 
+/* Are there descriptors for the loop of one more thread? `fd` is any that is open. */
+static bool has_descriptors(int fd)
+{
+    int copies[16], count = 0;
+    while (count < (int)countof(copies) && (copies[count] = fcntl(fd, F_DUPFD_CLOEXEC, 0)) >= 0)
+        count++;
+    for (int i = 0; i < count; i++)
+        close(copies[i]);
+    return count == (int)countof(copies);
+}
+
+/* NULL: there may be no more. */
 static struct relay_thread *thread_new(void)
 {
     struct relay_thread *thread = mem_zalloc(sizeof *thread);
     shell_init(&thread->shell);
     mailbox_open(&thread->orders, thread->shell.base);
     thread->tls_owner = (struct tls_owner){thread->shell.base, NULL, on_proof, on_failure};
-    verify(shell_start_thread(&thread->thread, run, thread));
-    return thread;
+    if (shell_start_thread(&thread->thread, run, thread))
+        return thread;
+    mailbox_close(&thread->orders);
+    shell_free(&thread->shell);
+    mem_free(thread);
+    return NULL;
 }
 
 /* ---- for the node ---- */
@@ -278,12 +298,10 @@ static int64_t far_read(struct socket *socket, void *data, size_t size)
 {
     struct far_socket *self = own(socket);
     int64_t end = 1;
-    if (self->taken_at == self->taken.size) {
-        buf_free(&self->taken);
+    if (!self->taken.size) {
         pthread_mutex_lock(&self->lock);
         self->taken = self->in;
         self->in = (struct buf){0};
-        self->taken_at = 0;
         end = self->end;
         if (self->halted) {
             self->halted = false;
@@ -296,6 +314,10 @@ static int64_t far_read(struct socket *socket, void *data, size_t size)
         return end == 1 ? SOCKET_AGAIN : end;
     memcpy(data, self->taken.data + self->taken_at, part);
     self->taken_at += part;
+    if (part == rest) { /* An idle connection needs no memory. */
+        buf_free(&self->taken);
+        self->taken_at = 0;
+    }
     return (int64_t)part;
 }
 
@@ -449,8 +471,10 @@ void relay_init(struct relay *relay, struct shell *shell)
 struct socket *relay_adopt(struct relay *relay, int fd, int threads, struct tls *tls)
 {
     unsigned number = relay->next++ % (unsigned)(threads < RELAY_THREADS_MAX ? threads : RELAY_THREADS_MAX);
-    if (!relay->threads[number])
+    if (!relay->threads[number] && has_descriptors(fd))
         relay->threads[number] = thread_new();
+    if (!relay->threads[number])
+        return NULL;
     struct far_socket *self = mem_zalloc(sizeof *self);
     *self = (struct far_socket){.socket = {.ops = &far_ops},
                                 .relay = relay,

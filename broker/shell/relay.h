@@ -25,7 +25,8 @@ struct relay {
 
 void relay_init(struct relay *relay, struct shell *shell);
 /* Takes over a connection that was accepted; one of the first `threads` threads looks after it. They are
- * started when there is something for them to do. `tls`: the keys of its listener, or NULL. */
+ * started when there is something for them to do. `tls`: the keys of its listener, or NULL. NULL: the thread
+ * cannot be started now. */
 struct socket *relay_adopt(struct relay *relay, int fd, int threads, struct tls *tls);
 
 #endif

@@ -46,6 +46,14 @@ bool resolver_numeric(const char *host, struct address *address)
     return true;
 }
 
+const struct addrinfo *resolver_choose(const struct addrinfo *found)
+{
+    for (const struct addrinfo *other = found; other; other = other->ai_next)
+        if (other->ai_family == AF_INET)
+            return other;
+    return found;
+}
+
 /* ---- on a helper thread ---- */
 
 static void ask(struct job *job)
@@ -56,8 +64,9 @@ static void ask(struct job *job)
     name->answer.size = 0;
     name->error = getaddrinfo(name->host, NULL, &hints, &found);
     if (!name->error) {
-        memcpy(&name->answer.at, found->ai_addr, found->ai_addrlen);
-        name->answer.size = found->ai_addrlen;
+        const struct addrinfo *chosen = resolver_choose(found);
+        memcpy(&name->answer.at, chosen->ai_addr, chosen->ai_addrlen);
+        name->answer.size = chosen->ai_addrlen;
         freeaddrinfo(found);
         return;
     }

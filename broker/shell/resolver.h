@@ -40,4 +40,9 @@ void resolver_meet(struct resolver *resolver, const char *host);
 /* Of "127.0.0.1" and its like. false: it is a name. */
 bool resolver_numeric(const char *host, struct address *address);
 
+/* Which address of a name counts: one of IPv4 if it has any, as in Java. Who listens on 0.0.0.0 would refuse
+ * the others, and be taken for gone. */
+struct addrinfo;
+const struct addrinfo *resolver_choose(const struct addrinfo *found);
+
 #endif

@@ -227,7 +227,7 @@ static void shut(struct door *door, int64_t ms)
 static void complain(struct process *process, const char *visitor)
 {
     struct node *node = process->node;
-    if (server_may_complain(&node->server))
+    if (server_drops(&node->server, DROPPED_CROWD))
         log_event(&node->logger, LOG_WARN, "net",
                   "turned away a connection: there are no descriptors left for it; see ulimit -n",
                   "peer=%s limit=%d", visitor, process->client_fds);
@@ -286,9 +286,10 @@ static struct socket *adopt_client(struct process *process, const struct door *d
     /* Voters among themselves need no more than a few bytes, and those at once. */
     bool controller = process->node->listeners.list[door->number].controller;
     int threads = controller ? 0 : network_threads(process);
-    if (threads)
-        return relay_adopt(&process->relay, fd, threads, door->tls);
-    struct socket *socket = shell_adopt(&process->shell, controller ? shell_prefer(fd, false) : fd);
+    struct socket *socket = threads ? relay_adopt(&process->relay, fd, threads, door->tls) : NULL;
+    if (socket)
+        return socket;
+    socket = shell_adopt(&process->shell, controller ? shell_prefer(fd, false) : fd);
     return door->tls ? tls_accept(door->tls, socket) : socket;
 }
 

@@ -29,6 +29,7 @@ struct shell_socket {
     int error;             /* Why it did not even begin to connect. */
     struct lookup *lookup; /* Until a connection is on its way. */
     struct warming *warming;
+    bool unreadable; /* The last warming has failed: who sends it is to find out why. */
 };
 
 /* Part of a file that is being read from the disk, so that sending it will not have to wait for that. */
@@ -38,6 +39,7 @@ struct warming {
     struct file *file;
     int64_t pos;
     size_t size;
+    bool failed;
 };
 
 /* Where a connection is to go. A name may be one that only DNS or a file can tell. */
@@ -99,22 +101,26 @@ static void await_write(struct shell_socket *self, bool on, const struct timeval
 
 static void warm_up(struct job *job)
 {
+    enum { PAGE = 4096 };
     struct warming *warming = (struct warming *)(void *)job;
-    char page[4096];
-    readahead(shell_file_fd(warming->file), warming->pos, warming->size);
-    for (size_t at = 0; at < warming->size; at += sizeof page)
-        if (pread(shell_file_fd(warming->file), page, 1, warming->pos + (int64_t)at) != 1)
-            return; /* Whoever sends it will find out. */
+    int fd = shell_file_fd(warming->file);
+    char byte;
+    readahead(fd, warming->pos, warming->size);
+    for (size_t at = 0; at < warming->size + PAGE && !warming->failed; at += PAGE)
+        warming->failed =
+            pread(fd, &byte, 1, warming->pos + (int64_t)(at < warming->size ? at : warming->size - 1)) != 1;
 }
 
 static void warmed_up(struct job *job)
 {
     struct warming *warming = (struct warming *)(void *)job;
     struct shell_socket *self = warming->owner;
+    bool failed = warming->failed;
     file_unref(warming->file);
     mem_free(warming);
     if (!self)
         return;
+    self->unreadable = failed;
     self->warming = NULL;
     await_write(self, self->wanted & SOCKET_WRITE, NULL);
 }
@@ -140,7 +146,9 @@ bool shell_file_is_near(struct socket *socket, struct file *file, int64_t pos, s
     struct shell_socket *self = own(socket);
     if (self->warming)
         return false;
-    if (is_cached(file, pos) && is_cached(file, pos + (int64_t)size - 1))
+    bool unreadable = self->unreadable;
+    self->unreadable = false;
+    if (unreadable || (is_cached(file, pos) && is_cached(file, pos + (int64_t)size - 1)))
         return true;
     self->warming = mem_zalloc(sizeof *self->warming);
     *self->warming = (struct warming){.job = {.work = warm_up, .done = warmed_up, .lane = device_of(file)},
@@ -402,12 +410,13 @@ int shell_bind(const char *host, int port)
     char text[8];
     struct addrinfo *found, hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
     snprintf(text, sizeof text, "%d", port);
-    if (getaddrinfo(*host ? host : NULL, text, &hints, &found)) {
-        errno = EADDRNOTAVAIL;
+    int failure = getaddrinfo(*host ? host : NULL, text, &hints, &found);
+    if (failure) {
+        errno = failure == EAI_MEMORY ? ENOMEM : EADDRNOTAVAIL;
         return -1;
     }
     /* An IPv6 socket for all addresses takes IPv4 as well. */
-    struct addrinfo *address = found;
+    const struct addrinfo *address = resolver_choose(found);
     for (struct addrinfo *other = found; !*host && other; other = other->ai_next)
         if (other->ai_family == AF_INET6)
             address = other;

@@ -11,6 +11,8 @@ enum {
     RECORD_MAX = 16 * 1024,  /* The most that TLS sends in one piece. */
     AHEAD_MAX = 128 * 1024,  /* What is encrypted at a time, before the socket has taken it. */
     OUT_MAX = 2 * AHEAD_MAX, /* Who makes us say more, and does not listen, has to go. */
+    /* Read at a time besides what was asked for. OpenSSL goes on for as long as it is sent new keys. */
+    ASIDE_MAX = 2 * RECORD_MAX,
 };
 
 enum tls_state { TLS_IDLE /* Nothing has come yet. */, TLS_SHAKING, TLS_OPEN, TLS_BROKEN };
@@ -23,10 +25,11 @@ struct tls_socket {
     SSL *ssl; /* NULL: idle. */
     enum tls_state state;
     int wanted;
-    struct buf out;  /* Encrypted, but not taken by the socket below... */
-    size_t out_sent; /* ...apart from so much. */
-    char *host;      /* Connected to; NULL: it was accepted. */
-    bool rest;       /* There is more to read, which the socket below has given away already. */
+    struct buf out;   /* Encrypted, but not taken by the socket below... */
+    size_t out_sent;  /* ...apart from so much. */
+    int64_t may_read; /* Bytes from below, until the others have had their turn. */
+    char *host;       /* Connected to; NULL: it was accepted. */
+    bool rest;        /* There is more to read, which the socket below has given away already. */
     /* While the handshake lasts: it takes too long. Later: there is more to read, of which the socket below
      * knows nothing, since it is here already. */
     struct event timer;
@@ -53,7 +56,8 @@ static int bio_read(BIO *bio, char *data, int size)
 {
     struct tls_socket *self = BIO_get_data(bio);
     BIO_clear_flags(bio, BIO_FLAGS_RWS | BIO_FLAGS_SHOULD_RETRY);
-    int64_t got = self->below->ops->read(self->below, data, (size_t)size);
+    int64_t got = self->may_read > 0 ? self->below->ops->read(self->below, data, (size_t)size) : SOCKET_AGAIN;
+    self->may_read -= got > 0 ? got : 0;
     if (got == SOCKET_AGAIN)
         BIO_set_flags(bio, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY);
     return got < 0 ? -1 : (int)got;
@@ -201,6 +205,7 @@ static const char *explain(const struct tls_socket *self)
 static void shake(struct tls_socket *self)
 {
     ERR_clear_error();
+    self->may_read = ASIDE_MAX;
     int done = SSL_do_handshake(self->ssl);
     if (done != 1 && SSL_get_error(self->ssl, done) != SSL_ERROR_WANT_READ) {
         fail(self, explain(self));
@@ -277,6 +282,7 @@ static int64_t tls_read(struct socket *socket, void *data, size_t size)
         return self->state == TLS_BROKEN ? SOCKET_BROKEN : SOCKET_AGAIN;
     size_t got = 0, part;
     int done = 1;
+    self->may_read = (int64_t)size + ASIDE_MAX;
     ERR_clear_error();
     while (got < size && (done = SSL_read_ex(self->ssl, (char *)data + got, size - got, &part)) == 1)
         got += part;

@@ -36,7 +36,7 @@ static struct errand *errand_new(const struct txn *txn)
 static struct txn *errand_done(struct errand *errand)
 {
     struct shard *shard = map_get_int(&errand->coordinators->shards[COORDINATOR_TXN], errand->shard_index);
-    struct txn *txn = shard && !shard->lost && shard->leader_epoch == errand->leader_epoch
+    struct txn *txn = shard && !shard->lost && !shard->loading && shard->leader_epoch == errand->leader_epoch
                           ? txn_find(shard->state, str_of(errand->id))
                           : NULL;
     if (txn && (!txn_is_ending(txn) || txn->epoch != errand->epoch))

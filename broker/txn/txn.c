@@ -3,8 +3,10 @@
 
 #include "broker/coordinator/partition_key.h"
 #include "common/bugs.h"
+#include "messages.h"
 
-enum { WAIT_MS = 10000 };
+/* A leader asks for all his producers over one connection, and answers leave in order. */
+enum { WAIT_MS = 10000, LEADER_WAIT_MS = 100 };
 
 static struct coordinators *coordinators_of(const struct txn *txn)
 {
@@ -147,6 +149,8 @@ int16_t txn_check_producer(const struct txn *txn, const struct txn_producer *pro
         return KE_INVALID_PRODUCER_ID_MAPPING;
     if (txn->epoch != producer->epoch && !has_bug(BUG_ZOMBIES_WRITE))
         return KE_PRODUCER_FENCED;
+    if (producer->epoch > coordinators_of(txn)->last_epoch) /* Nobody was given it. */
+        return KE_PRODUCER_FENCED;
     return txn_is_ending(txn) ? KE_CONCURRENT_TRANSACTIONS : KE_NONE;
 }
 
@@ -267,7 +271,9 @@ void txn_wait_for_end(struct txn *txn, struct request *request, void (*again)(st
 {
     struct coordinators *coordinators = coordinators_of(txn);
     int64_t now = env_now(coordinators->env);
-    if (now - request->arrived_ms >= WAIT_MS) {
+    bool of_leader = request->key == API_ADD_PARTITIONS_TO_TXN && request->version >= 4;
+    int64_t until_ms = request->arrived_ms + (of_leader ? LEADER_WAIT_MS : WAIT_MS);
+    if (now >= until_ms) {
         refuse(request, KE_CONCURRENT_TRANSACTIONS);
         return;
     }
@@ -276,7 +282,7 @@ void txn_wait_for_end(struct txn *txn, struct request *request, void (*again)(st
     request->context = waiting;
     request->timer.fire = waited_enough;
     list_push(&txn->waiting, &waiting->link);
-    timer_set(coordinators->timers, &request->timer, request->arrived_ms + WAIT_MS);
+    timer_set(coordinators->timers, &request->timer, until_ms);
 }
 
 static void release(struct txn *txn, int16_t error)
@@ -340,6 +346,11 @@ void txn_set_timer(struct txn *txn)
               env_now(coordinators_of(txn)->env) + txn->timeout_ms);
 }
 
+static int64_t bytes_of(const struct txn *txn)
+{
+    return (int64_t)(sizeof *txn + 2 * strlen(txn->id)); /* The map has it too. */
+}
+
 struct txn *txn_make(struct txns *txns, struct str id)
 {
     struct txn *txn = mem_zalloc(sizeof *txn);
@@ -353,6 +364,7 @@ struct txn *txn_make(struct txns *txns, struct str id)
     txn->timer.fire = on_timer;
     list_init(&txn->waiting);
     map_put_str(&txns->by_id, id, txn);
+    coordinators_of(txn)->lasting_bytes[LASTING_TXNS] += bytes_of(txn);
     return txn;
 }
 
@@ -360,6 +372,7 @@ void txn_free(struct txn *txn)
 {
     struct txn_partition *partition;
     release(txn, KE_NOT_COORDINATOR);
+    coordinators_of(txn)->lasting_bytes[LASTING_TXNS] -= bytes_of(txn);
     map_remove_str(&txn->txns->by_id, str_of(txn->id));
     timer_cancel(coordinators_of(txn)->timers, &txn->timer);
     for (size_t at = 0; map_next(&txn->partitions, &at, &partition);) {

@@ -108,6 +108,8 @@ static void look_after(struct timer *timer)
         if (txn->state != TXN_ONGOING && !txn_is_ending(txn) && txn->update_ms < oldest) {
             forget(txns, str_of(txn->id));
             txn_free(txn);
+            if (coordinator_batch_is_full(txns->shard))
+                coordinator_write(txns->shard);
         }
     coordinator_write(txns->shard);
     timer_set(coordinators->timers, timer,

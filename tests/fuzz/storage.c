@@ -87,6 +87,13 @@ static void scrub_all(struct plog *log)
     scrub_free(&scrub);
 }
 
+static bool is_legacy(const uint8_t *data, size_t size)
+{
+    size_t length = size >= 26 && data[16] < 2 ? get_be32(data + 8) : 0;
+    return length >= 14 && length <= size - 12 &&
+           crc32_legacy(0, data + 16, length - 4) == get_be32(data + 12);
+}
+
 /* The second start finds nothing more to mend. */
 void fuzz_log(const uint8_t *data, size_t size)
 {
@@ -97,14 +104,17 @@ void fuzz_log(const uint8_t *data, size_t size)
     verify(disk->ops->make_dir(disk, "/t-0") == OK);
     uint8_t *copy = data[0] & 1 ? fuzz_sign_all(data + 1, size - 1) : mem_copy(data + 1, size - 1);
     put_file(disk, "/t-0/00000000000000000000.log", copy, size - 1);
-    verify(open_log(disk, false, &log) == OK);
-    int64_t end = log->end_offset;
-    uint32_t sum = read_all(log);
-    plog_close(log);
-    verify(open_log(disk, false, &log) == OK);
-    verify(log->end_offset == end && read_all(log) == sum);
-    scrub_all(log);
-    plog_close(log);
+    enum err err = open_log(disk, false, &log);
+    verify(err == (is_legacy(copy, size - 1) ? ERR_UNSUPPORTED : OK));
+    if (!err) {
+        int64_t end = log->end_offset;
+        uint32_t sum = read_all(log);
+        plog_close(log);
+        verify(open_log(disk, false, &log) == OK);
+        verify(log->end_offset == end && read_all(log) == sum);
+        scrub_all(log);
+        plog_close(log);
+    }
     disk_end();
     mem_free(copy);
 }
@@ -115,6 +125,8 @@ void fuzz_compaction(const uint8_t *data, size_t size)
     struct plog_config compacted = config;
     struct clean_need need;
     struct cleaner *cleaner;
+    if (is_legacy(data, size))
+        return;
     struct disk *disk = disk_begin(1);
     struct plog *log;
     compacted.compact = true;

@@ -152,6 +152,10 @@ def metric(node, name):
     return next(int(line.split()[1]) for line in node.get("/metrics").splitlines() if line.startswith(name + " "))
 
 
+def dropped(node, reason):
+    return metric(node, 'kafka_server_socket_server_metrics_connection_dropped_total{reason="%s"}' % reason)
+
+
 def wear_out(node, txn_id, epoch):
     """Begins new lives of a transactional id until it is in this epoch; yields its producer id."""
     body = text(txn_id) + struct.pack(">i", 60000)

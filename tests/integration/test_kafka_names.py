@@ -1,7 +1,9 @@
 """Cairn under the names of Kafka's commands. tests/interop/test_names.py compares all that they print with Kafka's."""
+import itertools
 import json
 import os
 import re
+import struct
 import subprocess
 
 import pytest
@@ -254,3 +256,20 @@ def test_formatters_print_what_coordinators_know(on):
     records = wait_for(told, "its commits")
     assert records[-1]["key"] == {"type": 1, "data": {"group": "knows", "topic": "known", "partition": 0}}
     assert records[-1]["value"]["data"]["offset"] == 2 and len(records[-1]["value"]["data"]["topicId"]) == 22
+
+
+def test_replicas_that_differ_are_found(clusters):
+    cluster = clusters()
+    cluster.cairn("kafka-topics", "--create", "--topic", "twins", "--replica-assignment", "1:2:3")
+    cluster.cairn("kafka-console-producer", "--topic", "twins", text="a\n")
+    path = os.path.join(cluster.nodes[3].disks[0], "twins-0", "0" * 20 + ".log")
+    wait_for(lambda: os.path.getsize(path), "the copy")
+    with open(path, "r+b") as file:
+        file.seek(17)
+        file.write(struct.pack(">I", 12345))
+    command = [CAIRN, "kafka-replica-verification", "--broker-list", cluster.bootstrap, "--time", "-2", "--max-wait-ms", "50", "--report-interval-ms", "0"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as verifier:
+        said = list(itertools.takewhile(lambda line: "max lag is 0 for partition twins-0 at offset 1 " not in line, verifier.stdout))
+        verifier.kill()
+    complaints = [line for line in said if "unmatched" in line]
+    assert len(complaints) == 1 and re.search(r"twins-0 has unmatched checksum at offset 0; .* replica 3's checksum 12345$", complaints[0]), said

@@ -10,7 +10,7 @@ import time
 import pytest
 from kafka.record import MemoryRecordsBuilder
 
-from clients import Writer, kcat, produce_frame, read_all, set_quota, text
+from clients import Writer, dropped, kcat, produce_frame, read_all, set_quota, text
 from cluster import CAIRN, GUARD_S, wait_for
 
 API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, -1)
@@ -137,6 +137,7 @@ def test_idle_connections_are_closed(clusters):
             assert time.monotonic() - before > 0.69, "it was not idle"
             busy = Peer(node)  # This test slept itself.
     assert idle.is_answered() is False
+    assert dropped(node, "idle") > 0
 
 
 def test_what_is_not_kafka_is_named_in_the_log_and_does_not_fill_it(clusters):
@@ -154,6 +155,7 @@ def test_what_is_not_kafka_is_named_in_the_log_and_does_not_fill_it(clusters):
     for _ in range(300):
         Peer(node).pushes(next(iter(noises)))
     assert node.log().count("subsystem=net") < 30 + time.monotonic() - begin, "one line a second"
+    wait_for(lambda: dropped(node, "garbage") >= 303, "all of them to be counted")
 
 
 def test_bytes_may_come_one_by_one(clusters):
@@ -298,3 +300,10 @@ def test_no_topic_takes_the_directory_of_the_quorum(clusters):
         node.start()
     cluster.wait_ready()
     assert read_all(cluster, "t") == {0: [(0, b"one")]}
+
+
+def test_the_largest_request_is_as_large_as_it_was_set(clusters):
+    node = clusters(nodes=1, socket_request_max_bytes=5000).nodes[1]
+    for size in 5000, 5001:
+        frame = struct.pack(">i", size) + API_VERSIONS[4:].ljust(size, b"\0")
+        assert Peer(node).pushes(frame).is_answered() is (size == 5000)

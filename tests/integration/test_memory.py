@@ -6,13 +6,17 @@ import random
 import socket
 import struct
 import subprocess
+import threading
 
+import confluent_kafka
 import pytest
 
-from clients import Writer, check_complete
-from cluster import CAIRN, GUARD_S, ROOT
+from clients import Writer, check_complete, read_committed
+from cluster import CAIRN, GUARD_S, ROOT, wait_for
 
 ROUNDS = int(os.environ.get("ROUNDS", 6))  # How many allocations fail.
+STRIDE = int(os.environ.get("STRIDE", 100))  # One in so many places fails; 1: each, which takes minutes.
+SIZE = 8 * (5 + 65536)
 has_own_heap = pytest.mark.skipif("/asan/" in CAIRN, reason="AddressSanitizer brings its own allocation")
 
 
@@ -24,16 +28,19 @@ class Memory:
         source = os.path.join(ROOT, "tests/integration/bad_memory.c")
         subprocess.run(["gcc", "-O1", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o", library, source], check=True)
         with open(control, "w+b") as file:
-            file.write(bytes(24))
+            file.write(bytes(SIZE))
             file.flush()
-            self.numbers = mmap.mmap(file.fileno(), 24)
+            self.numbers = mmap.mmap(file.fileno(), SIZE)
         self.environment = {"LD_PRELOAD": library, "BAD_MEMORY": control}
 
-    def fail(self, at=0, largest=0):
-        self.numbers[:] = struct.pack("=QQQ", 0, at, largest)
+    def fail(self, at=0, largest=0, stride=0):
+        self.numbers[:32] = struct.pack("=QQQQ", 0, at, largest, stride)
+
+    def failed_places(self):
+        return struct.unpack_from("=Q", self.numbers, 32)[0]
 
     def has_failed(self):
-        count, at, _ = struct.unpack("=QQQ", self.numbers[:])
+        count, at, _ = struct.unpack_from("=QQQ", self.numbers)
         return count >= at
 
 
@@ -97,3 +104,64 @@ def test_a_request_without_memory_costs_its_own_connection(clusters, memory):
     assert "there is no memory for a request" in node.log()
     writer.write("after")
     check_complete(cluster, "t", writer)
+
+
+class Supervisor(threading.Thread):
+    """Starts a node again whenever it has ended for want of memory. Any other end is noted."""
+
+    def __init__(self, node):
+        super().__init__(daemon=True)
+        self.node, self.ends, self.wrong = node, 0, []
+
+    def run(self):
+        while len(self.wrong) < 20 and (status := self.node.start().process.wait()) != 0:
+            self.ends += 1
+            last = self.node.log().rstrip().rpartition("\n")[2]
+            if status != 1 or "memory" not in last:
+                self.wrong.append((status, last))
+
+
+def insist(action):
+    def once():
+        try:
+            return action() or True
+        except confluent_kafka.KafkaException as error:
+            assert not error.args[0].fatal() and not error.args[0].txn_requires_abort(), error
+        except (OSError, http.client.HTTPException):
+            pass
+    return wait_for(once, "the node to get through it")
+
+
+@has_own_heap
+def test_each_place_that_allocates_fails_once(clusters, memory):
+    """From the first start to the last stop: a topic, records, a transaction, a group, the metrics."""
+    cluster = clusters(nodes=1, start=False, environment=memory.environment, offsets_topic_num_partitions=1,
+                       transaction_state_log_num_partitions=1, create_topics="t:2:1,txn:1:1")
+    node, swift = cluster.nodes[1], {"reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 20, "retry.backoff.ms": 10, "log_level": 0}
+    memory.fail(stride=STRIDE)
+    supervisor = Supervisor(node)
+    supervisor.start()
+    insist(lambda: node.get("/livez"))
+    writer = Writer(cluster, "t", batch_num_messages=5, compression_codec="zstd", reconnect_backoff_max_ms=100)
+    for number in range(300):
+        writer.write("%d" % number, partition=number % 2)
+    writer.finish()
+    client = {"bootstrap.servers": cluster.bootstrap, **swift}
+    producer = confluent_kafka.Producer({**client, "transactional.id": "x", "transaction.timeout.ms": 900000})
+    insist(lambda: producer.init_transactions(5))
+    producer.begin_transaction()
+    producer.produce("txn", "whole")
+    insist(lambda: producer.commit_transaction(GUARD_S))
+    consumer = confluent_kafka.Consumer({**client, "group.id": "g", "auto.offset.reset": "earliest", "session.timeout.ms": 6000})
+    consumer.subscribe(["t"])
+    wait_for(lambda: (record := consumer.poll(0.1)) is not None and not record.error(), "a record")
+    consumer.close()
+    insist(lambda: node.get("/metrics"))
+    wait_for(lambda: node.process.terminate() or supervisor.join(0.5) or not supervisor.is_alive(), "a stop in good order")
+    print("%d places have failed, and the node has ended %d times" % (memory.failed_places(), supervisor.ends))
+    assert supervisor.ends and not supervisor.wrong
+    memory.fail()
+    node.start()
+    cluster.wait_ready()
+    check_complete(cluster, "t", writer, 2)
+    assert read_committed(cluster, "txn", 1) == [b"whole"]

@@ -5,6 +5,7 @@ import re
 import shutil
 import subprocess
 from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
 
 import confluent_kafka
 
@@ -154,3 +155,20 @@ def test_the_board_asks_for_what_there_is(cluster):
     assert len(names) > 10 and not [name for name in names if not there[name]]
     if shutil.which("promtool"):
         subprocess.run(["promtool", "check", "config", os.path.join(ROOT, "deploy/prometheus.yml")], check=True)
+
+
+def test_those_who_ask_at_the_same_time_hear_each_thing_once(clusters):
+    cluster = clusters(nodes=1)
+    cluster.create("wide", partitions=600)
+    with ThreadPoolExecutor(4) as pool:
+        for text in pool.map(lambda _: cluster.nodes[1].get("/metrics"), range(12)):
+            assert len(parse(text)["kafka_log_log_size"]) == 600
+
+
+def test_offsets_of_any_size_add_up(clusters):
+    cluster = clusters(nodes=1)
+    cluster.create("t", partitions=2)
+    consumer = confluent_kafka.Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "far"})
+    consumer.commit(offsets=[confluent_kafka.TopicPartition("t", number, 2 ** 63 - 1) for number in range(2)], asynchronous=False)
+    consumer.close()
+    assert wait_for(lambda: total(read(cluster), "kafka_consumergroup_current_offset_sum"), "the group") == float(2 ** 63)

@@ -64,6 +64,27 @@ def test_a_reader_that_stops_listening_gets_all_in_the_end(node):
             left -= len(part)
 
 
+def test_a_reader_keeps_a_segment_that_is_deleted_under_him(node):
+    cluster = node.cluster
+    cluster.create("brief", segment_bytes=20 * MEGABYTE, file_delete_delay_ms=0)
+    writer = Writer(cluster, "brief", batch_size=MEGABYTE, linger_ms=50)
+    for _ in range(25000):
+        writer.write(os.urandom(1000))
+    writer.finish()
+    path = os.path.join(node.disks[0], "brief-0", "00000000000000000000.log")
+    with open(path, "rb") as file:
+        segment = file.read()
+    with socket.create_connection((node.host, node.port), GUARD_S) as reader:
+        reader.sendall(fetch("brief"))
+        length = struct.unpack(">i", reader.recv(4, socket.MSG_WAITALL))[0]
+        plan = os.path.join(cluster.directory, "plan.json")
+        with open(plan, "w") as out:
+            out.write('{"version": 1, "partitions": [{"topic": "brief", "partition": 0, "offset": 25000}]}')
+        cluster.cairn("kafka-delete-records", "--offset-json-file", plan)
+        wait_for(lambda: not os.path.exists(path) and not os.path.exists(path + ".deleted"), "the segment to be removed")
+        assert reader.makefile("rb").read(length).endswith(segment)
+
+
 def test_more_threads_for_new_connections(node):
     cluster = node.cluster
     before = threads(node)

@@ -5,13 +5,16 @@ import re
 import socket
 import struct
 import subprocess
+import time
 
 import confluent_kafka
+import confluent_kafka.admin
 import kafka
 import pytest
 
-from clients import text
+from clients import dropped, text
 from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, own_address, wait_for
+from test_limits import Peer
 from test_tls import Certificates, users
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required "
@@ -308,3 +311,34 @@ def test_settings_that_make_no_sense_are_explained(tmp_path):
         done = subprocess.run([CAIRN, "server", *(word for setting in given + settings for word in ("--override", setting))],
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=GUARD_S)
         assert done.returncode == 1 and complaint in done.stderr and "topsecret" not in done.stderr, (settings, done.stderr)
+
+
+def test_who_never_says_who_he_is_has_to_go(guarded):
+    """Each question would keep him from being idle."""
+    node = guarded(socket_connection_setup_timeout_ms=2000).nodes[1]
+    begin, talker, stranger = time.monotonic(), Peer(node, 9094), Peer(node)
+    wait_for(lambda: not talker.asks().is_answered(), "him to be sent away")
+    assert time.monotonic() - begin >= 1.99
+    assert dropped(node, "authentication") > 0 and "took too long to prove who it is" in node.log()
+    assert stranger.asks().is_answered(), "nobody asks him"
+
+
+def test_who_guesses_is_answered_late(guarded):
+    node = guarded(connection_failed_authentication_delay_ms=700).nodes[1]
+    guesser, token = Peer(node, 9094), b"\0alice\0wrong"
+    assert guesser.pushes(struct.pack(">ihhih", 17, 17, 1, 1, -1) + text("PLAIN")).is_answered()
+    begin = time.monotonic()
+    assert guesser.pushes(struct.pack(">ihhihi", 14 + len(token), 36, 0, 2, -1, len(token)) + token).is_answered()
+    assert time.monotonic() - begin >= 0.69
+    assert guesser.asks().is_answered() is False
+
+
+def test_passwords_among_the_settings_are_told_to_nobody(guarded):
+    cluster = guarded(delegation_token_secret_key="hush-hush")
+    admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": cluster.bootstrap})
+    settings, = (answer.result(GUARD_S) for answer in admin.describe_configs([confluent_kafka.admin.ConfigResource("broker", "1")]).values())
+    for name in "sasl.jaas.config", "delegation.token.secret.key":
+        assert settings[name].is_sensitive and settings[name].value is None
+    told = [entry.value or "" for setting in settings.values() for entry in (setting, *setting.synonyms.values())]
+    assert "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512" in told
+    assert not [value for value in told if "hush" in value or "password=" in value]

@@ -348,3 +348,16 @@ def test_the_doctor_sees_a_certificate_that_ends_soon(clusters, tmp_path):
     done = subprocess.run([CAIRN, "doctor", "-o", "json", "--bootstrap-server", "%s:9094" % node.host, "--command-config",
                            certificates["alice.properties"]], stdout=subprocess.PIPE, text=True, timeout=GUARD_S)
     assert [row["finding"] for row in json.loads(done.stdout)] == ["a certificate of broker 1 ends in 3 days"]
+
+
+def test_old_versions_and_new_beginnings_are_refused(secured):
+    node, certificates = secured()
+
+    def talk(*options, text=""):
+        return subprocess.run(["openssl", "s_client", "-connect", "%s:9094" % node.host, "-CAfile", certificates["ca.crt"], *options],
+                              input=text, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=GUARD_S).stdout
+
+    for version in "-tls1", "-tls1_1":
+        assert "alert protocol version" in talk(version, "-cipher", "DEFAULT@SECLEVEL=0")
+    said = talk("-tls1_2", text="R\n")
+    assert "Verify return code: 0" in said and "no renegotiation" in said, said

@@ -223,6 +223,10 @@ def test_brokers_are_ready_without_a_controller_that_is_no_broker(clusters):
     broker.start(process_roles="broker", listeners="PLAINTEXT://" + broker.address, controller_listener_names="CONTROLLER",
                  controller_quorum_voters=servers)
     cluster.cairn("ready", "--wait", GUARD_S)
+    assert "ask a broker" in cluster.nodes[1].get("/v1/groups", 404)
+    cluster.cairn("kafka-features", "downgrade", "--feature", "share.version=0")
+    wait_for(lambda: cluster.run("kafka-features", "upgrade", "--feature", "share.version=1").returncode == 0,
+             "all controllers to say which features they have")
     gone = cluster.controller()
     gone.kill()  # One that stops in good order is still heard by the next leader.
     wait_for(lambda: any(row["node"] == gone.id and row["end"] < 0 for row in cluster.quorum()), "a leader that never heard it")

@@ -3,13 +3,13 @@ import signal
 import subprocess
 import tempfile
 
-from cluster import CAIRN, GUARD_S
+from cluster import CAIRN, GUARD_S, wait_for
 
 SERVED = {"kafka-acls", "kafka-broker-api-versions", "kafka-client-metrics", "kafka-cluster", "kafka-e2e-latency", "kafka-groups", "kafka-configs", "kafka-console-consumer", "kafka-console-producer",
           "kafka-console-share-consumer", "kafka-share-groups",
           "kafka-consumer-groups", "kafka-consumer-perf-test", "kafka-delegation-tokens", "kafka-delete-records", "kafka-dump-log", "kafka-features", "kafka-get-offsets", "kafka-leader-election",
           "kafka-log-dirs", "kafka-metadata-quorum", "kafka-producer-perf-test", "kafka-reassign-partitions", "kafka-storage", "kafka-topics",
-          "kafka-transactions"}
+          "kafka-transactions", "kafka-replica-verification"}
 
 
 class Command:
@@ -41,6 +41,9 @@ class Command:
             self.status = 0  # What that signal makes of any JVM; the shared one has none to tell.
         assert status is None or self.status == status, "%s: status %d\n%s\n%s" % (self.name, self.status, self.out[-3000:], self.err[-6000:])
         return self.out
+
+    def wait_for(self, condition, what):
+        wait_for(condition, what)
 
     def stop(self):
         self.stopped = True

@@ -420,3 +420,15 @@ def test_load_generators(on):
     assert int(said.split(", ")[4]) == 22000, said
     said = on.ask("kafka-e2e-latency", "--topic", "load", "--num-records", 200, "--producer-acks", "all", "--record-size", 100)
     assert [line.split(" ")[0] for line in said.splitlines()[1:]] == ["Avg", "Percentiles:"], said
+
+
+def test_replica_verification(on):
+    create(on, "verified")
+    on.ask("kafka-console-producer", "--topic", "verified", text="a\nb\nc\n")
+    command = on.start("kafka-replica-verification", "--broker-list", on.cluster.bootstrap, "--topics-include", "verif.*", "--time", -2,
+                       "--max-wait-ms", 50, "--report-interval-ms", 100, bootstrap=False)
+    last = "max lag is 0 for partition verified-0 at offset 3 among 1 partitions"
+    command.wait_for(lambda: last in command.out, "all to be compared")
+    command.stop()
+    lines = [re.fullmatch(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}: (.*)", line).group(1) for line in command.out.splitlines()]
+    assert [line for line in lines if not line.startswith("max lag is ")] == ["verification process is started"]

@@ -153,6 +153,6 @@ int16_t cluster_level(const char *feature, int16_t level, int8_t how)
     struct update_features_request_feature_update change = {str_of(feature), level, false, how};
     struct update_features_request request = {.feature_updates = {&change, 1}};
     struct update_features_response response = {0};
-    controller_update_features(cluster.controller, &request, 2, &cluster.arena, &response);
+    controller_update_features(cluster.controller, cluster.voters, &request, 2, &cluster.arena, &response);
     return response.error_code;
 }

@@ -10,6 +10,7 @@ enum { CLUSTER_MAX = 16 };
 
 struct cluster {
     struct controller *controller;
+    struct voter_ids voters;
     struct config config;
     struct logger logger;
     struct arena arena;

@@ -458,3 +458,20 @@ Test(siphash, gives_the_published_values)
     siphash128(secret, data, 1, hash);
     cr_assert_arr_eq(hash, one, sizeof hash);
 }
+
+/* No checksum covers it, and what is written anew would look good. */
+Test(compaction, stops_at_an_offset_that_has_rotted)
+{
+    for (uint64_t seed = 0; seed < 20; seed++) {
+        struct world world;
+        struct file *file;
+        begin_world(&world, seed);
+        write_some(&world, 100);
+        settle(&world);
+        cr_assert_eq(segment_file(world.log->segments.items[0], false, &file), OK);
+        cr_assert_eq(file->ops->write(file, 5, "\1", 1), OK);
+        cr_expect_eq(clean(&world, KEYS, NULL), ERR_CORRUPT);
+        cr_expect_eq(world.log->swaps, 0);
+        end_world(&world);
+    }
+}

@@ -405,3 +405,47 @@ Test(extremes, never_is_a_setting_like_any_other)
         end();
     }
 }
+
+/* ---- what stays for days ---- */
+
+static void take_init(const void *body)
+{
+    error = ((const struct init_producer_id_response *)body)->error_code;
+}
+
+static int16_t init(int32_t number)
+{
+    lab_ask(1, API_INIT_PRODUCER_ID, 4,
+            &(struct init_producer_id_request){arena_printf(&arena, "%030000d", number), 60000, -1, -1, false,
+                                               false},
+            take_init);
+    return error;
+}
+
+Test(extremes, transactional_ids_take_no_more_memory_than_there_is)
+{
+    int32_t made = 0;
+    begin("queued.max.request.bytes=10000000\ntransaction.state.log.num.partitions=1\n");
+    await_coordinator(COORDINATOR_TXN, STR("x"));
+    while (made < 2000 && !init(made))
+        made++;
+    cr_expect(made > 1000 && error == KE_COORDINATOR_NOT_AVAILABLE, "%d %d", made, error);
+    cr_expect_eq(init(0), KE_NONE);
+    end();
+}
+
+Test(extremes, nor_do_committed_offsets)
+{
+    int32_t made = 0;
+    begin("queued.max.request.bytes=10000000\noffsets.topic.num.partitions=1\noffset.metadata.max.bytes="
+          "30000\n");
+    struct str text = text_of(30000, 'm');
+    await_coordinator(COORDINATOR_GROUP, STR("g"));
+    while (made < 4000 && !commit(arena_printf(&arena, "%d", made), text))
+        made++;
+    cr_expect(made > 2000 && error == KE_COORDINATOR_NOT_AVAILABLE, "%d %d", made, error);
+    cr_expect_eq(commit(STR("0"), text), KE_NONE);
+    cr_expect_eq(commit(STR("0"), STR("")), KE_NONE);
+    cr_expect_eq(commit(STR("new"), STR("")), KE_NONE, "the last one has made room");
+    end();
+}

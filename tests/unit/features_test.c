@@ -35,6 +35,24 @@ Test(features, nobody_is_left_behind)
     cluster_end();
 }
 
+Test(features, nor_is_a_controller_that_is_no_broker)
+{
+    struct controller_registration_request_feature feature = {STR("transaction.version"), 0, 1};
+    struct controller_registration_request request = {.controller_id = 9, .features = {&feature, 1}};
+    cluster_begin(2, NULL);
+    cluster.voters = (struct voter_ids){(int32_t[]){1, 2, 9}, 3};
+    cr_assert_eq(cluster_level("transaction.version", 0, DOWNGRADE), KE_NONE);
+    cr_assert_eq(cluster_level("transaction.version", 1, UPGRADE), KE_INVALID_UPDATE_VERSION,
+                 "nobody knows what it can do");
+    cr_assert_eq(controller_register_voter(cluster.controller, &request), KE_NONE);
+    cr_assert_eq(cluster_level("transaction.version", 1, UPGRADE), KE_NONE);
+    cr_assert_eq(cluster_level("transaction.version", 2, UPGRADE), KE_INVALID_UPDATE_VERSION);
+    feature.max_supported_version = 2;
+    cr_assert_eq(controller_register_voter(cluster.controller, &request), KE_NONE);
+    cr_assert_eq(cluster_level("transaction.version", 2, UPGRADE), KE_NONE);
+    cluster_end();
+}
+
 static const struct meta_partition *without(int32_t first, int32_t second)
 {
     controller_fence(cluster.controller, first, "test");

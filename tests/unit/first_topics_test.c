@@ -115,3 +115,11 @@ Test(first_topics, the_first_to_look_for_a_coordinator_finds_it)
     }
     lab_end();
 }
+
+Test(first_topics, one_that_is_named_twice_keeps_none_away)
+{
+    lab_begin_with(1, "create.topics=one:1:1,one:1:1,two:10001:1,three:1:1\n");
+    lab_wait_ms(3000);
+    cr_expect(exists(STR("one")) && exists(STR("three")));
+    lab_end();
+}

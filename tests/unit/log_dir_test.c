@@ -63,6 +63,19 @@ Test(log_dir, one_of_an_older_kafka_gets_an_id)
     disk_end();
 }
 
+Test(log_dir, a_damaged_id_is_not_replaced)
+{
+    struct disk *disk = disk_begin(1);
+    struct log_dir *dir;
+    struct buf why = {0};
+    cr_assert_eq(disk->ops->make_dir(disk, "/d"), OK);
+    put(disk, "/d/meta.properties", "version=1\nnode.id=1\ndirectory.id=Bw!AAAAAAAAAAAAAAAAAAA\n");
+    cr_expect_eq(log_dir_open(disk, &(struct logger){0}, "/d", 1, fresh, &dir, &why), ERR_INVALID);
+    cr_expect(says(&why, "directory.id") && says(disk_file("/d/meta.properties"), "Bw!A"));
+    buf_free(&why);
+    disk_end();
+}
+
 Test(log_dir, half_a_line_of_a_checkpoint_is_none)
 {
     static const struct {

@@ -118,7 +118,8 @@ static void begin(int64_t idle_ms, int64_t memory)
 {
     static const struct logger silence;
     net.now_ms = 1000;
-    server_init(&net.server, &env, &net.timers, &silence, &(struct conn_limits){100 * KB * KB, idle_ms});
+    server_init(&net.server, &env, &net.timers, &silence,
+                &(struct conn_limits){100 * KB * KB, idle_ms, 10000});
     net.server.on_request = on_request;
     net.server.budget.most = memory;
     net.server.admission.most_per_ip = countof(net.peers);
@@ -478,4 +479,65 @@ Test(net, what_a_node_said_before_it_asked_again_comes_too_late)
     end();
     for (int i = 0; i < net.waiting_count; i++)
         request_done(net.waiting[i]);
+}
+
+/* ---- deadlines ---- */
+
+static void says_zeros(struct far *far, size_t count)
+{
+    buf_put_zero(&far->sent, count);
+    settle();
+}
+
+Test(net, a_request_that_has_begun_must_go_on)
+{
+    begin(600000, BUDGET_NONE);
+    struct far *loris = comes(false), *slow = comes(false), *silent = comes(false);
+    buf_put_u32(&loris->sent, 1000 * KB);
+    buf_put_u32(&slow->sent, 1000 * KB);
+    for (int second = 0; second < 100; second++) {
+        cr_expect_eq(loris->closed, second > 30, "%d", second);
+        says_zeros(loris, 1);
+        says_zeros(slow, KB);
+        wait_ms(1000);
+    }
+    cr_expect(!slow->closed && !silent->closed);
+    cr_expect_eq(net.server.dropped[DROPPED_SLOW], 1);
+    end();
+}
+
+/* He may have gone long ago: nobody reads, so nobody would know. */
+Test(net, who_is_not_heard_does_not_wait_for_ever)
+{
+    begin(5000, BUDGET_NONE);
+    struct far *patient = comes(false), *unheard = comes(false);
+    asks(patient, 1);
+    asks(unheard, 200);
+    wait_ms(11000);
+    cr_expect(unheard->closed && !patient->closed);
+    for (int i = 0; i < net.waiting_count; i++)
+        request_done(net.waiting[i]);
+    end();
+}
+
+Test(net, answers_that_wait_behind_a_long_poll_count_as_held)
+{
+    begin(-1, 1000 * KB);
+    struct far *greedy[] = {comes(false), comes(false)};
+    for (size_t i = 0; i < countof(greedy); i++) {
+        net.answer = 0;
+        asks(greedy[i], 1);
+        settle();
+        net.answer = 900 * KB;
+        asks(greedy[i], 1);
+        settle();
+    }
+    struct far *modest = comes(false);
+    net.answer = 1;
+    asks(modest, 1);
+    wait_ms(5000);
+    cr_expect_eq(modest->answered, 1);
+    for (int i = 0; i < net.waiting_count; i++)
+        request_done(net.waiting[i]);
+    end();
 }

@@ -160,10 +160,10 @@ Test(records, rules_of_the_topic)
     struct record_rules rules = no_rules;
     rules.keys_required = true;
     records_check(&batch, &rules, 1 << 20, &report);
-    cr_assert(report.error == KE_INVALID_RECORD && report.record == 0);
+    cr_assert(report.error == KE_INVALID_RECORD && report.bad.count > 0 && report.bad.first == 0);
     rules = (struct record_rules){.min_timestamp = 1000, .max_timestamp = 1020};
     records_check(&batch, &rules, 1 << 20, &report);
-    cr_assert(report.error == KE_INVALID_TIMESTAMP && report.record == 3);
+    cr_assert(report.error == KE_INVALID_TIMESTAMP && report.bad.count > 0 && report.bad.first == 3);
     records_check(&batch, &no_rules, 100, &report); /* A bomb, for so small a limit. */
     cr_expect(report.too_many);
     cr_assert_eq(report.error, KE_INVALID_RECORD);

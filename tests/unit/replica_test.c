@@ -1,5 +1,6 @@
 /* replica_test.c - what becomes of records when disks, clocks and elections are not what they should be. */
 #include "broker/replica/partition.h"
+#include "common/crc32c.h"
 #include "tests/bench/lab.h"
 
 #include <criterion/criterion.h>
@@ -360,5 +361,36 @@ Test(replica, a_clock_that_is_far_ahead_from_the_start_deletes_nothing)
     lab_turn_clock(3, 13 * hour_ms);
     lab_wait_ms(5000);
     cr_expect_eq(offset_of(3, -2), 3, "time does pass");
+    lab_end();
+}
+
+/* ---- what an old Kafka has left ---- */
+
+Test(replica, messages_of_before_batches_are_left_as_they_are)
+{
+    int32_t one[] = {1};
+    struct buf old = {0};
+    buf_put_u64(&old, 0);
+    buf_put_u32(&old, 22 + 100000);
+    buf_put_u32(&old, 0);
+    buf_put_u16(&old, 1 << 8); /* Format 1, not packed. */
+    buf_put_u64(&old, (uint64_t)NOW_MS);
+    buf_put_u32(&old, UINT32_MAX);
+    buf_put_u32(&old, 100000);
+    buf_put_zero(&old, 100000);
+    put_be32(old.data + 12, crc32_legacy(0, old.data + 16, old.size - 16));
+    lab_begin(1);
+    create(one, 1);
+    lab_kill(1);
+    buf_put(lab_file(1, log_path), old.data, old.size);
+    lab_start(1);
+    cr_expect_eq(offset_of(1, -1), -1);
+    cr_expect_eq(lab_file(1, log_path)->size, old.size);
+    lab_kill(1);
+    lab_file(1, log_path)->data[100] ^= 1; /* Now it is any torn end. */
+    lab_start(1);
+    lab_wait_ms(5000);
+    cr_expect_eq(lab_file(1, log_path)->size, 0);
+    buf_free(&old);
     lab_end();
 }

@@ -247,6 +247,29 @@ Test(scrub, what_has_rotted_in_front_of_the_start_holds_nobody_up)
     end_world(&world);
 }
 
+Test(scrub, what_has_rotted_at_the_start_is_known_until_it_is_deleted)
+{
+    struct world world;
+    struct buf bytes = {0};
+    struct record_batch first, second;
+    begin_world(&world, 1);
+    world.log->config.segment_bytes = ALL_BYTES;
+    write_some(&world, 5);
+    read_file(&world, plog_active(world.log)->path, &bytes);
+    cr_assert_eq(batch_view(bytes.data, bytes.size, &first), OK);
+    cr_assert_eq(batch_view(bytes.data + first.size, bytes.size - (size_t)first.size, &second), OK);
+    plog_cut_start(world.log, second.base_offset);
+    int64_t pos = first.size + second.size - 1;
+    write_byte(&world, plog_active(world.log)->path, pos, (uint8_t)~bytes.data[pos]);
+    cr_assert_eq(scrub_all(&world, NULL), 1);
+    plog_retain(world.log, 0, 0);
+    cr_expect_eq(world.log->rotten.count, 1);
+    plog_cut_start(world.log, batch_next_offset(&second));
+    cr_expect_eq(world.log->rotten.count, 0);
+    buf_free(&bytes);
+    end_world(&world);
+}
+
 /* Each replica begins its segments where it likes, and answers from one of them at a time. */
 Test(scrub, mends_what_reaches_across_the_segments_of_the_twin)
 {

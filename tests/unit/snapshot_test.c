@@ -317,7 +317,9 @@ Test(snapshot, that_ends_behind_any_other_batch_than_its_last_is_damaged, .timeo
 }
 
 /* The leader would not look at it for a week. */
-Test(snapshot, that_has_rotted_is_made_anew_when_a_follower_cannot_use_it, .timeout = 30)
+enum harm { FLIPPED, CUT, EMPTIED, REMOVED };
+
+static void catch_up_in_spite_of(enum harm harm)
 {
     lab_begin_with(3, settings);
     describe();
@@ -327,11 +329,22 @@ Test(snapshot, that_has_rotted_is_made_anew_when_a_follower_cannot_use_it, .time
     create_topics(1);
     lab_wait_ms(WAIT_MS);
     struct buf *bytes = lab_file(1, latest);
-    bytes->data[bytes->size / 2] ^= 1;
+    switch (harm) {
+    case FLIPPED: bytes->data[bytes->size / 2] ^= 1; break;
+    case CUT: bytes->size = BATCH_PREFIX + get_be32(bytes->data + 8); break;
+    case EMPTIED: bytes->size = 0; break;
+    case REMOVED: cr_assert_eq(lab_disk(1)->ops->remove(lab_disk(1), latest), OK); break;
+    }
     int64_t begin_ms = lab_now_ms();
     lab_start(3);
-    cr_expect_lt(lab_now_ms() - begin_ms, 2 * WAIT_MS);
+    cr_expect_lt(lab_now_ms() - begin_ms, 2 * WAIT_MS, "%d", harm);
     lab_end();
+}
+
+Test(snapshot, that_is_spoiled_is_made_anew_when_a_follower_cannot_use_it, .timeout = 30)
+{
+    for (enum harm harm = FLIPPED; harm <= REMOVED; harm++)
+        catch_up_in_spite_of(harm);
 }
 
 /* As in is_not_followed_by_records_of_an_earlier_epoch, but the old log ends just where the snapshot does. */

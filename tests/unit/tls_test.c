@@ -4,6 +4,7 @@
  */
 #include "broker/shell/relay.h"
 #include "broker/shell/tls.h"
+#include "broker/shell/tls_parts.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>
@@ -319,6 +320,26 @@ Test(tls, who_speaks_without_a_pause_does_not_keep_the_loop)
               world.talkers[0].calls);
     settle();
     cr_assert_eq(world.talkers[0].heard, 500 * KB);
+}
+
+/* OpenSSL takes them in without ever coming back. */
+Test(tls, nor_does_who_sends_ever_new_keys)
+{
+    connect_both();
+    SSL *client = tls_session(world.talkers[1].socket);
+    world.ends[0].room = 1000 * KB;
+    want(&world.talkers[0], 0);
+    for (int i = 0; i < 7000; i++)
+        cr_assert(SSL_key_update(client, SSL_KEY_UPDATE_NOT_REQUESTED) == 1 && SSL_do_handshake(client) == 1);
+    world.talkers[1].to_say = 1;
+    want(&world.talkers[1], SOCKET_WRITE);
+    settle();
+    world.talkers[0].piece = 100;
+    want(&world.talkers[0], SOCKET_READ);
+    look();
+    cr_expect_gt(left_in(&world.ends[0]), 100 * KB);
+    settle();
+    cr_expect_eq(world.talkers[0].heard, 1);
 }
 
 /* To look again would change nothing, as long as the other half is on its way. */

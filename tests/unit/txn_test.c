@@ -254,7 +254,8 @@ Test(txn, the_epoch_that_nobody_was_given_does_not_overflow)
     cr_assert_eq(init(NULL, &next), KE_CONCURRENT_TRANSACTIONS);
     answer();
     last.epoch = INT16_MAX;
-    cr_assert_eq(add(&last), KE_NONE);
+    cr_assert_eq(add(&last), KE_PRODUCER_FENCED);
+    txn_add_partition(txn(), STR("t"), 0); /* As a log may have it. */
     cr_assert_eq(end(&last, &next), KE_NONE);
     cr_assert(is(&world.marked, 0, INT16_MAX) && is(&next, 1, 0));
     finish();

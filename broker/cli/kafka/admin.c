@@ -64,7 +64,6 @@ void admin_open_as(struct admin *admin, const struct opts *opts, const char *nam
 {
     const char *servers = opts_text(opts, "bootstrap-server"),
                *controllers = opts_text(opts, "bootstrap-controller");
-    admin->opts = opts;
     if (servers && controllers)
         opts_usage(opts, "Only one of --bootstrap-server or --bootstrap-controller can be specified");
     servers = controllers ? controllers : servers;
@@ -72,12 +71,19 @@ void admin_open_as(struct admin *admin, const struct opts *opts, const char *nam
         opts_usage(opts, "one of the arguments --bootstrap-server --bootstrap-controller is required");
     if (!servers || !*servers)
         opts_fail(opts, "--bootstrap-server must be specified");
+    admin_open_at(admin, opts, servers, controllers != NULL, name);
+}
+
+void admin_open_at(struct admin *admin, const struct opts *opts, const char *servers, bool controllers,
+                   const char *name)
+{
+    admin->opts = opts;
     if (!servers_valid(servers))
         opts_usage(opts, "Failed to create new KafkaAdminClient\nInvalid url in bootstrap.%s: %s",
                    controllers ? "controllers" : "servers", servers);
     admin->client = client_of(servers);
     client_rename(admin->client, name);
-    find_cluster(admin, servers, controllers != NULL);
+    find_cluster(admin, servers, controllers);
     admin->anyone = controllers ? admin->cluster->controller_id : ANY_BROKER;
     cluster_sort_brokers(admin->cluster);
     for (int32_t i = 0; i < admin->cluster->brokers.count; i++)

@@ -36,6 +36,9 @@ struct admin {
 void admin_open(struct admin *admin, const struct opts *opts);
 /* The same with a client id and without a file. `admin` is all zero, or has only its arena. */
 void admin_open_as(struct admin *admin, const struct opts *opts, const char *name);
+/* The same for a command that has another name for where they are. */
+void admin_open_at(struct admin *admin, const struct opts *opts, const char *servers, bool controllers,
+                   const char *name);
 void admin_close(struct admin *admin);
 
 /* Asks and waits; no answer ends the command. */

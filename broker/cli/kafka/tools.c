@@ -16,7 +16,7 @@ static const struct tool *const tools[] = {&kafka_topics,           &kafka_conso
                                            &kafka_share_groups,     &kafka_console_share_consumer,
                                            &kafka_client_metrics,   &kafka_groups,
                                            &kafka_e2e_latency,      &kafka_delegation_tokens,
-                                           &kafka_server_start};
+                                           &kafka_server_start,     &kafka_replica_verification};
 
 const struct tool *kafka_tool(const char *name)
 {

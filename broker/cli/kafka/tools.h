@@ -14,7 +14,7 @@ extern const struct tool kafka_topics, kafka_console_producer, kafka_console_con
     kafka_reassign_partitions, kafka_metadata_quorum, kafka_broker_api_versions, kafka_cluster,
     kafka_features, kafka_transactions, kafka_producer_perf, kafka_consumer_perf, kafka_dump_log,
     kafka_storage, kafka_acls, kafka_share_groups, kafka_console_share_consumer, kafka_client_metrics,
-    kafka_groups, kafka_e2e_latency, kafka_delegation_tokens, kafka_server_start;
+    kafka_groups, kafka_e2e_latency, kafka_delegation_tokens, kafka_server_start, kafka_replica_verification;
 
 /* "kafka-topics", perhaps with a path before it and .sh behind it. NULL: none of Kafka's commands. */
 const struct tool *kafka_tool(const char *name);

@@ -1,0 +1,43 @@
+"""Brokers that say where they stand (broker.rack)."""
+import pytest
+
+from clients import Writer, kcat
+from cluster import wait_for
+from test_metrics import parse, total
+
+RACKS = {1: "east", 2: "east", 3: "west"}
+
+
+@pytest.fixture
+def racked(clusters):
+    cluster = clusters(start=False, replica_selector_class="org.apache.kafka.common.replica.RackAwareReplicaSelector")
+    for node in cluster.nodes.values():
+        node.start(broker_rack=RACKS[node.id])
+    cluster.wait_ready()
+    return cluster
+
+
+def racks_of(cluster, topic):
+    return {tuple(sorted(RACKS[number] for number in row["replicas"])) for row in cluster.ask("topic", "describe", topic)}
+
+
+def test_replicas_stand_in_different_racks(racked):
+    racked.create("new", partitions=12, replicas=2)
+    assert racks_of(racked, "new") == {("east", "west")}
+    racked.cairn("kafka-topics", "--create", "--topic", "old", "--replica-assignment", "1:2,2:1,1:2")
+    racked.cairn("rebalance", "--execute")
+    assert racks_of(racked, "old") == racks_of(racked, "new") == {("east", "west")}
+
+
+def test_a_consumer_reads_in_his_own_rack(racked):
+    racked.cairn("kafka-topics", "--create", "--topic", "near", "--replica-assignment", "1:2:3")
+    writer = Writer(racked, "near")
+    writer.write("x" * 10000)
+    writer.finish()
+
+    def sent(number):
+        return total(parse(racked.nodes[number].get("/metrics")), "kafka_server_brokertopicmetrics_bytesout_total", topic="near")
+
+    assert kcat(racked, "-C", "-t", "near", "-c", 1, "-q", "-X", "client.rack=west") == "x" * 10000 + "\n"
+    wait_for(lambda: sent(3) >= 10000, "the follower to have sent it")
+    assert sent(1) == sent(2) == 0
