@@ -78,3 +78,9 @@ struct str address_print(const struct address *address, char text[ADDRESS_TEXT])
                          bytes[i] << 8 | bytes[i + 1]);
     return (struct str){text, size};
 }
+
+struct str address_spell(struct str text, char out[ADDRESS_TEXT])
+{
+    struct address address = address_parse(text);
+    return address_print(&address, out);
+}

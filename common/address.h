@@ -16,5 +16,7 @@ enum { ADDRESS_TEXT = 40 };
 struct address address_parse(struct str text);
 /* "" for none. Of IPv6 all eight groups, as Java writes them. */
 struct str address_print(const struct address *address, char text[ADDRESS_TEXT]);
+/* One of the many ways to write it, as address_print() has it; empty: it is no address. */
+struct str address_spell(struct str text, char out[ADDRESS_TEXT]);
 
 #endif

@@ -1,6 +1,7 @@
 /* config.c - reading settings; the table itself is in options.c. See config.h. */
 #include "common/config.h"
 
+#include "common/address.h"
 #include "common/utf8.h"
 
 #include <ctype.h>
@@ -121,10 +122,7 @@ static bool is_item(enum option_items items, struct str item, bool alone)
         return false;
     if (items == ITEMS_REPLICAS)
         return item_number(name, &first);
-    for (int32_t i = 0; i < name.size; i++) /* There is nobody here to look up names of hosts. */
-        if (!isxdigit((unsigned char)name.data[i]) && name.data[i] != '.' && name.data[i] != ':')
-            return false;
-    return true;
+    return address_parse(name).size > 0; /* There is nobody here to look up names of hosts. */
 }
 
 static bool is_choice(const char *choices, struct str value)

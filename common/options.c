@@ -434,7 +434,7 @@ const struct option broker_options[] = {
     {.name = "connection.failed.authentication.delay.ms", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "100", .min = 0, .max = INT64_MAX,
      .doc = "How late somebody hears that his password is wrong."},
     {.name = "socket.connection.setup.timeout.ms", .type = OPTION_LONG, .scope = OPTION_STATIC, .value = "10000", .min = 1, .max = INT64_MAX,
-     .doc = "How long it may take from a new connection to the end of TLS's handshake, and of SASL's."},
+     .doc = "How long a TLS handshake may take, with what comes before it, and each step of SASL."},
     {.name = "log.level", .type = OPTION_STRING, .scope = OPTION_STATIC, .value = "info", .choices = "error|warn|info|debug",
      .doc = "How much this node tells."},
     {.name = "log.format", .type = OPTION_STRING, .scope = OPTION_STATIC, .value = "text", .choices = "text|json",

@@ -32,19 +32,21 @@ struct log_dir {
     const struct logger *logger;
     char *path;
     struct uuid id;
-    char *cluster_id;                     /* NULL: not known yet. */
-    int32_t node_id;                      /* -1: a new directory. */
-    bool of_voter;                        /* The metadata in it has counted in a quorum. */
-    bool clean;                           /* The last process ended in order... */
-    int64_t broker_epoch;                 /* ...under this registration; -1: not known. */
-    bool failed;                          /* The device failed: nothing in it is used any more. */
-    bool cordoned;                        /* It is to get no new replicas. */
-    bool saving;                          /* It is on its way to an orderly end. */
-    bool preparing;                       /* Its recovery points are on their way to the platter. */
-    bool full;                            /* No records are taken in until there is room again... */
-    int64_t room;                         /* ...for so many bytes. */
-    int64_t reserve;                      /* What records leave to others: see log_dir_measure(). */
-    int partition_count;                  /* That are open. */
+    char *cluster_id;     /* NULL: not known yet. */
+    int32_t node_id;      /* -1: a new directory. */
+    bool of_voter;        /* The metadata in it has counted in a quorum. */
+    bool clean;           /* The last process ended in order... */
+    int64_t broker_epoch; /* ...under this registration; -1: not known. */
+    bool failed;          /* The device failed: nothing in it is used any more. */
+    bool cordoned;        /* It is to get no new replicas. */
+    bool saving;          /* It is on its way to an orderly end. */
+    bool preparing;       /* Its recovery points are on their way to the platter. */
+    bool starts_unsaved;  /* The last checkpoints could not be written, */
+    bool points_unsaved;  /* or the last with recovery points: those on disk may be too high. */
+    bool full;            /* No records are taken in until there is room again... */
+    int64_t room;         /* ...for so many bytes. */
+    int64_t reserve;      /* What records leave to others: see log_dir_measure(). */
+    int partition_count;  /* That are open. */
     struct map offsets[CHECKPOINT_COUNT]; /* "NAME-N" -> offset plus one, as of the last process. */
 };
 

@@ -64,6 +64,7 @@ static enum err add_segments(struct plog *log, int64_t start, int64_t *bare)
     if (!err)
         err = log->disk->ops->list(log->disk, log->dir, sort_name, &listing);
     err = err ? err : listing.err;
+    bool any = false;
     *bare = INT64_MAX;
     for (size_t i = 0, at = 0; !err && i < listing.bases.count; i++) {
         struct segment *segment = segment_new(log->disk, log->dir, listing.bases.items[i]);
@@ -72,8 +73,9 @@ static enum err add_segments(struct plog *log, int64_t start, int64_t *bare)
         err = segment_file(segment, false, &file);
         if (!err)
             segment->size = file->ops->size(file);
-        if (!err && i == 0)
+        if (!err && !any && segment->size > 0) /* Kafka's cleaner leaves empty ones in front. */
             err = refuse_legacy(log, segment);
+        any |= segment->size > 0;
         while (at < listing.indexed.count && listing.indexed.items[at] < segment->base)
             at++;
         bool indexed = at < listing.indexed.count && listing.indexed.items[at] == segment->base;

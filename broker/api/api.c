@@ -202,6 +202,8 @@ void api_on_request(struct request *request)
     double used = (double)(env_now_ns(node->env) - begin_ns) / NS_PER_PERCENT;
     /* Nothing takes a second: the node was halted, or a disk hung. The client cannot help that. */
     rate_take(rate, used < 100 ? used : 100, env_now(node->env));
+    if (rate->left < -rate->most) /* His pauses are short, so he would never pay it off. */
+        rate->left = -rate->most;
 }
 
 void api_init(struct node *node)

@@ -99,12 +99,13 @@ static void delete_one(struct node *node, struct deleting *deleting, struct str 
 /* What was deleted must not come back with a restart. Whole segments need no checkpoint for that. */
 static void write_down(struct node *node, struct deleting *deleting)
 {
-    if (!deleting->count || !replicas_checkpoint(&node->replicas, false))
-        return;
+    if (deleting->count)
+        replicas_checkpoint(&node->replicas, false);
     for (int32_t i = 0; i < deleting->count; i++) {
         struct deleted *deleted = &deleting->list[i];
         const struct plog *log = deleted->partition->log;
-        if (log && log->start_offset == log->segments.items[0]->base)
+        if (!deleted->partition->dir->starts_unsaved ||
+            (log && log->start_offset == log->segments.items[0]->base))
             continue;
         deleting->waiting -= deleted->wait.link.next != NULL;
         list_unlink(&deleted->wait.link);

@@ -24,18 +24,22 @@ static int16_t check_metadata(const struct node *node, struct str metadata)
                : KE_NONE;
 }
 
-/* Without memory a group still goes on where it has been before. */
+/* Without memory a group still goes on where it has been before. In a transaction that takes some for a
+ * while. */
 static int16_t check_room(const struct group *group, const struct topic *topic, int32_t partition,
-                          struct str metadata)
+                          struct str metadata, bool in_txn)
 {
+    enum { MODEST = 256 };
     struct shard *shard = group->groups->shard;
+    bool modest = metadata.size <= MODEST && (!in_txn || strlen(group->id) <= MODEST);
     if (coordinator_batch_is_full(shard))
         return KE_INVALID_COMMIT_OFFSET_SIZE;
-    if (coordinators_may_keep(shard->coordinators, LASTING_OFFSETS))
+    if (coordinators_may_keep(shard->coordinators, LASTING_OFFSETS, modest ? 2 : 1))
         return KE_NONE;
     const struct group_offset *before = group_committed(group, str_of(topic->name), partition);
-    bool modest = before && (metadata.size <= 64 || (size_t)metadata.size <= strlen(before->metadata));
-    return modest ? KE_NONE : KE_COORDINATOR_NOT_AVAILABLE;
+    bool goes_on = before && (modest || (size_t)metadata.size <= strlen(before->metadata)) &&
+                   (!in_txn || coordinators_may_keep(shard->coordinators, LASTING_OFFSETS, 3));
+    return goes_on ? KE_NONE : KE_COORDINATOR_NOT_AVAILABLE;
 }
 
 /* The group, if this member may commit to it. One that keeps offsets without members needs no joining. */
@@ -110,7 +114,8 @@ void handle_offset_commit(struct node *node, struct request *request)
                                 ? KE_UNKNOWN_TOPIC_ID
                                 : check_partition(topic, from->partition_index);
             error = error ? error : check_metadata(node, from->committed_metadata);
-            error = error ? error : check_room(group, topic, from->partition_index, from->committed_metadata);
+            error = error ? error
+                          : check_room(group, topic, from->partition_index, from->committed_metadata, false);
             out->partitions.items[p] =
                 (struct offset_commit_response_partition){from->partition_index, error};
             if (error)
@@ -180,7 +185,8 @@ static void commit_in_txn(struct node *node, struct request *request, int16_t re
                             : refused ? refused
                                       : check_partition(topic, from->partition_index);
             error = error ? error : check_metadata(node, from->committed_metadata);
-            error = error ? error : check_room(group, topic, from->partition_index, from->committed_metadata);
+            error = error ? error
+                          : check_room(group, topic, from->partition_index, from->committed_metadata, true);
             out->partitions.items[p] =
                 (struct txn_offset_commit_response_partition){from->partition_index, error};
             if (error)

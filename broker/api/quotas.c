@@ -1,5 +1,6 @@
 /* quotas.c - quotas applied, and DescribeClientQuotas, DescribeUserScramCredentials. */
 #include "broker/api/api.h"
+#include "common/address.h"
 
 #include <stdlib.h>
 
@@ -54,7 +55,8 @@ void throttle_connection(struct conn *conn)
 {
     struct node *node = conn->server->owner;
     int64_t now = env_now(node->env);
-    const struct quota_user who = {STR_NULL, STR_NULL, str_of(conn->peer)};
+    char spelt[ADDRESS_TEXT];
+    const struct quota_user who = {STR_NULL, STR_NULL, address_spell(str_of(conn->peer), spelt)};
     struct rate *rate =
         conn->controller ? NULL : quota_of(&node->quotas, node->image, QUOTA_CONNECT, &who, now);
     if (!rate)

@@ -8,7 +8,7 @@
 
 #include "broker/sasl/sasl.h"
 
-enum { NONCE_SIZE = 24 };
+enum { NONCE_SIZE = 24, STEPS_MAX = 4 /* Before the last: ApiVersions twice, the handshake, a token. */ };
 
 void sasl_greet(struct conn *conn)
 {
@@ -118,8 +118,12 @@ static void hear_bare(struct request *request)
 bool sasl_admits(struct request *request)
 {
     struct node *node = request->server->owner;
-    const struct sasl *sasl = request->conn->sasl;
+    struct sasl *sasl = request->conn->sasl;
     bool handshake = request->key == API_SASL_HANDSHAKE;
+    if (sasl->steps < STEPS_MAX) { /* Some clients take one only when they are polled. */
+        sasl->steps++;
+        deadline_for_login(request->conn);
+    }
     if (request->bare) {
         hear_bare(request);
         return false;

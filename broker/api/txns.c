@@ -86,7 +86,8 @@ static void init_txn(struct request *request, int64_t fresh_id)
         error = KE_INVALID_TRANSACTION_TIMEOUT;
     if (!error && (init.producer_id >= 0) != (init.epoch >= 0))
         error = KE_INVALID_REQUEST;
-    if (!error && !txn_find(txns, init.id) && !coordinators_may_keep(&node->coordinators, LASTING_TXNS))
+    if (!error && !txn_find(txns, init.id) &&
+        !coordinators_may_keep(&node->coordinators, LASTING_TXNS, init.id.size > 256 ? 1 : 2))
         error = KE_COORDINATOR_NOT_AVAILABLE;
     if (error) {
         refuse_init(request, error);

@@ -6,6 +6,7 @@
 #include "broker/cli/when.h"
 #include "broker/replica/partition.h"
 #include "common/crypto.h"
+#include "common/utf8.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -117,35 +118,21 @@ static void check_format(const char *format)
 
 static bool is_utf8(struct bytes text)
 {
-    for (int32_t i = 0, more; i < text.size; i += 1 + more) {
-        const uint8_t *at = text.data + i;
-        more = *at < 0x80                  ? 0
-               : *at >= 0xc2 && *at < 0xe0 ? 1
-               : (*at & 0xf0) == 0xe0      ? 2
-               : *at >= 0xf0 && *at < 0xf5 ? 3
-                                           : -1;
-        if (more < 0 || i + more >= text.size)
+    for (int32_t i = 0, size; i < text.size; i += size)
+        if (!(size = utf8_size((struct str){(const char *)text.data + i, text.size - i})))
             return false;
-        for (int32_t next = 1; next <= more; next++)
-            if ((at[next] & 0xc0) != 0x80)
-                return false;
-        /* Longer than need be, a surrogate, or past the last character. */
-        if ((*at == 0xe0 && at[1] < 0xa0) || (*at == 0xed && at[1] > 0x9f) || (*at == 0xf0 && at[1] < 0x90) ||
-            (*at == 0xf4 && at[1] > 0x8f))
-            return false;
-    }
     return true;
 }
 
 /* "NAME":"text", or "NAME_base64":"..." for what is no text. */
-static void put_json_bytes(struct buf *out, const char *name, struct bytes bytes)
+static void put_json_bytes(struct buf *out, char before, const char *name, struct bytes bytes)
 {
     if (is_utf8(bytes)) {
-        buf_printf(out, ",\"%s\":", name);
+        buf_printf(out, "%c\"%s\":", before, name);
         buf_put_json(out, (struct str){(const char *)bytes.data, bytes.size});
         return;
     }
-    buf_printf(out, ",\"%s_base64\":\"", name);
+    buf_printf(out, "%c\"%s_base64\":\"", before, name);
     buf_put_base64(out, bytes.data, (size_t)bytes.size);
     buf_put_u8(out, '"');
 }
@@ -156,13 +143,13 @@ static void put_json(struct buf *out, const struct reading *from, const struct r
     struct record_header header;
     buf_printf(out, "{\"topic\":\"%s\",\"partition\":%d,\"offset\":%lld,\"timestamp\":%lld",
                from->topic->name, from->partition, (long long)record->offset, (long long)record->timestamp);
-    put_json_bytes(out, "key", record->key);
-    put_json_bytes(out, "value", record->value);
+    put_json_bytes(out, ',', "key", record->key);
+    put_json_bytes(out, ',', "value", record->value);
     buf_printf(out, ",\"headers\":[");
     for (const char *between = ""; record_next_header(&copy, &header); between = ",") {
-        buf_printf(out, "%s{\"name\":", between);
-        buf_put_json(out, header.key);
-        put_json_bytes(out, "value", header.value);
+        buf_printf(out, "%s", between);
+        put_json_bytes(out, '{', "name", (struct bytes){(const uint8_t *)header.key.data, header.key.size});
+        put_json_bytes(out, ',', "value", header.value);
         buf_put_u8(out, '}');
     }
     buf_printf(out, "]}\n");

@@ -90,6 +90,7 @@ static struct group_places read_assignment(struct arena *arena, struct bytes byt
     int16_t version = (int16_t)cursor_u16(&in);
     void *decoded;
     struct group_places places = {0};
+    enum { NAME_MOST = 249 }; /* Of any topic. A member has written this. */
     version = version > consumer_protocol_assignment_message.max_version
                   ? consumer_protocol_assignment_message.max_version
                   : version;
@@ -102,7 +103,9 @@ static struct group_places read_assignment(struct arena *arena, struct bytes byt
         all += assignment->assigned_partitions.items[t].partitions.count;
     places.items = arena_alloc(arena, ((size_t)all + 1) * sizeof *places.items);
     for (int32_t t = 0; t < assignment->assigned_partitions.count; t++)
-        for (int32_t p = 0; p < assignment->assigned_partitions.items[t].partitions.count; p++)
+        for (int32_t p = 0; assignment->assigned_partitions.items[t].topic.size <= NAME_MOST &&
+                            p < assignment->assigned_partitions.items[t].partitions.count;
+             p++)
             places.items[places.count++] =
                 (struct group_place){assignment->assigned_partitions.items[t].topic,
                                      assignment->assigned_partitions.items[t].partitions.items[p]};

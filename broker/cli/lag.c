@@ -29,6 +29,22 @@ static bool fetch_batch(struct routes *routes, const struct routed_topic *topic,
     return records && records->size > 0 && !batch_view(records->data, (size_t)records->size, batch);
 }
 
+/* Where its log begins; -1: nobody can tell. */
+static int64_t find_start(struct routes *routes, const struct routed_topic *topic, int32_t partition,
+                          struct arena *arena)
+{
+    struct list_offsets_request_partition place = {partition, -1, OFFSET_EARLIEST};
+    struct list_offsets_request_topic name = {str_of(topic->name), {&place, 1}};
+    struct list_offsets_response *response;
+    if (topic->partitions[partition].leader < 0 ||
+        client_ask(routes->client, topic->partitions[partition].leader, API_LIST_OFFSETS, 6,
+                   &(struct list_offsets_request){.replica_id = -1, .topics = {&name, 1}}, arena,
+                   (void **)&response))
+        return -1;
+    const struct list_offsets_response_topic *told = client_first(response->topics);
+    return client_first(told->partitions)->offset;
+}
+
 int64_t lag_time_at(struct routes *routes, const struct routed_topic *topic, int32_t partition,
                     int64_t offset)
 {
@@ -40,9 +56,13 @@ int64_t lag_time_at(struct routes *routes, const struct routed_topic *topic, int
         struct record_iter iter;
         struct record record;
         bool got = fetch_batch(routes, topic, partition, offset, &arena, &batch);
+        int64_t start = got ? -1 : find_start(routes, topic, partition, &arena);
+        if (start > offset) /* Who is furthest behind has lost records already. */
+            got = fetch_batch(routes, topic, partition, offset = start, &arena, &batch);
         bool control = got && batch.attributes & BATCH_CONTROL;
-        if (got && !control && !record_iter_init(&iter, &batch, 64 << 20)) {
-            while (time < 0 && record_next(&iter, &record))
+        if (got && !control) {
+            enum err err = record_iter_init(&iter, &batch, BATCH_UNPACKED_MAX);
+            while (!err && time < 0 && record_next(&iter, &record))
                 time = record.offset >= offset ? record.timestamp : -1;
             record_iter_free(&iter);
         }

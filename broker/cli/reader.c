@@ -57,6 +57,8 @@ static void on_start_found(void *context, enum err err, void *body, struct arena
             fprintf(stderr, "cairn: %s-%d: offsets %lld to %lld were deleted before they were read\n",
                     reading->topic->name, reading->partition, (long long)reading->next,
                     (long long)found->offset - 1);
+            if (reading->given == reading->next)
+                reading->given = found->offset < reading->until ? found->offset : reading->until;
             reading->next = found->offset;
             reader->left -= is_done(reading);
         } else if (reading && !found->error_code && !reader->failure.size) {

@@ -10,6 +10,8 @@
 #include "common/bugs.h"
 #include "common/timers.h"
 
+#include <stdio.h>
+
 static struct live_broker *live_broker(struct controller *controller, int32_t id)
 {
     struct live_broker *live = map_get_int(&controller->live, id);
@@ -50,8 +52,9 @@ static bool leave_isr(struct controller *controller, struct meta_partition *next
 enum disks {
     DISKS_SAME,
     DISKS_LESS, /* One that was taken away took its replicas along, however orderly the last process ended. */
-    DISKS_NEW,  /* All were replaced, or they are not mounted... */
-    DISKS_BACK, /* ...and now they are. */
+    DISKS_MIXED, /* The same, and another one has come. */
+    DISKS_NEW,   /* All were replaced, or they are not mounted... */
+    DISKS_BACK,  /* ...and now they are. */
 };
 
 /* After a crash it may have lost what it had: nobody may count on it (KIP-966). */
@@ -86,10 +89,20 @@ static bool swap_all(struct controller *controller, struct meta_partition *next,
     return true;
 }
 
+/* What stood on the disk that had failed is gone with it. */
+static bool forget_offline(struct controller *controller, struct meta_partition *next, int32_t id)
+{
+    return (ids_has(&next->offline, id) ? forget_all : forget)(controller, next, id);
+}
+
 /* A new process may lack what the last one had. */
 static void doubt_replicas(struct controller *controller, int32_t id, enum disks disks)
 {
-    each_replica(controller, id, disks == DISKS_NEW ? forget_all : disks == DISKS_BACK ? swap_all : forget);
+    each_replica(controller, id,
+                 disks == DISKS_NEW     ? forget_all
+                 : disks == DISKS_BACK  ? swap_all
+                 : disks == DISKS_MIXED ? forget_offline
+                                        : forget);
 }
 
 static bool lacks_leader(struct controller *controller, struct meta_partition *next, int32_t id)
@@ -172,9 +185,47 @@ static enum disks compare_disks(const struct meta_broker *old,
     for (int32_t i = 0; i < old->directory_count; i++)
         count += has_dir(request, old->directories[i]);
     return count == old->directory_count   ? DISKS_SAME
-           : count                         ? DISKS_LESS
+           : count                         ? (count < request->log_dirs.count ? DISKS_MIXED : DISKS_LESS)
            : has_dir(request, old->former) ? DISKS_BACK
                                            : DISKS_NEW;
+}
+
+/* Of a broker that was unregistered its disks are remembered, a setting for each: another may come with its
+ * id. */
+static struct str name_of(int32_t id, char text[static 16])
+{
+    return (struct str){text, snprintf(text, 16, "%d", id)};
+}
+
+static void remember_disks(struct controller *controller, const struct meta_broker *broker)
+{
+    char name[16], disk[UUID_TEXT];
+    for (int32_t i = 0; i < broker->directory_count; i++)
+        controller_set_config(controller, RESOURCE_UNREGISTERED, name_of(broker->id, name),
+                              str_of(uuid_print(broker->directories[i], disk)), STR("disk"));
+}
+
+/* Forgets them. A broker that is really new is in no partition. */
+static enum disks recall_disks(struct controller *controller,
+                               const struct broker_registration_request *request)
+{
+    char name[16], disk[UUID_TEXT];
+    struct str id = name_of(request->broker_id, name), key;
+    bool any = false, same = false;
+    for (int32_t i = 0; i < request->log_dirs.count; i++)
+        same |= image_config(controller->image, RESOURCE_UNREGISTERED, id,
+                             uuid_print(request->log_dirs.items[i], disk)) != NULL;
+    for (const struct config_set *set; (set = image_config_set(controller->image, RESOURCE_UNREGISTERED, id));
+         any = true) {
+        size_t at = 0;
+        char *value;
+        if (!map_next_key(&set->values, &at, &key, &value))
+            break;
+        char *copy = mem_copy_str(key);
+        controller_set_config(controller, RESOURCE_UNREGISTERED, id, (struct str){copy, key.size}, STR_NULL);
+        mem_free(copy);
+    }
+    return any && !same ? DISKS_NEW : DISKS_SAME;
 }
 
 /* The name of a feature whose level in this cluster a broker does not know; NULL: it knows them all. */
@@ -235,8 +286,8 @@ int16_t controller_register(struct controller *controller, const struct broker_r
                   image_feature(controller->image, lacking));
         return KE_UNSUPPORTED_VERSION;
     }
-    /* Of one that was unregistered nobody knows how it has ended; a new one is in no partition. */
-    enum disks disks = old ? compare_disks(old, request) : DISKS_SAME;
+    /* Of one that was unregistered nobody knows how it has ended. */
+    enum disks disks = old ? compare_disks(old, request) : recall_disks(controller, request);
     bool clean = (old && request->previous_broker_epoch == old->epoch && disks == DISKS_SAME) ||
                  has_bug(BUG_CRASH_FORGIVEN);
     struct uuid former = !old ? UUID_ZERO : disks >= DISKS_NEW ? old->directories[0] : old->former;
@@ -379,17 +430,25 @@ void controller_keeps_waiting(struct controller *controller, int32_t id, bool wa
     live->heard_ms = now_ms;
 }
 
+/* Nobody waits for it any more. */
+static bool give_up(struct controller *controller, struct meta_partition *next, int32_t id)
+{
+    return forget(controller, next, id) || next->leader < 0;
+}
+
 int16_t controller_unregister(struct controller *controller, int32_t id)
 {
     const struct meta_broker *broker = image_broker(controller->image, id);
     if (!broker)
         return KE_BROKER_ID_NOT_REGISTERED;
     int64_t epoch = broker->epoch;
+    remember_disks(controller, broker);
     controller_fence(controller, id, "it was unregistered");
     controller_decide(controller,
                       &(struct meta_record){.type = META_BROKER_GONE, .broker = {.id = id, .epoch = epoch}});
     controller_forget_logs(live_broker(controller, id));
     mem_free(map_remove_int(&controller->live, id));
+    each_replica(controller, id, give_up);
     return KE_NONE;
 }
 

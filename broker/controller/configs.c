@@ -48,41 +48,6 @@ int16_t controller_check_topic_config(struct str key, struct str value, struct b
     return KE_NONE;
 }
 
-/* `name`: of the broker; empty: all of them. */
-static int16_t check_broker_config(const struct controller *controller, struct str name, struct str key,
-                                   struct str value, struct buf *why)
-{
-    const struct option *option = broker_option(key);
-    if (!option) {
-        buf_printf(why, "Unknown broker config name: %.*s", STR_ARG(key));
-        return KE_INVALID_CONFIG;
-    }
-    if (!option_is_dynamic(option)) {
-        buf_printf(why, "Cannot update these configs dynamically: %.*s", STR_ARG(key));
-        return KE_INVALID_REQUEST;
-    }
-    if (strncmp(option->name, "ssl.", 4) == 0 && !option_is_key(key)) {
-        buf_printf(why,
-                   "These security configs can be dynamically updated only per-listener using the listener "
-                   "prefix: %.*s",
-                   STR_ARG(key));
-        return KE_INVALID_REQUEST;
-    }
-    if (option_is_key(key) && str_empty(name)) {
-        buf_printf(why,
-                   "Cannot update these configs at default cluster level, broker id must be specified: %.*s",
-                   STR_ARG(key));
-        return KE_INVALID_REQUEST;
-    }
-    if (str_is(key, "cordoned.log.dirs") &&
-        image_feature(controller->image, "metadata.version") < METADATA_CORDONS) {
-        buf_printf(why, "cordoned.log.dirs needs metadata.version %d; see kafka-features upgrade",
-                   METADATA_CORDONS);
-        return KE_INVALID_CONFIG;
-    }
-    return value.size < 0 || option_check(option, value, why) ? KE_NONE : KE_INVALID_CONFIG;
-}
-
 static int16_t check_group_config(const struct config *config, struct str key, struct str value,
                                   struct buf *why)
 {
@@ -142,6 +107,65 @@ static int16_t check_group_config(const struct config *config, struct str key, s
         return KE_INVALID_CONFIG;
     }
     return KE_NONE;
+}
+
+/* What would be taken and have no effect, or stop groups for weeks. */
+static int16_t check_broker_value(const struct controller *controller, struct str name, struct str key,
+                                  struct str value, struct buf *why)
+{
+    const struct option *option = broker_option(key);
+    for (int32_t i = 0; i < key.size; i++)
+        if (key.data[i] >= 'A' && key.data[i] <= 'Z') {
+            buf_printf(why, "%.*s: a listener is named in lower case here.", STR_ARG(key));
+            return KE_INVALID_CONFIG;
+        }
+    if (str_is(key, "min.insync.replicas") && !str_empty(name) &&
+        image_feature(controller->image, "eligible.leader.replicas.version") > 0) {
+        buf_printf(why, "Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
+        return KE_INVALID_CONFIG;
+    }
+    if (!option_check(option, value, why))
+        return KE_INVALID_CONFIG;
+    return text_ends_with(option->name, ".assignment.interval.ms") &&
+                   group_option(str_of(option->name + strlen("group.")))
+               ? check_group_config(controller->settings.config, str_of(option->name + strlen("group.")),
+                                    value, why)
+               : KE_NONE;
+}
+
+/* `name`: of the broker; empty: all of them. */
+static int16_t check_broker_config(const struct controller *controller, struct str name, struct str key,
+                                   struct str value, struct buf *why)
+{
+    const struct option *option = broker_option(key);
+    if (!option) {
+        buf_printf(why, "Unknown broker config name: %.*s", STR_ARG(key));
+        return KE_INVALID_CONFIG;
+    }
+    if (!option_is_dynamic(option)) {
+        buf_printf(why, "Cannot update these configs dynamically: %.*s", STR_ARG(key));
+        return KE_INVALID_REQUEST;
+    }
+    if (strncmp(option->name, "ssl.", 4) == 0 && !option_is_key(key)) {
+        buf_printf(why,
+                   "These security configs can be dynamically updated only per-listener using the listener "
+                   "prefix: %.*s",
+                   STR_ARG(key));
+        return KE_INVALID_REQUEST;
+    }
+    if (option_is_key(key) && str_empty(name)) {
+        buf_printf(why,
+                   "Cannot update these configs at default cluster level, broker id must be specified: %.*s",
+                   STR_ARG(key));
+        return KE_INVALID_REQUEST;
+    }
+    if (str_is(key, "cordoned.log.dirs") &&
+        image_feature(controller->image, "metadata.version") < METADATA_CORDONS) {
+        buf_printf(why, "cordoned.log.dirs needs metadata.version %d; see kafka-features upgrade",
+                   METADATA_CORDONS);
+        return KE_INVALID_CONFIG;
+    }
+    return value.size < 0 ? KE_NONE : check_broker_value(controller, name, key, value, why);
 }
 
 /* Which clients a subscription means. */

@@ -56,7 +56,8 @@ static int32_t last_known(const struct controller *controller, const struct meta
 {
     for (int32_t i = partition->last_eligible.count - 1; i >= 0; i--) {
         int32_t id = partition->last_eligible.ids[i];
-        if (!ids_has(&partition->offline, id) && !has_too_little(controller, partition, id))
+        if (image_broker(controller->image, id) && !ids_has(&partition->offline, id) &&
+            !has_too_little(controller, partition, id))
             return id;
     }
     return -1;
@@ -287,6 +288,9 @@ static void alter_one(struct controller *controller, const struct alter_partitio
         result->error_code = check_isr(controller, asked, now, &next.isr);
     if (result->error_code && !(result->error_code == KE_INELIGIBLE_REPLICA && has_bug(BUG_REFUSED_TAKEN)))
         return;
+    for (int32_t i = 0; i < next.isr.count;
+         i++) /* Now, for this may end a move, and one of them has to lead. */
+        ids_remove(&next.blank, next.isr.ids[i]);
     next.recovering = asked->leader_recovery_state == 1;
     next.partition_epoch++; /* With it all that the leader has asked before is over, whenever it arrives. */
     controller_settle(controller, topic, &next, ELECT_NEEDED);

@@ -1,6 +1,7 @@
 /* quotas.c - AlterClientQuotas: who may use how much; see quota/quota.h. */
 #include "broker/controller/controller.h"
 #include "broker/quota/quota.h"
+#include "common/address.h"
 
 #include <stdio.h>
 
@@ -19,7 +20,9 @@ int16_t controller_spend(struct controller *controller, int32_t partitions, stru
     return KE_NONE;
 }
 
-static const char *read_entity(const asked_entry *entry, struct quota_entity *entity)
+/* `spelt`: room for its address. */
+static const char *read_entity(const asked_entry *entry, struct quota_entity *entity,
+                               char spelt[ADDRESS_TEXT])
 {
     *entity = (struct quota_entity){.user = STR_NULL, .client_id = STR_NULL, .ip = STR_NULL};
     for (int32_t i = 0; i < entry->entity.count; i++) {
@@ -34,7 +37,9 @@ static const char *read_entity(const asked_entry *entry, struct quota_entity *en
         if (name.size == 0 || name.size > (ip ? 64 : QUOTA_NAME_MAX) || str_has_nul(name) ||
             (name.size > 0 && memchr(name.data, '\n', (size_t)name.size)))
             return "An entity's name is empty, too long, or has a line's end or a NUL in it.";
-        *to = name;
+        *to = ip && name.size > 0 ? address_spell(name, spelt) : name;
+        if (to->size == 0)
+            return "An ip must be an address: nobody looks up names of hosts here.";
         *any = name.size < 0;
     }
     bool ip = entity->any_ip || entity->ip.size >= 0;
@@ -76,9 +81,9 @@ static bool has_key_twice(const asked_entry *entry)
 static void count_entities(const struct alter_client_quotas_request *request, struct map *times)
 {
     struct quota_entity entity;
-    char text[QUOTA_ENTITY_MAX];
+    char text[QUOTA_ENTITY_MAX], spelt[ADDRESS_TEXT];
     for (int32_t i = 0; i < request->entries.count; i++)
-        if (!read_entity(&request->entries.items[i], &entity)) {
+        if (!read_entity(&request->entries.items[i], &entity, spelt)) {
             struct str name = quota_entity_print(&entity, text);
             map_put_str(times, name, (void *)((intptr_t)map_get_str(times, name) + 1));
         }
@@ -87,6 +92,7 @@ static void count_entities(const struct alter_client_quotas_request *request, st
 static void alter_one(struct controller *controller, const asked_entry *entry, const struct map *times,
                       bool validate_only, struct alter_client_quotas_response_entry *out)
 {
+    char spelt[ADDRESS_TEXT];
     struct quota_entity entity;
     char text[QUOTA_ENTITY_MAX];
     if (!controller_may(controller, ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
@@ -94,8 +100,9 @@ static void alter_one(struct controller *controller, const asked_entry *entry, c
         out->error_message = STR("Cluster authorization failed.");
         return;
     }
-    const char *wrong = entry->ops.count > QUOTA_KINDS || has_key_twice(entry) ? "A quota is named twice."
-                                                                               : read_entity(entry, &entity);
+    const char *wrong = entry->ops.count > QUOTA_KINDS || has_key_twice(entry)
+                            ? "A quota is named twice."
+                            : read_entity(entry, &entity, spelt);
     if (!wrong && (intptr_t)map_get_str(times, quota_entity_print(&entity, text)) > 1)
         wrong = "An entity is named twice.";
     for (int32_t i = 0; i < entry->ops.count && !wrong; i++)

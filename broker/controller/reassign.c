@@ -82,7 +82,7 @@ static int16_t start(struct controller *controller, const struct topic *topic, s
     for (int32_t i = 0; i < next->adding.count; i++)
         if (!meta_counts_on(next, next->adding.ids[i]))
             ids_remove(&next->replicas, next->adding.ids[i]);
-    struct id_list target = {0}, old = next->replicas;
+    struct id_list target = {0}, old = next->replicas, coming = next->adding;
     *message = arena_printf(arena, "A partition needs 1 to %d replicas.", REPLICAS_MAX);
     if (count < 1 || count > REPLICAS_MAX)
         return KE_INVALID_REPLICA_ASSIGNMENT;
@@ -103,7 +103,7 @@ static int16_t start(struct controller *controller, const struct topic *topic, s
             ids_add(&next->removing, old.ids[i]);
         }
     for (int32_t i = 0; i < target.count; i++)
-        if (!ids_has(&old, target.ids[i]))
+        if (!ids_has(&old, target.ids[i]) || ids_has(&coming, target.ids[i]))
             ids_add(&next->adding, target.ids[i]);
     *message = STR_NULL;
     controller_settle(controller, topic, next, ELECT_NEEDED);

@@ -186,11 +186,11 @@ int16_t coordinator_find(const struct coordinators *coordinators, enum coordinat
 
 /* ---- writing ---- */
 
-bool coordinators_may_keep(struct coordinators *coordinators, enum lasting what)
+bool coordinators_may_keep(struct coordinators *coordinators, enum lasting what, int quarters)
 {
     enum { LEAST = 64 * 1024 * 1024, COMPLAIN_MS = 60 * 1000 };
     int64_t used = coordinators->lasting_bytes[what];
-    if (used < LEAST || used < coordinators->budget->most / 4)
+    if (used / quarters < LEAST || used / quarters < coordinators->budget->most / 4)
         return true;
     int64_t now = env_now(coordinators->env);
     if (now >= coordinators->complain_ms) {

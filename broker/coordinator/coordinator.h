@@ -92,9 +92,10 @@ int32_t coordinator_partition(struct str key, int32_t partitions);
 int16_t coordinator_find(const struct coordinators *coordinators, enum coordinator_type type, struct str key,
                          struct shard **shard);
 
-/* May there be more of it? Each kind has a quarter of what requests may take (net/budget.h), as groups have.
- * What is there already is served in any case, and so is what a shard finds when it loads. */
-bool coordinators_may_keep(struct coordinators *coordinators, enum lasting what);
+/* May there be more of it? Each kind has so many quarters of what requests may take (net/budget.h): one for
+ * large things, and more for modest ones, as groups have. What is there already is served in any case, and so
+ * is what a shard finds when it loads. */
+bool coordinators_may_keep(struct coordinators *coordinators, enum lasting what, int quarters);
 
 /* Are enough replicas in sync? Ask before changing the state: what is begun has to be written. */
 bool coordinator_writable(const struct shard *shard);
@@ -113,6 +114,17 @@ int64_t coordinator_put(struct shard *shard, const struct wire_message *key_type
                         const struct wire_message *value_type, int16_t version, const void *value);
 /* The way back, for replay: a key or a value. NULL: it is of another type, or not what it should be. */
 void *coordinator_decode(const struct wire_message *type, struct bytes bytes, struct arena *arena);
+/* Anybody may have written a record (api/produce.c), with numbers that no arithmetic stands. */
+static inline int64_t coordinator_time(int64_t recorded_ms)
+{
+    return recorded_ms < 0 ? -1 : span_of(recorded_ms);
+}
+
+static inline int32_t epoch_after(int32_t epoch)
+{
+    return epoch + (epoch < INT32_MAX);
+}
+
 /* With as much memory as decoding this record may take. */
 struct arena coordinator_arena(const struct record *record, const struct record_batch *batch);
 /* Appends the batch in hand, all or nothing. coordinator_reply() does so too. */

@@ -56,7 +56,7 @@ static void complete_join(struct group *group)
     const char *chosen = empty ? NULL : classic_choose(group);
     mem_free(classic->protocol);
     classic->protocol = chosen ? mem_copy_text(chosen, strlen(chosen)) : NULL;
-    classic->generation++;
+    classic->generation = epoch_after(classic->generation);
     classic->first_phase = false;
     if (empty) {
         classic_enter(group, CLASSIC_EMPTY);

@@ -52,7 +52,7 @@ void classic_replay(struct group *group, const struct group_metadata_value *valu
     classic->generation = value->generation;
     classic->protocol_type = str_empty(value->protocol_type) ? NULL : mem_copy_str(value->protocol_type);
     classic->protocol = mem_copy_str(value->protocol);
-    classic->since_ms = value->current_state_timestamp;
+    classic->since_ms = coordinator_time(value->current_state_timestamp);
     classic->state = value->members.count ? CLASSIC_STABLE : CLASSIC_EMPTY;
     for (int32_t i = 0; i < value->members.count; i++) {
         const struct group_metadata_value_member *from = &value->members.items[i];

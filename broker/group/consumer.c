@@ -165,7 +165,7 @@ void consumer_after_leave(struct group *group)
     migrate_back_if_due(group);
     if (!group->consumer)
         return;
-    group->consumer->epoch++;
+    group->consumer->epoch = epoch_after(group->consumer->epoch);
     consumer_put_epoch(group);
 }
 
@@ -379,7 +379,7 @@ void consumer_retarget(struct group *group, bool changed)
     if (topics)
         consumer->metadata_hash = 0; /* It was of other topics. */
     if (changed || topics) {
-        consumer->epoch++;
+        consumer->epoch = epoch_after(consumer->epoch);
         consumer_put_epoch(group);
     }
     if (consumer->epoch > consumer->target_epoch && !consumer->unjudged && !timer_is_set(&consumer->delay))
@@ -441,7 +441,7 @@ void consumer_reconcile(struct consumer_member *member, const struct partition_s
         struct partition_set kept = {0}, none = {0};
         pset_copy(&kept, &member->assigned);
         consumer_set_owned(member, &kept, &none); /* It let go of them: they are free. */
-        epoch++;
+        epoch = epoch_after(epoch);
     }
     if (advance(member, epoch, owned))
         consumer_put_current(member);

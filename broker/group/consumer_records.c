@@ -182,7 +182,7 @@ static void replay_group(struct groups *groups, struct str id, const void *value
         consumer_new(group);
     if (target) {
         group->consumer->target_epoch = made->assignment_epoch;
-        group->consumer->target_ms = made->assignment_timestamp;
+        group->consumer->target_ms = coordinator_time(made->assignment_timestamp);
     } else {
         group->consumer->epoch = own->epoch;
         group->consumer->metadata_hash = own->metadata_hash;

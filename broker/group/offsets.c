@@ -89,6 +89,7 @@ static void keep_for_txn(struct groups *groups, int64_t producer_id, struct str 
     if (!offsets) {
         offsets = mem_zalloc(sizeof *offsets);
         map_put_str(&txn->groups, group, offsets);
+        coordinators_of(groups)->lasting_bytes[LASTING_OFFSETS] += group.size;
     }
     keep(groups, offsets, offset);
 }
@@ -110,6 +111,7 @@ void offsets_on_marker(struct groups *groups, int64_t producer_id, bool commit)
                 free_offset(groups, offset);
             }
         }
+        coordinators_of(groups)->lasting_bytes[LASTING_OFFSETS] -= id.size;
         map_free(offsets);
         mem_free(offsets);
     }
@@ -282,7 +284,7 @@ void offsets_replay(struct groups *groups, const struct offset_commit_key *key,
                                   .offset = value->offset,
                                   .leader_epoch = value->leader_epoch,
                                   .metadata = mem_copy_str(value->metadata),
-                                  .commit_ms = value->commit_timestamp,
+                                  .commit_ms = coordinator_time(value->commit_timestamp),
                                   .expire_ms = value->expire_timestamp,
                                   .record = record->offset};
     struct group *group = group_make(groups, key->group); /* Who wants stable offsets has to hear of it. */

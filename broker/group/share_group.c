@@ -67,7 +67,7 @@ void share_member_remove(struct share_member *member, const char *why)
     group_note_rebalance(group, "%s member=%s client=%s", why, member->id, member->client_id);
     share_put_gone(member);
     share_member_forget(member);
-    group->share->epoch++;
+    group->share->epoch = epoch_after(group->share->epoch);
     share_put_epoch(group);
 }
 
@@ -176,7 +176,7 @@ void share_group_retarget(struct group *group, bool changed)
     struct share_group *share = group->share;
     if (resolve_all(group) || changed) {
         share->metadata_hash = 0; /* It was of other topics. */
-        share->epoch++;
+        share->epoch = epoch_after(share->epoch);
         share_put_epoch(group);
     }
     if (share->epoch <= share->target_epoch)

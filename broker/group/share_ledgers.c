@@ -198,7 +198,7 @@ static void begin_change(struct share_round *round, struct share_change change)
     struct group *group = round->context;
     round->caller = mem_copy(&change, sizeof change);
     round->lost = on_lost;
-    group->share->epoch++;
+    group->share->epoch = epoch_after(group->share->epoch);
     share_put_epoch(group);
     send_when_sure(round);
 }

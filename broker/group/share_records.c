@@ -185,7 +185,7 @@ static void replay_value(struct group *group, int16_t kind, struct str member_id
         break;
     case 12:
         group->share->target_epoch = made->assignment_epoch;
-        group->share->target_ms = made->assignment_timestamp;
+        group->share->target_ms = coordinator_time(made->assignment_timestamp);
         break;
     case 13: PSET_READ(&member_of(group, member_id)->target, target->topic_partitions); break;
     case 14: replay_current(member_of(group, member_id), value); break;

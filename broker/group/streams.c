@@ -71,7 +71,7 @@ void streams_remove(struct streams_member *member, const char *why)
     streams->endpoint_epoch += streams_info(member)->user_endpoint != NULL;
     streams_put_gone(member);
     streams_forget(member);
-    streams->epoch++;
+    streams->epoch = epoch_after(streams->epoch);
     streams_put_epoch(group);
     if (streams->members.count > 0)
         return;
@@ -226,7 +226,7 @@ void streams_retarget(struct group *group, bool changed)
     streams->outdated = false;
     if (changed || topics || copies != streams->copies) {
         streams->copies = copies;
-        streams->epoch++;
+        streams->epoch = epoch_after(streams->epoch);
         streams_put_epoch(group);
     }
     if (streams->epoch > streams->target_epoch && !timer_is_set(&streams->delay))

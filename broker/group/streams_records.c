@@ -118,7 +118,7 @@ static void replay_group(struct group *group, int16_t kind, void *value, struct 
                     NULL, 10);
     } else if (kind == 20) {
         streams->target_epoch = made->assignment_epoch;
-        streams->target_ms = made->assignment_timestamp;
+        streams->target_ms = coordinator_time(made->assignment_timestamp);
     } else if (!topology_find_fault(value, arena)) {
         streams_set_topology(group, value);
     }

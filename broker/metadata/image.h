@@ -42,9 +42,10 @@ enum resource_type {
     RESOURCE_QUOTA = 100, /* In the metadata only: see quota/quota.h. */
     RESOURCE_SCRAM =
         101, /* The same: a user, and for each mechanism what sasl/scram.h needs of his password. */
-    RESOURCE_SECRET = 103,     /* The same: what only nodes may know. It has no name. */
-    RESOURCE_CONTROLLER = 104, /* The same: what one that is no broker can do, see controller/features.c. */
-    RESOURCE_CLIENT = 102,     /* Nowhere but in DescribeConfigs: see api/telemetry.c. */
+    RESOURCE_SECRET = 103,       /* The same: what only nodes may know. It has no name. */
+    RESOURCE_CONTROLLER = 104,   /* The same: what one that is no broker can do, see controller/features.c. */
+    RESOURCE_UNREGISTERED = 105, /* The same: the disks that a broker had, see controller/brokers.c. */
+    RESOURCE_CLIENT = 102,       /* Nowhere but in DescribeConfigs: see api/telemetry.c. */
 };
 
 #define SECRET_SALTS "salts" /* Of RESOURCE_SECRET: see sasl/sasl.h. */

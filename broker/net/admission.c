@@ -1,6 +1,7 @@
 /* admission.c - see admission.h. */
 #include "broker/net/admission.h"
 
+#include "common/address.h"
 #include "common/check.h"
 
 enum { SAVED_S = 10 };
@@ -27,7 +28,8 @@ bool admission_enter(struct admission *admission, int listener, struct str ip, i
 {
     struct admission_limit *own = &admission->listeners[listener];
     intptr_t count = (intptr_t)map_get_str(&admission->ips, ip);
-    intptr_t ip_limit = (intptr_t)map_get_str(&admission->ip_limits, ip);
+    char spelt[ADDRESS_TEXT];
+    intptr_t ip_limit = (intptr_t)map_get_str(&admission->ip_limits, address_spell(ip, spelt));
     rate_take(&own->rate, 1, now_ms);
     if (listener != admission->reserved)
         rate_take(&admission->all.rate, 1, now_ms);

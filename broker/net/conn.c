@@ -401,6 +401,8 @@ static void on_frame(struct stream *stream, struct frame *frame)
         conn->server->budget.favoured = NULL; /* He has finished. */
     list_push(&conn->requests, &request->link);
     conn->in_flight++;
+    if (timer_is_set(&conn->deadline))
+        deadline_met(conn);
     count_request(request, frame->size + sizeof *request);
     request->bare = conn->sasl && conn->sasl->bare && conn->sasl->state == SASL_TALKING;
     request->key = request->bare ? API_SASL_AUTHENTICATE : 0;
@@ -503,6 +505,6 @@ void server_accept(struct server *server, struct socket *socket, int listener, b
     stream_open(&conn->stream, socket, &server->scratch, server->limits.request_max);
     if (server->on_open)
         server->on_open(conn);
-    deadline_begin(conn);
+    deadline_for_login(conn);
     server_make_room(server);
 }

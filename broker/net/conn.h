@@ -206,7 +206,8 @@ void request_abort(struct request *request); /* Closes the connection: nothing s
 /* ---- deadlines.c ---- */
 
 void deadlines_init(struct server *server);
-void deadline_begin(struct conn *conn);     /* It was accepted. */
+void deadline_for_login(struct conn *conn); /* It was accepted, or has come a step further. */
+void deadline_met(struct conn *conn);       /* It has said a whole request. */
 void deadline_for_frame(struct conn *conn); /* It has said a part of a request. */
 
 /* ---- holds.c ---- */

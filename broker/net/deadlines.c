@@ -1,8 +1,8 @@
 /*
  * deadlines.c - how long a connection may stay without getting anywhere; see conn.h.
  *
- * To prove who he is a client has socket.connection.setup.timeout.ms, whatever else he says meanwhile. A
- * request that has begun must go on at a pace that any real line has. And whoever is silent has
+ * For each step in proving who he is a client has socket.connection.setup.timeout.ms, whatever else he says
+ * meanwhile. A request that has begun must go on at a pace that any real line has. And whoever is silent has
  * connections.max.idle.ms.
  */
 #include "broker/net/conn.h"
@@ -29,10 +29,11 @@ static void on_deadline(struct timer *timer)
     bool unproved = is_unproved(conn);
     if (!unproved && !conn->stream.head_size)
         return;
-    if (!unproved && (conn->stream.moved - conn->due_moved >= FRAME_MOVED_MIN ||
-                      conn->used_ms > env_now(server->env) - FRAME_MS || conn->was_paused)) {
+    bool excused = unproved ? conn->waiting.next != NULL
+                            : conn->was_paused || conn->stream.moved - conn->due_moved >= FRAME_MOVED_MIN;
+    if (excused) {
         conn->was_paused = conn->stream.paused && !conn->line.next;
-        give_time(conn, FRAME_MS);
+        give_time(conn, unproved ? server->limits.login_ms : FRAME_MS);
         return;
     }
     if (server_drops(server, unproved ? DROPPED_UNPROVED : DROPPED_SLOW))
@@ -43,11 +44,17 @@ static void on_deadline(struct timer *timer)
     conn_close(conn);
 }
 
-void deadline_begin(struct conn *conn)
+void deadline_for_login(struct conn *conn)
 {
     conn->deadline.fire = on_deadline;
     if (conn->stream.socket && is_unproved(conn))
         give_time(conn, conn->server->limits.login_ms);
+}
+
+void deadline_met(struct conn *conn)
+{
+    if (!is_unproved(conn))
+        timer_cancel(conn->server->timers, &conn->deadline);
 }
 
 void deadline_for_frame(struct conn *conn)

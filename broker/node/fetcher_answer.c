@@ -165,7 +165,7 @@ static enum err lower_checkpoints(struct fetcher *fetcher, const struct fetch_re
                 end = 0; /* All of it goes, and the power may fail before its new start is written down. */
             if (!log || end < 0)
                 continue;
-            any |= end < log->recovery_point || fetcher->node->replicas.checkpoint_failed;
+            any |= end < log->recovery_point || fetched->partition->dir->points_unsaved;
             if (end < log->recovery_point)
                 log->recovery_point = end;
         }

@@ -266,6 +266,7 @@ static void publish(struct node *node)
     struct topic *topic;
     node->published = true;
     replicas_set_rates(&node->replicas);
+    shards_configure(&node->replicas.shards, &node->settings, env_cores(node->env));
     limits_apply(node);
     for (size_t at = 0; map_next(&node->image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++)

@@ -1,5 +1,6 @@
 /* limits.c - how many may connect, as the settings have it; see net/admission.h. */
 #include "broker/node/node.h"
+#include "common/address.h"
 
 _Static_assert((int)ADMISSION_LISTENERS_MAX >= (int)LISTENERS_MAX, "each listener needs limits");
 
@@ -24,8 +25,9 @@ void limits_apply(struct node *node)
     const char *at = broker_setting(settings, "max.connections.per.ip.overrides");
     struct str item, ip;
     int32_t most;
+    char spelt[ADDRESS_TEXT];
     while (list_next(&at, &item))
         if (item_split(item, &ip, &most))
-            map_put_str(&admission->ip_limits, ip, (void *)((intptr_t)most + 1));
+            map_put_str(&admission->ip_limits, address_spell(ip, spelt), (void *)((intptr_t)most + 1));
     server_make_room(&node->server);
 }

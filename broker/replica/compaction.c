@@ -104,9 +104,20 @@ static void go_on(struct compaction *compaction)
     env->ops->submit(env, &compaction->job);
 }
 
+/* The rate may change meanwhile. */
 static void after_pause(struct timer *timer)
 {
-    go_on(container_of(timer, struct compaction, timer));
+    enum { LOOK_MS = 1000 };
+    struct compaction *compaction = container_of(timer, struct compaction, timer);
+    struct replicas *replicas = compaction->replicas;
+    int64_t now = env_now(replicas->env);
+    double rate =
+        setting_double(replicas, "log.cleaner.io.max.bytes.per.second") / (double)thread_count(replicas);
+    double left_ms = (double)compaction->cleaner->moved * 1000 / rate - (double)(now - compaction->piece_ms);
+    if (compaction->partition && left_ms >= 1)
+        timer_set(replicas->timers, timer, now + (left_ms < LOOK_MS ? (int64_t)left_ms : LOOK_MS));
+    else
+        go_on(compaction);
 }
 
 static void work(struct job *job)
@@ -117,19 +128,10 @@ static void work(struct job *job)
 static void done(struct job *job)
 {
     struct compaction *compaction = (struct compaction *)(void *)job;
-    struct replicas *replicas = compaction->replicas;
-    if (!replicas) {
-        finish(compaction);
-        return;
-    }
-    double rate =
-        setting_double(replicas, "log.cleaner.io.max.bytes.per.second") / (double)thread_count(replicas);
-    double pause_ms = (double)compaction->cleaner->moved * 1000 / rate;
-    int64_t next = compaction->piece_ms + (pause_ms < 1e9 ? (int64_t)pause_ms : (int64_t)1e9);
-    if (next > env_now(replicas->env))
-        timer_set(replicas->timers, &compaction->timer, next);
+    if (compaction->replicas)
+        after_pause(&compaction->timer);
     else
-        go_on(compaction);
+        finish(compaction);
 }
 
 static void begin(struct replicas *replicas, struct partition *partition, const struct clean_need *need)

@@ -204,6 +204,8 @@ void replicas_configure(struct replicas *replicas, struct str topic)
         return;
     }
     replicas_set_rates(replicas);
+    if (timer_is_set(&replicas->compaction)) /* Its pause may have become shorter. */
+        timer_set(replicas->timers, &replicas->compaction, env_now(replicas->env));
     shards_configure(&replicas->shards, replicas->settings, env_cores(replicas->env));
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
         partition_configure(partition);

@@ -60,8 +60,7 @@ struct replicas {
     int64_t lag_ms;
     struct rate copying[COPY_KINDS]; /* Of the replicas that are throttled. */
     VEC(struct garbage) garbage;
-    bool checkpoint_due;    /* Something moved since the last checkpoints. */
-    bool checkpoint_failed; /* Recovery points on disk may be higher than those in memory. */
+    bool checkpoint_due; /* Something moved since the last checkpoints. */
     int64_t checkpoint_ms;
     uint64_t checkpoints; /* How often recovery points were written here and now. */
     int64_t complain_ms;  /* Not before is it told again that records cannot be written... */

@@ -233,13 +233,13 @@ enum err replicas_checkpoint(struct replicas *replicas, bool sync)
     for (size_t i = 0; i < replicas->dirs.count; i++) {
         struct log_dir *dir = replicas->dirs.items[i];
         enum err err = dir->failed ? OK : replicas_checkpoint_dir(replicas, dir, sync);
+        dir->starts_unsaved = err || dir->failed;
+        dir->points_unsaved = sync ? err != OK : dir->points_unsaved;
         replicas_note_failure(replicas, dir, err);
         if (err != ERR_IO && !first)
             first = err;
     }
     replicas->checkpoint_due |= first != OK;
-    if (sync)
-        replicas->checkpoint_failed = first != OK;
     return first;
 }
 

@@ -69,6 +69,7 @@ struct sasl {
     enum sasl_mechanism mechanism;
     bool known_once; /* He proves again who he is, and has to be the same. */
     bool bare;       /* Tokens come without a request around them: SaslHandshake was of version 0. */
+    int steps;       /* Requests for which he has got more time. */
     struct scram *scram;
     struct buf user;    /* Whom he claims to be. */
     bool by_token;      /* He proves it by a delegation token. */

@@ -208,7 +208,10 @@ static void resolve(struct share_leader *leader)
     int64_t back_ms;
     if (!share_reset_parse(reset, &back_ms))
         back_ms = OFFSET_LATEST;
-    struct offset_want want = {.timestamp = back_ms < 0 ? back_ms : env_wall(coordinators->env) - back_ms,
+    int64_t wall_ms = env_wall(coordinators->env);
+    struct offset_want want = {.timestamp = back_ms < 0         ? back_ms
+                                            : back_ms < wall_ms ? wall_ms - back_ms
+                                                                : 0,
                                .leader_epoch = leader->leader_epoch,
                                .replica_id = -1};
     int16_t error = partition ? partition_find_offset(partition, &want, &found) : KE_NOT_LEADER_OR_FOLLOWER;

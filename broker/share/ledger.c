@@ -98,7 +98,7 @@ static void note_snapshot(const struct ledgers *ledgers, struct ledger *ledger, 
 static void put_snapshot(struct ledgers *ledgers, struct ledger *ledger)
 {
     struct share_snapshot_key key = {str_of(ledger->group), ledger->topic_id, ledger->partition};
-    ledger->snapshot_epoch++;
+    ledger->snapshot_epoch = epoch_after(ledger->snapshot_epoch);
     ledger->written_ms = wall_ms(ledgers);
     struct share_snapshot_value value = {.snapshot_epoch = ledger->snapshot_epoch,
                                          .state_epoch = ledger->state_epoch,

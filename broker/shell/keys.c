@@ -18,6 +18,8 @@ struct lock {
 };
 
 struct keys {
+    bool current; /* The node has caught up. Until then keys may be many changes away from those of its file.
+                   */
     const struct config *config; /* Static. */
     struct config wanted;        /* With what the metadata says of this broker. */
     struct node *node;           /* NULL: there is none yet. */
@@ -192,7 +194,7 @@ static enum err read_all(struct keys *keys, const struct config *config, struct 
     enum err err = OK;
     for (int i = 0; i < LOCKS && !err; i++)
         if (keys->locks[i].tls)
-            err = tls_load(keys->locks[i].tls, config, why);
+            err = tls_load(keys->locks[i].tls, config, keys->current, why);
     return err;
 }
 
@@ -309,4 +311,5 @@ void keys_settle(struct keys *keys)
     if (node->keys_changed && node->keys)
         renew(keys);
     node->keys_changed = false;
+    keys->current |= node->roles.broker ? node->published : node->acl_rules.known;
 }

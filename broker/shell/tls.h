@@ -45,10 +45,10 @@ void tls_free(struct tls *tls); /* When its sockets are closed. NULL is fine. */
 
 /*
  * Reads them anew, by these settings. They count for connections that come after tls_renew(); those that
- * stand go on as they are. On an error the old ones stay: so they do when the new certificate is made for
- * another name (ssl.allow.dn.changes, ssl.allow.san.changes).
+ * stand go on as they are. On an error the old ones stay: so they do, `as_heir`, when the new certificate is
+ * made for another name (ssl.allow.dn.changes, ssl.allow.san.changes).
  */
-NODISCARD enum err tls_load(struct tls *tls, const struct config *config, struct buf *why);
+NODISCARD enum err tls_load(struct tls *tls, const struct config *config, bool as_heir, struct buf *why);
 void tls_renew(struct tls *tls);
 void tls_forget(struct tls *tls); /* What tls_load() has read is not wanted. */
 

@@ -87,7 +87,7 @@ static void read_client_auth(const struct config *config, const char *listener, 
     tls->check_host = check != NULL;
 }
 
-enum err tls_load(struct tls *tls, const struct config *config, struct buf *why)
+enum err tls_load(struct tls *tls, const struct config *config, bool as_heir, struct buf *why)
 {
     struct tls fresh = *tls;
     tls_forget(tls);
@@ -101,7 +101,7 @@ enum err tls_load(struct tls *tls, const struct config *config, struct buf *why)
         err = read_ciphers(config, tls->listener, &fresh, why);
     if (!err)
         err = tls_read_keys(config, tls->listener, &fresh, why);
-    if (!err && tls->context)
+    if (!err && as_heir)
         err = tls_check_heir(config, tls, fresh.context, why);
     if (err) {
         SSL_CTX_free(fresh.context);
@@ -139,7 +139,7 @@ enum err tls_open(const struct config *config, const char *listener, enum tls_si
     tls->listener = listener ? mem_copy_text(listener, strlen(listener)) : NULL;
     tls->setup_ms = span_of(config_int(config, "socket.connection.setup.timeout.ms"));
     tls->bio = tls_make_bio();
-    enum err err = tls_load(tls, config, why);
+    enum err err = tls_load(tls, config, false, why);
     if (err) {
         tls_free(tls);
         return err;

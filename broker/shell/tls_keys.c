@@ -96,14 +96,17 @@ struct identity {
     STACK_OF(X509) * chain;
 };
 
+/* None if one is damaged: those behind it would be missed. */
 static STACK_OF(X509) * read_pem_certificates(const char *text)
 {
     STACK_OF(X509) *list = sk_X509_new_null();
     BIO *bio = BIO_new_mem_buf(text, -1);
     X509 *certificate;
-    while ((certificate = PEM_read_bio_X509(bio, NULL, NULL, NULL)))
+    while ((certificate = PEM_read_bio_X509(bio, NULL, NULL, (void *)(uintptr_t) "")))
         sk_X509_push(list, certificate);
-    ERR_clear_error(); /* "There are no more." */
+    while (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE && sk_X509_num(list) > 0)
+        X509_free(sk_X509_pop(list));
+    ERR_clear_error();
     BIO_free(bio);
     return list;
 }
@@ -145,8 +148,10 @@ static bool read_pkcs12(const struct store *store, struct identity *identity)
 /* Takes the identity over. */
 static enum err use_identity(struct identity *identity, struct tls *tls, const char *from, struct buf *why)
 {
-    bool good = SSL_CTX_use_certificate(tls->context, identity->certificate) == 1 &&
-                SSL_CTX_use_PrivateKey(tls->context, identity->key) == 1;
+    bool good =
+        SSL_CTX_use_certificate(tls->context, identity->certificate) == 1 &&
+        SSL_CTX_use_PrivateKey(tls->context, identity->key) == 1 &&
+        SSL_CTX_check_private_key(tls->context) == 1; /* One of another kind is taken, and stands alone. */
     for (int i = 0; good && i < sk_X509_num(identity->chain); i++)
         good = SSL_CTX_add1_chain_cert(tls->context, sk_X509_value(identity->chain, i)) == 1;
     if (!good)
@@ -167,7 +172,7 @@ static enum err use_pem(const char *certificates, const char *key, const char *p
     identity.chain = read_pem_certificates(certificates);
     identity.certificate = sk_X509_shift(identity.chain);
     if (!identity.certificate) {
-        buf_printf(why, "%s: there is no certificate in it", from);
+        buf_printf(why, "%s: there is no certificate in it, or a damaged one", from);
         free_identity(&identity);
         return ERR_INVALID;
     }
@@ -245,7 +250,7 @@ static enum err read_trust(const struct config *config, const char *listener, st
     buf_free(&store.text);
     if (any || err)
         return err;
-    buf_printf(why, "%s: there is no certificate in it",
+    buf_printf(why, "%s: there is no certificate in it, or a damaged one",
                given ? "ssl.truststore.certificates" : store.location);
     return ERR_INVALID;
 }

@@ -74,8 +74,8 @@ static void replay_value(struct txn *txn, const struct transaction_log_value *va
             txn_add_partition(txn, from->topic, from->partition_ids.items[p]);
     }
     txn->state = (enum txn_state)value->transaction_status;
-    txn->start_ms = value->transaction_start_timestamp_ms;
-    txn->update_ms = value->transaction_last_update_timestamp_ms;
+    txn->start_ms = coordinator_time(value->transaction_start_timestamp_ms);
+    txn->update_ms = coordinator_time(value->transaction_last_update_timestamp_ms);
 }
 
 static void replay(void *state, const struct record *record, const struct record_batch *batch)

@@ -9,7 +9,7 @@ import subprocess
 import pytest
 from confluent_kafka import Producer
 
-from cluster import CAIRN, CONTROLLER_PORT, ROOT, Cluster, wait_for
+from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, ROOT, Cluster, wait_for
 
 
 @pytest.fixture(scope="module")
@@ -267,9 +267,9 @@ def test_replicas_that_differ_are_found(clusters):
     with open(path, "r+b") as file:
         file.seek(17)
         file.write(struct.pack(">I", 12345))
-    command = [CAIRN, "kafka-replica-verification", "--broker-list", cluster.bootstrap, "--time", "-2", "--max-wait-ms", "50", "--report-interval-ms", "0"]
+    command = ["timeout", str(GUARD_S), CAIRN, "kafka-replica-verification", "--fetch-size", "1000", "--broker-list", cluster.bootstrap, "--time", "-2", "--max-wait-ms", "50", "--report-interval-ms", "0"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as verifier:
         said = list(itertools.takewhile(lambda line: "max lag is 0 for partition twins-0 at offset 1 " not in line, verifier.stdout))
-        verifier.kill()
+        verifier.terminate()
     complaints = [line for line in said if "unmatched" in line]
     assert len(complaints) == 1 and re.search(r"twins-0 has unmatched checksum at offset 0; .* replica 3's checksum 12345$", complaints[0]), said

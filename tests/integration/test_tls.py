@@ -361,3 +361,29 @@ def test_old_versions_and_new_beginnings_are_refused(secured):
         assert "alert protocol version" in talk(version, "-cipher", "DEFAULT@SECLEVEL=0")
     said = talk("-tls1_2", text="R\n")
     assert "Verify return code: 0" in said and "no renegotiation" in said, said
+
+
+def test_a_key_of_another_kind_and_a_damaged_certificate_are_refused(secured, tmp_path):
+    node, certificates = secured()
+    good = (tmp_path / "server.pem").read_text()
+    chain = "".join(re.findall("-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----\n", good, re.S))
+    (tmp_path / "mixed.pem").write_text(chain + subprocess.check_output(["openssl", "genpkey", "-algorithm", "ed25519"], text=True))
+    (tmp_path / "cut.pem").write_text(good + chain.replace("\nM", "\n!", 1))
+    for name in "mixed.pem", "cut.pem":
+        done = node.cluster.run("kafka-configs", "--alter", "--broker", 1, "--add-config",
+                                "listener.name.ssl.ssl.keystore.location=" + certificates[name])
+        assert done.returncode == 1 and name in done.stderr, done.stderr
+
+
+def test_keys_that_have_changed_step_by_step_are_taken_at_once_after_a_start(secured, tmp_path):
+    node, certificates = secured(inter_broker_listener_name="SSL")
+    (tmp_path / "next").mkdir()
+    other = Certificates(tmp_path / "next", node.cluster)
+    (tmp_path / "both.crt").write_text((tmp_path / "ca.crt").read_text() + (tmp_path / "next" / "ca.crt").read_text())
+    for number, setting in enumerate(["truststore.location=" + certificates["both.crt"], "keystore.location=" + other["server.pem"]]):
+        node.cluster.cairn("kafka-configs", "--alter", "--broker", 1, "--add-config", "listener.name.ssl.ssl." + setting)
+        wait_for(lambda: node.log().count("new connections get these keys") > number, "the change")
+    node.stop()
+    node.launch(node.command(os.path.join(node.directory, "server.properties")))
+    node.cluster.wait_ready()
+    assert shown(node, other) and "new keys cannot be used" not in node.log()

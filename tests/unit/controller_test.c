@@ -146,7 +146,10 @@ Test(configs, refuses_what_is_no_setting)
         {RESOURCE_BROKER, "1", "listener.name.a.num.partitions", CONFIG_SET, "5", KE_INVALID_CONFIG},
         {RESOURCE_TOPIC, "u", "retention.ms", CONFIG_SET, "5", KE_UNKNOWN_TOPIC_OR_PARTITION},
         {RESOURCE_BROKER, "", "min.insync.replicas", CONFIG_SET, "2", KE_NONE},
-        {RESOURCE_BROKER, "1", "min.insync.replicas", CONFIG_SET, "2", KE_NONE},
+        {RESOURCE_BROKER, "1", "min.insync.replicas", CONFIG_SET, "2", KE_INVALID_CONFIG},
+        {RESOURCE_BROKER, "1", "listener.name.A.max.connections", CONFIG_SET, "5", KE_INVALID_CONFIG},
+        {RESOURCE_BROKER, "", "group.share.assignment.interval.ms", CONFIG_SET, "15000", KE_NONE},
+        {RESOURCE_BROKER, "", "group.share.assignment.interval.ms", CONFIG_SET, "15001", KE_INVALID_CONFIG},
         {RESOURCE_BROKER, "x", "min.insync.replicas", CONFIG_SET, "2", KE_INVALID_REQUEST},
         {RESOURCE_BROKER, "0000000000000001x", "min.insync.replicas", CONFIG_SET, "2", KE_INVALID_REQUEST},
         {RESOURCE_BROKER, zeros, "min.insync.replicas", CONFIG_SET, "2", KE_INVALID_REQUEST},
@@ -169,7 +172,7 @@ Test(configs, nobody_fills_the_log_with_nothing)
     struct incremental_alter_configs_request_resource resources[] = {
         {RESOURCE_TOPIC, STR("t"), {&change, 1}},
         {RESOURCE_TOPIC, STR("t"), {&change, 1}},
-        {RESOURCE_BROKER, STR("1"), {&change, 1}}};
+        {RESOURCE_BROKER, STR(""), {&change, 1}}};
     const struct incremental_alter_configs_request request = {.resources = {resources, 3}};
     struct incremental_alter_configs_response response = {0};
     struct alter_client_quotas_request_entity entity = {STR("user"), STR("alice")};

@@ -431,6 +431,9 @@ Test(extremes, transactional_ids_take_no_more_memory_than_there_is)
         made++;
     cr_expect(made > 1000 && error == KE_COORDINATOR_NOT_AVAILABLE, "%d %d", made, error);
     cr_expect_eq(init(0), KE_NONE);
+    lab_ask(1, API_INIT_PRODUCER_ID, 4,
+            &(struct init_producer_id_request){STR("modest"), 60000, -1, -1, false, false}, take_init);
+    cr_expect_eq(error, KE_NONE);
     end();
 }
 
@@ -445,7 +448,8 @@ Test(extremes, nor_do_committed_offsets)
         made++;
     cr_expect(made > 2000 && error == KE_COORDINATOR_NOT_AVAILABLE, "%d %d", made, error);
     cr_expect_eq(commit(STR("0"), text), KE_NONE);
-    cr_expect_eq(commit(STR("0"), STR("")), KE_NONE);
-    cr_expect_eq(commit(STR("new"), STR("")), KE_NONE, "the last one has made room");
+    cr_expect_eq(commit(STR("modest"), STR("")), KE_NONE);
+    cr_expect_eq(commit(STR("0"), STR("")) | commit(STR("1"), STR("")), KE_NONE);
+    cr_expect_eq(commit(STR("new"), text), KE_NONE, "those have made room");
     end();
 }

@@ -429,3 +429,51 @@ Test(leaders, with_a_new_disk_wait_for_nobody_who_was_unregistered)
     cr_expect_eq(cluster_partition(0)->leader, leader);
     cluster_end();
 }
+
+/* ---- brokers that are unregistered ---- */
+
+Test(leaders, are_not_waited_for_once_they_are_unregistered)
+{
+    cluster_begin(2, NULL);
+    cr_assert_eq(cluster_config(RESOURCE_BROKER, "", "min.insync.replicas", CONFIG_SET, "2"), KE_NONE);
+    cluster_create_t(1, 2);
+    controller_fence(cluster.controller, 1, "it has burnt");
+    cluster_start(2, NULL, -1);
+    cluster_beat(2, false);
+    cr_assert_eq(cluster_partition(0)->leader, -1);
+    cr_assert_eq(controller_unregister(cluster.controller, 1), KE_NONE);
+    cluster_tell_log(2, (idle_log){0});
+    cr_expect_eq(cluster_partition(0)->leader, 2);
+    cluster_end();
+}
+
+Test(leaders, that_were_unregistered_are_known_by_their_disks)
+{
+    for (int replaced = 0; replaced < 2; replaced++) {
+        cluster_begin(2, NULL);
+        cluster_create_t(1, 2);
+        controller_fence(cluster.controller, 2, "it is serviced");
+        cr_assert_eq(controller_unregister(cluster.controller, 1), KE_NONE);
+        cluster.disks[1].bytes[0] += (uint8_t)replaced;
+        cluster_start(1, NULL, -1);
+        cluster_tell_log(1, (idle_log){0});
+        cr_expect_eq(cluster_partition(0)->leader, replaced ? -1 : 1);
+        cr_expect_null(image_config_set(cluster.controller->image, RESOURCE_UNREGISTERED, STR("1")));
+        cluster_end();
+    }
+}
+
+Test(leaders, with_one_new_disk_of_two_take_nothing_from_others)
+{
+    cluster.second_disk.bytes[0] = 100;
+    cluster_begin(2, NULL);
+    cluster_create_t(1, 2);
+    controller_fence(cluster.controller, 2, "it is serviced");
+    cluster_disk(1, 0, DIRECTORY_LOST);
+    cluster.second_disk.bytes[0]++;
+    cluster_start(1, NULL, -1);
+    cluster_disk(1, 0, cluster.second_disk);
+    cluster_tell_log(1, (idle_log){0});
+    cr_expect_eq(cluster_partition(0)->leader, -1);
+    cluster_end();
+}

@@ -125,3 +125,33 @@ Test(reassignment, is_not_cancelled_for_a_replica_that_may_have_lost_its_disk)
     cr_expect(stands_on(home, 1));
     cluster_end();
 }
+
+/* That is how people change its throttle. */
+Test(reassignment, that_is_asked_for_again_is_the_same)
+{
+    const int32_t home[] = {1, 2}, target[] = {3, 4};
+    cluster_begin(4, NULL);
+    stand_on(home, 2);
+    cr_assert_eq(cluster_reassign(0, target, 2), KE_NONE);
+    cr_assert_eq(cluster_alter_isr(0, (int32_t[]){1, 2, 3}, 3), KE_NONE);
+    cr_assert_eq(cluster_reassign(0, target, 2), KE_NONE);
+    cr_assert_eq(cluster_reassign(0, NULL, -1), KE_NONE);
+    cr_expect(stands_on(home, 2));
+    cluster_end();
+}
+
+/* The old leader's copy is deleted at once. */
+Test(reassignment, ends_with_a_leader_that_got_a_new_disk_on_the_way)
+{
+    const int32_t target[] = {3, 2};
+    cluster_begin(3, NULL);
+    stand_on((int32_t[]){1, 2}, 2);
+    controller_fence(cluster.controller, 2, "test");
+    cr_assert_eq(cluster_reassign(0, target, 2), KE_NONE);
+    cluster.disks[3].bytes[0]++;
+    cluster_start(3, NULL, -1);
+    cluster_beat(3, false);
+    cr_assert_eq(cluster_alter_isr(0, (int32_t[]){1, 3}, 2), KE_NONE);
+    cr_expect(stands_on(target, 2) && cluster_partition(0)->leader == 3);
+    cluster_end();
+}

@@ -129,7 +129,7 @@ static void print_record(const struct opts *opts, const struct record_batch *bat
 static void print_records(struct dump *dump, const char *path, const struct record_batch *batch,
                           int64_t *last)
 {
-    struct record_iter iter;
+    struct record_iter iter = {0};
     struct record record;
     if (record_iter_init(&iter, batch, UNPACK_MAX))
         fprintf(stderr, "%s: the batch at offset %lld cannot be unpacked\n", path,
@@ -142,6 +142,9 @@ static void print_records(struct dump *dump, const char *path, const struct reco
             *last = record.offset;
             print_record(dump->opts, batch, &record);
         }
+    if (iter.in.bad)
+        fprintf(stderr, "%s: the batch at offset %lld has a damaged record; those behind it cannot be read\n",
+                path, (long long)batch->base_offset);
     record_iter_free(&iter);
 }
 

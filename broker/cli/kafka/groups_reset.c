@@ -67,6 +67,31 @@ static void add_committed(struct places *places, const struct offset_fetch_respo
                            offsets->topics.items[t].partitions.items[p].partition_index);
 }
 
+/* Takes the last field off a line. Only the first one, a group, can have a comma in it. NULL: it has only
+ * one. */
+static char *last_field(char *line)
+{
+    char *comma = strrchr(line, ',');
+    if (comma)
+        *comma = '\0';
+    return comma ? comma + 1 : NULL;
+}
+
+static struct str unquoted(const char *field)
+{
+    struct str text = opts_trim(field);
+    bool quoted = text.size >= 2 && text.data[0] == '"' && text.data[text.size - 1] == '"';
+    return quoted ? (struct str){text.data + 1, text.size - 2} : text;
+}
+
+static bool read_number(const char *field, int64_t most, int64_t *number)
+{
+    struct str text = field ? unquoted(field) : STR("");
+    char *end;
+    *number = strtoll(text.data, &end, 10);
+    return text.size > 0 && end == text.data + text.size && *number <= most && *number >= -most;
+}
+
 /* Lines of what --export prints: "topic,partition,offset", with the group before it when there were several.
  */
 static void read_plan(struct places *places, struct admin *admin, const char *group)
@@ -75,23 +100,54 @@ static void read_plan(struct places *places, struct admin *admin, const char *gr
     struct buf text = {0}, why = {0};
     if (shell_read_text(path, &text, &why))
         opts_fail(admin->opts, "%.*s", (int)why.size, (char *)why.data);
-    char *copy = arena_alloc(&admin->arena, text.size + 1), *rest = copy, *line;
-    memcpy(copy, text.data, text.size);
-    copy[text.size] = '\0';
-    while ((line = strsep(&rest, "\n"))) {
-        char *fields[4] = {NULL}, *field;
-        int count = 0;
-        while (*line && count < 4 && (field = strsep(&line, ",\r")))
-            fields[count++] = field + (*field == '"'), field[strcspn(field + 1, "\"") + 1] = '\0';
-        if (count < 3 || (count == 4 && *fields[3] && strcmp(fields[0], group) != 0))
+    char *rest = arena_zalloc(&admin->arena, text.size + 1);
+    if (text.size)
+        memcpy(rest, text.data, text.size);
+    for (char *line; (line = strsep(&rest, "\r\n"));) {
+        int64_t offset, partition;
+        if (!*line)
             continue;
-        int first = count == 4 && *fields[3] ? 1 : 0;
-        places_add(places, str_of(fields[first]), atoi(fields[first + 1]))->timestamp =
-            atoll(fields[first + 2]);
+        if (!read_number(last_field(line), INT64_MAX, &offset) ||
+            !read_number(last_field(line), INT32_MAX, &partition))
+            opts_fail(admin->opts, "%s: a line is not [GROUP,]TOPIC,PARTITION,OFFSET", path);
+        const char *topic = last_field(line);
+        if (!topic || str_is(unquoted(line), group))
+            places_add(places, unquoted(topic ? topic : line), (int32_t)partition)->timestamp = offset;
     }
     if (!places->items.count)
         groups_complain("No reset plan for group %s found", group);
     buf_free(&text);
+}
+
+static void refuse_unknown(const struct admin *admin, const struct places *places)
+{
+    for (size_t i = 0; i < places->items.count; i++) {
+        const struct place *place = &places->items.items[i];
+        if (place->error == KE_LEADER_NOT_AVAILABLE || place->error == KE_UNKNOWN_TOPIC_OR_PARTITION)
+            opts_fail(admin->opts, "The partitions \"%.*s-%d\" %s", STR_ARG(place->topic), place->partition,
+                      place->error == KE_LEADER_NOT_AVAILABLE ? "have no leader" : "do not exist");
+        if (place->error)
+            opts_refuse(admin->opts, place->error, STR_NULL);
+    }
+}
+
+/* What a leader does not tell must not be committed as -1. */
+static void ask(struct admin *admin, struct places *places, int64_t timestamp)
+{
+    places_ask(admin, places, timestamp, false);
+    refuse_unknown(admin, places);
+}
+
+/* Of those that are sorted. */
+static void drop_twins(struct places *places)
+{
+    struct place *items = places->items.items;
+    size_t kept = 0;
+    for (size_t i = 0; i < places->items.count; i++)
+        if (!kept || items[i].partition != items[kept - 1].partition ||
+            !str_eq(items[i].topic, items[kept - 1].topic))
+            items[kept++] = items[i];
+    places->items.count = kept;
 }
 
 static void select_places(struct places *places, struct admin *admin, const char *group,
@@ -108,13 +164,9 @@ static void select_places(struct places *places, struct admin *admin, const char
     else
         opts_usage(admin->opts, "One of the reset scopes should be defined: --all-topics, --topic.");
     places_sort(places);
+    drop_twins(places);
     places_lead(admin, places);
-    for (size_t i = 0; i < places->items.count; i++) {
-        const struct place *place = &places->items.items[i];
-        if (place->error)
-            opts_fail(admin->opts, "The partitions \"%.*s-%d\" %s", STR_ARG(place->topic), place->partition,
-                      place->error == KE_LEADER_NOT_AVAILABLE ? "have no leader" : "do not exist");
-    }
+    refuse_unknown(admin, places);
 }
 
 /* ---- where it goes ---- */
@@ -126,10 +178,10 @@ static void keep_in_range(struct admin *admin, struct places *places)
     int64_t *wanted = mem_alloc((count + 1) * sizeof *wanted), *ends = mem_alloc((count + 1) * sizeof *ends);
     for (size_t i = 0; i < count; i++)
         wanted[i] = places->items.items[i].timestamp;
-    places_ask(admin, places, OFFSET_LATEST, false);
+    ask(admin, places, OFFSET_LATEST);
     for (size_t i = 0; i < count; i++)
         ends[i] = places->items.items[i].offset;
-    places_ask(admin, places, OFFSET_EARLIEST, false);
+    ask(admin, places, OFFSET_EARLIEST);
     for (size_t i = 0; i < count; i++) {
         struct place *place = &places->items.items[i];
         int64_t offset = wanted[i] > ends[i]         ? ends[i]
@@ -151,7 +203,7 @@ static void keep_in_range(struct admin *admin, struct places *places)
 static void go_to_time(struct admin *admin, struct places *places, int64_t time)
 {
     struct places later = {0};
-    places_ask(admin, places, time < 0 ? 0 : time, false);
+    ask(admin, places, time < 0 ? 0 : time);
     for (size_t i = 0; i < places->items.count; i++) {
         const struct place *place = &places->items.items[i];
         if (place->offset >= 0)
@@ -160,7 +212,7 @@ static void go_to_time(struct admin *admin, struct places *places, int64_t time)
                place->partition, STR_ARG(place->topic));
         places_add(&later, place->topic, place->partition);
     }
-    places_ask(admin, &later, OFFSET_LATEST, false);
+    ask(admin, &later, OFFSET_LATEST);
     for (size_t i = 0; i < later.items.count; i++)
         places_find(places, later.items.items[i].topic, later.items.items[i].partition)->offset =
             later.items.items[i].offset;
@@ -173,7 +225,7 @@ static void go_from_committed(struct admin *admin, struct places *places,
 {
     int64_t by = opts_int(admin->opts, "shift-by", 0);
     if (!shift)
-        places_ask(admin, places, OFFSET_LATEST, false);
+        ask(admin, places, OFFSET_LATEST);
     for (size_t i = 0; i < places->items.count; i++) {
         struct place *place = &places->items.items[i];
         int64_t committed = cluster_committed(offsets, place->topic, place->partition);
@@ -194,9 +246,9 @@ static void find_offsets(struct admin *admin, struct places *places,
     const struct opts *opts = admin->opts;
     const char *time = opts_text(opts, "to-datetime"), *duration = opts_text(opts, "by-duration");
     if (opts_has(opts, "to-earliest")) {
-        places_ask(admin, places, OFFSET_EARLIEST, false);
+        ask(admin, places, OFFSET_EARLIEST);
     } else if (opts_has(opts, "to-latest")) {
-        places_ask(admin, places, OFFSET_LATEST, false);
+        ask(admin, places, OFFSET_LATEST);
     } else if (opts_has(opts, "to-offset") || opts_has(opts, "from-file")) {
         for (size_t i = 0; i < places->items.count && opts_has(opts, "to-offset"); i++)
             places->items.items[i].timestamp = opts_int(opts, "to-offset", 0);
@@ -294,6 +346,9 @@ static void reset(struct admin *admin, const char *name, bool shared, struct pla
         return;
     }
     const struct offset_fetch_response_group *offsets = group_view_offsets(&group, &error), none = {0};
+    if (!offsets &&
+        error != KE_GROUP_ID_NOT_FOUND) /* Or it would be sent to the end, as one that has none. */
+        opts_refuse(admin->opts, error, STR_NULL);
     select_places(places, admin, name, offsets ? offsets : &none);
     find_offsets(admin, places, offsets ? offsets : &none);
     if (opts_has(admin->opts, "execute"))

@@ -110,8 +110,11 @@ static struct list_offsets_request *make_request(const struct places *places, co
         if (!topic || !str_eq(topic->name, place->topic)) {
             topic = &request->topics.items[request->topics.count++];
             topic->name = place->topic;
-            wire_array(arena, &topic->partitions, list_offsets_request_partition,
-                       (int32_t)(places->items.count - i));
+            size_t end = i;
+            while (end < places->items.count && (!open[end] || places->items.items[end].leader != leader ||
+                                                 str_eq(places->items.items[end].topic, place->topic)))
+                end++;
+            wire_array(arena, &topic->partitions, list_offsets_request_partition, (int32_t)(end - i));
             topic->partitions.count = 0;
         }
         topic->partitions.items[topic->partitions.count++].partition_index = place->partition;

@@ -67,7 +67,7 @@ void props_free(struct props *props)
 static bool is_listed(const char *name, const char *list)
 {
     size_t size = strlen(name);
-    for (const char *at = strstr(list, name); at; at = strstr(at + 1, name))
+    for (const char *at = strstr(list, name); size && at; at = strstr(at + 1, name))
         if ((at == list || at[-1] == ' ') && (at[size] == ' ' || !at[size]))
             return true;
     return false;

@@ -31,6 +31,8 @@ struct watched {
     struct place *place; /* Its offset is the first that is not compared. */
     struct copy *copies;
     int32_t count;
+    int16_t error,
+        told; /* Why a replica has said nothing in this round, and what was last printed of that. */
 };
 
 struct verification {
@@ -72,9 +74,11 @@ static void take(struct verification *verification, int32_t broker, const struct
     for (int32_t p = 0; p < topic->partitions.count; p++) {
         const struct fetch_response_partition *said = &topic->partitions.items[p];
         const struct place *place = places_find(&verification->places, topic->topic, said->partition_index);
-        struct copy *copy =
-            place ? copy_at(&verification->all[place - verification->places.items.items], broker) : NULL;
-        if (copy && !said->error_code)
+        struct watched *watched = place ? &verification->all[place - verification->places.items.items] : NULL;
+        struct copy *copy = watched ? copy_at(watched, broker) : NULL;
+        if (copy && said->error_code)
+            watched->error = said->error_code;
+        else if (copy)
             *copy = (struct copy){broker, said->records, said->high_watermark};
     }
 }
@@ -150,6 +154,24 @@ static bool compare(struct verification *verification, struct watched *watched)
     return true;
 }
 
+/* Kafka's command says nothing, and stops comparing. */
+static void note_error(struct verification *verification, struct watched *watched)
+{
+    struct place *place = watched->place;
+    if (watched->error && watched->error != watched->told)
+        say(verification, "partition %.*s-%d cannot be compared at offset %lld: %s", STR_ARG(place->topic),
+            place->partition, (long long)place->offset, kafka_error_name(watched->error));
+    if (watched->error == KE_OFFSET_OUT_OF_RANGE) {
+        struct places one = {0};
+        const struct place *start = places_add(&one, place->topic, place->partition);
+        places_ask(&verification->admin, &one, -2, false);
+        place->offset = start->offset > place->offset ? start->offset : place->offset;
+        places_free(&one);
+    }
+    watched->told = watched->error;
+    watched->error = KE_NONE;
+}
+
 static void report(struct verification *verification)
 {
     const struct place *last = verification->all[0].place;
@@ -176,9 +198,11 @@ static bool go_round(struct verification *verification)
     bool moved = false;
     for (int32_t i = 0; i < cluster->brokers.count; i++)
         ask(verification, cluster->brokers.items[i].broker_id, &arena);
-    for (size_t i = 0; i < verification->places.items.count; i++)
+    for (size_t i = 0; i < verification->places.items.count; i++) {
         while (compare(verification, &verification->all[i]))
             moved = true;
+        note_error(verification, &verification->all[i]);
+    }
     arena_free(&arena);
     return moved;
 }
@@ -200,7 +224,8 @@ static void watch(struct verification *verification, struct str topic,
         if (!client_peer(admin->client, copies[i].broker))
             opts_fail(admin->opts, "Broker %d has a replica, and is not there", copies[i].broker);
     }
-    verification->all[place - verification->places.items.items] = (struct watched){place, copies, count};
+    verification->all[place - verification->places.items.items] =
+        (struct watched){.place = place, .copies = copies, .count = count};
 }
 
 static void choose(struct verification *verification)

@@ -1,0 +1,163 @@
+"""The flags of Kafka's commands that no comparison with the originals needs. tests/tidy/test_flags.py finds those without a test."""
+import json
+import os
+import re
+import subprocess
+
+import pytest
+from confluent_kafka import Producer
+
+from clients import read_all
+from cluster import CAIRN, GUARD_S, Cluster, wait_for
+
+INTEGER = "org.apache.kafka.common.serialization.IntegerDeserializer"
+
+
+@pytest.fixture(scope="module")
+def on():
+    cluster = Cluster(1, authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer", super_users="User:ANONYMOUS").start()
+    yield cluster
+    cluster.end(False)
+
+
+@pytest.fixture
+def file(tmp_path):
+    def write(text):
+        path = tmp_path / str(len(os.listdir(tmp_path)))
+        path.write_text(text if isinstance(text, str) else json.dumps(text))
+        return path
+    return write
+
+
+def values(on, topic):
+    return [value.decode() for _, value in read_all(on, topic)[0]]
+
+
+def test_offsets_go_back_to_where_a_file_has_them(on, file):
+    on.create("plan", partitions=2)
+    on.cairn("produce", "plan", "--partition", 1, text="a\nb\nc\n")
+    reset = ["kafka-consumer-groups", "--reset-offsets", "--group", "planned", "--export"]
+    assert on.cairn(*reset, "--topic", "plan", "--topic", "plan:1", "--to-latest", "--execute").split() == ["plan,0,0", "plan,1,3"]
+    for plan in "plan,1,2\n", '"plan",1,2\r\n\r\n', "other,plan,0,0\nplanned,plan,1,2":
+        assert on.cairn(*reset, "--from-file", file(plan), "--execute").split() == ["plan,1,2"]
+    assert on.cairn(*reset, "--topic", "plan:1", "--to-current", "--dry-run").split() == ["plan,1,2"]
+    for plan in "plan,x,y\n", "plan\n", ",,\n":
+        done = on.run(*reset, "--from-file", file(plan), "--execute")
+        assert done.returncode >= 0 and "a line is not" in done.stdout + done.stderr
+
+
+def test_a_group_whose_records_are_gone(on, file):
+    on.create("gone", retention_ms=-1)
+    on.cairn("produce", "gone", text="a\nb\n")
+    on.cairn("kafka-consumer-groups", "--reset-offsets", "--group", "late", "--topic", "gone", "--to-earliest", "--execute")
+    producer = Producer({"bootstrap.servers": on.bootstrap})
+    producer.produce("gone", "old", timestamp=1700000000000)
+    assert producer.flush(GUARD_S) == 0
+
+    def delete(offset):
+        on.cairn("kafka-delete-records", "--offset-json-file", file({"version": 1, "partitions": [{"topic": "gone", "partition": 0, "offset": offset}]}))
+
+    delete(2)
+    row, = on.ask("group", "describe", "late")
+    assert row["lag_s"] > 1000000
+    delete(3)
+    assert on.cairn("consume", "gone", "--group", "late", "--until-end") == ""
+
+
+def test_settings_and_quotas(on, file):
+    on.create("set")
+    on.cairn("kafka-configs", "--alter", "--topic", "set", "--add-config-file", file("retention.ms=12345\n"))
+    assert "retention.ms=12345" in on.cairn("kafka-configs", "--describe", "--topic", "set")
+    for who, setting in [(["--ip", "10.1.2.3"], "connection_creation_rate=7"), (["--ip-defaults"], "connection_creation_rate=100000"),
+                         (["--client-defaults"], "producer_byte_rate=900000000"), (["--client-metrics", "some"], "interval.ms=4000")]:
+        on.cairn("kafka-configs", "--alter", *who, "--add-config", setting)
+        assert re.search(setting.replace("900000000", r"9(\.0E8|00000000)"), on.cairn("kafka-configs", "--describe", *who)), who
+        on.cairn("kafka-configs", "--alter", *who, "--delete-config", setting.partition("=")[0])
+    assert on.run("kafka-configs", "--alter", "--ip", "garbage", "--add-config", "connection_creation_rate=7").returncode == 1
+
+
+def test_the_console(on, file):
+    on.create("typed")
+    on.cairn("kafka-console-producer", "--topic", "typed", "--reader-config", file("parse.key=true\nkey.separator=:\n"),
+             "--producer-property", "acks=1", text="aaaa:aaab\nodd:x\n")
+    on.cairn("kafka-console-producer", "--topic", "typed", "--producer.config", file("acks=all\n=nameless\n"), text="aaac\n")
+    numbers = ["--topic", "typed", "--key-deserializer", INTEGER, "--value-deserializer", INTEGER, "--formatter-property", "print.key=true"]
+    wanted = ["1633771873\t1633771874", "null\t1633771875"]
+    said = on.cairn("kafka-console-consumer", *numbers, "--consumer.config", file("auto.offset.reset=earliest\n"), "--skip-message-on-error",
+                    "--max-messages", 3)
+    assert [line for line in said.splitlines() if line in wanted] == wanted
+    on.cairn("kafka-configs", "--alter", "--group", "typists", "--add-config", "share.auto.offset.reset=earliest")
+    said = on.cairn("kafka-console-share-consumer", *numbers, "--consumer-config", file("group.id=typists\n"), "--reject-message-on-error",
+                    "--max-messages", 3)
+    assert [line for line in said.splitlines() if line in wanted] == wanted
+    assert "typists" in on.cairn("kafka-groups", "--list", "--protocol", "share")
+    assert "typists" not in on.cairn("kafka-groups", "--list", "--protocol", "connect")
+
+
+def test_load_generators(on, file):
+    load = ["kafka-producer-perf-test", "--topic", "made", "--throughput", -1, "--num-records", 20]
+    on.create("made")
+    on.cairn(*load, "--payload-monotonic", "--producer-props", "acks=all")
+    on.cairn(*load, "--payload-file", file("red;green"), "--payload-delimiter", ";", "--producer.config", file("acks=all\n"))
+    written = values(on, "made")
+    assert written[:20] == list(map(str, range(20))) and len(written) == 40 and set(written[20:]) <= {"red", "green"}
+    read = ["kafka-consumer-perf-test", "--topic", "made", "--messages", 40, "--consumer.config", file("client.id=c\n"), "--date-format", "yyyy"]
+    assert re.search(r"^\d{4}, \d{4}, [\d.]+, [\d.]+, 40, ", on.cairn(*read), re.M)
+    assert re.search(r"^\d{4}, \d{4}, [\d.]+, [\d.]+, 0, ", on.cairn(*read, "--from-latest", "--timeout", 300), re.M)
+    assert "time, threadId, " in on.cairn(*read, "--show-detailed-stats")
+
+
+def test_rights_features_and_elections(on, file):
+    on.cairn("kafka-acls", "--add", "--allow-principal", "User:a", "--allow-host", "10.0.0.1", "--topic", "t", "--operation", "Read")
+    assert "host=10.0.0.1, operation=READ, permissionType=ALLOW" in on.cairn("kafka-acls", "--list")
+    assert "metadata.version" in on.cairn("kafka-features", "describe", "--node-id", 1)
+    on.create("led")
+    said = on.cairn("kafka-leader-election", "--election-type", "preferred", "--admin.config", file("client.id=c\n"),
+                    "--path-to-json-file", file({"partitions": [{"topic": "led", "partition": 0}]}))
+    assert "already elected" in said and "led-0" in said
+
+
+def test_moves(clusters, file):
+    cluster = clusters(start=False, disks=2)
+    for node in cluster.nodes.values():
+        node.start(**({"broker_rack": "east"} if node.id == 1 else {}))
+    cluster.wait_ready()
+    cluster.cairn("kafka-topics", "--create", "--topic", "m", "--replica-assignment", "1")
+    generate = ["kafka-reassign-partitions", "--generate", "--broker-list", "1,2,3", "--topics-to-move-json-file", file({"version": 1, "topics": [{"topic": "m"}]})]
+    assert cluster.run(*generate).returncode == 1, "only some have a rack"
+    assert "Proposed partition reassignment" in cluster.cairn(*generate, "--disable-rack-aware")
+
+    def plan(replicas, **more):
+        return ["kafka-reassign-partitions", "--execute", "--reassignment-json-file",
+                file({"version": 1, "partitions": [{"topic": "m", "partition": 0, "replicas": replicas, **more}]})]
+
+    assert cluster.run(*plan([1, 2]), "--disallow-replication-factor-change").returncode == 1
+    assert cluster.partition("m")["replicas"] == [1]
+    other, = (disk for disk in cluster.nodes[1].disks if not os.path.exists(os.path.join(disk, "m-0")))
+    cluster.cairn(*plan([1], log_dirs=[other]), "--replica-alter-log-dirs-throttle", 1234567)
+    assert "replica.alter.log.dirs.io.max.bytes.per.second=1234567" in cluster.cairn("kafka-configs", "--describe", "--broker", 1)
+    wait_for(lambda: os.path.exists(os.path.join(other, "m-0")), "the move")
+
+
+def test_a_transaction_is_aborted_by_its_producers_numbers(on):
+    on.create("hung")
+    producer = Producer({"bootstrap.servers": on.bootstrap, "transactional.id": "hangs"})
+    producer.init_transactions(GUARD_S)
+    producer.begin_transaction()
+    producer.produce("hung", "never")
+    assert producer.flush(GUARD_S) == 0
+    where = ["--topic", "hung", "--partition", 0]
+    number, epoch, *_, first = on.cairn("kafka-transactions", "describe-producers", *where).splitlines()[1].split()
+    assert first == "0"
+    on.cairn("kafka-transactions", "abort", *where, "--producer-id", number, "--producer-epoch", epoch, "--coordinator-epoch", 0)
+    assert on.cairn("kafka-transactions", "describe-producers", *where).split()[-1] == "None"
+
+
+def test_directories_are_formatted_once(tmp_path, file):
+    settings = file("node.id=1\nprocess.roles=controller\nlisteners=CONTROLLER://localhost:9093\ncontroller.listener.names=CONTROLLER\n"
+                    "controller.quorum.bootstrap.servers=localhost:9093\nlog.dirs=%s\n" % (tmp_path / "data"))
+    command = [CAIRN, "kafka-storage", "format", "--config", settings, "--cluster-id", "q1Sh-9_ISia_zwGINzRvyQ",
+               "--initial-controllers", "1@localhost:9093:JEXY6aqzQY-32P5TStzaFg"]
+    statuses = [subprocess.run(command + more, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode for more in ([], [], ["--ignore-formatted"])]
+    assert statuses == [0, 1, 0]
+    assert "directory.id=JEXY6aqzQY-32P5TStzaFg" in (tmp_path / "data" / "meta.properties").read_text()
