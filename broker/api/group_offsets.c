@@ -24,8 +24,7 @@ static int16_t check_metadata(const struct node *node, struct str metadata)
                : KE_NONE;
 }
 
-/* Without memory a group still goes on where it has been before. In a transaction that takes some for a
- * while. */
+/* Without memory a group still goes on where it has been before. */
 static int16_t check_room(const struct group *group, const struct topic *topic, int32_t partition,
                           struct str metadata, bool in_txn)
 {
@@ -34,11 +33,12 @@ static int16_t check_room(const struct group *group, const struct topic *topic, 
     bool modest = metadata.size <= MODEST && (!in_txn || strlen(group->id) <= MODEST);
     if (coordinator_batch_is_full(shard))
         return KE_INVALID_COMMIT_OFFSET_SIZE;
+    if (in_txn && !coordinators_may_keep(shard->coordinators, LASTING_PENDING, modest ? 2 : 1))
+        return KE_COORDINATOR_NOT_AVAILABLE;
     if (coordinators_may_keep(shard->coordinators, LASTING_OFFSETS, modest ? 2 : 1))
         return KE_NONE;
     const struct group_offset *before = group_committed(group, str_of(topic->name), partition);
-    bool goes_on = before && (modest || (size_t)metadata.size <= strlen(before->metadata)) &&
-                   (!in_txn || coordinators_may_keep(shard->coordinators, LASTING_OFFSETS, 3));
+    bool goes_on = before && (modest || (size_t)metadata.size <= strlen(before->metadata));
     return goes_on ? KE_NONE : KE_COORDINATOR_NOT_AVAILABLE;
 }
 

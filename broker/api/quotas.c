@@ -80,10 +80,14 @@ static bool part_fits(const struct describe_client_quotas_request *asked, const 
     bool there = any || name.size >= 0;
     for (int32_t i = 0; i < asked->components.count; i++) {
         const struct describe_client_quotas_request_component *component = &asked->components.items[i];
+        char spelt[ADDRESS_TEXT];
+        struct str match = strcmp(type, "ip") == 0 && !str_empty(component->match)
+                               ? address_spell(component->match, spelt)
+                               : component->match;
         if (str_is(component->entity_type, type))
             return there &&
                    (component->match_type == MATCH_ANY || (component->match_type == MATCH_DEFAULT && any) ||
-                    (component->match_type == MATCH_EXACT && !any && str_eq(component->match, name)));
+                    (component->match_type == MATCH_EXACT && !any && str_eq(match, name)));
     }
     return !there || !asked->strict;
 }

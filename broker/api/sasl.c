@@ -95,6 +95,7 @@ static const char *hear(struct request *request, struct str token, struct buf *a
     else
         conn_set_user(conn, (struct str){(char *)sasl->user.data, (int32_t)sasl->user.size});
     sasl->known_once = true;
+    deadline_met(conn);
     conn->stream.frame_max = conn->server->limits.request_max;
     return NULL;
 }

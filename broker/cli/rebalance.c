@@ -126,7 +126,7 @@ static int execute(struct rebalance *it, const moving_partitions *moving, int64_
     }
     bool any = print_plan(it);
     if (complain_stuck(it))
-        return 1;
+        return moving->topics.count ? rebalance_finish(it) | 1 : 1; /* Their throttle has to go. */
     int status = any ? rebalance_start(it, throttle) : 0;
     if (any)
         rebalance_follow(it);

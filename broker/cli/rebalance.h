@@ -25,6 +25,7 @@ struct rebalance {
     const struct args *args;
     struct client *client;
     struct arena arena; /* For all that the last look found. */
+    bool looked;
     struct balance balance;
     /* Side by side with the brokers and the partitions of `balance`. */
     VEC(struct carrier) carriers;

@@ -28,6 +28,8 @@ static void exclude_brokers(struct rebalance *it)
     for (int at = 0; (text = arg_next(it->args, "--exclude-broker", &at));) {
         int32_t id = (int32_t)arg_number("--exclude-broker", text, 0, INT32_MAX);
         size_t place = (size_t)(intptr_t)map_get_int(&it->ids, id);
+        if (!place && it->looked) /* It was known only by its replicas, and they have gone. */
+            continue;
         if (!place) {
             fprintf(stderr, "cairn: there is no broker %d\n", id);
             exit(1);
@@ -172,6 +174,7 @@ void rebalance_look(struct rebalance *it)
         if (it->brokers.items[i].role == BALANCE_TAKES)
             weigh_broker(it, &it->carriers.items[i], &it->brokers.items[i]);
     exclude_brokers(it);
+    it->looked = true;
     it->balance.brokers = it->brokers.items;
     it->balance.broker_count = (int32_t)it->brokers.count;
     it->balance.partitions = it->partitions.items;

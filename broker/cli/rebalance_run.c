@@ -243,7 +243,9 @@ static int lift_throttles(struct rebalance *it)
     for (int32_t i = 0; i < response->results.count && !refusal; i++) {
         bool limited = false;
         for (int32_t c = 0; c < response->results.items[i].configs.count; c++)
-            limited |= !str_empty(response->results.items[i].configs.items[c].value);
+            limited |=
+                !str_empty(response->results.items[i].configs.items[c].value) &&
+                !str_is(response->results.items[i].configs.items[c].value, "*"); /* That is an operator's. */
         any |= limited;
         if (limited)
             refusal = throttle_lift_topic(it->client, &it->arena, response->results.items[i].resource_name);

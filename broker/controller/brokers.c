@@ -52,9 +52,8 @@ static bool leave_isr(struct controller *controller, struct meta_partition *next
 enum disks {
     DISKS_SAME,
     DISKS_LESS, /* One that was taken away took its replicas along, however orderly the last process ended. */
-    DISKS_MIXED, /* The same, and another one has come. */
-    DISKS_NEW,   /* All were replaced, or they are not mounted... */
-    DISKS_BACK,  /* ...and now they are. */
+    DISKS_NEW,  /* All were replaced, or they are not mounted... */
+    DISKS_BACK, /* ...and now they are. */
 };
 
 /* After a crash it may have lost what it had: nobody may count on it (KIP-966). */
@@ -89,20 +88,15 @@ static bool swap_all(struct controller *controller, struct meta_partition *next,
     return true;
 }
 
-/* What stood on the disk that had failed is gone with it. */
-static bool forget_offline(struct controller *controller, struct meta_partition *next, int32_t id)
+void controller_note_blank(struct controller *controller, struct meta_partition *next, int32_t id)
 {
-    return (ids_has(&next->offline, id) ? forget_all : forget)(controller, next, id);
+    forget_all(controller, next, id);
 }
 
 /* A new process may lack what the last one had. */
 static void doubt_replicas(struct controller *controller, int32_t id, enum disks disks)
 {
-    each_replica(controller, id,
-                 disks == DISKS_NEW     ? forget_all
-                 : disks == DISKS_BACK  ? swap_all
-                 : disks == DISKS_MIXED ? forget_offline
-                                        : forget);
+    each_replica(controller, id, disks == DISKS_NEW ? forget_all : disks == DISKS_BACK ? swap_all : forget);
 }
 
 static bool lacks_leader(struct controller *controller, struct meta_partition *next, int32_t id)
@@ -185,7 +179,7 @@ static enum disks compare_disks(const struct meta_broker *old,
     for (int32_t i = 0; i < old->directory_count; i++)
         count += has_dir(request, old->directories[i]);
     return count == old->directory_count   ? DISKS_SAME
-           : count                         ? (count < request->log_dirs.count ? DISKS_MIXED : DISKS_LESS)
+           : count                         ? DISKS_LESS
            : has_dir(request, old->former) ? DISKS_BACK
                                            : DISKS_NEW;
 }
@@ -205,9 +199,9 @@ static void remember_disks(struct controller *controller, const struct meta_brok
                               str_of(uuid_print(broker->directories[i], disk)), STR("disk"));
 }
 
-/* Forgets them. A broker that is really new is in no partition. */
+/* Forgets them, but for one in `former`. A broker that is really new is in no partition. */
 static enum disks recall_disks(struct controller *controller,
-                               const struct broker_registration_request *request)
+                               const struct broker_registration_request *request, struct uuid *former)
 {
     char name[16], disk[UUID_TEXT];
     struct str id = name_of(request->broker_id, name), key;
@@ -222,6 +216,8 @@ static enum disks recall_disks(struct controller *controller,
         if (!map_next_key(&set->values, &at, &key, &value))
             break;
         char *copy = mem_copy_str(key);
+        if (!same && !uuid_parse(key, former))
+            *former = UUID_ZERO;
         controller_set_config(controller, RESOURCE_UNREGISTERED, id, (struct str){copy, key.size}, STR_NULL);
         mem_free(copy);
     }
@@ -287,10 +283,12 @@ int16_t controller_register(struct controller *controller, const struct broker_r
         return KE_UNSUPPORTED_VERSION;
     }
     /* Of one that was unregistered nobody knows how it has ended. */
-    enum disks disks = old ? compare_disks(old, request) : recall_disks(controller, request);
+    struct uuid former = UUID_ZERO;
+    enum disks disks = old ? compare_disks(old, request) : recall_disks(controller, request, &former);
     bool clean = (old && request->previous_broker_epoch == old->epoch && disks == DISKS_SAME) ||
                  has_bug(BUG_CRASH_FORGIVEN);
-    struct uuid former = !old ? UUID_ZERO : disks >= DISKS_NEW ? old->directories[0] : old->former;
+    if (old)
+        former = disks >= DISKS_NEW ? old->directories[0] : old->former;
     bool known = old != NULL, cordoned = known && old->cordoned; /* Fencing it frees `old`. */
     live = live_broker(controller, request->broker_id); /* Nothing is kept of a stranger who is refused. */
     controller_forget_logs(live);
@@ -442,13 +440,15 @@ int16_t controller_unregister(struct controller *controller, int32_t id)
     if (!broker)
         return KE_BROKER_ID_NOT_REGISTERED;
     int64_t epoch = broker->epoch;
+    bool gone = broker->fenced; /* One that lives registers again at once. */
     remember_disks(controller, broker);
     controller_fence(controller, id, "it was unregistered");
     controller_decide(controller,
                       &(struct meta_record){.type = META_BROKER_GONE, .broker = {.id = id, .epoch = epoch}});
     controller_forget_logs(live_broker(controller, id));
     mem_free(map_remove_int(&controller->live, id));
-    each_replica(controller, id, give_up);
+    if (gone)
+        each_replica(controller, id, give_up);
     return KE_NONE;
 }
 

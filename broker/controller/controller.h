@@ -120,6 +120,8 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
 void controller_keeps_waiting(struct controller *controller, int32_t id, bool waits, int64_t now_ms);
 int16_t controller_unregister(struct controller *controller, int32_t id);
 void controller_cut_off(struct controller *controller, int32_t id);
+/* Its replica of this partition has nothing. */
+void controller_note_blank(struct controller *controller, struct meta_partition *next, int32_t id);
 /* Its process has ended, or it was silent for a session: `why` says which. */
 void controller_fence(struct controller *controller, int32_t id, const char *why);
 void controller_tick(struct controller *controller, int64_t now_ms);

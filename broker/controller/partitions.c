@@ -365,6 +365,8 @@ static int16_t assign_one(struct controller *controller, int32_t id, const struc
     struct meta_partition next = topic->partitions[index];
     if (!ids_has(&next.replicas, id))
         return KE_NOT_LEADER_OR_FOLLOWER;
+    if (uuid_eq(dir, DIRECTORY_BLANK) && ids_has(&next.offline, id))
+        controller_note_blank(controller, &next, id);
     ids_remove(&next.offline, id);
     next.damaged = uuid_eq(dir, DIRECTORY_UNREADABLE) && next.replicas.count == 1;
     if (uuid_eq(dir, DIRECTORY_LOST) || uuid_eq(dir, DIRECTORY_UNREADABLE)) {

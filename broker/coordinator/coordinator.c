@@ -197,7 +197,7 @@ bool coordinators_may_keep(struct coordinators *coordinators, enum lasting what,
         coordinators->complain_ms = now + COMPLAIN_MS;
         log_event(coordinators->logger, LOG_WARN, "coordinator",
                   "memory is used up, and new ones are refused; see queued.max.request.bytes",
-                  "of=\"%s\" used=%lld", what == LASTING_OFFSETS ? "committed offsets" : "transactional ids",
+                  "of=\"%s\" used=%lld", what == LASTING_TXNS ? "transactional ids" : "committed offsets",
                   (long long)used);
     }
     return false;

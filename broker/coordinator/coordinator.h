@@ -56,7 +56,12 @@ struct shard {
 };
 
 /* What stays for days, under names that clients choose. */
-enum lasting { LASTING_OFFSETS, LASTING_TXNS, LASTING_KINDS };
+enum lasting {
+    LASTING_OFFSETS,
+    LASTING_PENDING /* Offsets of open transactions. */,
+    LASTING_TXNS,
+    LASTING_KINDS
+};
 
 struct coordinators {
     struct env *env;

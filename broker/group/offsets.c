@@ -13,7 +13,7 @@ struct txn_offsets {
 static void count(const struct groups *groups, const struct group_offset *offset, int sign)
 {
     enum { EXTRA = 128 }; /* Its place in a map, and what three blocks of memory cost. */
-    coordinators_of(groups)->lasting_bytes[LASTING_OFFSETS] +=
+    coordinators_of(groups)->lasting_bytes[offset->pending ? LASTING_PENDING : LASTING_OFFSETS] +=
         sign * (int64_t)(sizeof *offset + EXTRA + 2 * strlen(offset->topic) + strlen(offset->metadata));
 }
 
@@ -89,8 +89,9 @@ static void keep_for_txn(struct groups *groups, int64_t producer_id, struct str 
     if (!offsets) {
         offsets = mem_zalloc(sizeof *offsets);
         map_put_str(&txn->groups, group, offsets);
-        coordinators_of(groups)->lasting_bytes[LASTING_OFFSETS] += group.size;
+        coordinators_of(groups)->lasting_bytes[LASTING_PENDING] += group.size;
     }
+    offset->pending = true;
     keep(groups, offsets, offset);
 }
 
@@ -105,13 +106,14 @@ void offsets_on_marker(struct groups *groups, int64_t producer_id, bool commit)
         for (size_t o = 0; map_next(offsets, &o, &offset);) {
             if (commit) {
                 count(groups, offset, -1);
+                offset->pending = false;
                 keep(groups, &group->offsets, offset);
                 mem_free(offset);
             } else {
                 free_offset(groups, offset);
             }
         }
-        coordinators_of(groups)->lasting_bytes[LASTING_OFFSETS] -= id.size;
+        coordinators_of(groups)->lasting_bytes[LASTING_PENDING] -= id.size;
         map_free(offsets);
         mem_free(offsets);
     }

@@ -24,6 +24,8 @@ enum { REPLICAS_MAX = 12, BROKER_ENDPOINTS_MAX = 16, BROKER_DIRECTORIES_MAX = 64
 /* The only replica has so much damage that it stays offline until an operator wants what is in front of it.
  */
 #define DIRECTORY_UNREADABLE ((struct uuid){{[15] = 97}})
+/* It can be used again, but what it had has gone with its disk. */
+#define DIRECTORY_BLANK ((struct uuid){{[15] = 96}})
 
 struct id_list { /* Broker ids. */
     int32_t count;

@@ -100,7 +100,7 @@ static void on_told(void *context, enum err err, void *body, struct arena *arena
     node->dirs_untold = err || response->error_code; /* Otherwise the metadata will say so. */
 }
 
-enum news { NEWS_LOST, NEWS_UNREADABLE, NEWS_FULL, NEWS_DAMAGED, NEWS_FOUND, NEWS_KINDS };
+enum news { NEWS_LOST, NEWS_UNREADABLE, NEWS_FULL, NEWS_DAMAGED, NEWS_FOUND, NEWS_BLANK, NEWS_KINDS };
 
 /* What the controller should hear of a replica, since its metadata says something else; NEWS_KINDS: nothing.
  */
@@ -114,7 +114,7 @@ static enum news news_of(const struct node *node, const struct partition *partit
         return known ? NEWS_KINDS : damaged ? NEWS_UNREADABLE : NEWS_LOST;
     }
     if (said_offline)
-        return NEWS_FOUND;
+        return partition->replaced && partition->log->end_offset == 0 ? NEWS_BLANK : NEWS_FOUND;
     if (partition_is_worthless(partition))
         return NEWS_DAMAGED;
     /* All would have to wait for room here, and somebody else may have some. */
@@ -139,6 +139,7 @@ static int32_t collect(const struct node *node, enum news news, struct arena *ar
         /* Any that works will do in the end: the controller keeps none. */
         out->id = news == NEWS_LOST         ? DIRECTORY_LOST
                   : news == NEWS_UNREADABLE ? DIRECTORY_UNREADABLE
+                  : news == NEWS_BLANK      ? DIRECTORY_BLANK
                   : news == NEWS_FULL       ? DIRECTORY_FULL
                   : news == NEWS_DAMAGED    ? DIRECTORY_DAMAGED
                                             : partition->dir->id;
@@ -161,11 +162,12 @@ void dirs_report(struct replicas *replicas)
     wire_array(&arena, &request->directories, assign_replicas_to_dirs_request_directory, NEWS_KINDS);
     for (enum news news = 0; news < NEWS_KINDS; news++)
         counts[news] = collect(node, news, &arena, &request->directories.items[news]);
-    int32_t offline = counts[NEWS_LOST] + counts[NEWS_UNREADABLE];
-    if (offline + counts[NEWS_FULL] + counts[NEWS_DAMAGED] + counts[NEWS_FOUND] > 0) {
+    int32_t offline = counts[NEWS_LOST] + counts[NEWS_UNREADABLE],
+            online = counts[NEWS_FOUND] + counts[NEWS_BLANK];
+    if (offline + counts[NEWS_FULL] + counts[NEWS_DAMAGED] + online > 0) {
         log_event(&node->logger, LOG_INFO, "replica", "telling the controller which replicas can be used",
                   "offline=%d full=%d damaged=%d online=%d", offline, counts[NEWS_FULL], counts[NEWS_DAMAGED],
-                  counts[NEWS_FOUND]);
+                  online);
         node->telling_dirs = true;
         channel_call(node,
                      &(struct call){.on_reply = on_told,

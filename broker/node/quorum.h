@@ -77,6 +77,7 @@ struct quorum {
     bool asking;                      /* This node has asked for a change of the voters... */
     int64_t ask_ms;                   /* ...and does not ask again before. */
     bool told_of_disk;                /* That the quorum knows this node by another directory. */
+    bool has_voted;                   /* This process has been a voter. */
     bool has_others;                  /* There were other voters when this node last ended. */
     bool place_known;                 /* `peers` has where this very node listens, by its own account. */
     enum raft_role seen_role;         /* As of the end of the last turn. */

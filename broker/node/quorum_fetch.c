@@ -242,7 +242,10 @@ static void cut_back(struct quorum *quorum, struct epoch_start common)
     log_event(&quorum->node->logger, LOG_INFO, "raft", "cut metadata that another leader never had",
               "from=%lld to=%lld", (long long)quorum->log->end_offset, (long long)end);
     enum err err = OK;
-    if (end < quorum->raft.high_watermark || end < quorum->snapshot.offset) {
+    /* A leader has all that he wrote himself. Unless he is another one, of a cluster that was begun anew. */
+    bool his_own = end < quorum->log->end_offset &&
+                   epochs_at(&quorum->log->epochs, quorum->log->end_offset - 1) == quorum->raft.durable.epoch;
+    if (his_own || end < quorum->raft.high_watermark || end < quorum->snapshot.offset) {
         contradicted(quorum, end);
         return;
     }

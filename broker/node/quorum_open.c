@@ -188,6 +188,12 @@ static enum err know_servers(struct quorum *quorum, struct buf *why)
         buf_printf(why, "controller.quorum.voters: this controller, node %d, is not among them", node->id);
         return ERR_INVALID;
     }
+    if (!node->roles.controller && count == 1 && servers[0].id == node->id) {
+        buf_printf(why,
+                   "controller.quorum.voters: it names only node %d, which is this one and no controller",
+                   node->id);
+        return ERR_INVALID;
+    }
     quorum->place_known =
         node->roles.controller && (*own->advertised || (listed && quorum_server_of(quorum, node->id)));
     if (quorum->place_known && !quorum_server_of(quorum, node->id))

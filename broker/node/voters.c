@@ -312,6 +312,19 @@ void quorum_on_add_voter(struct node *node, struct request *request)
     change_voters(node, request, &next, body->ack_when_committed);
 }
 
+/* A new set counts at once. If it cannot commit itself, nothing can take it back. */
+static bool could_commit(struct quorum *quorum, const struct voter_set *set)
+{
+    size_t heard = 0;
+    for (size_t i = 0; i < set->count; i++) {
+        const struct raft_voter *voter = raft_voter_of(&quorum->raft, set->voters[i].id);
+        heard += set->voters[i].id == quorum->node->id ||
+                 (voter && voter->end_offset >= 0 &&
+                  env_now(quorum->node->env) - voter->fetched_ms <= quorum->raft.config.fetch_ms);
+    }
+    return heard > set->count / 2;
+}
+
 void quorum_on_remove_voter(struct node *node, struct request *request)
 {
     const struct remove_raft_voter_request *body = request->body;
@@ -330,6 +343,9 @@ void quorum_on_remove_voter(struct node *node, struct request *request)
     } else if (!why && next.count == 0) {
         error = KE_INVALID_REQUEST;
         why = "The last voter cannot be removed.";
+    } else if (!why && !could_commit(quorum, &next)) {
+        error = KE_REQUEST_TIMED_OUT;
+        why = "Too few of the other voters are there. Remove those first that are gone.";
     }
     for (size_t i = 0; has_bug(BUG_VOTER_SWAPPED) && i < quorum->raft.observers.count; i++) {
         const struct raft_voter *heir = &quorum->raft.observers.items[i];
@@ -541,6 +557,8 @@ void voters_ask(struct quorum *quorum)
 {
     struct node *node = quorum->node;
     struct raft *raft = &quorum->raft;
+    quorum->has_voted |= node->roles.controller && raft_is_voter(raft) && quorum->voter_sets.count &&
+                         vec_last(&quorum->voter_sets).offset < raft->high_watermark;
     if (!node->roles.controller || raft->role != RAFT_FOLLOWER || quorum->asking ||
         env_now(node->env) < quorum->ask_ms)
         return;
@@ -557,9 +575,10 @@ void voters_ask(struct quorum *quorum)
     } else if (!raft->durable.lost_records && !raft->durable.lost_vote &&
                config_bool(node->config, "controller.quorum.auto.join.enable")) {
         const struct raft_voter *before = raft_voter_of(raft, node->id);
+        quorum->has_voted &= !before;
         if (before)
             ask_to_leave(quorum, before->directory, &arena);
-        else
+        else if (!quorum->has_voted) /* Or it would undo its own removal. */
             ask_to_join(quorum, &arena);
     }
     arena_free(&arena);

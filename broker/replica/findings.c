@@ -282,6 +282,13 @@ void replicas_drop_strays(struct replicas *replicas)
         if (topic && partition->index < topic->partition_count &&
             ids_has(&topic->partitions[partition->index].replicas, replicas->node_id))
             continue;
+        /* Topics that this cluster has deleted had earlier epochs. Its metadata may have been lost and begun
+         * anew. */
+        if (!topic && partition->log &&
+            epochs_last(&partition->log->epochs) >= replicas->settings->image->fresh_epoch) {
+            partition_disown(partition);
+            continue;
+        }
         log_event(replicas->logger, LOG_WARN, "replica", "removed a replica that the cluster does not know",
                   "topic=%s partition=%d", partition->topic, partition->index);
         partition_remove(partition);

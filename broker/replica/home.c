@@ -307,7 +307,7 @@ enum err partition_change_dir(struct partition *partition, struct log_dir *dir, 
     return OK;
 }
 
-void partition_remove(struct partition *partition)
+static void put_away(struct partition *partition, bool keep)
 {
     char name[PARTITION_NAME];
     struct replicas *replicas = partition->replicas;
@@ -317,5 +317,15 @@ void partition_remove(struct partition *partition)
     replicas_note_gone(replicas, name);
     map_remove_str(&replicas->wanted_dirs, str_of(name));
     if (!dir->failed)
-        replicas_set_aside(replicas, dir, name, false);
+        replicas_set_aside(replicas, dir, name, keep);
+}
+
+void partition_remove(struct partition *partition)
+{
+    put_away(partition, false);
+}
+
+void partition_disown(struct partition *partition)
+{
+    put_away(partition, true);
 }

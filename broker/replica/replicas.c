@@ -65,6 +65,7 @@ static struct partition *create(struct replicas *replicas, const struct topic *t
     if (partition)
         return partition;
     partition = partition_add(replicas, dir, str_of(topic->name), topic->id, index);
+    partition->replaced = ids_has(&topic->partitions[index].offline, replicas->node_id);
     partition_begin_log(partition, true);
     return partition;
 }

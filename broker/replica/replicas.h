@@ -202,6 +202,7 @@ enum err partition_open_log(struct partition *partition); /* Both of these. */
 /* Of a new partition, or one that begins anew; or once more, since it could not be opened. */
 void partition_begin_log(struct partition *partition, bool anew);
 void partition_remove(struct partition *partition); /* With its records. */
+void partition_disown(struct partition *partition); /* The same, but its files stay, under another name. */
 /* Out of the way first, so that no restart finds it; the bytes go later, unless they are kept. */
 enum err replicas_set_aside(struct replicas *replicas, struct log_dir *dir, const char *name, bool keep);
 /* move.c: replicas change their directory. */

@@ -426,3 +426,28 @@ def test_cordoned_directories_get_no_new_replicas(clusters):
     cluster.cairn("config", "set", "cordoned.log.dirs=", *broker)
     wait_for(finds_three, "it to be open again")
     assert move_replica(node, "new", closed) == 0
+
+
+def test_who_gets_one_new_disk_of_two_takes_nothing_from_the_others(clusters, tmp_path):
+    cluster = clusters(disks=2, environment=failing_disks(str(tmp_path)), min_insync_replicas=1)
+    first, second = cluster.nodes[1], cluster.nodes[2]
+    cluster.cairn("kafka-topics", "--create", "--topic", "t", "--replica-assignment", "1:2,1:2")
+    number = wait_for(lambda: [n for n in range(2) if os.path.exists(os.path.join(first.disks[1], "t-%d" % n))], "a replica there")[0]
+    cluster.cairn("produce", "t", "--partition", number, text="both have it\n")
+    cluster.cairn("quorum", "remove", 2)
+    second.stop()
+    break_disk(first.disks[1], "eio")
+    writer = Writer(cluster, "t", message_timeout_ms=500)
+    writer.write("finds it out", partition=number)
+    writer.producer.flush(GUARD_S)
+    wait_for(lambda: cluster.partition("t", number)["leader"] < 0, "the disk to fail")
+    first.stop()
+    mend_disk(first.disks[1])
+    shutil.rmtree(first.disks[1])
+    first.start()
+    second.start()
+    cluster.wait_ready()
+    wait_for(lambda: "online=1" in first.log(), "it to have an empty log")
+    cluster.cairn("kafka-leader-election", "--election-type", "unclean", "--topic", "t", "--partition", number)
+    assert cluster.leader("t", number) is second
+    assert read_all(cluster, "t", 2)[number] == [(0, b"both have it")]

@@ -41,6 +41,7 @@ def test_offsets_go_back_to_where_a_file_has_them(on, file):
     for plan in "plan,1,2\n", '"plan",1,2\r\n\r\n', "other,plan,0,0\nplanned,plan,1,2":
         assert on.cairn(*reset, "--from-file", file(plan), "--execute").split() == ["plan,1,2"]
     assert on.cairn(*reset, "--topic", "plan:1", "--to-current", "--dry-run").split() == ["plan,1,2"]
+    assert on.cairn(*reset, "--all-topics", "--from-file", file("plan,1,1"), "--execute").split() == ["plan,1,1"]
     for plan in "plan,x,y\n", "plan\n", ",,\n":
         done = on.run(*reset, "--from-file", file(plan), "--execute")
         assert done.returncode >= 0 and "a line is not" in done.stdout + done.stderr
@@ -68,7 +69,7 @@ def test_settings_and_quotas(on, file):
     on.create("set")
     on.cairn("kafka-configs", "--alter", "--topic", "set", "--add-config-file", file("retention.ms=12345\n"))
     assert "retention.ms=12345" in on.cairn("kafka-configs", "--describe", "--topic", "set")
-    for who, setting in [(["--ip", "10.1.2.3"], "connection_creation_rate=7"), (["--ip-defaults"], "connection_creation_rate=100000"),
+    for who, setting in [(["--ip", "2001:DB8::1"], "connection_creation_rate=7"), (["--ip-defaults"], "connection_creation_rate=100000"),
                          (["--client-defaults"], "producer_byte_rate=900000000"), (["--client-metrics", "some"], "interval.ms=4000")]:
         on.cairn("kafka-configs", "--alter", *who, "--add-config", setting)
         assert re.search(setting.replace("900000000", r"9(\.0E8|00000000)"), on.cairn("kafka-configs", "--describe", *who)), who
@@ -112,9 +113,20 @@ def test_rights_features_and_elections(on, file):
     assert "host=10.0.0.1, operation=READ, permissionType=ALLOW" in on.cairn("kafka-acls", "--list")
     assert "metadata.version" in on.cairn("kafka-features", "describe", "--node-id", 1)
     on.create("led")
-    said = on.cairn("kafka-leader-election", "--election-type", "preferred", "--admin.config", file("client.id=c\n"),
-                    "--path-to-json-file", file({"partitions": [{"topic": "led", "partition": 0}]}))
+    said = on.cairn("kafka-leader-election", "--election-type", "preferred", "--path-to-json-file", file({"partitions": [{"topic": "led", "partition": 0}]}))
     assert "already elected" in said and "led-0" in said
+    for command in ["kafka-leader-election", "--election-type", "preferred", "--all-topic-partitions", "--admin.config"], ["kafka-cluster", "cluster-id", "--config"]:
+        assert "the setting odd has no effect" in on.run(*command, file("odd=1\n")).stderr, "the file is not read"
+    for what in ["--describe", "--all", "--broker", 3], ["--describe", "--broker-logger", 3]:
+        assert on.run("kafka-configs", *what).returncode in (0, 1), "there is no such broker"
+
+
+def test_an_empty_list_elects_nobody(cluster, file):
+    cluster.cairn("kafka-topics", "--create", "--topic", "e", "--replica-assignment", "1:2:3")
+    cluster.cairn("kafka-reassign-partitions", "--execute", "--reassignment-json-file",
+                  file({"version": 1, "partitions": [{"topic": "e", "partition": 0, "replicas": [2, 1, 3]}]}))
+    cluster.cairn("kafka-leader-election", "--election-type", "preferred", "--path-to-json-file", file({"partitions": []}))
+    assert cluster.partition("e")["leader"] == 1
 
 
 def test_moves(clusters, file):

@@ -1,8 +1,10 @@
 """The quorum on the move: controllers come, go, and come back without their disks."""
+import glob
 import os
 import re
 import shutil
 import signal
+import time
 
 import pytest
 
@@ -340,3 +342,42 @@ def test_controllers_are_replaced_for_a_long_life(clusters):
     last.kill()
     wait_for(lambda: "no leader of the metadata quorum" in broker.log(), "the broker to miss it")
     assert re.findall("no leader of the metadata quorum.* silent=(.*)", broker.log())[-1] == home(last)
+
+
+def test_no_voter_is_removed_whom_the_others_need(cluster):
+    dead, needed = (node for node in cluster.nodes.values() if node is not cluster.controller())
+    dead.kill()
+    time.sleep(2.1)  # So long it counts as being there.
+    assert "Too few of the other voters" in cluster.cairn("quorum", "remove", needed.id, status=1)
+    cluster.cairn("quorum", "remove", dead.id)
+    cluster.create("t", replicas=1)
+
+
+def test_who_was_removed_does_not_join_again_by_itself(clusters):
+    cluster = clusters(controller_quorum_auto_join_enable="true")
+    gone = next(node for node in cluster.nodes.values() if node is not cluster.controller())
+    cluster.cairn("quorum", "remove", gone.id)
+    time.sleep(3)  # It asks once in two seconds.
+    assert gone.id not in voters(cluster)
+
+
+def test_records_outlive_a_controller_that_begins_anew_under_the_same_name(clusters):
+    cluster = clusters(nodes=1, start=False, cluster_id="q1Sh-9_ISia_zwGINzRvyQ")
+    controller, broker = cluster.nodes[1], Node(cluster, 2)
+    starts = [controller.configure(process_roles="controller", listeners="CONTROLLER://" + home(controller)),
+              broker.configure(process_roles="broker", listeners="PLAINTEXT://" + broker.address, controller_listener_names="CONTROLLER")]
+    cluster.nodes[2] = broker
+    controller.launch(starts[0]), broker.launch(starts[1])
+    cluster.cairn("ready", "--wait", GUARD_S)
+    cluster.create("dear")
+    cluster.cairn("produce", "dear", text="irreplaceable\n")
+    controller.kill(), broker.kill()
+    shutil.rmtree(controller.disks[0])
+    controller.launch(starts[0]), broker.launch(starts[1])
+    assert broker.process.wait(GUARD_S) == 1 and "contradict" in broker.log()
+    shutil.rmtree(os.path.join(broker.disks[0], "__cluster_metadata-0"))  # As somebody might who wants it to start.
+    broker.launch(starts[1])
+    cluster.cairn("ready", "--wait", GUARD_S)
+    kept, = glob.glob(os.path.join(broker.disks[0], "dear-0.*-stray", "*.log"))
+    with open(kept, "rb") as file:
+        assert b"irreplaceable" in file.read()

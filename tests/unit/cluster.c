@@ -17,12 +17,11 @@ void cluster_start(int32_t id, const char *rack, int64_t previous_epoch)
     for (size_t i = 0; i < feature_count; i++)
         supported[i] = (struct broker_registration_request_feature){str_of(features[i].name), features[i].min,
                                                                     features[i].max};
-    struct uuid disks[] = {cluster.disks[id % CLUSTER_MAX], cluster.second_disk};
     struct broker_registration_request request = {.broker_id = id,
                                                   .features = {supported, (int32_t)feature_count},
                                                   .listeners = {&listener, 1},
                                                   .rack = str_of(rack),
-                                                  .log_dirs = {disks, uuid_is_zero(disks[1]) ? 1 : 2},
+                                                  .log_dirs = {&cluster.disks[id % CLUSTER_MAX], 1},
                                                   .previous_broker_epoch = previous_epoch};
     cluster.now_ms += cluster.controller->session_ms; /* Whoever had this id has been silent for long. */
     memcpy(request.incarnation_id.bytes, &cluster.now_ms, sizeof cluster.now_ms);

@@ -16,7 +16,6 @@ struct cluster {
     struct arena arena;
     int64_t now_ms;
     struct uuid disks[CLUSTER_MAX]; /* What each broker has; another number is another disk. */
-    struct uuid second_disk;        /* That all have besides; zero: none. */
 };
 
 extern struct cluster cluster; /* Criterion runs each test in a process of its own. */

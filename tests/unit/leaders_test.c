@@ -450,6 +450,7 @@ Test(leaders, are_not_waited_for_once_they_are_unregistered)
 Test(leaders, that_were_unregistered_are_known_by_their_disks)
 {
     for (int replaced = 0; replaced < 2; replaced++) {
+        cluster.disks[1].bytes[0] = 10;
         cluster_begin(2, NULL);
         cluster_create_t(1, 2);
         controller_fence(cluster.controller, 2, "it is serviced");
@@ -459,21 +460,24 @@ Test(leaders, that_were_unregistered_are_known_by_their_disks)
         cluster_tell_log(1, (idle_log){0});
         cr_expect_eq(cluster_partition(0)->leader, replaced ? -1 : 1);
         cr_expect_null(image_config_set(cluster.controller->image, RESOURCE_UNREGISTERED, STR("1")));
+        cluster.disks[1].bytes[0] -= (uint8_t)replaced; /* It was not mounted. */
+        cluster_start(1, NULL, -1);
+        cluster_tell_log(1, (idle_log){0});
+        cr_expect_eq(cluster_partition(0)->leader, 1);
         cluster_end();
     }
 }
 
-Test(leaders, with_one_new_disk_of_two_take_nothing_from_others)
+Test(leaders, that_live_are_waited_for_though_they_are_unregistered)
 {
-    cluster.second_disk.bytes[0] = 100;
     cluster_begin(2, NULL);
+    cr_assert_eq(cluster_config(RESOURCE_BROKER, "", "min.insync.replicas", CONFIG_SET, "2"), KE_NONE);
     cluster_create_t(1, 2);
-    controller_fence(cluster.controller, 2, "it is serviced");
-    cluster_disk(1, 0, DIRECTORY_LOST);
-    cluster.second_disk.bytes[0]++;
-    cluster_start(1, NULL, -1);
-    cluster_disk(1, 0, cluster.second_disk);
-    cluster_tell_log(1, (idle_log){0});
-    cr_expect_eq(cluster_partition(0)->leader, -1);
+    cluster.disks[2].bytes[0]++;
+    cluster_start(2, NULL, -1);
+    cluster_beat(2, false);
+    cr_assert_eq(controller_unregister(cluster.controller, 1), KE_NONE);
+    cluster_tell_log(2, (idle_log){0});
+    cr_expect_eq(cluster_partition(0)->leader, -1, "it would cut all that 1 has, who is back at once");
     cluster_end();
 }

@@ -27,9 +27,14 @@ bool servers_valid(const char *servers)
 
 void admin_open(struct admin *admin, const struct opts *opts)
 {
+    admin_open_by(admin, opts, "command-config");
+}
+
+void admin_open_by(struct admin *admin, const struct opts *opts, const char *flag)
+{
     struct props props;
     *admin = (struct admin){0};
-    props_read(&props, opts, "command-config", NULL, &admin->arena);
+    props_read(&props, opts, flag, NULL, &admin->arena);
     props_check(&props, opts, "client.id");
     admin_open_as(admin, opts, props_get(&props, "client.id", "adminclient-1"));
     props_free(&props);
@@ -101,6 +106,8 @@ void *admin_ask(struct admin *admin, int32_t broker, int16_t key, int16_t versio
 {
     void *response;
     broker = broker == ANY_BROKER ? admin->anyone : broker;
+    if (broker != ANY_BROKER && !client_peer(admin->client, broker))
+        opts_fail(admin->opts, "Node %d is not there: it is down, or unknown", broker);
     enum err err = client_ask(admin->client, broker, key, version, request, &admin->arena, &response);
     if (err == ERR_CLOSED && admin->anyone != ANY_BROKER)
         opts_fail(admin->opts, "Controllers do not know %s. Ask a broker, by --bootstrap-server",
@@ -118,7 +125,9 @@ const struct incremental_alter_configs_response_response *admin_alter(struct adm
                                                                       int32_t count)
 {
     enum { BROKER = 4, BROKER_LOGGER = 8 };
-    bool own = (type == BROKER || type == BROKER_LOGGER) && !str_empty(name); /* Only it can judge some. */
+    /* Only it can judge some. Settings of one that is down can still be changed. */
+    bool own = !str_empty(name) &&
+               (type == BROKER_LOGGER || (type == BROKER && client_peer(admin->client, atoi(name.data))));
     const struct incremental_alter_configs_response *response =
         admin_ask(admin, own ? atoi(name.data) : ANY_BROKER, API_INCREMENTAL_ALTER_CONFIGS, 1,
                   config_request(&admin->arena, type, name, changes, count));

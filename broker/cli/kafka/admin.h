@@ -34,6 +34,7 @@ struct admin {
  * Kafka's tools do, since scripts start a cluster and go on at once.
  */
 void admin_open(struct admin *admin, const struct opts *opts);
+void admin_open_by(struct admin *admin, const struct opts *opts, const char *flag); /* That names the file. */
 /* The same with a client id and without a file. `admin` is all zero, or has only its arena. */
 void admin_open_as(struct admin *admin, const struct opts *opts, const char *name);
 /* The same for a command that has another name for where they are. */

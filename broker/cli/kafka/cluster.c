@@ -61,7 +61,7 @@ static void list(struct admin *admin)
 static int run(struct opts *opts)
 {
     struct admin admin;
-    admin_open(&admin, opts);
+    admin_open_by(&admin, opts, opts_renamed(opts, "command-config", "config", "Option"));
     if (strcmp(opts->action, "cluster-id") == 0)
         printf("Cluster ID: %.*s\n", STR_ARG(admin.cluster->cluster_id));
     else if (strcmp(opts->action, "unregister") == 0)

@@ -154,13 +154,13 @@ static void select_places(struct places *places, struct admin *admin, const char
                           const struct offset_fetch_response_group *offsets)
 {
     const char *topic;
-    if (opts_has(admin->opts, "all-topics"))
+    if (opts_has(admin->opts, "from-file")) /* Whatever scope stands beside it. */
+        read_plan(places, admin, group);
+    else if (opts_has(admin->opts, "all-topics"))
         add_committed(places, offsets);
     else if (opts_has(admin->opts, "topic"))
         for (int at = 0; (topic = opts_next(admin->opts, "topic", &at));)
             places_read(places, admin, topic);
-    else if (opts_has(admin->opts, "from-file"))
-        read_plan(places, admin, group);
     else
         opts_usage(admin->opts, "One of the reset scopes should be defined: --all-topics, --topic.");
     places_sort(places);

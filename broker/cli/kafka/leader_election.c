@@ -56,7 +56,7 @@ static const struct elect_leaders_response *ask(struct admin *admin, int8_t type
     struct elect_leaders_request *request = wire_new(&admin->arena, elect_leaders_request);
     request->election_type = type;
     request->timeout_ms = CALL_MS / 2;
-    if (places->items.count)
+    if (!opts_has(admin->opts, "all-topic-partitions")) /* An empty list means none. */
         wire_array(&admin->arena, &request->topic_partitions, elect_leaders_request_topic_partition,
                    (int32_t)places->items.count);
     else
@@ -123,7 +123,7 @@ static int run(struct opts *opts)
         type++;
     if (type == (int)countof(types))
         opts_fail(opts, "Cannot parse argument '%s' of option election-type", wanted);
-    admin_open(&admin, opts);
+    admin_open_by(&admin, opts, opts_renamed(opts, "command-config", "admin.config", "Option"));
     read_partitions(&places, &admin);
     const struct elect_leaders_response *response = ask(&admin, type, &places);
     print_results(response, KE_NONE,

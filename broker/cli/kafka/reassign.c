@@ -129,7 +129,11 @@ static const struct list_partition_reassignments_response *ask_active(struct adm
     struct list_partition_reassignments_request *request =
         wire_new(&admin->arena, list_partition_reassignments_request);
     request->topics.count = -1;
-    return admin_ask(admin, ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS, 0, request);
+    const struct list_partition_reassignments_response *response =
+        admin_ask(admin, ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS, 0, request);
+    if (response->error_code)
+        opts_refuse(admin->opts, response->error_code, response->error_message);
+    return response;
 }
 
 const active_move *moves_active(const struct list_partition_reassignments_response *active,

@@ -114,7 +114,7 @@ bool moves_dirs_report(struct admin *admin, const struct moves *moves)
         else
             printf("Partition %.*s-%d on broker %d is not being moved from log dir %.*s to %.*s.\n",
                    STR_ARG(topic), partition, at->broker, STR_ARG(view.current), STR_ARG(at->dir));
-        done &= view.future.size < 0;
+        done &= view.current.size >= 0 && view.future.size < 0;
     }
     if (!all.items.count)
         putchar('\n');

@@ -10,6 +10,14 @@ static void must(struct admin *admin, config_answer *refusal)
         opts_refuse(admin->opts, refusal->error_code, refusal->error_message);
 }
 
+/* What has gone meanwhile has no throttle, and must not keep the others' from being lifted. */
+static void must_lift(struct admin *admin, config_answer *refusal)
+{
+    if (refusal && refusal->error_code != KE_UNKNOWN_TOPIC_OR_PARTITION &&
+        refusal->error_code != KE_BROKER_ID_NOT_REGISTERED)
+        must(admin, refusal);
+}
+
 static int compare_ids(const void *a, const void *b)
 {
     return (*(const int32_t *)a > *(const int32_t *)b) - (*(const int32_t *)a < *(const int32_t *)b);
@@ -33,7 +41,7 @@ void moves_throttle_clear(struct admin *admin, const struct moves *moves)
         printf("%s%d", i ? "," : "", ids.items[i]);
     putchar('\n');
     for (size_t i = 0; i < ids.count; i++)
-        must(admin, throttle_lift_broker(admin->client, &admin->arena, ids.items[i]));
+        must_lift(admin, throttle_lift_broker(admin->client, &admin->arena, ids.items[i]));
     for (size_t i = 0; i < moves->items.count; i++)
         topics += !i || !str_eq(moves->items.items[i - 1].topic, moves->items.items[i].topic);
     printf("Clearing topic-level throttles on topic%s ", topics == 1 ? "" : "s");
@@ -43,7 +51,7 @@ void moves_throttle_clear(struct admin *admin, const struct moves *moves)
     putchar('\n');
     for (size_t i = 0; i < moves->items.count; i++)
         if (!i || !str_eq(moves->items.items[i - 1].topic, moves->items.items[i].topic))
-            must(admin, throttle_lift_topic(admin->client, &admin->arena, moves->items.items[i].topic));
+            must_lift(admin, throttle_lift_topic(admin->client, &admin->arena, moves->items.items[i].topic));
     vec_free(&ids);
 }
 

@@ -286,10 +286,14 @@ static bool is_known(struct admin *admin, const struct place *place, int64_t pro
     for (int32_t b = 0; b < admin->cluster->brokers.count; b++) {
         const struct list_transactions_response *response =
             admin_ask(admin, admin->cluster->brokers.items[b].broker_id, API_LIST_TRANSACTIONS, 1, request);
+        if (response->error_code) /* Or a living one would be taken for hanging, and be aborted. */
+            opts_refuse(admin->opts, response->error_code, STR_NULL);
         for (int32_t i = 0; i < response->transaction_states.count; i++) {
             int32_t broker;
             const struct describe_transactions_response_transaction_state *state =
                 look_at(admin, response->transaction_states.items[i].transactional_id, &broker);
+            if (state->error_code && state->error_code != KE_TRANSACTIONAL_ID_NOT_FOUND)
+                opts_refuse(admin->opts, state->error_code, STR_NULL);
             for (int32_t t = 0; t < state->topics.count; t++)
                 for (int32_t p = 0; p < state->topics.items[t].partitions.count; p++)
                     if (str_eq(state->topics.items[t].topic, place->topic) &&
@@ -347,6 +351,8 @@ static void find_hanging(struct admin *admin)
         if (place->error)
             continue;
         const producers_view *partition = ask_producers(admin, place, broker >= 0 ? broker : place->leader);
+        if (partition->error_code)
+            opts_refuse(admin->opts, partition->error_code, STR_NULL);
         for (int32_t p = 0; p < partition->active_producers.count; p++) {
             const producer_view *producer = &partition->active_producers.items[p];
             if (producer->current_txn_start_offset < 0 || now - producer->last_timestamp <= limit ||
