@@ -1,6 +1,8 @@
 /* duration.c - see duration.h. */
 #include "common/duration.h"
 
+#include "common/check.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,7 +19,7 @@ bool duration_parse(const char *text, int64_t *ms)
             continue;
         }
         size_t digits = strspn(at, "+-.0123456789"); /* Not all that strtod() would read. */
-        const char *unit = at[digits] ? strchr(units, at[digits] & ~32) : NULL;
+        const char *unit = memchr(units, at[digits] & ~32, countof(sizes));
         good = unit && digits > 0;
         if (good)
             sum += strtod(at, NULL) * sizes[unit - units];

@@ -3,7 +3,7 @@ import signal
 import subprocess
 import tempfile
 
-from cluster import CAIRN, GUARD_S, wait_for
+from cluster import CAIRN, GUARD_S
 
 SERVED = {"kafka-acls", "kafka-broker-api-versions", "kafka-client-metrics", "kafka-cluster", "kafka-e2e-latency", "kafka-groups", "kafka-configs", "kafka-console-consumer", "kafka-console-producer",
           "kafka-console-share-consumer", "kafka-share-groups",
@@ -41,9 +41,6 @@ class Command:
             self.status = 0  # What that signal makes of any JVM; the shared one has none to tell.
         assert status is None or self.status == status, "%s: status %d\n%s\n%s" % (self.name, self.status, self.out[-3000:], self.err[-6000:])
         return self.out
-
-    def wait_for(self, condition, what):
-        wait_for(condition, what)
 
     def stop(self):
         self.stopped = True

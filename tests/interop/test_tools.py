@@ -2,13 +2,16 @@
 import json
 import os
 import re
+import subprocess
+import threading
 import time
 
 import pytest
 
 from clients import kcat, read_all
-from cluster import wait_for
-from transcript import RECORD, Transcript
+from cluster import CAIRN, GUARD_S, wait_for
+from jvm import java
+from transcript import RECORD, TOOLS, Transcript
 
 
 def create(on, topic, assignment="1:2:3", **config):
@@ -425,10 +428,19 @@ def test_load_generators(on):
 def test_replica_verification(on):
     create(on, "verified")
     on.ask("kafka-console-producer", "--topic", "verified", text="a\nb\nc\n")
-    command = on.start("kafka-replica-verification", "--broker-list", on.cluster.bootstrap, "--topics-include", "verif.*", "--time", -2,
-                       "--max-wait-ms", 50, "--report-interval-ms", 100, bootstrap=False)
-    last = "max lag is 0 for partition verified-0 at offset 3 among 1 partitions"
-    command.wait_for(lambda: last in command.out, "all to be compared")
-    command.stop()
-    lines = [re.fullmatch(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}: (.*)", line).group(1) for line in command.out.splitlines()]
+    name, words = "kafka-replica-verification", ["--broker-list", on.cluster.bootstrap, "--topics-include", "verif.*", "--time", "-2",
+                                                 "--max-wait-ms", "50", "--report-interval-ms", "100"]
+    # Its threads go on when its main() has ended, so it needs a JVM of its own.
+    process = subprocess.Popen([CAIRN, name, *words], stdout=subprocess.PIPE, text=True) if on.ours else java(TOOLS[name], *words)
+    guard, lines = threading.Timer(GUARD_S, process.kill), []
+    guard.start()
+    try:
+        while lines[-1:] != ["max lag is 0 for partition verified-0 at offset 3 among 1 partitions"]:
+            line = re.fullmatch(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}: (.*)\n", process.stdout.readline())
+            assert line, lines[-3:]
+            lines.append(line[1])
+    finally:
+        guard.cancel()
+        process.kill()
+        process.wait()
     assert [line for line in lines if not line.startswith("max lag is ")] == ["verification process is started"]
