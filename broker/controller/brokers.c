@@ -247,6 +247,15 @@ static bool is_twin(const struct controller *controller, const struct meta_broke
            live->applied_offset > 0 && !live->cut_off && !has_bug(BUG_TWIN_ADMITTED);
 }
 
+static void take_endpoints(const struct broker_registration_request *request, struct endpoint *endpoints)
+{
+    for (int32_t i = 0; i < request->listeners.count; i++) {
+        const struct broker_registration_request_listener *listener = &request->listeners.items[i];
+        endpoints[i] =
+            (struct endpoint){listener->name, listener->host, listener->port, listener->security_protocol};
+    }
+}
+
 int16_t controller_register(struct controller *controller, const struct broker_registration_request *request,
                             int64_t now_ms, int64_t *epoch)
 {
@@ -264,11 +273,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
         return KE_DUPLICATE_BROKER_REGISTRATION;
 
     struct endpoint endpoints[BROKER_ENDPOINTS_MAX];
-    for (int32_t i = 0; i < request->listeners.count; i++) {
-        const struct broker_registration_request_listener *listener = &request->listeners.items[i];
-        endpoints[i] =
-            (struct endpoint){listener->name, listener->host, listener->port, listener->security_protocol};
-    }
+    take_endpoints(request, endpoints);
     struct broker_feature supported[BROKER_FEATURES_MAX];
     for (int32_t i = 0; i < request->features.count; i++)
         supported[i] = (struct broker_feature){request->features.items[i].name,

@@ -368,6 +368,7 @@ void consumer_heartbeat(struct groups *groups, struct request *request)
                 wire_new(&request->arena, consumer_group_heartbeat_response);
             response->member_id = body->member_id;
             response->member_epoch = body->member_epoch;
+            match_drop(match);
             coordinator_reply(groups->shard, request, response);
             return;
         }
