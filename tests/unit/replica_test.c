@@ -370,6 +370,7 @@ Test(replica, messages_of_before_batches_are_left_as_they_are)
 {
     int32_t one[] = {1};
     struct buf old = {0};
+    cr_assert_eq(crc32_legacy(crc32_legacy(0, "1234", 4), "56789", 5), 0xcbf43926);
     buf_put_u64(&old, 0);
     buf_put_u32(&old, 22 + 100000);
     buf_put_u32(&old, 0);
