@@ -371,6 +371,7 @@ void create_missing_topics(struct node *node, const struct request *client, cons
         topic->name = names[i];
         topic->num_partitions = (int32_t)own_default(node, "num.partitions", INT32_MAX);
         topic->replication_factor = (int16_t)own_default(node, "default.replication.factor", INT16_MAX);
+        first_topics_shape(node->config, &arena, topic);
         for (size_t t = 0; t < countof(internal_topics); t++)
             if (str_is(names[i], internal_topics[t].name))
                 describe_internal(node, &internal_topics[t], &arena, topic);

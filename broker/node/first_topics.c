@@ -52,6 +52,21 @@ enum err first_topics_check(const struct config *config, struct buf *why)
     return OK;
 }
 
+void first_topics_shape(const struct config *config, struct arena *arena, wish *topic)
+{
+    const char *at = config_text(config, "create.topics");
+    for (struct str item; list_next(&at, &item);) {
+        struct create_topics_request_config setting;
+        wish named = {0};
+        if (!read_item(item, &named, &setting) || !str_eq(named.name, topic->name))
+            continue;
+        *topic = named;
+        topic->configs.items = arena_alloc(arena, sizeof setting);
+        topic->configs.items[0] = setting;
+        return;
+    }
+}
+
 static void create_missing(struct timer *timer)
 {
     struct node *node = container_of(timer, struct node, first_topics);

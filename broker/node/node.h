@@ -233,6 +233,9 @@ void lifecycle_report_soon(struct node *node);
 /* ---- first_topics.c ---- */
 NODISCARD enum err first_topics_check(const struct config *config, struct buf *why);
 void first_topics_begin(struct node *node); /* It serves. Only the first call counts. */
+/* A client may ask for one of them before it is made. If `topic` has such a name, it gets what was said. */
+void first_topics_shape(const struct config *config, struct arena *arena,
+                        struct create_topics_request_topic *topic);
 
 /* ---- bootstrap.c ---- */
 bool bootstrap_wanted(

@@ -55,6 +55,14 @@ Test(first_topics, one_that_a_client_needs_is_there_when_he_gets_his_answer)
     lab_end();
 }
 
+Test(first_topics, a_client_that_comes_first_does_not_make_it_otherwise)
+{
+    lab_begin_with(1, "auto.create.topics.enable=true\ncreate.topics=early:1:3\n");
+    cr_expect_neq(ask_for(STR("early")), KE_NONE);
+    cr_expect_not(exists(STR("early")), "it has one replica");
+    lab_end();
+}
+
 /* These two must not stand beside one another. */
 Test(first_topics, one_that_could_not_be_made_before_is_there_when_it_can_be)
 {
