@@ -148,7 +148,11 @@ NODISCARD bool wire_take_text(struct arena *arena, struct str *text);
 int32_t wire_text_size(struct str text);
 void wire_put_text(struct buf *out, struct str text);
 
-/* As JSON, with the names that Kafka's tools give to fields; bytes in base64. Records are only counted. */
-void wire_print(const struct wire_message *message, int16_t version, const void *in, struct buf *out);
+/* Prints the message that stands in the bytes of a field. false: there is none, and nothing was printed. */
+typedef bool wire_unwrapper(const struct wire_field *field, struct bytes bytes, struct buf *out);
+/* As JSON, with the names that Kafka's tools give to fields; bytes in base64, unless `unwrap` (may be NULL)
+ * knows better. Records are only counted. */
+void wire_print(const struct wire_message *message, int16_t version, const void *in, wire_unwrapper *unwrap,
+                struct buf *out);
 
 #endif

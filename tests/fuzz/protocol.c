@@ -51,7 +51,7 @@ void fuzz_message(const uint8_t *data, size_t size)
     if (!err) {
         struct buf first = encode(message, version, body), text = {0};
         struct cursor back = cursor_of(first.data, first.size);
-        wire_print(message, version, body, &text);
+        wire_print(message, version, body, NULL, &text);
         verify(wire_decode(message, version, &back, &again, &body) == OK);
         struct buf second = encode(message, version, body);
         verify(first.size == second.size &&

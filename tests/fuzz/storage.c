@@ -1,4 +1,5 @@
 /* storage.c - what stands in a data directory; see fuzz.h. */
+#include "broker/cli/kafka/dump.h"
 #include "common/crc32c.h"
 #include "storage/cleaner.h"
 #include "storage/log_dir.h"
@@ -250,5 +251,39 @@ void fuzz_directory(const uint8_t *data, size_t size)
     err = partition_metadata_read(disk, "/d", &id);
     verify(err == OK || err == ERR_CORRUPT);
     buf_free(&why);
+    disk_end();
+}
+
+/* ---- any of them, as text ---- */
+
+/* Which file and decoder; the flags; where the log ends and the file beside it begins; both. */
+void fuzz_dump(const uint8_t *data, size_t size)
+{
+    static const char *const paths[] = {"/7.log", "/7.index", "/7.timeindex", "/7.txnindex", "/7.snapshot"};
+    static const char *const decoders[] = {"", "offsets-decoder", "transaction-log-decoder",
+                                           "share-group-state-decoder"};
+    static bool muted;
+    muted = muted || freopen("/dev/null", "w", stdout);
+    if (size < 4)
+        return;
+    const char *path = paths[data[0] % 8 % countof(paths)];
+    struct dump dump = {.disk = disk_begin(1),
+                        .decoder = system_kind(decoders[data[0] / 8 % countof(decoders)]),
+                        .deep = data[1] & 1,
+                        .data = data[1] & 2,
+                        .bare = data[1] & 4,
+                        .quiet = data[1] & 8,
+                        .sanity = data[1] & 16,
+                        .max_bytes = data[1] & 32 ? 100 : INT32_MAX};
+    size_t log = path == paths[0] ? size - 4 : get_be16(data + 2) % (size - 3), rest = size - 4 - log;
+    uint8_t *beside = mem_copy(data + 4 + log, rest);
+    if (path == paths[4] && rest >= 6)
+        put_be32(beside + 2, crc32c(0, beside + 6, rest - 6));
+    put_file(dump.disk, path, beside, rest);
+    if (!(data[1] & 64))
+        put_file(dump.disk, paths[0], data + 4, log);
+    dump_file(&dump, path);
+    dump_free(&dump);
+    mem_free(beside);
     disk_end();
 }

@@ -32,6 +32,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"principal", fuzz_principal},     /* ssl.principal.mapping.rules */
     {"certificate", fuzz_certificate}, /* Names in certificates. */
     {"acl", fuzz_acl},                 /* Bindings: names, prefixes, hosts and nets. */
+    {"dump", fuzz_dump},               /* Any file of a partition, for kafka-dump-log. */
     {"json", fuzz_json},               /* Files for Kafka's commands. */
 };
 const size_t fuzz_target_count = countof(fuzz_targets);

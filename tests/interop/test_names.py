@@ -2,10 +2,12 @@
 
 What changes a cluster is compared in test_tools.py, each on a cluster of its own.
 """
+import glob
 import json
 import os
 import re
 import shutil
+import tempfile
 
 import pytest
 
@@ -462,6 +464,25 @@ def test_dump_log(jvm, cluster):
     same(jvm, cluster, "kafka-dump-log --files %s --max-bytes 5000" % names[1], bootstrap=False)
     cluster.nodes[1].start()
     cluster.wait_ready()
+
+
+def same_dump(jvm, cluster, topic, options):
+    """Of copies of all its logs, which stand still. Yields the text."""
+    logs = [path for path in glob.glob("%s/%s-*/*.log" % (cluster.nodes[1].disks[0], topic)) if os.path.getsize(path)]
+    copies = [shutil.copy(path, tempfile.mkdtemp(dir=cluster.directory)) for path in logs]
+    return "".join(same(jvm, cluster, "kafka-dump-log --files %s %s" % (",".join(copies), options), bootstrap=False)[1])
+
+
+def test_dump_log_of_coordinators(jvm, cluster):
+    cluster.create("decoded")
+    jvm.run("Clients", "commit", cluster.bootstrap, "decoded")
+    for protocol in "classic", "consumer":
+        jvm.run(TOOLS["kafka-console-consumer"], "--bootstrap-server", cluster.bootstrap, "--topic", "decoded", "--from-beginning",
+                "--max-messages", 1, "--group", "decoded-" + protocol, "--command-property", "group.protocol=" + protocol)
+        cluster.cairn("group", "delete", "decoded-" + protocol)
+    text = same_dump(jvm, cluster, "__consumer_offsets", "--offsets-decoder")
+    assert all(part in text for part in ('"subscription":{"topics":["decoded"]', '"type":"8"', "<DELETE>"))
+    assert '"transactionalId"' in same_dump(jvm, cluster, "__transaction_state", "--transaction-log-decoder --skip-record-metadata")
 
 
 @pytest.mark.parametrize("lines", """

@@ -6,7 +6,7 @@ import pytest
 import names
 from clients import kcat
 from cluster import Cluster, wait_for
-from test_names import said, same
+from test_names import said, same, same_dump
 from transcript import TOOLS
 
 
@@ -120,6 +120,11 @@ def test_console_share_consumer(request, jvm, cluster, line):
         complaint = [text.replace(group, "GROUP").replace("'other', 'GROUP'", "'GROUP', 'other'") for text in complaint]
         results.append((status, out, complaint))
     assert results[1] == results[0]
+
+
+def test_dump_log_of_share_groups(jvm, cluster, groups):
+    assert '"startOffset"' in same_dump(jvm, cluster, "__share_group_state", "--share-group-state-decoder")
+    assert '"type":"15"' in same_dump(jvm, cluster, "__consumer_offsets", "--offsets-decoder")
 
 
 @pytest.mark.parametrize("name, group", [("Offsets", "other"), ("ShareGroup", "gone")])

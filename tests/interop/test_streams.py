@@ -10,6 +10,7 @@ import pytest
 from cluster import wait_for
 from clients import Writer, kcat
 from jvm import java
+from test_names import same_dump
 from transcript import Transcript
 
 PARTITIONS = 3
@@ -162,6 +163,7 @@ def test_kafkas_tool_looks_after_an_application(jvm, cluster):
     on.tool(*groups, "--reset-offsets", "--to-earliest", "--all-input-topics", "--execute")
     on.tool(*groups, "--delete-offsets", "--input-topic", "lines")
     on.tool(*groups, "--delete")
+    assert '"type":"23"' in same_dump(jvm, cluster, "__consumer_offsets", "--offsets-decoder")
     streams.stop()
     streams.wait()
     on.tool(*groups, "--describe", "--members")

@@ -121,8 +121,8 @@ static void there_and_back(const struct wire_message *message, int16_t version, 
     wire_encode(message, version, got, &second, NULL);
     cr_assert(str_eq(text_of(&first), text_of(&second)), "%s v%d seed %llu", message->name, version,
               (unsigned long long)seed);
-    wire_print(message, version, sent, &said);
-    wire_print(message, version, got, &heard);
+    wire_print(message, version, sent, NULL, &said);
+    wire_print(message, version, got, NULL, &heard);
     cr_assert(str_eq(text_of(&said), text_of(&heard)), "%s v%d seed %llu\n%.*s\n%.*s", message->name, version,
               (unsigned long long)seed, (int)said.size, (char *)said.data, (int)heard.size,
               (char *)heard.data);

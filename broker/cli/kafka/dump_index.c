@@ -4,32 +4,31 @@
 #include "common/crc32c.h"
 #include "common/cursor.h"
 
+#include <stdio.h>
+
 enum { OFFSET_ENTRY = 8, TIME_ENTRY = 12 };
 
-static struct cursor read_all(const struct dump *dump, const char *path, struct file *file, struct buf *data)
+static struct cursor read_all(struct dump *dump, const char *path, struct file *file, struct buf *data)
 {
     size_t size = (size_t)file->ops->size(file);
     buf_reserve(data, size + 1);
     if (file->ops->read(file, 0, data->data, size, &data->size))
-        opts_fail(dump->opts, "%s cannot be read", path);
+        buf_printf(&dump->failure, "%s cannot be read", path);
     return cursor_of(data->data, data->size);
 }
 
-/* The log with the same number; ends the command when it is missing. */
-static struct file *open_log(const struct dump *dump, const char *path)
+/* The log with the same number. NULL: that is a failure. */
+static struct file *open_log(struct dump *dump, const char *path)
 {
     struct buf name = {0};
-    struct file *log;
     buf_printf(&name, "%.*s.log%c", (int)(strrchr(path, '.') - path), path, '\0');
-    enum err err = shell_disk.ops->open(&shell_disk, (char *)name.data, FILE_READ_ONLY, &log);
-    if (err)
-        opts_fail(dump->opts, "%s: %s", (char *)name.data, err_text(err));
+    struct file *log = dump_open(dump, (char *)name.data);
     buf_free(&name);
     return log;
 }
 
 /* Entries are whole, and offsets do not fall. */
-static void check_sanity(const struct dump *dump, const char *path, struct cursor in, size_t entry)
+static void check_sanity(struct dump *dump, const char *path, struct cursor in, size_t entry)
 {
     size_t left = cursor_left(&in), skip = entry == TIME_ENTRY ? 8 : 0;
     int64_t last = -1;
@@ -40,23 +39,24 @@ static void check_sanity(const struct dump *dump, const char *path, struct curso
         last = offset;
     }
     if (!good)
-        opts_fail(dump->opts, "org.apache.kafka.storage.internals.log.CorruptIndexException: %s is damaged",
-                  path);
-    printf("%s passed sanity check.\n", path);
+        buf_printf(&dump->failure,
+                   "org.apache.kafka.storage.internals.log.CorruptIndexException: %s is damaged", path);
+    else
+        printf("%s passed sanity check.\n", path);
 }
 
 void dump_offset_index(struct dump *dump, const char *path, struct file *file, int64_t base)
 {
     struct buf data = {0}, batch_data = {0}, wrong = {0};
-    struct cursor in = read_all(dump, path, file, &data);
     struct file *log = open_log(dump, path);
-    bool sanity = opts_has(dump->opts, "index-sanity-check"),
-         quiet = opts_has(dump->opts, "verify-index-only");
+    if (!log)
+        return;
+    struct cursor in = read_all(dump, path, file, &data);
     if (cursor_left(&in) < OFFSET_ENTRY)
         printf("%s is empty.\n", path);
-    else if (sanity)
+    else if (dump->sanity)
         check_sanity(dump, path, in, OFFSET_ENTRY);
-    for (bool first = true; !sanity && cursor_left(&in) >= OFFSET_ENTRY; first = false) {
+    for (bool first = true; !dump->sanity && cursor_left(&in) >= OFFSET_ENTRY; first = false) {
         int64_t offset = base + cursor_u32(&in), pos = cursor_u32(&in);
         struct record_batch batch;
         if (offset == base && !first)
@@ -65,7 +65,7 @@ void dump_offset_index(struct dump *dump, const char *path, struct file *file, i
         if (there != offset)
             buf_printf(&wrong, "  Index offset: %lld, log offset: %lld\n", (long long)offset,
                        (long long)there);
-        if (!quiet)
+        if (!dump->quiet)
             printf("offset: %lld position: %lld\n", (long long)offset, (long long)pos);
     }
     if (wrong.size)
@@ -89,14 +89,14 @@ static bool find_batch(struct file *log, int64_t *pos, int64_t offset, struct bu
 void dump_time_index(struct dump *dump, const char *path, struct file *file, int64_t base)
 {
     struct buf data = {0}, batch_data = {0}, times = {0}, order = {0}, missing = {0};
-    struct cursor in = read_all(dump, path, file, &data);
     struct file *log = open_log(dump, path);
-    bool sanity = opts_has(dump->opts, "index-sanity-check"),
-         quiet = opts_has(dump->opts, "verify-index-only");
+    if (!log)
+        return;
+    struct cursor in = read_all(dump, path, file, &data);
     int64_t pos = 0, last = -1;
-    if (sanity)
+    if (dump->sanity)
         check_sanity(dump, path, in, TIME_ENTRY);
-    for (bool first = true; !sanity && cursor_left(&in) >= TIME_ENTRY; first = false) {
+    for (bool first = true; !dump->sanity && cursor_left(&in) >= TIME_ENTRY; first = false) {
         int64_t time = (int64_t)cursor_u64(&in), offset = base + cursor_u32(&in);
         struct record_batch batch;
         if (offset == base && !first)
@@ -113,7 +113,7 @@ void dump_time_index(struct dump *dump, const char *path, struct file *file, int
                 buf_printf(&order, "  Index timestamp: %lld, Previously indexed timestamp: %lld\n",
                            (long long)time, (long long)last);
         }
-        if (!quiet)
+        if (!dump->quiet)
             printf("timestamp: %lld offset: %lld\n", (long long)time, (long long)offset);
         last = time;
     }
@@ -146,10 +146,12 @@ void dump_txn_index(struct dump *dump, const char *path, struct file *file, int6
         for (int i = 0; i < 4; i++)
             numbers[i] = (long long)cursor_u64(&in);
         if (in.bad)
-            opts_fail(dump->opts, "%s ends in the middle of a transaction", path);
+            break;
         printf("version: %d producerId: %lld firstOffset: %lld lastOffset: %lld lastStableOffset: %lld\n",
                version, numbers[0], numbers[1], numbers[2], numbers[3]);
     }
+    if (in.bad)
+        buf_printf(&dump->failure, "%s ends in the middle of a transaction", path);
     buf_free(&data);
 }
 
@@ -160,9 +162,8 @@ void dump_producers(struct dump *dump, const char *path, struct file *file, int6
     uint16_t version = cursor_u16(&in);
     uint32_t crc = cursor_u32(&in);
     (void)base;
-    if (in.bad || version != 1 || crc != crc32c(0, in.at, cursor_left(&in)))
-        opts_fail(dump->opts, "Snapshot is corrupt: %s", path);
-    for (uint32_t count = cursor_u32(&in); count > 0; count--) {
+    bool whole = !in.bad && version == 1 && crc == crc32c(0, in.at, cursor_left(&in));
+    for (uint32_t count = cursor_u32(&in); whole && count > 0; count--) {
         long long id = (long long)cursor_u64(&in);
         int epoch = (int16_t)cursor_u16(&in), sequence = (int32_t)cursor_u32(&in);
         long long offset = (long long)cursor_u64(&in);
@@ -171,7 +172,7 @@ void dump_producers(struct dump *dump, const char *path, struct file *file, int6
         int coordinator = (int32_t)cursor_u32(&in);
         long long first = (long long)cursor_u64(&in);
         if (in.bad)
-            opts_fail(dump->opts, "Snapshot is corrupt: %s", path);
+            break;
         printf("producerId: %lld producerEpoch: %d coordinatorEpoch: %d currentTxnFirstOffset: ", id, epoch,
                coordinator);
         if (first >= 0)
@@ -181,8 +182,10 @@ void dump_producers(struct dump *dump, const char *path, struct file *file, int6
         printf(" lastTimestamp: %lld", time);
         if (offset >= 0)
             printf(" firstSequence: %d lastSequence: %d lastOffset: %lld offsetDelta: %d timestamp: %lld",
-                   (sequence - delta) & INT32_MAX, sequence, offset, delta, time);
+                   (int)(((int64_t)sequence - delta) & INT32_MAX), sequence, offset, delta, time);
         putchar('\n');
     }
+    if (!whole || in.bad)
+        buf_printf(&dump->failure, "Snapshot is corrupt: %s", path);
     buf_free(&data);
 }

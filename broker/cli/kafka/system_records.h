@@ -10,9 +10,12 @@
 
 struct system_kind;
 
-/* Which records the formatter of this class prints, with its package. NULL: there is no such formatter. */
+/* Which records the formatter of this class prints, with its package; or the decoder of `kafka-dump-log` with
+ * this flag. NULL: there is none. */
 const struct system_kind *system_kind(const char *class);
 /* Nothing for a record of another kind. false: its bytes make no sense. */
 bool system_record_print(const struct system_kind *kind, const struct record *record, struct buf *out);
+/* " key: ... payload: ...", or why there is none. */
+void system_record_dump(const struct system_kind *kind, const struct record *record, struct buf *out);
 
 #endif
