@@ -278,7 +278,9 @@ static void apply_committed(struct quorum *quorum)
     }
     buf_free(&bytes);
     node_take_settings(node);
-    node->acl_rules.known |= quorum->raft.high_watermark >= 0;
+    node->acl_rules.known |=
+        quorum->raft.high_watermark >= 0 &&
+        (quorum->raft.role == RAFT_LEADER || node->image->next_offset >= quorum->told_watermark);
     if (any)
         lifecycle_applied(node);
 }

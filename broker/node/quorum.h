@@ -76,6 +76,7 @@ struct quorum {
     VEC(struct voter_set) voter_sets; /* Of the log, oldest first. */
     bool asking;                      /* This node has asked for a change of the voters... */
     int64_t ask_ms;                   /* ...and does not ask again before. */
+    struct peer probe;                /* To the one who is to become a voter. */
     bool told_of_disk;                /* That the quorum knows this node by another directory. */
     bool has_voted;                   /* This process has been a voter. */
     bool has_others;                  /* There were other voters when this node last ended. */
@@ -83,6 +84,7 @@ struct quorum {
     enum raft_role seen_role;         /* As of the end of the last turn. */
     int32_t seen_epoch;
     int64_t seen_watermark, seen_end;
+    int64_t told_watermark; /* The leader's own, which may be far beyond the end of this log. */
     bool flushing, controller_due;
     bool change_due;           /* It leads, and the first record of its epoch is still to be written. */
     struct fetching *fetching; /* The question for records that counts; NULL: none is under way. */
@@ -180,7 +182,6 @@ void quorum_append_control(struct quorum *quorum, struct batch_writer *writer);
 void quorum_send_all(struct quorum *quorum);       /* Empties raft's outbox. */
 void quorum_fetch_next(struct quorum *quorum);     /* If this node follows and is not fetching. */
 void quorum_pause_fetching(struct quorum *quorum); /* For controller.quorum.retry.backoff.ms. */
-/* For controller.quorum.retry.backoff.ms. */      /* If this node follows and is not fetching. */
 void quorum_seek(struct quorum *quorum);           /* If no leader has been known for a while. */
 void quorum_answer_fetches(struct quorum *quorum); /* Those that have got what they wait for. */
 void quorum_drop_fetches(struct quorum *quorum);

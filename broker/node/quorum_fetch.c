@@ -96,7 +96,10 @@ static void expire(struct timer *timer)
         if (parked->request != request)
             continue;
         list_unlink(link);
-        answer(parked->node, request, true);
+        if (request->conn)
+            answer(parked->node, request, true);
+        else /* It would count as a sign of life. */
+            request_done(request);
         mem_free(parked);
         return;
     }
@@ -329,6 +332,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         take_records(quorum, partition);
         watermark = partition->high_watermark;
     }
+    quorum->told_watermark = partition->high_watermark;
     raft_on_fetched(raft, now, leader_id, watermark);
     quorum->fresh_ms = asked_ms; /* The answer may have waited here while this process slept. */
 }

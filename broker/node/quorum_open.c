@@ -395,6 +395,7 @@ enum err quorum_open(struct node *node, const char *dir, struct buf *why)
     list_init(&quorum->fetches);
     list_init(&quorum->waits);
     node_peer_init(node, &quorum->guide, REMOTE_BROKER, "cairn-quorum");
+    node_peer_init(node, &quorum->probe, REMOTE_CONTROLLER, "cairn-quorum");
     enum err err = node->env->disk->ops->make_dir(node->env->disk, dir);
     if (!err)
         err = know_servers(quorum, why);
@@ -453,6 +454,7 @@ void quorum_close(struct quorum *quorum)
     }
     vec_free(&quorum->peers);
     peer_free(&quorum->guide);
+    peer_free(&quorum->probe);
     vec_free(&quorum->brokers);
     vec_free(&quorum->voter_sets);
     timer_cancel(&quorum->node->timers, &quorum->timer);

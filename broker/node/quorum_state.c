@@ -15,6 +15,9 @@
 
 enum { STATE_EVERY_MS = 5000, SAVE_AGAIN_MS = 100, COMPLAIN_MS = 10000 };
 
+/* Of all before it. With one wrong bit a digit is another one, and a node would vote twice in an epoch. */
+#define CHECKSUM ",\"crc\":"
+
 static void complain(struct quorum *quorum, enum err err)
 {
     int64_t now = env_now(quorum->node->env);
@@ -40,7 +43,8 @@ enum err quorum_save_state(struct quorum *quorum)
     for (size_t i = 0; i < raft->voters.count; i++)
         buf_printf(&text, "%s{\"id\":%d,\"directory\":\"%s\"}", i ? "," : "", raft->voters.items[i].id,
                    uuid_print(raft->voters.items[i].directory, id));
-    buf_printf(&text, "],\"data_version\":1}");
+    buf_printf(&text, "],\"data_version\":1");
+    buf_printf(&text, CHECKSUM "%u}", crc32c(0, text.data, text.size));
     snprintf(path, sizeof path, "%s/quorum-state", quorum->dir);
     enum err err = plog_write_safely(quorum->node->env->disk, path, text.data, text.size);
     buf_free(&text);
@@ -99,7 +103,11 @@ static struct uuid read_id(const char *at)
 /* Kafka's own file lacks the last ones. */
 static enum err read_state(struct quorum *quorum, const char *text, struct raft_durable *durable)
 {
-    int64_t leader, epoch, voted, lost, flushed;
+    int64_t leader, epoch, voted, lost, flushed, sum;
+    const char *end = strstr(text, CHECKSUM);
+    if (end && (!read_number(field(end, CHECKSUM), 0, UINT32_MAX, &sum) ||
+                sum != crc32c(0, text, (size_t)(end - text))))
+        return ERR_CORRUPT;
     for (const char *at = text; (at = field(at, "{\"id\":"));) {
         int32_t id = (int32_t)strtol(at, NULL, 10);
         struct raft_voter *voter = raft_voter_of(&quorum->raft, id);

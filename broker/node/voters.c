@@ -11,7 +11,7 @@
 
 #include <stdio.h>
 
-enum { CAUGHT_UP_RECORDS = 1000, CAUGHT_UP_MS = 5000, ASK_AGAIN_MS = 2000 };
+enum { CAUGHT_UP_RECORDS = 1000, CAUGHT_UP_MS = 5000, ASK_AGAIN_MS = 2000, PROBE_MS = 2000 };
 
 /* ---- sets, as the log has them ---- */
 
@@ -273,43 +273,86 @@ static const char *not_now(const struct quorum *quorum, struct str cluster_id, i
     return NULL;
 }
 
-void quorum_on_add_voter(struct node *node, struct request *request)
+/* NULL: nothing speaks against it. */
+static const char *not_to_add(struct quorum *quorum, const struct add_raft_voter_request *body,
+                              int16_t *error)
 {
-    const struct add_raft_voter_request *body = request->body;
-    struct quorum *quorum = &node->quorum;
     const struct raft *raft = &quorum->raft;
-    struct voter_set next = last_set(quorum);
-    int16_t error;
-    const char *why = not_now(quorum, body->cluster_id, &error);
-    const struct raft_voter *joiner = NULL;
-    for (size_t i = 0; i < raft->observers.count; i++)
-        if (raft->observers.items[i].id == body->voter_id)
-            joiner = &raft->observers.items[i];
-    if (!why && raft_voter_of(&quorum->raft, body->voter_id)) {
-        error = KE_DUPLICATE_VOTER;
-        why = "This node is a voter already. One that lost its disk must be removed first.";
-    } else if (!why &&
-               (body->listeners.count == 0 || body->voter_id < 0 || uuid_is_zero(body->voter_directory_id) ||
-                !is_place(body->listeners.items[0].host, body->listeners.items[0].port))) {
-        error = KE_INVALID_REQUEST;
-        why = "A voter needs a number, a directory id and a listener with host and port.";
-    } else if (!why && next.count + 1 >= QUORUM_SERVERS_MAX) {
-        error = KE_INVALID_REQUEST;
-        why = "The quorum has as many voters as it may have.";
-    } else if (!why && (!joiner || !uuid_eq(joiner->directory, body->voter_directory_id) ||
-                        joiner->end_offset + CAUGHT_UP_RECORDS < quorum->log->end_offset ||
-                        env_now(node->env) - joiner->fetched_ms > CAUGHT_UP_MS)) {
-        /* With a voter that lacks much the quorum might have to wait for it (thesis 4.2.1). */
-        error = KE_REQUEST_TIMED_OUT;
-        why = "This node does not follow the quorum with this directory, or has not caught up.";
+    const char *why = not_now(quorum, body->cluster_id, error);
+    if (why)
+        return why;
+    *error = KE_DUPLICATE_VOTER;
+    if (raft_voter_of(&quorum->raft, body->voter_id))
+        return "This node is a voter already. One that lost its disk must be removed first.";
+    *error = KE_INVALID_REQUEST;
+    if (body->listeners.count == 0 || body->voter_id < 0 || uuid_is_zero(body->voter_directory_id) ||
+        !is_place(body->listeners.items[0].host, body->listeners.items[0].port))
+        return "A voter needs a number, a directory id and a listener with host and port.";
+    if (last_set(quorum).count + 1 >= QUORUM_SERVERS_MAX)
+        return "The quorum has as many voters as it may have.";
+    /* With a voter that lacks much the quorum might have to wait for it (thesis 4.2.1). */
+    *error = KE_REQUEST_TIMED_OUT;
+    for (size_t i = 0; i < raft->observers.count; i++) {
+        const struct raft_voter *joiner = &raft->observers.items[i];
+        if (joiner->id == body->voter_id && uuid_eq(joiner->directory, body->voter_directory_id) &&
+            joiner->end_offset + CAUGHT_UP_RECORDS >= quorum->log->end_offset &&
+            env_now(quorum->node->env) - joiner->fetched_ms <= CAUGHT_UP_MS)
+            return NULL;
     }
+    return "This node does not follow the quorum with this directory, or has not caught up.";
+}
+
+static bool takes_votes(const struct api_versions_response *response)
+{
+    for (int32_t i = 0; i < response->api_keys.count; i++)
+        if (response->api_keys.items[i].api_key == API_VOTE)
+            return true;
+    return false;
+}
+
+static void on_probed(void *context, enum err err, void *response, struct arena *arena)
+{
+    struct request *request = context;
+    struct node *node = request->server->owner;
+    const struct add_raft_voter_request *body = request->body;
+    int16_t error = KE_REQUEST_TIMED_OUT;
+    (void)arena;
+    if (err || !takes_votes(response)) {
+        log_event(&node->logger, LOG_WARN, "raft", "no controller answers where a new voter should be",
+                  "voter=%d host=%s port=%d", body->voter_id, node->quorum.probe.host,
+                  node->quorum.probe.port);
+        answer(request, error,
+               "No controller answers at this address. A node that is only a broker cannot vote.");
+        return;
+    }
+    const char *why = not_to_add(&node->quorum, body, &error);
     if (why) {
         answer(request, error, why);
         return;
     }
+    struct voter_set next = last_set(&node->quorum);
     add_voter(&next, body->voter_id, body->voter_directory_id, body->listeners.items[0].host,
               body->listeners.items[0].port);
     change_voters(node, request, &next, body->ack_when_committed);
+}
+
+/* Every node fetches. But one that cannot be asked for its vote makes the next election harder, or hopeless.
+ */
+void quorum_on_add_voter(struct node *node, struct request *request)
+{
+    const struct add_raft_voter_request *body = request->body;
+    struct quorum *quorum = &node->quorum;
+    struct quorum_server place;
+    int16_t error;
+    const char *why = not_to_add(quorum, body, &error);
+    if (why || peer_asked_ms(&quorum->probe) != INT64_MAX) {
+        answer(request, error, why ? why : "Another change of the voters is still under way.");
+        return;
+    }
+    set_place(&place, body->voter_id, body->listeners.items[0].host, body->listeners.items[0].port);
+    peer_move(&quorum->probe, place.host, place.port);
+    peer_call(&quorum->probe, &(struct call){on_probed, request, API_API_VERSIONS, 0, PROBE_MS},
+              &(struct api_versions_request){0});
 }
 
 /* A new set counts at once. If it cannot commit itself, nothing can take it back. */
@@ -468,6 +511,8 @@ void voters_settle(struct quorum *quorum)
 static void note_answer(struct node *node, enum err err, int16_t error, struct str why)
 {
     node->quorum.asking = false;
+    if (error == KE_REQUEST_TIMED_OUT) /* The question may have held up others on its connection. */
+        node->quorum.ask_ms = env_now(node->env) + ASK_AGAIN_MS;
     if (!err && error && error != KE_REQUEST_TIMED_OUT)
         log_event(&node->logger, LOG_WARN, "raft", "the quorum refuses a change of its voters",
                   "error=%s reason=\"%.*s\"", kafka_error_name(error), STR_ARG(why));

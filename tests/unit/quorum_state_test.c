@@ -62,6 +62,26 @@ Test(quorum_state, comes_back_as_it_was_written)
     end(quorum);
 }
 
+Test(quorum_state, no_wrong_bit_makes_another_promise_of_it)
+{
+    struct quorum *quorum = begin();
+    struct buf text = {0};
+    quorum->raft.durable = (struct raft_durable){.epoch = 7, .leader_id = 3, .voted_id = 2};
+    cr_assert(!quorum_save_state(quorum) && !plog_read_file(env.disk, "/quorum-state", &text));
+    buf_put_u8(&text, 0);
+    for (size_t bit = 0; bit < 8 * (text.size - 1); bit++) {
+        struct raft_durable read = {0};
+        text.data[bit / 8] ^= (uint8_t)(1 << bit % 8);
+        put((char *)text.data);
+        cr_assert(quorum_load_state(quorum, &read) ||
+                      (read.epoch == 7 && read.leader_id == 3 && read.voted_id == 2 && !read.lost_disk),
+                  "%s", text.data);
+        text.data[bit / 8] ^= (uint8_t)(1 << bit % 8);
+    }
+    buf_free(&text);
+    end(quorum);
+}
+
 Test(quorum_state, half_a_promise_is_none)
 {
     static const struct {

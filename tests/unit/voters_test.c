@@ -94,14 +94,18 @@ Test(voters, are_not_changed_by_who_has_just_heard_of_his_successor)
 /* The quorum could never speak to it, and the leader ended itself when somebody asked for its place. */
 Test(voters, need_a_place)
 {
-    lab_begin(1);
+    lab_begin_wild("", NULL);
+    lab_wait_ms(1000);
     describe();
     follow();
     cr_expect_eq(add("", 9093), KE_INVALID_REQUEST);
     cr_expect_eq(add("n9", 0), KE_INVALID_REQUEST);
+    cr_expect_eq(add("n9", 9093), KE_REQUEST_TIMED_OUT, "nobody is there");
+    follow();
+    cr_expect_eq(add("n1", 9092), KE_REQUEST_TIMED_OUT, "a broker is there");
     describe();
     cr_assert_eq(voters, 1);
-    cr_expect_eq(add("n9", 9093), KE_NONE);
+    cr_expect_eq(add("n1", 9093), KE_NONE);
     describe();
     cr_expect_eq(voters, 2);
     lab_end();
