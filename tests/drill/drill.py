@@ -5,6 +5,7 @@ could not go on, from the blow until all replicas are in sync again. Whatever wa
 the end, once and in order, and the same bytes on all replicas.
 
     W=kill,cut    some faults only        TIMES=3    how often each of them strikes
+    OTHER=BINARY  another version, for the row `versions`
     build/drill/results.jsonl has the same figures, to be compared with others
 """
 import glob
@@ -103,6 +104,9 @@ def main():
         for fault in map(faults.FAULTS.get, wanted):
             if closed and issubclass(fault.cluster_class, net.FarCluster):
                 skipped.append(fault.name)
+                continue
+            if fault.name == "versions" and not faults.OTHER:
+                print("%-18s not played: OTHER=BINARY names no other version" % fault.name)
                 continue
             row, fine = play(fault, times)
             good &= fine

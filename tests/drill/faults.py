@@ -6,8 +6,10 @@ import glob
 import json
 import os
 import random
+import re
 import shutil
 import signal
+import struct
 import subprocess
 import tempfile
 import time
@@ -16,11 +18,12 @@ import loads
 import net
 from bad_disk import break_disk, failing_disks, mend_disk
 from clients import coordinator_of
-from cluster import CAIRN, GUARD_S, Cluster
+from cluster import CAIRN, GUARD_S, ROOT, Cluster, wait_for
 
 FAULTS = {}
 # So long processes hang and links are cut: whoever is back sooner is waited for longer the next time.
 LONG_S = 3
+OTHER = os.environ.get("OTHER")  # A binary of another version.
 
 
 class Fault:
@@ -88,6 +91,18 @@ def roll(cluster, load):
         node.start()
         cluster.wait_ready()
         cluster.wait_in_sync(load.topic)
+    return nothing
+
+
+@fault("all of this version again", aim_ms=100)
+def versions(cluster, load):
+    """the same, to the version that OTHER=BINARY names and back"""
+    for binary in OTHER, CAIRN:
+        for node in cluster.nodes.values():
+            assert node.stop() == 0
+            node.launch([binary, *node.configure()[1:]])
+            cluster.wait_ready()
+            cluster.wait_in_sync(load.topic)
     return nothing
 
 
@@ -168,6 +183,44 @@ def kill_txn(cluster, load):
     node = coordinator_of(cluster, load.ID, "__transaction_state")
     node.kill()
     return node.start
+
+
+# ---- clocks ----
+
+class SkewedCluster(Cluster):
+    """The wall clock of one node at a time can be turned (bad_clock.c)."""
+
+    def __init__(self, **settings):
+        super().__init__(**settings)
+        library, self.control = os.path.join(self.directory, "bad_clock.so"), os.path.join(self.directory, "clock")
+        subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-o", library, os.path.join(ROOT, "tests/drill/bad_clock.c")], check=True)
+        with open(self.control, "wb") as file:
+            file.write(bytes(16))
+        self.environment = {"LD_PRELOAD": library, "BAD_CLOCK": self.control}
+
+    def turn(self, node, seconds):
+        with open(self.control, "r+b") as file:
+            file.write(struct.pack("=qq", node.process.pid, seconds))
+
+
+def strobe(cluster, node):
+    """Not a whole hour: records from further in its future it would refuse (log.message.timestamp.after.max.ms)."""
+    for seconds in [3540, -3540] * 5 + [random.choice([3540, -3540])] * 5:
+        cluster.turn(node, seconds)
+        time.sleep(0.2)
+    return lambda: cluster.turn(node, 0)
+
+
+@fault("clock set right", aim_ms=100, cluster_class=SkewedCluster)
+def clock(cluster, load):
+    """the clock of a node jumps an hour ahead and an hour behind, five times a second"""
+    return strobe(cluster, some_node(cluster))
+
+
+@fault("clock set right", load=loads.Transactions, cluster_class=SkewedCluster)
+def clock_txn(cluster, load):
+    """the same at a transaction's coordinator"""
+    return strobe(cluster, coordinator_of(cluster, load.ID, "__transaction_state"))
 
 
 # ---- links ----
@@ -263,6 +316,17 @@ def sync(cluster, load):
     return mend
 
 
+@fault("disk answers again", aim_ms=3000, cluster_class=FragileCluster)
+def stall(cluster, load):
+    """no sync ends on the disk on which the leader of the quorum has the metadata, and there is something to decide"""
+    disk = cluster.controller().disks[0]
+    break_disk(disk, "hang")
+    for _ in range(7):  # Longer than it goes without noting what is on the disk.
+        cluster.cairn("config", "set", "retention.ms=%d" % random.randrange(10 ** 9, 10 ** 10), "--topic", load.topic)
+        time.sleep(1)
+    return lambda: mend_disk(disk)
+
+
 @fault("started with an empty disk", aim_ms=200, controller_quorum_auto_join_enable="true")
 def wipe(cluster, load):
     """a node dies and its disk is lost, metadata and vote with it"""
@@ -317,3 +381,21 @@ def rot(cluster, load):
     assert node.stop() == 0
     flip_bits(node, "*-checkpoint", *("*/" + name for name in ("*index", "*.snapshot", "*-checkpoint")))
     return node.start
+
+
+@fault("started again; if it refused, with an empty disk", controller_quorum_auto_join_enable="true")
+def rot_identity(cluster, load):
+    """a node is stopped, and a bit flips in what says who it is (meta.properties) or how it has voted (quorum-state)"""
+    node = some_node(cluster)
+    assert node.stop() == 0
+    flip_bits(node, random.choice(["meta.properties", "__cluster_metadata-0/quorum-state"]))
+
+    def mend():
+        said = len(node.log())
+        node.start()
+        wait_for(lambda: node.process.poll() is not None or re.search("in service|another cluster: ", node.log()[said:]), "it to serve or to refuse")
+        if "in service" not in node.log()[said:]:
+            assert node.stop() in (0, 1) and node.disks[0] in node.log()[said:], "it does not say what is wrong"
+            shutil.rmtree(node.disks[0])
+            node.start()
+    return mend
