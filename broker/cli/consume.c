@@ -216,13 +216,17 @@ static bool read_alone(const struct args *args, struct output *output, struct wh
     const char *name;
     bool whole = true;
     output->sink.reader->routes->partial = true;
+    struct map named = {0};
     for (int at = 0; (name = arg_operand(args, &at));)
-        add_topic(args, output->sink.reader, name, when, &whole);
+        if (!map_put_str(&named, str_of(name), &named))
+            add_topic(args, output->sink.reader, name, when, &whole);
+    map_free(&named);
     reader_start(output->sink.reader);
     while (!reader_done(output->sink.reader)) {
         client_turn(output->sink.reader->routes->client, INT64_MAX);
         sink_flush(&output->sink);
     }
+    sink_flush(&output->sink); /* All may have come while the last topic was looked up. */
     return whole;
 }
 

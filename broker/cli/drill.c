@@ -92,6 +92,8 @@ static bool strike(struct drill *drill)
     struct workload *workload = &drill->workload;
     enum fault fault = drill->fault;
     bool found = workload_wait(workload, pick, drill);
+    if (workload_interrupted())
+        return false;
     bool controller = cluster_controller(workload->client) == drill->victim;
     pid_t pid = found ? local_pid(drill->dir, drill->victim) : 0;
     if (!pid) {
@@ -101,6 +103,8 @@ static bool strike(struct drill *drill)
     workload_begin(workload);
     kill(pid, signals[fault]);
     bool good = fault == PAUSE || workload_wait(workload, has_ended, drill);
+    while (fault != PAUSE && workload_interrupted() && !has_ended(drill))
+        cluster_pause(workload->client, 10); /* It has to be started again all the same. */
     workload_mark(workload);
     good = good && workload_wait(workload, goes_on, workload);
     if (fault == PAUSE)

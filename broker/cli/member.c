@@ -62,9 +62,11 @@ static void start_anew(struct member *member)
 bool member_is_fine(struct member *member, int16_t error, struct str message)
 {
     int64_t now = client_now(client_of_member(member));
+    if (error == KE_GROUP_ID_NOT_FOUND &&
+        member->epoch > 0) /* Who joins hears it of a group of another type. */
+        error = KE_UNKNOWN_MEMBER_ID;
     switch (error) {
     case KE_NONE: return true;
-    case KE_GROUP_ID_NOT_FOUND:
     case KE_UNKNOWN_MEMBER_ID:
     case KE_FENCED_MEMBER_EPOCH: start_anew(member); return false;
     case KE_STALE_MEMBER_EPOCH: member->beat_ms = now; return false; /* The answer that told it got lost. */

@@ -19,6 +19,7 @@ struct question {
     struct reader *reader;
     int32_t broker;
     int64_t since_ms;
+    int64_t refused; /* Of one for the start of a log: the offset that was not in it. */
 };
 
 static void pump(struct reader *reader);
@@ -46,6 +47,7 @@ static void on_start_found(void *context, enum err err, void *body, struct arena
     struct question *question = context;
     struct reader *reader = question->reader;
     const struct list_offsets_response *response = body;
+    int64_t refused = question->refused;
     (void)arena;
     mem_free(question);
     if (reader->closing)
@@ -53,6 +55,8 @@ static void on_start_found(void *context, enum err err, void *body, struct arena
     if (!err && response->topics.count == 1 && response->topics.items[0].partitions.count == 1) {
         const struct list_offsets_response_partition *found = &response->topics.items[0].partitions.items[0];
         struct reading *reading = find(reader, response->topics.items[0].name, found->partition_index);
+        if (reading && reading->next != refused) /* An earlier answer has helped. */
+            reading = NULL;
         if (reading && !found->error_code && found->offset > reading->next) {
             fprintf(stderr, "cairn: %s-%d: offsets %lld to %lld were deleted before they were read\n",
                     reading->topic->name, reading->partition, (long long)reading->next,
@@ -71,7 +75,7 @@ static void on_start_found(void *context, enum err err, void *body, struct arena
 }
 
 /* Where does the log begin by now? */
-static void find_start(struct reader *reader, struct reading *reading)
+static void find_start(struct reader *reader, struct reading *reading, int64_t refused)
 {
     struct peer *peer = routes_poller(reader->routes, reading->topic, reading->partition);
     if (!peer)
@@ -80,6 +84,7 @@ static void find_start(struct reader *reader, struct reading *reading)
     struct question *question = mem_zalloc(sizeof *question);
     struct list_offsets_request *request = wire_new(&arena, list_offsets_request);
     question->reader = reader;
+    question->refused = refused;
     request->replica_id = -1;
     wire_array(&arena, &request->topics, list_offsets_request_topic, 1);
     request->topics.items[0].name = str_of(reading->topic->name);
@@ -211,7 +216,7 @@ static void take_partition(struct reader *reader, struct reading *reading,
     slice->records.size = 0;
     reading->again = true;
     if (from->error_code == KE_OFFSET_OUT_OF_RANGE)
-        find_start(reader, reading);
+        find_start(reader, reading, reading->asked_from);
     else if (routes_heal(from->error_code))
         routes_doubt(reader->routes);
     else if (!reader->failure.size)
@@ -289,10 +294,11 @@ static void ask(struct reader *reader, int32_t broker, struct peer *peer)
         partition->fetch_offset = reading->next;
         partition->partition_max_bytes = PARTITION_BYTES;
         reading->asked = broker;
+        reading->asked_from = reading->next;
     }
     reader->turn++;
     struct question *question = mem_alloc(sizeof *question);
-    *question = (struct question){reader, broker, client_now(reader->routes->client)};
+    *question = (struct question){reader, broker, client_now(reader->routes->client), -1};
     map_put_int(&reader->questions, broker, question);
     peer_call(peer, &(struct call){on_reply, question, API_FETCH, 12, POLL_MS + ANSWER_MS}, request);
     arena_free(&arena);

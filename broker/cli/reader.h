@@ -19,6 +19,7 @@ struct reading { /* One partition. */
     int64_t given;      /* All before it went to on_record. */
     int64_t end;        /* Of what can be read, as the leader last said; -1: not heard yet. */
     int32_t asked;      /* The broker that owes an answer for it; -1: none. */
+    int64_t asked_from; /* The offset in that question. */
     bool answered;      /* The answer that is being read is to a question about it. */
     bool append_time;   /* The record that is handed out bears the time of its arrival, not the producer's. */
     int16_t deliveries; /* How often the record that is handed out was given to somebody; 0: not counted. */

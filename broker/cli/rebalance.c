@@ -116,6 +116,31 @@ static int cancel(struct rebalance *it, const moving_partitions *moving)
     return rebalance_finish(it) | status;
 }
 
+static int count_left(const struct rebalance *it)
+{
+    int left = 0;
+    for (size_t p = 0; p < it->partitions.count; p++) {
+        const struct id_list *replicas = &it->partitions.items[p].before;
+        for (int32_t i = 0; i < replicas->count; i++)
+            left += it->brokers.items[replicas->ids[i]].role == BALANCE_LEAVES;
+    }
+    return left;
+}
+
+/* Somebody may have called the moves back. Who trusted the exit status would take away a broker that is
+ * needed. */
+static int complain_left(struct rebalance *it)
+{
+    enum { LOOKS = 50, PAUSE_MS = 100 }; /* The broker that is asked hears of it after the controller. */
+    for (int i = 0; i < LOOKS && count_left(it); i++) {
+        cluster_pause(it->client, PAUSE_MS);
+        rebalance_look(it);
+    }
+    if (count_left(it))
+        fprintf(stderr, "cairn: %d replicas are still on brokers that should have none\n", count_left(it));
+    return count_left(it) > 0;
+}
+
 static int execute(struct rebalance *it, const moving_partitions *moving, int64_t throttle)
 {
     if (moving->topics.count) { /* An earlier command, or somebody else's, is not done. */
@@ -130,7 +155,8 @@ static int execute(struct rebalance *it, const moving_partitions *moving, int64_
     int status = any ? rebalance_start(it, throttle) : 0;
     if (any)
         rebalance_follow(it);
-    return rebalance_finish(it) | status;
+    status |= rebalance_finish(it);
+    return status ? status : complain_left(it);
 }
 
 int cli_rebalance(const struct args *args)

@@ -235,7 +235,9 @@ static void on_records(void *context, enum err err, void *body, struct arena *ar
                 &response->responses.items[t].partitions.items[p];
             struct stand *stand =
                 find_stand(taker, response->responses.items[t].topic_id, from->partition_index);
-            if (from->error_code) { /* It leads no more, or not yet. */
+            if (from->error_code == KE_TOPIC_AUTHORIZATION_FAILED && !reader->failure.size) {
+                buf_printf(&reader->failure, "%s", kafka_error_name(from->error_code));
+            } else if (from->error_code) { /* It leads no more, or not yet. */
                 session->retry_ms = now_of(taker) + RETRY_MS;
                 routes_doubt(reader->routes);
             } else if (stand && stand->broker == session->broker) {

@@ -90,6 +90,16 @@ def test_consume_begins_where_it_is_told(cluster):
     assert "UNKNOWN_TOPIC" in cluster.cairn("consume", "missing", status=1)
 
 
+def test_consume_of_several_topics_and_in_a_wrong_group(clusters):
+    cluster = clusters(nodes=1, create_topics="full:1:1,empty:3:1")
+    wait_for(lambda: len(cluster.ask("topic", "list")) == 2, "the topics")
+    cluster.cairn("produce", "full", text="a\nb\n")
+    assert cluster.cairn("consume", "full", "empty", "full", "--until-end") == "a\nb\n"
+    cluster.cairn("config", "set", "share.auto.offset.reset=earliest", "--group", "shared")
+    cluster.cairn("kafka-console-share-consumer", "--topic", "full", "--group", "shared", "--max-messages", 1)
+    assert "GROUP_ID_NOT_FOUND" in cluster.cairn("consume", "full", "--group", "shared", status=1)
+
+
 def test_consume_formats(cluster):
     cluster.create("t", partitions=2)
     producer = kafka.KafkaProducer(bootstrap_servers=cluster.bootstrap.split(","), acks="all", retries=100, **PATIENTLY)

@@ -73,6 +73,18 @@ def test_a_broker_joins_and_another_goes_under_load(cluster):
         check_complete(cluster, topic, writer, 6)
 
 
+def test_who_wants_a_broker_emptied_hears_that_it_was_called_off(clusters):
+    cluster = clusters(replica_fetch_max_bytes=100000, replica_fetch_response_max_bytes=100000)
+    cluster.cairn("kafka-topics", "--create", "--topic", "t", "--replica-assignment", "3")
+    cluster.cairn("produce", "t", text=("." * 1000 + "\n") * 3000)
+    command = [CAIRN, "rebalance", "--exclude-broker", "3", "--execute", "--throttle", "1000", "--bootstrap-server", cluster.bootstrap]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process:
+        assert "goes on when this command ends" in process.stderr.readline()
+        cluster.cairn("rebalance", "--cancel")
+        assert "still on brokers that should have none" in process.stderr.read()
+    assert process.returncode == 1
+
+
 def test_what_was_interrupted_goes_on_or_back(clusters):
     cluster = clusters(replica_fetch_max_bytes=100000, replica_fetch_response_max_bytes=100000)
     cluster.create("t", partitions=4)
