@@ -7,6 +7,7 @@
 #include <snappy-c.h>
 #include <zlib.h>
 #include <zstd.h>
+#include <zstd_errors.h>
 
 struct unpacker {
     enum codec codec;
@@ -99,6 +100,7 @@ static enum err read_gzip(struct unpacker *unpacker, void *out, size_t cap, size
     stream->avail_out = cap > UINT32_MAX ? UINT32_MAX : (uInt)cap;
     uInt room = stream->avail_out;
     int status = inflate(stream, Z_NO_FLUSH);
+    mem_require(status != Z_MEM_ERROR); /* It would be taken for damage. */
     unpacker->in.at = stream->next_in;
     *got = room - stream->avail_out;
     if (status == Z_STREAM_END)
@@ -114,6 +116,7 @@ static enum err read_lz4(struct unpacker *unpacker, void *out, size_t cap, size_
     while (*got == 0) {
         size_t taken = cursor_left(&unpacker->in), given = cap;
         size_t hint = LZ4F_decompress(unpacker->lz4, out, &given, unpacker->in.at, &taken, NULL);
+        mem_require(!LZ4F_isError(hint) || strcmp(LZ4F_getErrorName(hint), "ERROR_allocation_failed") != 0);
         if (LZ4F_isError(hint) || (taken == 0 && given == 0))
             return ERR_CORRUPT;
         unpacker->in.at += taken;
@@ -126,6 +129,18 @@ static enum err read_lz4(struct unpacker *unpacker, void *out, size_t cap, size_
     return OK;
 }
 
+/* Does the frame ask for more than the 8 MiB that every reader has (RFC 8878)? Then the lack is its own
+ * fault. */
+static bool is_greedy(const ZSTD_inBuffer *frame)
+{
+    enum { SINGLE_SEGMENT = 0x20, USUAL_LOG = 23 };
+    const uint8_t *head = frame->src;
+    if (frame->size < 6)
+        return true;
+    return head[4] & SINGLE_SEGMENT ? ZSTD_getFrameContentSize(head, frame->size) > 1u << USUAL_LOG
+                                    : 10 + (head[5] >> 3) > USUAL_LOG;
+}
+
 static enum err read_zstd(struct unpacker *unpacker, void *out, size_t cap, size_t *got)
 {
     *got = 0;
@@ -133,6 +148,7 @@ static enum err read_zstd(struct unpacker *unpacker, void *out, size_t cap, size
         ZSTD_inBuffer from = {unpacker->in.at, cursor_left(&unpacker->in), 0};
         ZSTD_outBuffer to = {out, cap, 0};
         size_t hint = ZSTD_decompressStream(unpacker->zstd, &to, &from);
+        mem_require(ZSTD_getErrorCode(hint) != ZSTD_error_memory_allocation || is_greedy(&from));
         if (ZSTD_isError(hint) || (from.pos == 0 && to.pos == 0))
             return ERR_CORRUPT;
         unpacker->in.at += from.pos;

@@ -173,7 +173,7 @@ void request_refuse(struct request *request, int16_t error, struct str why)
     /* In versions from before there were such errors Kafka shows no directories, which is true in a way. */
     if (!code && request->key != API_DESCRIBE_LOG_DIRS) {
         if (request->envelope) /* Only the client's connection shall end, not that of the broker. */
-            envelope_refuse(request, KE_UNSUPPORTED_VERSION);
+            request_turn_down(request, KE_UNSUPPORTED_VERSION);
         else
             request_abort(request);
         return;

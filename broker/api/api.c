@@ -168,7 +168,7 @@ void api_on_request(struct request *request)
     if (err) {
         complain(request, err == ERR_LIMIT ? "a request that would take too much memory"
                                            : "a request that cannot be read");
-        request_abort(request);
+        request_turn_down(request, KE_INVALID_REQUEST);
         return;
     }
     if (tokens_refuse(request))

@@ -185,8 +185,6 @@ void *name_partitions(const struct node *node, const struct partition_set *set, 
 
 /* ---- envelope.c ---- */
 void handle_envelope(struct node *node, struct request *request);
-/* There is no answer to what came in an envelope: whoever brought it ends the client's connection. */
-void envelope_refuse(struct request *request, int16_t error);
 /* Like channel_call(), in the name of a client. ERR_INVALID: the controller does not trust this broker. */
 void call_controller_for(const struct request *client, const struct call *call, const void *body);
 /* Lets the controller answer, as soon as there is one. */

@@ -28,8 +28,10 @@ static enum err unwrap(const struct wrapped *wrapped, const struct envelope_resp
     if (response->error_code) {
         if (response->error_code != KE_UNSUPPORTED_VERSION && server_may_complain(&wrapped->node->server))
             log_event(&wrapped->node->logger, LOG_WARN, "api",
-                      "the controller takes no requests of clients from this broker", "error=%s",
-                      kafka_error_name(response->error_code));
+                      response->error_code == KE_INVALID_REQUEST
+                          ? "the controller cannot use a client's request"
+                          : "the controller takes no requests of clients from this broker",
+                      "error=%s", kafka_error_name(response->error_code));
         return ERR_INVALID;
     }
     arena->limit = 64 * 1024 + (size_t)(in.end - in.at) * 16;
@@ -130,6 +132,11 @@ static void on_forwarded(void *context, enum err err, void *response, struct are
 
 void forward(struct request *request)
 {
+    size_t wrapping = (size_t)request_user(request).size + 100;
+    if (request->frame->size + wrapping > (size_t)request->server->limits.request_max) {
+        request_abort(request); /* The controller would close the connection that all share. */
+        return;
+    }
     call_controller_for(request,
                         &(struct call){on_forwarded, request, request->key, request->version, FORWARD_MS},
                         request->body);
@@ -162,15 +169,6 @@ static void refuse(struct request *request, int16_t error)
     struct envelope_response *response = wire_new(&request->arena, envelope_response);
     response->error_code = error;
     request_reply(request, response);
-}
-
-void envelope_refuse(struct request *request, int16_t error)
-{
-    request->key = API_ENVELOPE;
-    request->version = 0;
-    request->correlation_id = request->envelope->correlation_id;
-    request->envelope = NULL;
-    refuse(request, error);
 }
 
 void handle_envelope(struct node *node, struct request *request)

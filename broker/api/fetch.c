@@ -30,8 +30,8 @@ static int32_t preferred_replica(const struct node *node, const struct request *
     for (int32_t i = 0; i < partition->isr.count; i++) {
         const struct follower *follower = &partition->isr.followers[i];
         const struct meta_broker *broker = image_broker(node->image, follower->id);
-        if (follower->member && follower->end_offset >= offset && broker && !broker->fenced &&
-            str_eq(broker->rack, asked->rack_id))
+        if (follower->member && follower->start_offset <= offset && follower->end_offset >= offset &&
+            broker && !broker->fenced && str_eq(broker->rack, asked->rack_id))
             return follower->id;
     }
     return -1;
@@ -167,7 +167,10 @@ static void count_part(const struct part *part, bool follower)
 
 static bool same_topic(const struct part *a, const struct part *b)
 {
-    return uuid_eq(a->slot->topic_id, b->slot->topic_id) && str_eq(a->slot->topic, b->slot->topic);
+    struct str x = a->slot->topic,
+               y = b->slot->topic; /* A name may be long, and have a million partitions. */
+    return uuid_eq(a->slot->topic_id, b->slot->topic_id) &&
+           ((x.data == y.data && x.size == y.size) || str_eq(x, y));
 }
 
 static void send(struct fetch_session *session, struct request *request, struct part *parts, int32_t count)
@@ -262,7 +265,7 @@ static void serve(struct fetch_session *session, bool expired)
         struct part *part = &parts[count];
         read_slot(session, slot, room - (int32_t)bytes, bytes == 0, part);
         bytes += part->read.slice.size;
-        urgent |= part->read.error || part->read.diverged || part->preferred >= 0;
+        urgent |= part->read.error || part->read.diverged || part->preferred >= 0 || part->read.slice.goes_on;
         list_unlink(&slot->ready);
         slot->is_ready = false;
         if (part->read.error || part->read.diverged || (part->read.more && !part->read.slice.size))
@@ -272,14 +275,15 @@ static void serve(struct fetch_session *session, bool expired)
         else
             drop_parts(part, 1);
     }
-    /* Whoever had something comes after those for whom there was no room, or he would starve them. */
-    for (int32_t i = 0; i < count; i++)
-        if (parts[i].read.more)
-            fetch_slot_ready(parts[i].slot);
     if (urgent || bytes >= asked->min_bytes) {
+        /* Whoever had something comes after those for whom there was no room, or he would starve them. */
+        for (int32_t i = 0; i < count; i++)
+            if (parts[i].read.more)
+                fetch_slot_ready(parts[i].slot);
         send(session, request, parts, count);
     } else {
-        /* Whatever was found waits with the request: look at all of it again next time. */
+        /* Whatever was found waits with the request: look at all of it again next time. In this order, since
+         * Sarama forgets the first part of a topic that stands twice in an answer. */
         for (int32_t i = 0; i < count; i++)
             fetch_slot_ready(parts[i].slot);
         drop_parts(parts, count);
@@ -388,12 +392,13 @@ void handle_fetch(struct node *node, struct request *request)
         for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++)
             fetch_session_put(session, request->version < 13 ? asked->topics.items[t].topic : STR_NULL,
                               asked->topics.items[t].topic_id, &asked->topics.items[t].partitions.items[p]);
-    if (fetch_sessions_full(node) && asked->session_epoch > 0) {
+    bool fits = fetch_session_fits(session);
+    if (!fits && asked->session_epoch > 0) {
         fetch_session_free(session); /* He opens another, and gets none that stays. */
         refuse(request, KE_FETCH_SESSION_ID_NOT_FOUND);
         return;
     }
-    if (fetch_sessions_full(node))
+    if (!fits)
         fetch_session_unlist(session);
     if (is_held_back(session, request))
         return;

@@ -147,26 +147,36 @@ void fetch_session_forget(struct fetch_session *session, const struct fetch_requ
         }
 }
 
-bool fetch_sessions_full(const struct node *node)
+/* Ends the one that was not used for the longest time, for the sake of `needy`. false: none has to go. */
+static bool evict(const struct fetch_session *needy, bool followers_too)
 {
-    return (int64_t)(node->sessions->slot_count * SLOT_BYTES) > node->server.budget.most / 8;
-}
-
-static bool make_room(struct node *node, bool follower)
-{
-    struct map *all = &node->sessions->by_id;
-    int64_t now = env_now(node->env);
-    if ((int64_t)all->count < config_int(node->config, "max.incremental.fetch.session.cache.slots"))
-        return true;
+    struct node *node = needy->node;
     struct fetch_session *session, *oldest = NULL;
-    for (size_t at = 0; map_next(all, &at, &session);)
-        if (!session->request && (!session->follower || follower) &&
+    for (size_t at = 0; map_next(&node->sessions->by_id, &at, &session);)
+        if (session != needy && !session->request && (!session->follower || followers_too) &&
             (!oldest || session->used_ms < oldest->used_ms))
             oldest = session;
-    if (!oldest || (!follower && now - oldest->used_ms < EVICT_AFTER_MS))
+    if (!oldest || (!needy->follower && env_now(node->env) - oldest->used_ms < EVICT_AFTER_MS))
         return false;
     fetch_session_free(oldest);
     return true;
+}
+
+bool fetch_session_fits(const struct fetch_session *session)
+{
+    const struct node *node = session->node;
+    while ((int64_t)(node->sessions->slot_count * SLOT_BYTES) > node->server.budget.most / 8)
+        if (!session->id || !evict(session, false))
+            return false;
+    return true;
+}
+
+static bool make_room(const struct fetch_session *session)
+{
+    const struct node *node = session->node;
+    return (int64_t)node->sessions->by_id.count <
+               config_int(node->config, "max.incremental.fetch.session.cache.slots") ||
+           evict(session, session->follower);
 }
 
 struct fetch_session *fetch_session_new(struct node *node, const struct request *request, bool follower)
@@ -182,7 +192,7 @@ struct fetch_session *fetch_session_new(struct node *node, const struct request 
     list_init(&session->ready);
     list_push(&node->sessions->all, &session->link);
     /* Only clients that go by topic ids get one to keep: names may change their meaning meanwhile. */
-    if (request->version >= 13 && asked->session_epoch == 0 && make_room(node, follower)) {
+    if (request->version >= 13 && asked->session_epoch == 0 && make_room(session)) {
         do
             session->id = (int32_t)(prng_next(&node->prng) & INT32_MAX);
         while (session->id == 0 || map_get_int(&node->sessions->by_id, session->id));

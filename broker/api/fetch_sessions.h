@@ -64,7 +64,7 @@ void fetch_session_put(struct fetch_session *session, struct str name, struct uu
                        const struct fetch_request_partition *asked);
 void fetch_session_forget(struct fetch_session *session, const struct fetch_request *asked);
 /* A client may name as many partitions as he likes, be they there or not. They take memory from the requests.
- */
-bool fetch_sessions_full(const struct node *node);
+ * Consumers' sessions that nobody uses make room. false: there is none for this one to stay. */
+bool fetch_session_fits(const struct fetch_session *session);
 
 #endif

@@ -83,6 +83,17 @@ static bool is_late(const struct node *node, const struct request *request, cons
     return had;
 }
 
+/*
+ * Clients in Go say 0 where they know no leader epoch. Partitions that were made after any topic was deleted
+ * never had that one (image.h), and the next reader would take the whole log for another and begin anew.
+ */
+static int32_t epoch_meant(const struct node *node, const struct topic *topic, int32_t partition,
+                           int32_t said)
+{
+    return said == 0 && node->image->fresh_epoch > 0 && topic->partitions[partition].leader_epoch > 0 ? -1
+                                                                                                      : said;
+}
+
 void handle_offset_commit(struct node *node, struct request *request)
 {
     const struct offset_commit_request *body = request->body;
@@ -120,17 +131,18 @@ void handle_offset_commit(struct node *node, struct request *request)
                 (struct offset_commit_response_partition){from->partition_index, error};
             if (error)
                 continue;
-            group_commit(group, &(struct commit){.topic = str_of(topic->name),
-                                                 .topic_id = topic->id,
-                                                 .partition = from->partition_index,
-                                                 .offset = from->committed_offset,
-                                                 .leader_epoch = from->committed_leader_epoch,
-                                                 .metadata = from->committed_metadata,
-                                                 .expire_ms = body->retention_time_ms >= 0
-                                                                  ? env_wall(node->env) +
-                                                                        span_of(body->retention_time_ms)
-                                                                  : -1,
-                                                 .producer_id = -1});
+            group_commit(group, &(struct commit){
+                                    .topic = str_of(topic->name),
+                                    .topic_id = topic->id,
+                                    .partition = from->partition_index,
+                                    .offset = from->committed_offset,
+                                    .leader_epoch = epoch_meant(node, topic, from->partition_index,
+                                                                from->committed_leader_epoch),
+                                    .metadata = from->committed_metadata,
+                                    .expire_ms = body->retention_time_ms >= 0
+                                                     ? env_wall(node->env) + span_of(body->retention_time_ms)
+                                                     : -1,
+                                    .producer_id = -1});
         }
     }
     if (refused) {
@@ -192,14 +204,16 @@ static void commit_in_txn(struct node *node, struct request *request, int16_t re
             if (error)
                 continue;
             written = true;
-            group_commit(group, &(struct commit){.topic = str_of(topic->name),
-                                                 .topic_id = topic->id,
-                                                 .partition = from->partition_index,
-                                                 .offset = from->committed_offset,
-                                                 .leader_epoch = from->committed_leader_epoch,
-                                                 .metadata = from->committed_metadata,
-                                                 .expire_ms = -1,
-                                                 .producer_id = body->producer_id});
+            group_commit(group,
+                         &(struct commit){.topic = str_of(topic->name),
+                                          .topic_id = topic->id,
+                                          .partition = from->partition_index,
+                                          .offset = from->committed_offset,
+                                          .leader_epoch = epoch_meant(node, topic, from->partition_index,
+                                                                      from->committed_leader_epoch),
+                                          .metadata = from->committed_metadata,
+                                          .expire_ms = -1,
+                                          .producer_id = body->producer_id});
         }
     }
     if (!written) {
@@ -347,8 +361,9 @@ static void fetch_group(struct request *request, const struct offset_fetch_reque
         wire_array(arena, &to->partitions, offset_fetch_response_group_topic_partition,
                    from->partition_indexes.count);
         int16_t refused = check_topic_access(request, ACL_DESCRIBE, from->name, from->topic_id);
+        bool absurd = to->name.size > TOPIC_NAME_MAX; /* To look for it a million times would take long. */
         for (int32_t p = 0; p < from->partition_indexes.count; p++) {
-            put_offset(refused ? NULL : group, to->name, from->partition_indexes.items[p], stable,
+            put_offset(refused || absurd ? NULL : group, to->name, from->partition_indexes.items[p], stable,
                        &to->partitions.items[p]);
             if (refused || (version >= 10 && !topic))
                 to->partitions.items[p].error_code = refused ? refused : KE_UNKNOWN_TOPIC_ID;

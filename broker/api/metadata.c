@@ -260,6 +260,10 @@ static bool is_settled(const struct node *node, const struct request *request)
 void handle_metadata(struct node *node, struct request *request)
 {
     static const struct seeking leaders = {is_settled, answer, SEEK_MS, false};
+    struct metadata_request *asked = request->body;
+    for (int32_t i = 0; request->version >= 12 && i < asked->topics.count; i++)
+        if (!uuid_is_zero(asked->topics.items[i].topic_id)) /* Java's client has an empty name beside it. */
+            asked->topics.items[i].name = STR_NULL;
     seek(node, request, &leaders);
 }
 

@@ -82,12 +82,16 @@ static const char *hear(struct request *request, struct str token, struct buf *a
     uint8_t random[NONCE_SIZE];
     node->env->ops->random(node->env, random, sizeof random);
     buf_put_base64(&nonce, random, sizeof random);
+    sasl->begun_ms = sasl->scram ? sasl->begun_ms : env_now(node->env);
     const char *fault = sasl_hear(sasl, token, (struct str){(char *)nonce.data, (int32_t)nonce.size}, answer);
     buf_free(&nonce);
     if (fault || sasl->state != SASL_KNOWN)
         return fault;
     if (!is_same_user(conn))
         return "Cannot change principals during re-authentication";
+    int64_t taken_ms = sasl->by_token ? env_now(node->env) - sasl->begun_ms : 0;
+    if (sasl->session_ms > 0)
+        sasl->session_ms = sasl->session_ms > taken_ms ? sasl->session_ms - taken_ms : 1;
     sasl->end_ms = sasl->session_ms > 0 ? env_now(node->env) + sasl->session_ms : INT64_MAX;
     if (sasl->known_once)
         log_event(&node->logger, LOG_DEBUG, "net", "a client has proved again who it is",

@@ -90,6 +90,11 @@ struct group_asked { /* The ledgers of one group. In the request's arena. */
     group_out *out;
 };
 
+static bool is_asked(const partition_out *out)
+{
+    return !out->error_code && out->start_offset != -1;
+}
+
 static void on_ledgers(struct share_round *round)
 {
     const struct group_asked *asked = round->context;
@@ -98,7 +103,7 @@ static void on_ledgers(struct share_round *round)
     for (int32_t t = 0; t < asked->out->topics.count; t++)
         for (int32_t p = 0; p < asked->out->topics.items[t].partitions.count; p++) {
             partition_out *out = &asked->out->topics.items[t].partitions.items[p];
-            if (out->error_code) /* It was not asked about. */
+            if (!is_asked(out))
                 continue;
             const struct share_stop *found = &round->stops[stop++];
             out->error_code = found->error;
@@ -154,10 +159,11 @@ static void list_asked(const struct node *node,
                    asked->topics.items[t].partitions.count);
         for (int32_t p = 0; p < to->partitions.count; p++) {
             to->partitions.items[p].partition_index = asked->topics.items[t].partitions.items[p];
-            if (!topic_partition(topic, to->partitions.items[p].partition_index)) {
+            if (topic_partition(topic, to->partitions.items[p].partition_index))
+                continue;
+            to->partitions.items[p].start_offset = -1; /* Of an unknown topic nothing was read: no error. */
+            if (topic)
                 to->partitions.items[p].error_code = KE_UNKNOWN_TOPIC_OR_PARTITION;
-                to->partitions.items[p].start_offset = -1;
-            }
         }
     }
 }
@@ -215,7 +221,7 @@ static void ask_ledgers(struct describing *describing, struct str group_id, grou
     int32_t count = 0;
     for (int32_t t = 0; t < out->topics.count; t++)
         for (int32_t p = 0; p < out->topics.items[t].partitions.count; p++)
-            count += !out->topics.items[t].partitions.items[p].error_code;
+            count += is_asked(&out->topics.items[t].partitions.items[p]);
     if (count == 0)
         return;
     out->error_code = check_letters(node, count, *under_way);
@@ -231,7 +237,7 @@ static void ask_ledgers(struct describing *describing, struct str group_id, grou
     count = 0;
     for (int32_t t = 0; t < out->topics.count; t++)
         for (int32_t p = 0; p < out->topics.items[t].partitions.count; p++)
-            if (!out->topics.items[t].partitions.items[p].error_code) {
+            if (is_asked(&out->topics.items[t].partitions.items[p])) {
                 round->stops[count].topic_id = out->topics.items[t].topic_id;
                 round->stops[count++].partition = out->topics.items[t].partitions.items[p].partition_index;
             }

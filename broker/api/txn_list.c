@@ -27,7 +27,7 @@ struct listing {
 static bool is_wanted(const struct txn *txn, const struct listing *listing, int64_t wall_ms)
 {
     int64_t longer_ms = listing->asked->duration_filter;
-    bool long_enough = longer_ms < 0 || (txn->state == TXN_ONGOING && wall_ms - txn->start_ms > longer_ms);
+    bool long_enough = longer_ms < 0 || txn->start_ms < wall_ms - longer_ms;
     return (listing->asked->state_filters.count == 0 ||
             map_get_str(&listing->states, str_of(txn_state_name(txn->state)))) &&
            (listing->asked->producer_id_filters.count == 0 ||

@@ -35,7 +35,8 @@ void controller_create_acls(struct controller *controller, const struct create_a
                                              .host = asked->host}};
         const char *fault = request->creations.count > CHANGES_MAX
                                 ? "Cannot create more than 10000 acls in a single operation."
-                                : acl_fault(&record.acl);
+                            : controller_is_full(controller) ? TOO_MUCH_TEXT
+                                                             : acl_fault(&record.acl);
         if (refused || fault)
             response->results.items[i] = (struct create_acls_response_result){
                 refused ? refused : KE_INVALID_REQUEST, refused ? why : str_of(fault)};
@@ -92,7 +93,7 @@ static void search(const struct controller *controller, const struct delete_acls
     vec_free(&search.found);
 }
 
-static void delete_one(struct controller *controller, const matching *found)
+static void delete_one(struct controller *controller, matching *found)
 {
     struct meta_record record = {.type = META_ACL_GONE,
                                  .acl = {.resource = found->resource_type,
@@ -102,8 +103,14 @@ static void delete_one(struct controller *controller, const matching *found)
                                          .name = found->resource_name,
                                          .principal = found->principal,
                                          .host = found->host}};
-    if (acls_has(&controller->image->acls, &record.acl)) /* Two filters may have found it. */
+    if (!acls_has(&controller->image->acls, &record.acl)) /* Two filters may have found it. */
+        return;
+    if (controller_is_full(controller)) {
+        found->error_code = KE_POLICY_VIOLATION;
+        found->error_message = STR(TOO_MUCH_TEXT);
+    } else {
         controller_decide(controller, &record);
+    }
 }
 
 void controller_delete_acls(struct controller *controller, const struct delete_acls_request *request,

@@ -45,6 +45,22 @@ static bool is_user(struct str type)
     return str_is(type, "User");
 }
 
+/* He needs no right for them, and every node has them all in memory. */
+static bool has_enough(const struct controller *controller, struct str requester)
+{
+    enum { MOST = 32 * 1024 * 1024, EACH = 512 };
+    struct token *token;
+    size_t bytes = 0;
+    for (size_t at = 0; map_next(&controller->image->tokens, &at, &token);) {
+        if (!str_eq(token->info.requester, requester))
+            continue;
+        bytes += EACH + (size_t)token->info.owner.size;
+        for (int32_t i = 0; i < token->info.renewer_count; i++)
+            bytes += sizeof(struct str) + (size_t)token->info.renewers[i].size;
+    }
+    return bytes > MOST;
+}
+
 static int16_t check(const struct controller *controller,
                      const struct create_delegation_token_request *request, struct arena *arena,
                      const struct meta_token *info)
@@ -59,7 +75,10 @@ static int16_t check(const struct controller *controller,
         if (!is_user(request->renewers.items[i].principal_type))
             return KE_INVALID_PRINCIPAL_TYPE;
     int16_t refused = refusal(controller);
-    return refused ? refused : token_makes_sense(info) ? KE_NONE : KE_INVALID_REQUEST;
+    return refused                                   ? refused
+           : !token_makes_sense(info)                ? KE_INVALID_REQUEST
+           : has_enough(controller, info->requester) ? KE_POLICY_VIOLATION
+                                                     : KE_NONE;
 }
 
 void controller_create_token(struct controller *controller,

@@ -86,6 +86,14 @@ static bool is_alone(struct map *times, struct str name,
     return count == 1;
 }
 
+static int16_t check_room(const struct controller *controller, const char **why)
+{
+    if (!controller_is_full(controller))
+        return KE_NONE;
+    *why = TOO_MUCH_TEXT;
+    return KE_POLICY_VIOLATION;
+}
+
 void controller_alter_users(struct controller *controller,
                             const struct alter_user_scram_credentials_request *request, struct arena *arena,
                             struct alter_user_scram_credentials_response *response)
@@ -103,6 +111,7 @@ void controller_alter_users(struct controller *controller,
             continue;
         int16_t error =
             may ? check_deletion(controller->image, asked, &why) : KE_CLUSTER_AUTHORIZATION_FAILED;
+        error = error ? error : check_room(controller, &why);
         if (!error)
             controller_set_config(controller, RESOURCE_SCRAM, asked->name,
                                   str_of(sasl_names[mechanism_of(asked->mechanism)]), STR_NULL);
@@ -115,6 +124,7 @@ void controller_alter_users(struct controller *controller,
         if (may && !is_alone(&times, asked->name, response))
             continue;
         int16_t error = may ? check_upsertion(asked, &why) : KE_CLUSTER_AUTHORIZATION_FAILED;
+        error = error ? error : check_room(controller, &why);
         if (!error)
             upsert(controller, asked);
         response->results.items[response->results.count++] =

@@ -189,6 +189,8 @@ int16_t coordinator_find(const struct coordinators *coordinators, enum coordinat
 bool coordinators_may_keep(struct coordinators *coordinators, enum lasting what, int quarters)
 {
     enum { LEAST = 64 * 1024 * 1024, COMPLAIN_MS = 60 * 1000 };
+    static const char *const names[LASTING_KINDS] = {"committed offsets", "offsets of open transactions",
+                                                     "transactional ids", "partitions of share groups"};
     int64_t used = coordinators->lasting_bytes[what];
     if (used / quarters < LEAST || used / quarters < coordinators->budget->most / 4)
         return true;
@@ -197,8 +199,7 @@ bool coordinators_may_keep(struct coordinators *coordinators, enum lasting what,
         coordinators->complain_ms = now + COMPLAIN_MS;
         log_event(coordinators->logger, LOG_WARN, "coordinator",
                   "memory is used up, and new ones are refused; see queued.max.request.bytes",
-                  "of=\"%s\" used=%lld", what == LASTING_TXNS ? "transactional ids" : "committed offsets",
-                  (long long)used);
+                  "of=\"%s\" used=%lld", names[what], (long long)used);
     }
     return false;
 }

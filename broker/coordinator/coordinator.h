@@ -60,6 +60,7 @@ enum lasting {
     LASTING_OFFSETS,
     LASTING_PENDING /* Offsets of open transactions. */,
     LASTING_TXNS,
+    LASTING_LEDGERS,
     LASTING_KINDS
 };
 

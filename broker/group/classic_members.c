@@ -299,8 +299,14 @@ const struct consumer_protocol_subscription *classic_subscription(struct bytes m
     void *subscription = NULL;
     /* A version from the future begins like the last one that we know. */
     version = version > type->max_version ? type->max_version : version;
-    return in.bad || version < 0 || wire_decode_part(type, version, &in, arena, &subscription) ? NULL
-                                                                                               : subscription;
+    struct cursor again = in;
+    if (in.bad || version < 0)
+        return NULL;
+    /* kafka-go says 1, and writes what 0 has. */
+    return !wire_decode_part(type, version, &in, arena, &subscription) ||
+                   !wire_decode_part(type, 0, &again, arena, &subscription)
+               ? subscription
+               : NULL;
 }
 
 void classic_add_topics(const struct group *group, struct read_topics *topics)
@@ -316,6 +322,7 @@ void classic_add_topics(const struct group *group, struct read_topics *topics)
             continue; /* As a rule all say the same. */
         struct arena arena = {.limit = 64 * 1024 + (size_t)metadata.size * 16};
         const struct consumer_protocol_subscription *subscription = classic_subscription(metadata, &arena);
+        topics->all |= !subscription; /* Nobody knows what it reads, so its offsets stay. */
         for (int32_t i = 0; subscription && i < subscription->topics.count; i++)
             map_put_str(&topics->names, subscription->topics.items[i], member);
         arena_free(&arena);

@@ -52,9 +52,12 @@ void consumer_count(struct consumer_member *member)
                                  member->instance_id, member->rack, member->client_id,
                                  member->client_host, member->user, member->regex};
     size_t found = member->match ? member->topics.cap * sizeof *member->topics.items : 0;
+    /* A partition stands in the target too, and among the owners. */
+    size_t owned =
+        (member->assigned.list.count + member->revoking.list.count) * 5 * sizeof(struct group_partition);
     room_count(member->group->groups, &member->counted,
-               sizeof *member + room_of_texts(texts, countof(texts)) + protocols_room(&member->protocols) +
-                   names_room(&member->names) + found);
+               sizeof *member + owned + room_of_texts(texts, countof(texts)) +
+                   protocols_room(&member->protocols) + names_room(&member->names) + found);
 }
 
 bool consumer_is_full(const struct group *group)
@@ -88,6 +91,8 @@ bool consumer_set_owned(struct consumer_member *member, struct partition_set *as
     pset_take(&member->revoking, revoking);
     own(member, &member->assigned, true);
     own(member, &member->revoking, true);
+    if (changed)
+        consumer_count(member);
     return changed;
 }
 
@@ -127,17 +132,27 @@ void consumer_remove(struct consumer_member *member)
     consumer_forget(member);
 }
 
-struct consumer_member *consumer_succeed(struct consumer_member *old, struct str id)
+struct consumer_member *consumer_succeed(struct consumer_member *old, struct str id, struct str assignor,
+                                         bool names)
 {
     struct group *group = old->group;
-    struct partition_set target = {0}, none = {0}, nothing = {0};
-    pset_take(&target, &old->target);
+    struct consumer_member heritage = {0};
+    struct partition_set none = {0}, nothing = {0};
+    pset_take(&heritage.target, &old->target);
+    if (names && !old->match && str_eq(assignor, str_of(old->assignor))) {
+        heritage.names = old->names;
+        heritage.topics = old->topics;
+        old->names = (name_list){0};
+        old->topics = (topic_list){0};
+    }
     consumer_set_owned(old, &none, &nothing);
     char *instance_id = mem_copy_str(str_of(old->instance_id));
     consumer_remove(old);
     struct consumer_member *member = consumer_add_as(group, id, str_of(instance_id));
     mem_free(instance_id);
-    pset_take(&member->target, &target);
+    member->names = heritage.names;
+    member->topics = heritage.topics;
+    pset_take(&member->target, &heritage.target);
     consumer_put_target(member);
     return member;
 }

@@ -97,8 +97,10 @@ bool consumer_set_owned(struct consumer_member *member, struct partition_set *as
                         struct partition_set *revoking);
 /* Topic names, in any order. true: they are others than before. */
 bool consumer_set_names(struct consumer_member *member, const struct str *names, int32_t count);
-/* A new process takes the place of a static member, with what is meant for it. */
-struct consumer_member *consumer_succeed(struct consumer_member *old, struct str id);
+/* A new process takes the place of a static member, with what is meant for it. If it wants the same
+ * `assignor` and `names` the same topics, which it is about to say, nothing changes for the others. */
+struct consumer_member *consumer_succeed(struct consumer_member *old, struct str id, struct str assignor,
+                                         bool names);
 bool consumer_resolve(struct consumer_member *member); /* true: these are other topics than before. */
 struct consumer *consumer_new(struct group *group);
 bool consumer_make(struct group *group);   /* false: it is, and stays, a classic group with members. */

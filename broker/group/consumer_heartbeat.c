@@ -273,11 +273,13 @@ static void stay(struct group *group, struct consumer_member *member, struct req
                              is_new ? "a member joined" : "a member changed its subscription", member->id,
                              member->client_id);
     consumer_retarget(group, changed || is_new);
+    /* What he has may happen to be the new assignment, while he is still on his way to the one before. */
+    bool under_way = told && !pset_equal(&owned, &member->assigned);
     consumer_reconcile(member, told ? &owned : NULL);
     if (told)
         member->confirmed = pset_equal(&owned, &member->assigned);
     consumer_heard(member);
-    bool full = body->member_epoch == EPOCH_JOIN ||
+    bool full = under_way || body->member_epoch == EPOCH_JOIN ||
                 (body->rebalance_timeout_ms >= 0 && told &&
                  (body->subscribed_topic_names.count >= 0 || body->subscribed_topic_regex.size >= 0));
     pset_free(&owned);
@@ -381,7 +383,8 @@ void consumer_heartbeat(struct groups *groups, struct request *request)
             refusal.error = KE_UNKNOWN_MEMBER_ID;
         if (!refusal.error) {
             if (member && !str_is(body->member_id, member->id))
-                member = consumer_succeed(member, body->member_id);
+                member = consumer_succeed(member, body->member_id, body->server_assignor,
+                                          body->subscribed_topic_names.count >= 0);
             stay(group, member, request, match);
             return;
         }

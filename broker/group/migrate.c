@@ -69,6 +69,16 @@ static void copy_protocols(const protocol_list *from, protocol_list *to)
                       (struct bytes){from->items[i].metadata.data, (int32_t)from->items[i].metadata.size});
 }
 
+/* librdkafka has notes in assignments of these too, and does well without them. */
+static bool is_stock(const char *protocol)
+{
+    static const char *const names[] = {"range", "roundrobin", "sticky", "cooperative-sticky"};
+    for (size_t i = 0; protocol && i < countof(names); i++)
+        if (strcmp(protocol, names[i]) == 0)
+            return true;
+    return false;
+}
+
 static bool take_over(struct group *group, const struct classic_member *from, struct arena *arena)
 {
     const struct wire_message *type = &consumer_protocol_assignment_message;
@@ -82,9 +92,11 @@ static bool take_over(struct group *group, const struct classic_member *from, st
     if (!subscription || version < 0 ||
         (from->assignment.size && wire_decode_part(type, version, &in, arena, &decoded)))
         return false;
+    const struct consumer_protocol_assignment *assignment = decoded;
+    if (assignment && assignment->user_data.size > 0 && !is_stock(group->classic.protocol))
+        return false; /* An assignor of its own, as Streams has. Ours could not tell it what it needs. */
     struct consumer_member *member = consumer_add_as(group, str_of(from->id), str_of(from->instance_id));
     struct partition_set assigned = {0}, owned = {0}, revoking = {0};
-    const struct consumer_protocol_assignment *assignment = decoded;
     if (assignment)
         read_owned(group, assignment->assigned_partitions.items, assignment->assigned_partitions.count,
                    &assigned);
@@ -320,7 +332,7 @@ void migrate_join(struct group *group, struct request *request)
     if (is_new)
         member = consumer_add_as(group, id, body->group_instance_id);
     else if (!str_is(id, member->id))
-        member = consumer_succeed(member, id);
+        member = consumer_succeed(member, id, STR_NULL, true);
     struct partition_set owned = {0};
     read_owned(group, subscription->owned_partitions.items, subscription->owned_partitions.count, &owned);
     bool changed = introduce(member, request, subscription);

@@ -212,6 +212,7 @@ void share_group_free(struct group *group)
     map_free(&share->members);
     pset_free(&share->ready);
     pset_free(&share->beginning);
+    pset_free(&share->firsts);
     vec_free(&share->ending);
     mem_free(share);
     group->share = NULL;

@@ -43,8 +43,10 @@ struct share_group {
     uint64_t topics_version;        /* Of the metadata that they were last resolved with. */
     struct partition_set ready;     /* They have a ledger. */
     struct partition_set beginning; /* They get one, or may have got it from an earlier coordinator. */
-    VEC(struct uuid) ending;        /* Topics that lose theirs. */
-    struct list rounds;             /* Letters about them that are under way, */
+    struct partition_set
+        firsts;              /* Of those, what its topic had when the group began to read it. In no record. */
+    VEC(struct uuid) ending; /* Topics that lose theirs. */
+    struct list rounds;      /* Letters about them that are under way, */
     struct share_round *busy; /* and among them those that change something: one such errand at a time. */
     struct list callers;      /* Heartbeats that wait for ledgers. */
 };

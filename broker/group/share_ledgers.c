@@ -111,6 +111,8 @@ static void on_begun(struct share_round *round)
         if (!stop->error)
             pset_add(&share->ready, partition);
     }
+    if (share->beginning.list.count == 0)
+        pset_free(&share->firsts);
     share->resolved = false;
     if (stale.list.count) {
         list_stops(make_busy(group, API_DELETE_SHARE_GROUP_STATE, stale.list.count, on_cleared), &stale);
@@ -131,11 +133,12 @@ static void on_begun(struct share_round *round)
 /*
  * A partition that has come to a topic which the group reads already is read from its first record on,
  * whatever share.auto.offset.reset says: what was written before anybody looked would be lost (KAFKA-20742).
+ * A coordinator that finds one unfinished cannot tell which kind it is, and rather delivers too much.
  */
 static int64_t start_of(const struct share_group *share, struct group_partition partition)
 {
     return pset_has(&share->ready, partition_of(partition.topic_id, 0)) &&
-                   !pset_has(&share->beginning, partition)
+                   !pset_has(&share->firsts, partition)
                ? 0
                : -1;
 }
@@ -149,6 +152,8 @@ static void begin_missing(struct group *group, const struct partition_set *missi
     for (size_t i = 0; i < missing->list.count; i++) {
         round->stops[i].start = start_of(share, missing->list.items[i]);
         pset_add(&share->beginning, missing->list.items[i]);
+        if (round->stops[i].start < 0)
+            pset_add(&share->firsts, missing->list.items[i]);
         forget_ending(share, missing->list.items[i].topic_id);
     }
     send_when_sure(round);
@@ -289,6 +294,9 @@ int16_t share_group_clear(struct group *group, const struct map *topics, struct 
     int16_t error = check_change(group);
     if (error)
         return error;
+    for (size_t i = share->ending.count; i > 0; i--) /* Deleted while nothing could be written here. */
+        if (!image_topic_by_id(coordinators_of(group->groups)->settings->image, share->ending.items[i - 1]))
+            vec_remove(&share->ending, i - 1);
     collect(group, topics, &partitions);
     if (partitions.list.count == 0)
         return KE_UNKNOWN_TOPIC_OR_PARTITION;

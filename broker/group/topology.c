@@ -90,7 +90,8 @@ static int32_t decided(const struct sizes *sizes, struct str topic)
 
 static void decide(struct sizes *sizes, struct str topic, int32_t partitions)
 {
-    map_put_str(&sizes->decided, topic, (void *)(intptr_t)partitions);
+    if (partitions > 0)
+        map_put_str(&sizes->decided, topic, (void *)(intptr_t)partitions);
 }
 
 /* 0: nobody knows. */
@@ -175,6 +176,8 @@ static bool has_twin(const subtopology *part)
 
 static const char *find_part_fault(const subtopology *part, struct arena *arena)
 {
+    if (part->subtopology_id.size > SUBTOPOLOGY_ID_MAX)
+        return arena_printf(arena, "A subtopology's id has more than %d bytes.", SUBTOPOLOGY_ID_MAX).data;
     if (has_twin(part))
         return arena_printf(arena, "Subtopology %.*s reads a topic twice.", STR_ARG(part->subtopology_id))
             .data;
@@ -403,7 +406,11 @@ void plan_make(struct task_plan *plan, const topology_value *topology, const str
     plan_free(plan);
     if (find_missing_sources(plan, topology, image))
         return;
-    size_repartition_topics(&sizes, topology);
+    if (!size_repartition_topics(&sizes, topology)) { /* One is also read as if it came from outside. */
+        struct buf why = {0};
+        buf_printf(&why, "The sizes of repartition topics can't be told.");
+        blame(plan, STREAMS_INCORRECTLY_PARTITIONED_TOPICS, &why);
+    }
     for (int32_t p = 0; p < topology->subtopologies.count; p++)
         for (int32_t i = 0; i < topology->subtopologies.items[p].copartition_groups.count; i++)
             copartition(plan, &sizes, &topology->subtopologies.items[p], i);

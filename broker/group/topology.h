@@ -18,6 +18,7 @@
 /* More than any application has; what a plan costs is bounded by them. */
 enum {
     SUBTOPOLOGIES_MAX = 500,
+    SUBTOPOLOGY_ID_MAX = 64, /* Bytes. It stands in the records of each member; Streams just counts. */
     TOPOLOGY_TOPICS_MAX = 5000,
     TOPOLOGY_BYTES_MAX = 1024 * 1024, /* Of its record. */
     TASKS_MAX = 100000

@@ -3,8 +3,22 @@
 
 #include "broker/net/header.h"
 #include "messages.h"
+#include "protocol/kafka_error.h"
 
 enum { ANSWER_MAX = 256 * 1024 * 1024 }; /* In memory. Records that stay in their files come on top. */
+
+void request_turn_down(struct request *request, int16_t error)
+{
+    if (!request->envelope) {
+        request_abort(request);
+        return;
+    }
+    request->key = API_ENVELOPE;
+    request->version = 0;
+    request->correlation_id = request->envelope->correlation_id;
+    request->envelope = NULL;
+    request_reply(request, &(struct envelope_response){.response_data = {NULL, -1}, .error_code = error});
+}
 
 static void give_up(struct request *request)
 {
@@ -12,7 +26,7 @@ static void give_up(struct request *request)
     if (request->conn && server_drops(server, DROPPED_MEMORY))
         log_event(server->logger, LOG_WARN, "net", "a request asks for more than fits into an answer",
                   "peer=%s size=%zu", request->conn->peer, request->frame->size);
-    request_abort(request);
+    request_turn_down(request, KE_INVALID_REQUEST);
 }
 
 bool request_outgrows(struct request *request)

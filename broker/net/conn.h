@@ -202,6 +202,9 @@ bool request_outgrows(struct request *request);
 bool request_is_early(const struct request *request);
 void request_done(struct request *request);  /* Needs no reply: acks=0. */
 void request_abort(struct request *request); /* Closes the connection: nothing sensible can be said. */
+/* The same for a client. But a broker that brought it in an envelope hears the error, and closes the client's
+ * connection: his own carries heartbeats, and the requests of others. */
+void request_turn_down(struct request *request, int16_t error);
 
 /* ---- deadlines.c ---- */
 

@@ -57,7 +57,7 @@ static void find_node(const struct sasl_door *door, enum sasl_mechanism mechanis
     struct sasl_node *own = door->nodes[mechanism];
     enum digest digest = sasl_digest(mechanism);
     uint8_t salted[DIGEST_MAX];
-    sasl_make_up(find_secret(door), str_of(own->user), credential);
+    sasl_make_up(find_secret(door), str_of(own->user), mechanism, false, credential);
     if (own->credential.rounds != credential->rounds || own->credential.salt_size != credential->salt_size ||
         memcmp(own->credential.salt, credential->salt, credential->salt_size) != 0) {
         digest_slowly(digest, str_of(own->password), credential->salt, credential->salt_size,

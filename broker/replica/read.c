@@ -123,9 +123,9 @@ void partition_read(struct partition *partition, const struct read_want *want, i
                                                           .now_ms = now_ms});
         partition_touch(partition);
     }
-    int64_t limit = follower || want->replica_id == -2 || has_bug(BUG_READ_TOO_FAR) ? log->end_offset
-                    : want->committed_only && !has_bug(BUG_OPEN_SHOWN)              ? result->stable_offset
-                                                                                    : result->high_watermark;
+    int64_t limit = follower || has_bug(BUG_READ_TOO_FAR)              ? log->end_offset
+                    : want->committed_only && !has_bug(BUG_OPEN_SHOWN) ? result->stable_offset
+                                                                       : result->high_watermark;
     result->more = want->offset < limit;
     /* Who is in sync asks for what was written a moment ago. */
     bool careful = follower && !ids_has(&partition->state.isr, want->replica_id);

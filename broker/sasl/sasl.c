@@ -70,7 +70,8 @@ static bool is_text(const struct scram_credential *credential)
     return credential->salt_size > 0 && i == credential->salt_size;
 }
 
-void sasl_make_up(struct str secret, struct str user, struct scram_credential *credential)
+void sasl_make_up(struct str secret, struct str user, enum sasl_mechanism mechanism, bool by_token,
+                  struct scram_credential *credential)
 {
     const struct scram_credential other = *credential;
     bool any = other.salt_size > 0, text = is_text(&other);
@@ -78,11 +79,12 @@ void sasl_make_up(struct str secret, struct str user, struct scram_credential *c
     /* Not from the other one's keys, though all brokers have them: who sees the result could try passwords.
      */
     digest_with(DIGEST_SHA512, secret.data, (size_t)secret.size, user.data, (size_t)user.size, bytes[0]);
-    digest_of(DIGEST_SHA512, bytes[0], sizeof bytes[0], bytes[1]);
+    const uint8_t use[] = {(uint8_t)mechanism, by_token}; /* Real salts of one name have nothing in common. */
+    digest_with(DIGEST_SHA512, bytes[0], sizeof bytes[0], use, sizeof use, bytes[1]);
     *credential = (struct scram_credential){.salt_size = any ? other.salt_size : SCRAM_SALT,
                                             .rounds = any ? other.rounds : SCRAM_ROUNDS_MIN};
     if (text)
-        credential->salt_size = 25 + (bytes[0][0] > 148);
+        credential->salt_size = 25 + (bytes[1][DIGEST_MAX - 1] > 148);
     for (size_t i = 0; i < credential->salt_size; i++) {
         uint8_t byte = bytes[1][i % DIGEST_MAX];
         credential->salt[i] = text ? (uint8_t)letters[byte % sizeof letters] : byte;
@@ -106,6 +108,9 @@ static bool find_token(struct sasl *sasl, struct str id, struct scram_credential
 
 static bool hear_scram(struct sasl *sasl, struct str token, struct str nonce, struct buf *answer)
 {
+    enum { MESSAGE_MAX = 8192 }; /* It is kept until the next one comes. */
+    if (token.size > MESSAGE_MAX)
+        return false;
     if (sasl->scram) {
         if (!scram_hear_last(sasl->scram, token, answer))
             return false;
@@ -120,7 +125,8 @@ static bool hear_scram(struct sasl *sasl, struct str token, struct str nonce, st
     struct scram_credential *credential = &sasl->scram->credential;
     if (!(sasl->scram->by_token ? find_token(sasl, user, credential)
                                 : sasl->door->find(sasl->door, user, sasl->mechanism, credential)))
-        sasl_make_up(sasl->door->secret(sasl->door), user, credential);
+        sasl_make_up(sasl->door->secret(sasl->door), user, sasl->mechanism, sasl->scram->by_token,
+                     credential);
     scram_answer_first(sasl->scram, nonce, answer);
     return true;
 }

@@ -58,7 +58,8 @@ struct sasl_door {
  * same name, of the kind that others have, and as many rounds. `credential` is that of somebody else, or all
  * zero.
  */
-void sasl_make_up(struct str secret, struct str user, struct scram_credential *credential);
+void sasl_make_up(struct str secret, struct str user, enum sasl_mechanism mechanism, bool by_token,
+                  struct scram_credential *credential);
 
 enum sasl_state { SASL_NEW, SASL_TALKING, SASL_KNOWN };
 
@@ -74,6 +75,7 @@ struct sasl {
     struct buf user;    /* Whom he claims to be. */
     bool by_token;      /* He proves it by a delegation token. */
     int64_t session_ms; /* How long this proof holds; 0: as long as the connection. */
+    int64_t begun_ms;   /* When he said whom he claims to be. A token's time runs from then. */
     int64_t end_ms;     /* Of his session; INT64_MAX: it has none. */
 };
 

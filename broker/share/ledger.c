@@ -51,6 +51,13 @@ struct ledger *ledger_find(const struct ledgers *ledgers, struct share_id id)
     return map_get(&ledgers->by_key, key, share_map_key(id, key));
 }
 
+static void count(const struct ledgers *ledgers, const struct ledger *ledger, int sign)
+{
+    enum { IN_MAP = 96 };
+    ledgers->shard->coordinators->lasting_bytes[LASTING_LEDGERS] +=
+        sign * (int64_t)(sizeof *ledger + IN_MAP + 2 * strlen(ledger->group));
+}
+
 static struct ledger *make(struct ledgers *ledgers, struct share_id id)
 {
     uint8_t key[SHARE_KEY_MAX];
@@ -63,6 +70,7 @@ static struct ledger *make(struct ledgers *ledgers, struct share_id id)
     ledger->partition = id.partition;
     ledger->snapshot_epoch = -1;
     map_put(&ledgers->by_key, key, share_map_key(id, key), ledger);
+    count(ledgers, ledger, 1);
     return ledger;
 }
 
@@ -70,6 +78,7 @@ static void forget(struct ledgers *ledgers, struct ledger *ledger)
 {
     uint8_t key[SHARE_KEY_MAX];
     map_remove(&ledgers->by_key, key, share_map_key(id_of(ledger), key));
+    count(ledgers, ledger, -1);
     vec_free(&ledger->batches);
     mem_free(ledger->group);
     mem_free(ledger);
@@ -185,6 +194,9 @@ int16_t ledger_begin(struct ledgers *ledgers, struct share_id id, int32_t state_
         error = KE_INVALID_REQUEST;
     if (!error && ledger && state_epoch != -1 && state_epoch < ledger->state_epoch)
         error = KE_FENCED_STATE_EPOCH;
+    if (!error && !ledger &&
+        !coordinators_may_keep(ledgers->shard->coordinators, LASTING_LEDGERS, id.group.size > 256 ? 1 : 2))
+        error = KE_COORDINATOR_NOT_AVAILABLE;
     if (error)
         return error;
     /* Asked again by a coordinator that lost the answer, or by its successor: the first request may be the

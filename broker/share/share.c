@@ -203,7 +203,14 @@ static void archive(struct share *share, int64_t first, int64_t last)
 static int64_t look(struct share *share, const struct share_want *want, const struct share_found *found,
                     size_t count)
 {
-    int64_t from = want->from, reach = share_reach(share, from, want->max_records);
+    int64_t from = want->from;
+    if (count > 0 &&
+        found[0].first > from) { /* Compaction has left a gap, which may be wider than his reach. */
+        add(share, found[0].first - 1, (struct share_batch){.state = SHARE_AVAILABLE});
+        archive(share, from, found[0].first - 1);
+        from = found[0].first;
+    }
+    int64_t reach = share_reach(share, from, want->max_records);
     for (size_t i = 0; i < count && found[i].first <= reach; i++) {
         bool full = share->end - share->start >= share->limits.in_flight;
         if (found[i].last < from)

@@ -2,12 +2,11 @@
 import json
 import os
 import shutil
-import socket
 import subprocess
 
 import yaml
 
-from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, ROOT, Cluster, wait_for
+from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, ROOT, Cluster, free_port, wait_for
 
 SETTINGS = os.path.join(ROOT, "deploy/server.properties")
 
@@ -54,8 +53,7 @@ def test_kafkas_own_settings_make_a_cluster_of_one(clusters):
 def test_localhost_is_a_node_that_listens_everywhere(clusters):
     cluster = clusters(nodes=1, start=False)
     node = cluster.nodes[1]
-    with socket.create_server(("", 0)) as probe:
-        port = probe.getsockname()[1]
+    port = free_port()
     node.start(listeners="PLAINTEXT://%s,CONTROLLER://:%d" % (node.address, port), **controllers_at("localhost:%d" % port))
     cluster.wait_ready()
 
@@ -166,9 +164,9 @@ def test_a_topic_that_a_client_needs_goes_by_the_settings_of_his_broker(clusters
     for node, replicas in (first, [2] * 3), (second, [1] * 5):
         topic = "by-%d" % node.id
         wait_for(node.answers, "the broker")
-        subprocess.run(["kcat", "-b", node.address, "-L", "-t", topic], check=True, capture_output=True)
-        rows = wait_for(lambda: cluster.run("topic", "describe", topic, "-o", "json").stdout, "the topic")
-        assert [len(row["replicas"]) for row in json.loads(rows)] == replicas
+        subprocess.run(["kcat", "-b", node.address, "-L", "-m", str(GUARD_S), "-t", topic], check=True, capture_output=True)
+        rows = wait_for(lambda: json.loads(cluster.run("topic", "describe", topic, "-o", "json").stdout or "[]"), "the topic")
+        assert [len(row["replicas"]) for row in rows] == replicas
 
 
 def test_topics_of_the_environment_are_there_when_all_brokers_are(clusters):

@@ -8,7 +8,7 @@ import pytest
 from confluent_kafka import Producer
 
 from clients import read_all
-from cluster import CAIRN, GUARD_S, Cluster, wait_for
+from cluster import CAIRN, GUARD_S, PATIENT, Cluster, wait_for
 
 INTEGER = "org.apache.kafka.common.serialization.IntegerDeserializer"
 
@@ -121,7 +121,8 @@ def test_rights_features_and_elections(on, file):
         assert on.run("kafka-configs", *what).returncode in (0, 1), "there is no such broker"
 
 
-def test_an_empty_list_elects_nobody(cluster, file):
+def test_an_empty_list_elects_nobody(clusters, file):
+    cluster = clusters(**PATIENT)
     cluster.cairn("kafka-topics", "--create", "--topic", "e", "--replica-assignment", "1:2:3")
     cluster.cairn("kafka-reassign-partitions", "--execute", "--reassignment-json-file",
                   file({"version": 1, "partitions": [{"topic": "e", "partition": 0, "replicas": [2, 1, 3]}]}))

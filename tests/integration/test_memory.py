@@ -1,8 +1,10 @@
 """Memory runs out under living brokers."""
+import contextlib
 import http.client
 import mmap
 import os
 import random
+import re
 import socket
 import struct
 import subprocess
@@ -49,15 +51,6 @@ def memory(tmp_path):
     return Memory(str(tmp_path))
 
 
-def has_ended(node):
-    """Or it answers, and so it can do without what it did not get."""
-    try:
-        node.get("/readyz", None)
-        return node.process.poll() is not None
-    except (OSError, http.client.HTTPException):
-        return node.process.wait(GUARD_S) is not None
-
-
 @has_own_heap
 def test_who_runs_out_of_memory_ends_and_loses_nothing(clusters, memory):
     cluster = clusters(nodes=1, environment=memory.environment)
@@ -74,13 +67,12 @@ def test_who_runs_out_of_memory_ends_and_loses_nothing(clusters, memory):
                 written += 1
             else:
                 writer.producer.poll(0.01)
-        if has_ended(node):
-            ends += 1
-            assert node.process.returncode == 1
-            assert node.log().count("out of memory") == ends
-            memory.fail()
-            node.start()
-            cluster.wait_ready()
+        memory.fail()
+        status = node.stop()  # It can do without what it did not get, or it is on its way out.
+        ends += status != 0
+        assert status in (0, 1) and node.log().count("out of memory") == ends
+        node.start()
+        cluster.wait_ready()
     assert ends
     check_complete(cluster, "t", writer, 2)
 
@@ -114,11 +106,22 @@ class Supervisor(threading.Thread):
         self.node, self.ends, self.wrong = node, 0, []
 
     def run(self):
+        seen = 0
         while len(self.wrong) < 20 and (status := self.node.start().process.wait()) != 0:
             self.ends += 1
-            last = self.node.log().rstrip().rpartition("\n")[2]
-            if status != 1 or "memory" not in last:
-                self.wrong.append((status, last))
+            said = self.node.log()[seen:]  # Another thread may have had the last word.
+            seen += len(said)
+            if status != 1 or not re.search("^cairn: .*memory", said, re.M):
+                self.wrong.append((status, said[-300:]))
+
+    def ends_it(self):
+        """Only one that has answered: before that the signal would kill it."""
+        process = self.node.process
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            self.node.get("/livez", None)
+            process.terminate()
+        self.join(0.5)
+        return not self.is_alive()
 
 
 def insist(action):
@@ -144,7 +147,7 @@ def test_each_place_that_allocates_fails_once(clusters, memory):
     insist(lambda: node.get("/livez"))
     writer = Writer(cluster, "t", batch_num_messages=5, compression_codec="zstd", reconnect_backoff_max_ms=100)
     for number in range(300):
-        writer.write("%d" % number, partition=number % 2)
+        writer.write("%0200d" % number, partition=number % 2)
     writer.finish()
     client = {"bootstrap.servers": cluster.bootstrap, **swift}
     producer = confluent_kafka.Producer({**client, "transactional.id": "x", "transaction.timeout.ms": 900000})
@@ -157,7 +160,7 @@ def test_each_place_that_allocates_fails_once(clusters, memory):
     wait_for(lambda: (record := consumer.poll(0.1)) is not None and not record.error(), "a record")
     consumer.close()
     insist(lambda: node.get("/metrics"))
-    wait_for(lambda: node.process.terminate() or supervisor.join(0.5) or not supervisor.is_alive(), "a stop in good order")
+    wait_for(supervisor.ends_it, "a stop in good order")
     print("%d places have failed, and the node has ended %d times" % (memory.failed_places(), supervisor.ends))
     assert supervisor.ends and not supervisor.wrong
     memory.fail()

@@ -2,7 +2,7 @@
 import pytest
 
 from clients import Writer, kcat
-from cluster import wait_for
+from cluster import PATIENT, wait_for
 from test_metrics import parse, total
 
 RACKS = {1: "east", 2: "east", 3: "west"}
@@ -10,7 +10,7 @@ RACKS = {1: "east", 2: "east", 3: "west"}
 
 @pytest.fixture
 def racked(clusters):
-    cluster = clusters(start=False, replica_selector_class="org.apache.kafka.common.replica.RackAwareReplicaSelector")
+    cluster = clusters(start=False, replica_selector_class="org.apache.kafka.common.replica.RackAwareReplicaSelector", **PATIENT)
     for node in cluster.nodes.values():
         node.start(broker_rack=RACKS[node.id])
     cluster.wait_ready()

@@ -345,9 +345,15 @@ def test_controllers_are_replaced_for_a_long_life(clusters):
 
 
 def test_no_voter_is_removed_whom_the_others_need(cluster):
-    dead, needed = (node for node in cluster.nodes.values() if node is not cluster.controller())
+    leader = cluster.controller()
+    dead, needed = (node for node in cluster.nodes.values() if node is not leader)
     dead.kill()
-    time.sleep(2.1)  # So long it counts as being there.
+
+    def silent_ms():
+        said = cluster.run("kafka-metadata-quorum", "describe", "--replication").stdout
+        fetched = {int(row[0]): int(row[4]) for row in map(str.split, said.splitlines()[1:])}
+        return fetched[needed.id] - fetched[dead.id] if fetched else 0
+    wait_for(lambda: silent_ms() > 2000, "the time to pass in which it counts as being there")
     assert "Too few of the other voters" in cluster.cairn("quorum", "remove", needed.id, status=1)
     cluster.cairn("quorum", "remove", dead.id)
     cluster.create("t", replicas=1)

@@ -110,6 +110,40 @@ Test(extremes, an_answer_of_gigabytes_costs_its_own_connection)
     end();
 }
 
+static void take_epoch(const void *body)
+{
+    error = (int16_t)((const struct offset_fetch_response *)body)
+                ->topics.items[0]
+                .partitions.items[0]
+                .committed_leader_epoch;
+}
+
+/* Clients in Go commit it for any partition. One in Java would go back to the beginning by it. */
+Test(extremes, a_leader_epoch_that_never_was_is_none)
+{
+    struct str name = STR("t");
+    struct create_topics_request_topic again = {.name = name, .num_partitions = 1, .replication_factor = 1};
+    struct offset_commit_request_partition partition = {.committed_offset = 5};
+    struct offset_commit_request_topic committed = {.name = name, .partitions = {&partition, 1}};
+    struct offset_fetch_request_topic asked = {name, {zeros(1), 1}};
+    begin("");
+    await_coordinator(COORDINATOR_GROUP, STR("g"));
+    for (int expected = 0; expected >= -1; expected--) {
+        lab_ask(1, API_OFFSET_COMMIT, 7,
+                &(struct offset_commit_request){STR("g"), -1, STR(""), STR_NULL, -1, {&committed, 1}},
+                take_committed);
+        cr_assert_eq(error, KE_NONE);
+        lab_ask(1, API_OFFSET_FETCH, 5,
+                &(struct offset_fetch_request){.group_id = STR("g"), .topics = {&asked, 1}}, take_epoch);
+        cr_expect_eq(error, expected);
+        lab_ask(1, API_DELETE_TOPICS, 5,
+                &(struct delete_topics_request){.topic_names = {&name, 1}, .timeout_ms = 1000}, NULL);
+        lab_ask(1, API_CREATE_TOPICS, 7,
+                &(struct create_topics_request){.timeout_ms = 1000, .topics = {&again, 1}}, NULL);
+    }
+    end();
+}
+
 Test(extremes, commits_make_no_more_groups_than_there_is_room_for)
 {
     int32_t made = 0;
@@ -293,6 +327,27 @@ Test(extremes, one_request_decides_no_more_than_others_can_fetch)
                                                  .configs = {configs, countof(configs)}};
     lab_ask(1, API_CREATE_TOPICS, 4, &request, take_last_created);
     cr_expect_eq(error, KE_POLICY_VIOLATION);
+    end();
+}
+
+/* The controller closed the connection with the broker's heartbeats on it, and was asked again for 30 s. */
+Test(extremes, what_the_controller_cannot_read_costs_only_the_client_his_connection)
+{
+    struct buf request = {0}, answer = {0};
+    enum { NAMES = 400000 };
+    begin("");
+    buf_put_u32(&request, 0);
+    header_put(&request, &(struct request_header){API_DELETE_TOPICS, 5, 1, STR("c"), {0}});
+    buf_put_uvarint(&request, NAMES + 1);
+    for (int i = 0; i < NAMES; i++)
+        buf_put(&request, "\x03\xc0\x80", 3); /* It is passed on as a NUL, which takes more memory to read. */
+    buf_put(&request, "\0\0\0\0\0", 5);
+    put_be32(request.data, (uint32_t)request.size - 4);
+    struct tube *tube = lab_dial(LAB_CLIENTS);
+    cr_expect_not(lab_say(tube, request.data, request.size, 1000, &answer));
+    lab_hang_up(tube);
+    buf_free(&request);
+    buf_free(&answer);
     end();
 }
 

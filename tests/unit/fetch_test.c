@@ -121,15 +121,16 @@ static void take_served(const void *body)
     }
 }
 
-static void produce_to(int32_t index)
+static void produce_into(const char *name, int32_t index)
 {
     struct batch_writer writer = {0};
     struct buf batch = {0};
     struct batch_meta meta = BATCH_META_NONE;
-    batch_add(&writer, &(struct record_data){.timestamp = 1, .key = {NULL, -1}, .value = {NULL, -1}});
+    batch_add(&writer,
+              &(struct record_data){.timestamp = lab_now_ms(), .key = {NULL, -1}, .value = {NULL, -1}});
     batch_finish(&writer, &meta, &batch);
     struct produce_request_partition partition = {index, {.data = batch.data, .size = (int32_t)batch.size}};
-    struct produce_request_topic topic = {.name = STR("t"), .partitions = {&partition, 1}};
+    struct produce_request_topic topic = {.name = str_of(name), .partitions = {&partition, 1}};
     lab_ask(1, API_PRODUCE, 9,
             &(struct produce_request){
                 .transactional_id = STR_NULL, .acks = 1, .timeout_ms = 1000, .topics = {&topic, 1}},
@@ -151,7 +152,7 @@ Test(fetch, in_a_session_all_partitions_get_their_turn)
     topic.topic_id = topic_id;
     for (int32_t p = 0; p < PARTITIONS; p++) {
         for (int i = 0; i < 4; i++)
-            produce_to(p);
+            produce_into("t", p);
         partitions[p] = (struct fetch_request_partition){.partition = p,
                                                          .current_leader_epoch = -1,
                                                          .last_fetched_epoch = -1,
@@ -210,5 +211,85 @@ Test(fetch, only_a_leader_knows_that_there_is_no_such_offset)
     bool first = from[0] == KE_OFFSET_OUT_OF_RANGE;
     cr_expect_eq(from[!first], KE_OFFSET_OUT_OF_RANGE, "%d", from[!first]);
     cr_expect_eq(from[first], KE_OFFSET_NOT_AVAILABLE, "%d", from[first]);
+    lab_end();
+}
+
+/* ---- when there is less than he wants ---- */
+
+static int32_t topic_count;
+
+static void take_topics(const void *body)
+{
+    topic_count = ((const struct fetch_response *)body)->topics.count;
+}
+
+/* Of t-0, t-1 and u-0, for a second. Yields how long it took. */
+static int64_t fetch_much(void)
+{
+    struct fetch_request_partition partitions[2];
+    for (int32_t p = 0; p < 2; p++)
+        partitions[p] = (struct fetch_request_partition){.partition = p,
+                                                         .current_leader_epoch = -1,
+                                                         .last_fetched_epoch = -1,
+                                                         .partition_max_bytes = 1000};
+    struct fetch_request_topic topics[] = {{.topic = STR("t"), .partitions = {partitions, 2}},
+                                           {.topic = STR("u"), .partitions = {partitions, 1}}};
+    int64_t begin_ms = lab_now_ms();
+    lab_ask(1, API_FETCH, 12,
+            &(struct fetch_request){.replica_id = -1,
+                                    .session_epoch = -1,
+                                    .max_bytes = 1000,
+                                    .min_bytes = 1000,
+                                    .max_wait_ms = 1000,
+                                    .topics = {topics, 2}},
+            take_topics);
+    return lab_now_ms() - begin_ms;
+}
+
+/* Sarama forgets the first of two. */
+Test(fetch, a_topic_stands_once_in_an_answer_that_has_waited)
+{
+    lab_begin_with(1, "create.topics=t:2:1,u:1:1\n");
+    lab_wait_ms(2000);
+    produce_into("t", 1);
+    produce_into("u", 0);
+    cr_expect_geq(fetch_much(), 1000);
+    cr_expect_eq(topic_count, 2);
+    lab_end();
+}
+
+Test(fetch, nobody_waits_at_the_end_of_an_old_segment)
+{
+    lab_begin_with(1, "create.topics=t:2:1,u:1:1\nlog.roll.ms=1000\n");
+    for (int i = 0; i < 2; i++) {
+        lab_wait_ms(2000);
+        produce_into("t", 0);
+    }
+    cr_expect_lt(fetch_much(), 1000);
+    lab_end();
+}
+
+/* ---- sessions that were left behind ---- */
+
+static void open_large_session(void)
+{
+    enum { MANY = 3000 };
+    static struct fetch_request_partition partitions[MANY];
+    for (int32_t p = 0; p < MANY; p++)
+        partitions[p].partition = p;
+    struct fetch_request_topic topic = {.topic_id = {{7}}, .partitions = {partitions, MANY}};
+    fetch(13, (struct fetch_request){.replica_id = -1, .topics = {&topic, 1}});
+}
+
+Test(fetch, sessions_that_nobody_uses_give_their_memory_back)
+{
+    lab_begin_with(1, "socket.request.max.bytes=1000000\nqueued.max.request.bytes=16000000\n");
+    int opened = 0;
+    for (open_large_session(); fetched.id; open_large_session())
+        cr_assert_lt(++opened, 100, "there is no limit");
+    cr_assert_gt(opened, 0);
+    lab_wait_ms(121000);
+    open_large_session();
+    cr_expect_neq(fetched.id, 0);
     lab_end();
 }

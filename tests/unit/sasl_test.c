@@ -150,6 +150,7 @@ Test(sasl, nobody_can_be_told_from_somebody)
     cr_expect(text_ends_with(made_up.data, ",i=4096") && !str_eq(salt, made_up));
     cr_expect(str_eq(ask_for_salt(&door, "n,,n=nobody,r=x", &again), made_up));
     cr_expect(!str_eq(ask_for_salt(&door, "n,,n=nobody2,r=x", &again), made_up));
+    cr_expect(!str_eq(ask_for_salt(&door, "n,,n=nobody,r=x,tokenauth=true", &again), made_up));
     buf_free(&real);
     buf_free(&nobody);
     buf_free(&again);

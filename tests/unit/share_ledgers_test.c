@@ -119,6 +119,28 @@ Test(share_ledgers, a_new_partition_is_read_from_its_first_record_on)
     finish();
 }
 
+Test(share_ledgers, also_when_it_has_to_be_asked_for_again)
+{
+    begin(1);
+    join();
+    answer(0, KE_NONE);
+    group_world_topic("t", 2);
+    cr_assert(share_group_begin_ledgers(group));
+    group_world_pass(3001);
+    answer(1, KE_NONE); /* The first letter, which nobody waits for any more. */
+    cr_expect_eq(answer(1, KE_NONE).start, 0);
+    finish();
+}
+
+Test(share_ledgers, those_of_a_deleted_topic_keep_no_group_alive)
+{
+    begin(1);
+    vec_push(&group->share->ending, ((struct uuid){{9}}));
+    cr_expect_eq(share_group_clear(group, NULL, change), KE_UNKNOWN_TOPIC_OR_PARTITION);
+    cr_expect_eq(group_delete(group_world.groups, STR("g")), KE_NONE);
+    finish();
+}
+
 /* It never got any partition. */
 Test(share_ledgers, who_joins_while_they_are_removed_gets_new_ones)
 {

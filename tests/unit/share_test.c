@@ -69,6 +69,20 @@ Test(share, hands_out_whole_batches_unless_told_otherwise)
     share_free(&share);
 }
 
+/* Compaction has taken more than he would, and more than may be in flight. */
+Test(share, goes_on_behind_a_wide_gap)
+{
+    struct share share = share_from(0);
+    share_batches got = {0};
+    for (int looks = 0; looks < 2 && !got.count; looks++) {
+        struct share_want want = {
+            .member = "a", .from = share_next(&share), .max_records = 5, .batch_size = 5};
+        share_acquire(&share, &want, &(struct share_found){1000, 1002, false}, 1, &got);
+    }
+    EXPECT(got, {1000, 1002, 0, 1});
+    share_free(&share);
+}
+
 Test(share, who_does_not_hold_a_record_cannot_end_its_delivery)
 {
     struct share share = share_from(0);

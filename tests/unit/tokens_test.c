@@ -104,6 +104,24 @@ Test(tokens, are_made_and_prove_what_they_say)
     cluster_end();
 }
 
+Test(tokens, of_one_user_take_only_so_much_memory)
+{
+    static char renewer[1001];
+    int made = 0;
+    begin("key");
+    memset(renewer, 'r', sizeof renewer - 1);
+    struct create_delegation_token_request_renewer all[100];
+    for (size_t i = 0; i < countof(all); i++)
+        all[i] = (struct create_delegation_token_request_renewer){STR("User"), str_of(renewer)};
+    struct create_delegation_token_request request = {.renewers = {all, countof(all)}};
+    struct create_delegation_token_response response = {0};
+    for (; !response.error_code && made < 1000; made++)
+        controller_create_token(cluster.controller, &request, STR("greedy"), &cluster.arena, &response);
+    cr_expect(response.error_code == KE_POLICY_VIOLATION && made > 100);
+    cr_expect_eq(create("modest", NULL, NULL, 0).error_code, KE_NONE);
+    cluster_end();
+}
+
 Test(tokens, for_others_need_a_right)
 {
     begin("key");

@@ -163,6 +163,14 @@ Test(topology, says_what_is_wrong_with_the_topics)
     cr_assert_str_eq(plan.why, "The topology comes to 100500 tasks, and a group can have 100000.");
 }
 
+/* It ended the node, and every one that loaded the group afterwards. */
+Test(topology, a_topic_is_read_both_as_its_own_and_as_one_from_outside)
+{
+    expect(TOPOLOGY(part("0", "three", "", "", ""), part("1", "", "three", "y", ""),
+                    part("2", "", "y", "", "log")),
+           STREAMS_INCORRECTLY_PARTITIONED_TOPICS);
+}
+
 Test(topology, refuses_what_is_none)
 {
     subtopology twice = part("0", "a", "", "", ""), outside = join(part("0", "a", "", "", ""));
