@@ -81,20 +81,28 @@ static bool is_successor(const struct txn *txn, int64_t producer_id, int16_t epo
     return txn_is_ending(txn) && txn->next_id >= 0 && txn->next_id == producer_id && epoch == 0;
 }
 
+/* His transaction was aborted for him in his last epoch: he may go on, but only under a new id. */
+static bool is_owed_id(const struct txn *txn, int64_t producer_id, int16_t epoch)
+{
+    return producer_id == txn->producer_id && txn->previous_id == producer_id && txn->next_id < 0 &&
+           is_used_up(txn->txns, epoch) && epoch == txn->epoch - 1;
+}
+
 bool txn_wants_id(const struct txns *txns, const struct txn_init *init)
 {
     const struct txn *txn = txn_find(txns, init->id);
     if (!txn)
         return true;
     return txn->state != TXN_ONGOING && !txn_is_ending(txn) && is_used_up(txns, txn->epoch) &&
-           (init->producer_id < 0 || init->epoch == txn->epoch);
+           (init->producer_id < 0 || init->epoch == txn->epoch ||
+            is_owed_id(txn, init->producer_id, init->epoch));
 }
 
 static int16_t raise_epoch(struct txn *txn, const struct txn_init *init)
 {
     int64_t same_producer = init->producer_id < 0 ? -1 : txn->producer_id;
-    if (is_used_up(txn->txns, txn->epoch) && (init->producer_id < 0 || init->epoch == txn->epoch)) {
-        txn->last_epoch = init->producer_id < 0 ? -1 : txn->epoch;
+    if (txn_wants_id(txn->txns, init)) {
+        txn->last_epoch = init->producer_id < 0 ? -1 : init->epoch;
         txn->previous_id = same_producer;
         txn->producer_id = has_bug(BUG_EPOCHS_REPEATED) ? txn->producer_id : init->fresh_id;
         txn->epoch = 0;
@@ -170,7 +178,7 @@ static void raise_for_end(struct txn *txn)
 
 void txn_fence(struct txn *txn, const char *why, bool goes_on)
 {
-    bool told = goes_on && !is_used_up(txn->txns, txn->epoch);
+    bool told = goes_on && txn->epoch <= coordinators_of(txn)->last_epoch;
     log_event(coordinators_of(txn)->logger, LOG_INFO, "txn", "aborting a transaction",
               "id=\"%s\" producer=%lld because=\"%s\"", txn->id, (long long)txn->producer_id, why);
     /* Its own producer may ask how it ended. Or nobody is told of this epoch: a retry by it is a zombie's. */
@@ -194,7 +202,7 @@ static bool is_retry(const struct txn *txn, const struct txn_end *end)
 bool txn_end_wants_id(const struct txn *txn, const struct txn_end *end)
 {
     return end->raises_epoch && is_used_up(txn->txns, txn->epoch) && !txn_is_ending(txn) &&
-           !is_retry(txn, end);
+           (!is_retry(txn, end) || is_owed_id(txn, end->producer.id, end->producer.epoch));
 }
 
 static int16_t refuse_end(const struct txn *txn, const struct txn_end *end)
@@ -219,6 +227,13 @@ int16_t txn_end(struct txn *txn, const struct txn_end *end)
     /* He was too slow. With INVALID_TXN_STATE, Kafka Streams would not go on. */
     if (retry && end->commit && !committed)
         return KE_PRODUCER_FENCED;
+    if (retry && is_owed_id(txn, end->producer.id, end->producer.epoch)) {
+        if (txn_is_ending(txn)) /* The markers are the old id's. */
+            return KE_CONCURRENT_TRANSACTIONS;
+        txn->producer_id = end->fresh_id;
+        txn->epoch = 0;
+        txn_record(txn);
+    }
     /* Asked again, it is told again. A client of version 2 with the present epoch means the next one. */
     if (decided && (retry || !end->raises_epoch))
         return committed == end->commit ? KE_NONE : refuse_end(txn, end);

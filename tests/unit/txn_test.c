@@ -306,3 +306,43 @@ Test(txn, who_goes_on_without_an_end_ends_only_his_own)
     cr_assert_eq(init(&first, &again), KE_PRODUCER_FENCED);
     finish();
 }
+
+static struct txn_producer time_out_at_last(void)
+{
+    struct txn_producer last = begin_at_last();
+    cr_assert_eq(add(&last), KE_NONE);
+    world.slow = true;
+    group_world_pass(TIMEOUT_MS + 1);
+    cr_assert(is(&world.marked, 0, INT16_MAX) && !world.commit);
+    return last;
+}
+
+Test(txn, who_was_too_slow_in_the_last_epoch_aborts_and_gets_a_new_id)
+{
+    struct txn_producer last = time_out_at_last(), next;
+    cr_assert_eq(end_as(&last, true, &next), KE_PRODUCER_FENCED);
+    cr_assert_eq(end_as(&last, false, &next), KE_CONCURRENT_TRANSACTIONS);
+    answer();
+    for (int i = 0; i < 2; i++) { /* The first answer is lost. */
+        group_world_fail_over();
+        cr_assert_eq(end_as(&last, false, &next), KE_NONE);
+        cr_assert(is(&next, 1, 0) && world.next_id == 2);
+    }
+    cr_assert_eq(add(&next), KE_NONE);
+    finish();
+}
+
+Test(txn, or_asks_for_it)
+{
+    struct txn_producer last = time_out_at_last(), next;
+    cr_assert_eq(init(&last, &next), KE_CONCURRENT_TRANSACTIONS);
+    answer();
+    for (int i = 0; i < 2; i++) {
+        group_world_fail_over();
+        cr_assert_eq(init(&last, &next), KE_NONE);
+        cr_assert(is(&next, 1, 0) && world.next_id == 2);
+    }
+    cr_assert_eq(init(NULL, &next), KE_NONE);
+    cr_assert_eq(init(&last, &next), KE_PRODUCER_FENCED);
+    finish();
+}
