@@ -78,6 +78,7 @@ struct quorum {
     int64_t ask_ms;                   /* ...and does not ask again before. */
     struct peer probe;                /* To the one who is to become a voter. */
     bool told_of_disk;                /* That the quorum knows this node by another directory. */
+    bool left;                        /* It has asked for its own removal, in order to come back. */
     bool has_voted;                   /* This process has been a voter. */
     bool has_others;                  /* There were other voters when this node last ended. */
     bool place_known;                 /* `peers` has where this very node listens, by its own account. */
@@ -153,10 +154,12 @@ void quorum_on_add_voter(struct node *node, struct request *request);
 void quorum_on_remove_voter(struct node *node, struct request *request);
 void quorum_on_update_voter(struct node *node, struct request *request);
 
-/* ---- voters.c ---- */
+/* ---- voters.c, voters_ask.c ---- */
 /* A batch stands in the log, or (offset -1) in the snapshot: it may change who votes. */
 void voters_note(struct quorum *quorum, const struct record_batch *batch, int64_t offset);
 bool voters_have(const struct quorum *quorum, int32_t id); /* In the last set of the log. */
+int voters_index(const struct voter_set *set, int32_t id); /* -1: it is not in there. */
+bool quorum_same_place(const struct quorum_server *a, const struct quorum_server *b);
 void voters_cut(struct quorum *quorum, int64_t end);
 NODISCARD enum err voters_scan(struct quorum *quorum);
 /* Adds the record of the set that counted below this offset, if the log has one. */

@@ -163,6 +163,11 @@ void quorum_on_fetch(struct node *node, struct request *request)
         controller_hears(node->controller, id, env_now(node->env));
     if (id >= 0 && node->quorum.raft.role == RAFT_LEADER)
         note_known(node, id, partition->high_watermark);
+    /* A voter that was removed as he stood for election could never follow this leader, and nobody asks him
+     * for his epoch any more. Who is further ahead than that knows another quorum than this one. */
+    struct raft *raft = &node->quorum.raft;
+    if (raft->role == RAFT_LEADER && waiting->fetch.epoch == (int64_t)raft->durable.epoch + 1)
+        raft_on_epoch(raft, env_now(node->env), waiting->fetch.epoch, -1);
     if (answer(node, request, asked->max_wait_ms <= 0))
         return;
     struct parked *parked = mem_zalloc(sizeof *parked);

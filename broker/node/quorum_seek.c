@@ -152,7 +152,8 @@ static void ask(struct node *node, struct peer *peer, int32_t replica_id)
     request->topics.items[0].topic_id = METADATA_TOPIC_ID;
     wire_array(&arena, &request->topics.items[0].partitions, fetch_request_partition, 1);
     struct fetch_request_partition *partition = &request->topics.items[0].partitions.items[0];
-    partition->current_leader_epoch = partition->last_fetched_epoch = -1;
+    partition->current_leader_epoch = node->quorum.raft.durable.epoch; /* A leader may be behind it. */
+    partition->last_fetched_epoch = -1;
     peer_call(
         peer,
         &(struct call){

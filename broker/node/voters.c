@@ -11,7 +11,7 @@
 
 #include <stdio.h>
 
-enum { CAUGHT_UP_RECORDS = 1000, CAUGHT_UP_MS = 5000, ASK_AGAIN_MS = 2000, PROBE_MS = 2000 };
+enum { CAUGHT_UP_RECORDS = 1000, CAUGHT_UP_MS = 5000, PROBE_MS = 2000 };
 
 /* ---- sets, as the log has them ---- */
 
@@ -69,7 +69,7 @@ static struct voter_set last_set(struct quorum *quorum)
     return set;
 }
 
-static int index_of(const struct voter_set *set, int32_t id)
+int voters_index(const struct voter_set *set, int32_t id)
 {
     for (size_t i = 0; i < set->count; i++)
         if (set->voters[i].id == id)
@@ -79,10 +79,10 @@ static int index_of(const struct voter_set *set, int32_t id)
 
 bool voters_have(const struct quorum *quorum, int32_t id)
 {
-    return quorum->voter_sets.count && index_of(&vec_last(&quorum->voter_sets), id) >= 0;
+    return quorum->voter_sets.count && voters_index(&vec_last(&quorum->voter_sets), id) >= 0;
 }
 
-static bool same_place(const struct quorum_server *a, const struct quorum_server *b)
+bool quorum_same_place(const struct quorum_server *a, const struct quorum_server *b)
 {
     return a->port == b->port && strcmp(a->host, b->host) == 0;
 }
@@ -98,8 +98,8 @@ void voters_look_elsewhere(struct quorum *quorum, struct quorum_peer *peer)
     const struct quorum_server *now = quorum_server_of(quorum, peer->id);
     const struct quorum_server *next = &peer->given;
     const struct voter_set *set = quorum->voter_sets.count ? &vec_last(&quorum->voter_sets) : NULL;
-    int index = set ? index_of(set, peer->id) : -1;
-    if (now && index >= 0 && same_place(now, next))
+    int index = set ? voters_index(set, peer->id) : -1;
+    if (now && index >= 0 && quorum_same_place(now, next))
         next = &set->places[index];
     if (now && next->port)
         quorum_learn(quorum, peer->id, str_of(next->host), next->port);
@@ -417,7 +417,7 @@ static int16_t update_voter(struct quorum *quorum, const struct update_raft_vote
     if (error || not_now(quorum, body->cluster_id, &error))
         return error;
     struct voter_set next = last_set(quorum);
-    int index = index_of(&next, body->voter_id);
+    int index = voters_index(&next, body->voter_id);
     if (body->listeners.count == 0 ||
         !is_place(body->listeners.items[0].host, body->listeners.items[0].port) ||
         body->kraft_version_feature.min_supported_version > KRAFT_VERSION ||
@@ -427,7 +427,7 @@ static int16_t update_voter(struct quorum *quorum, const struct update_raft_vote
         return KE_VOTER_NOT_FOUND;
     struct quorum_server place;
     set_place(&place, body->voter_id, body->listeners.items[0].host, body->listeners.items[0].port);
-    if (same_place(&place, &next.places[index]))
+    if (quorum_same_place(&place, &next.places[index]))
         return KE_NONE;
     log_event(&quorum->node->logger, LOG_INFO, "raft", "a voter has moved", "voter=%d host=%s port=%d",
               place.id, place.host, place.port);
@@ -473,7 +473,7 @@ void voters_complete(struct quorum *quorum)
     for (size_t i = 0; i < set->count && i < raft->voters.count; i++) {
         bool self = set->voters[i].id == quorum->node->id && quorum->place_known;
         news |= uuid_is_zero(set->voters[i].directory) && !uuid_is_zero(raft->voters.items[i].directory);
-        news |= self && !same_place(&set->places[i], quorum_server_of(quorum, quorum->node->id));
+        news |= self && !quorum_same_place(&set->places[i], quorum_server_of(quorum, quorum->node->id));
     }
     if (!news || not_now(quorum, STR_NULL, &error))
         return;
@@ -504,127 +504,4 @@ void voters_settle(struct quorum *quorum)
         return;
     raft->leaving = false;
     raft_resign(raft, env_now(quorum->node->env));
-}
-
-/* ---- what a follower asks for by itself ---- */
-
-static void note_answer(struct node *node, enum err err, int16_t error, struct str why)
-{
-    node->quorum.asking = false;
-    if (error == KE_REQUEST_TIMED_OUT) /* The question may have held up others on its connection. */
-        node->quorum.ask_ms = env_now(node->env) + ASK_AGAIN_MS;
-    if (!err && error && error != KE_REQUEST_TIMED_OUT)
-        log_event(&node->logger, LOG_WARN, "raft", "the quorum refuses a change of its voters",
-                  "error=%s reason=\"%.*s\"", kafka_error_name(error), STR_ARG(why));
-}
-
-static void on_joined(void *context, enum err err, void *body, struct arena *arena)
-{
-    const struct add_raft_voter_response *response = body;
-    (void)arena;
-    note_answer(context, err, err ? KE_NONE : response->error_code, err ? STR("") : response->error_message);
-}
-
-static void on_updated(void *context, enum err err, void *body, struct arena *arena)
-{
-    const struct update_raft_voter_response *response = body;
-    (void)arena;
-    note_answer(context, err, err ? KE_NONE : response->error_code, STR(""));
-}
-
-static void ask(struct quorum *quorum, int16_t key, const void *request)
-{
-    struct node *node = quorum->node;
-    quorum->asking = true;
-    quorum->ask_ms = env_now(node->env) + ASK_AGAIN_MS;
-    channel_call(
-        node,
-        &(struct call){key == API_UPDATE_RAFT_VOTER ? on_updated : on_joined, node, key, 0, ASK_AGAIN_MS * 5},
-        request);
-}
-
-/* controller.quorum.auto.join.enable (KIP-1186) */
-static void ask_to_join(struct quorum *quorum, struct arena *arena)
-{
-    const struct node *node = quorum->node;
-    const struct listener *listener = &node->listeners.list[node->listeners.controller];
-    struct add_raft_voter_request *request = wire_new(arena, add_raft_voter_request);
-    request->cluster_id = str_of(node->image->cluster_id);
-    request->voter_id = node->id;
-    request->voter_directory_id = quorum->raft.config.directory;
-    wire_array(arena, &request->listeners, add_raft_voter_request_listener, 1);
-    request->listeners.items[0] = (struct add_raft_voter_request_listener){
-        str_of(listener->name), str_of(node_host(node, listener)), (uint16_t)listener->advertised_port};
-    ask(quorum, API_ADD_RAFT_VOTER, request);
-}
-
-/* The directory that this node lost is still counted: it can never vote again. */
-static void ask_to_leave(struct quorum *quorum, struct uuid directory, struct arena *arena)
-{
-    struct remove_raft_voter_request *request = wire_new(arena, remove_raft_voter_request);
-    request->cluster_id = str_of(quorum->node->image->cluster_id);
-    request->voter_id = quorum->node->id;
-    request->voter_directory_id = directory;
-    ask(quorum, API_REMOVE_RAFT_VOTER, request);
-}
-
-static void ask_to_note_place(struct quorum *quorum, const struct quorum_server *place, struct arena *arena)
-{
-    struct update_raft_voter_request *request = wire_new(arena, update_raft_voter_request);
-    request->cluster_id = str_of(quorum->node->image->cluster_id);
-    request->current_leader_epoch = quorum->raft.durable.epoch;
-    request->voter_id = quorum->node->id;
-    request->voter_directory_id = quorum->raft.config.directory;
-    request->kraft_version_feature.max_supported_version = KRAFT_VERSION;
-    wire_array(arena, &request->listeners, update_raft_voter_request_listener, 1);
-    request->listeners.items[0] = (struct update_raft_voter_request_listener){
-        STR("CONTROLLER"), str_of(place->host), (uint16_t)place->port};
-    ask(quorum, API_UPDATE_RAFT_VOTER, request);
-}
-
-/* All seems well to an operator, but the quorum bears one failure less than he thinks. */
-static void tell_of_lost_disk(struct quorum *quorum, const struct raft_voter *known)
-{
-    struct uuid own = quorum->raft.config.directory;
-    char known_text[UUID_TEXT], own_text[UUID_TEXT];
-    if (quorum->told_of_disk || uuid_is_zero(known->directory) || uuid_eq(known->directory, own))
-        return;
-    quorum->told_of_disk = true;
-    log_event(
-        &quorum->node->logger, LOG_WARN, "raft",
-        "this voter has lost its disk and is an observer now; `cairn quorum remove` and `cairn quorum add` "
-        "give it its vote back, or controller.quorum.auto.join.enable does",
-        "dir=%s directory_id=%s known_as=%s", quorum->dir, uuid_print(own, own_text),
-        uuid_print(known->directory, known_text));
-}
-
-void voters_ask(struct quorum *quorum)
-{
-    struct node *node = quorum->node;
-    struct raft *raft = &quorum->raft;
-    quorum->has_voted |= node->roles.controller && raft_is_voter(raft) && quorum->voter_sets.count &&
-                         vec_last(&quorum->voter_sets).offset < raft->high_watermark;
-    if (!node->roles.controller || raft->role != RAFT_FOLLOWER || quorum->asking ||
-        env_now(node->env) < quorum->ask_ms)
-        return;
-    struct arena arena = {0};
-    const struct voter_set *set = quorum->voter_sets.count ? &vec_last(&quorum->voter_sets) : NULL;
-    int index = set ? index_of(set, node->id) : -1;
-    if (index >= 0)
-        tell_of_lost_disk(quorum, &set->voters[index]);
-    if (raft_is_voter(raft)) {
-        const struct quorum_server *own = quorum_server_of(quorum, node->id);
-        if (index >= 0 && uuid_eq(set->voters[index].directory, raft->config.directory) &&
-            quorum->place_known && !same_place(own, &set->places[index]))
-            ask_to_note_place(quorum, own, &arena);
-    } else if (!raft->durable.lost_records && !raft->durable.lost_vote &&
-               config_bool(node->config, "controller.quorum.auto.join.enable")) {
-        const struct raft_voter *before = raft_voter_of(raft, node->id);
-        quorum->has_voted &= !before;
-        if (before)
-            ask_to_leave(quorum, before->directory, &arena);
-        else if (!quorum->has_voted) /* Or it would undo its own removal. */
-            ask_to_join(quorum, &arena);
-    }
-    arena_free(&arena);
 }

@@ -162,3 +162,49 @@ Test(voters, that_are_empty_follow_no_call_for_another_disk)
     cr_expect_eq(asked_elsewhere, 0);
     lab_end();
 }
+
+static struct uuid first;
+static int32_t leader;
+
+static void take_leader(const void *body)
+{
+    const struct describe_quorum_response_partition *partition =
+        &((const struct describe_quorum_response *)body)->topics.items[0].partitions.items[0];
+    leader = partition->leader_id;
+    epoch = partition->leader_epoch;
+    if (partition->current_voters.count > 0)
+        first = partition->current_voters.items[0].replica_directory_id;
+}
+
+static int32_t leader_after(int64_t ms)
+{
+    struct describe_quorum_request_partition partition = {0};
+    struct describe_quorum_request_topic topic = {STR(METADATA_TOPIC), {&partition, 1}};
+    lab_wait_ms(ms);
+    lab_ask(-1, API_DESCRIBE_QUORUM, 2, &(struct describe_quorum_request){.topics = {&topic, 1}},
+            take_leader);
+    return leader;
+}
+
+Test(voters, that_were_removed_are_not_left_alone_in_a_later_epoch)
+{
+    lab_begin(3);
+    cr_assert_eq(leader_after(1000), 1);
+    lab_ask(-1, API_REMOVE_RAFT_VOTER, 0,
+            &(struct remove_raft_voter_request){
+                .cluster_id = STR_NULL, .voter_id = 1, .voter_directory_id = first},
+            take_removed);
+    cr_assert_eq(error, KE_NONE);
+    cr_assert_gt(leader_after(10000), 1);
+    /* Named as the leader itself, it takes the epoch and knows no leader. */
+    struct begin_quorum_epoch_request_partition part = {.leader_id = 1, .leader_epoch = epoch + 1};
+    struct begin_quorum_epoch_request_topic topic = {STR(METADATA_TOPIC), {&part, 1}};
+    lab_ask(
+        -1, API_BEGIN_QUORUM_EPOCH, 1,
+        &(struct begin_quorum_epoch_request){.cluster_id = STR_NULL, .voter_id = 1, .topics = {&topic, 1}},
+        NULL);
+    cr_assert_eq(leader_after(0), -1);
+    cr_expect_gt(leader_after(15000), 1);
+    cr_expect_gt(epoch, part.leader_epoch);
+    lab_end();
+}

@@ -1,0 +1,129 @@
+/* voters_ask.c - what a controller that follows asks of the leader by itself: a vote, or to note where it
+ * listens. */
+#include "broker/node/node.h"
+
+enum { ASK_AGAIN_MS = 2000 };
+
+static void note_answer(struct node *node, enum err err, int16_t error, struct str why)
+{
+    node->quorum.asking = false;
+    node->quorum.left &= err || error != KE_VOTER_NOT_FOUND || !raft_is_voter(&node->quorum.raft);
+    if (error == KE_REQUEST_TIMED_OUT) /* The question may have held up others on its connection. */
+        node->quorum.ask_ms = env_now(node->env) + ASK_AGAIN_MS;
+    if (!err && error && error != KE_REQUEST_TIMED_OUT)
+        log_event(&node->logger, LOG_WARN, "raft", "the quorum refuses a change of its voters",
+                  "error=%s reason=\"%.*s\"", kafka_error_name(error), STR_ARG(why));
+}
+
+static void on_joined(void *context, enum err err, void *body, struct arena *arena)
+{
+    const struct add_raft_voter_response *response = body;
+    (void)arena;
+    note_answer(context, err, err ? KE_NONE : response->error_code, err ? STR("") : response->error_message);
+}
+
+static void on_updated(void *context, enum err err, void *body, struct arena *arena)
+{
+    const struct update_raft_voter_response *response = body;
+    (void)arena;
+    note_answer(context, err, err ? KE_NONE : response->error_code, STR(""));
+}
+
+static void ask(struct quorum *quorum, int16_t key, const void *request)
+{
+    struct node *node = quorum->node;
+    quorum->asking = true;
+    quorum->ask_ms = env_now(node->env) + ASK_AGAIN_MS;
+    channel_call(
+        node,
+        &(struct call){key == API_UPDATE_RAFT_VOTER ? on_updated : on_joined, node, key, 0, ASK_AGAIN_MS * 5},
+        request);
+}
+
+/* controller.quorum.auto.join.enable (KIP-1186) */
+static void ask_to_join(struct quorum *quorum, struct arena *arena)
+{
+    const struct node *node = quorum->node;
+    const struct listener *listener = &node->listeners.list[node->listeners.controller];
+    struct add_raft_voter_request *request = wire_new(arena, add_raft_voter_request);
+    request->cluster_id = str_of(node->image->cluster_id);
+    request->voter_id = node->id;
+    request->voter_directory_id = quorum->raft.config.directory;
+    wire_array(arena, &request->listeners, add_raft_voter_request_listener, 1);
+    request->listeners.items[0] = (struct add_raft_voter_request_listener){
+        str_of(listener->name), str_of(node_host(node, listener)), (uint16_t)listener->advertised_port};
+    ask(quorum, API_ADD_RAFT_VOTER, request);
+}
+
+/* The directory that this node lost is still counted: it can never vote again. */
+static void ask_to_leave(struct quorum *quorum, struct uuid directory, struct arena *arena)
+{
+    struct remove_raft_voter_request *request = wire_new(arena, remove_raft_voter_request);
+    request->cluster_id = str_of(quorum->node->image->cluster_id);
+    request->voter_id = quorum->node->id;
+    request->voter_directory_id = directory;
+    quorum->left = true;
+    ask(quorum, API_REMOVE_RAFT_VOTER, request);
+}
+
+static void ask_to_note_place(struct quorum *quorum, const struct quorum_server *place, struct arena *arena)
+{
+    struct update_raft_voter_request *request = wire_new(arena, update_raft_voter_request);
+    request->cluster_id = str_of(quorum->node->image->cluster_id);
+    request->current_leader_epoch = quorum->raft.durable.epoch;
+    request->voter_id = quorum->node->id;
+    request->voter_directory_id = quorum->raft.config.directory;
+    request->kraft_version_feature.max_supported_version = KRAFT_VERSION;
+    wire_array(arena, &request->listeners, update_raft_voter_request_listener, 1);
+    request->listeners.items[0] = (struct update_raft_voter_request_listener){
+        STR("CONTROLLER"), str_of(place->host), (uint16_t)place->port};
+    ask(quorum, API_UPDATE_RAFT_VOTER, request);
+}
+
+/* All seems well to an operator, but the quorum bears one failure less than he thinks. */
+static void tell_of_lost_disk(struct quorum *quorum, const struct raft_voter *known)
+{
+    struct uuid own = quorum->raft.config.directory;
+    char known_text[UUID_TEXT], own_text[UUID_TEXT];
+    if (quorum->told_of_disk || uuid_is_zero(known->directory) || uuid_eq(known->directory, own))
+        return;
+    quorum->told_of_disk = true;
+    log_event(
+        &quorum->node->logger, LOG_WARN, "raft",
+        "this voter has lost its disk and is an observer now; `cairn quorum remove` and `cairn quorum add` "
+        "give it its vote back, or controller.quorum.auto.join.enable does",
+        "dir=%s directory_id=%s known_as=%s", quorum->dir, uuid_print(own, own_text),
+        uuid_print(known->directory, known_text));
+}
+
+void voters_ask(struct quorum *quorum)
+{
+    struct node *node = quorum->node;
+    struct raft *raft = &quorum->raft;
+    quorum->has_voted |= node->roles.controller && raft_is_voter(raft) && quorum->voter_sets.count &&
+                         vec_last(&quorum->voter_sets).offset < raft->high_watermark;
+    if (!node->roles.controller || raft->role != RAFT_FOLLOWER || quorum->asking ||
+        env_now(node->env) < quorum->ask_ms)
+        return;
+    struct arena arena = {0};
+    const struct voter_set *set = quorum->voter_sets.count ? &vec_last(&quorum->voter_sets) : NULL;
+    int index = set ? voters_index(set, node->id) : -1;
+    if (index >= 0)
+        tell_of_lost_disk(quorum, &set->voters[index]);
+    if (raft_is_voter(raft)) {
+        const struct quorum_server *own = quorum_server_of(quorum, node->id);
+        if (index >= 0 && uuid_eq(set->voters[index].directory, raft->config.directory) &&
+            quorum->place_known && !quorum_same_place(own, &set->places[index]))
+            ask_to_note_place(quorum, own, &arena);
+    } else if (!raft->durable.lost_records && !raft->durable.lost_vote &&
+               config_bool(node->config, "controller.quorum.auto.join.enable")) {
+        const struct raft_voter *before = raft_voter_of(raft, node->id);
+        if (before) {
+            ask_to_leave(quorum, before->directory, &arena);
+        } else if (quorum->left || !quorum->has_voted) { /* Or it would undo what an operator has done. */
+            quorum->left = quorum->has_voted = false;
+            ask_to_join(quorum, &arena);
+        }
+    }
+    arena_free(&arena);
+}
