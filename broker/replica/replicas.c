@@ -57,7 +57,10 @@ static struct partition *create(struct replicas *replicas, const struct topic *t
     struct log_dir *dir = wanted ? wanted : replicas_emptiest_dir(replicas),
                    *failed = replicas_failed_dir(replicas);
     /* What is missing after a start may lie where nobody can look: an empty log must not take its place. */
-    if (failed && !replicas->settled)
+    const struct meta_partition *state = &topic->partitions[index];
+    /* One that is only on its way here has nothing to lose, and its move would never end. */
+    bool coming = ids_has(&state->adding, replicas->node_id) && !meta_counts_on(state, replicas->node_id);
+    if (failed && !replicas->settled && !coming)
         return partition_add(replicas, failed, str_of(topic->name), topic->id, index);
     if (!dir)
         return NULL;

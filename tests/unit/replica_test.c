@@ -395,3 +395,31 @@ Test(replica, messages_of_before_batches_are_left_as_they_are)
     buf_free(&old);
     lab_end();
 }
+
+static enum err open_but_more(struct disk *disk, const char *path, int flags, struct file **file)
+{
+    return strncmp(path, "/more/", 6) == 0 ? ERR_IO : open_file(disk, path, flags, file);
+}
+
+Test(replica, moves_to_a_broker_that_comes_back_with_a_dead_directory)
+{
+    int32_t one[] = {1}, three[] = {3};
+    struct alter_partition_reassignments_request_partition move = {0, {three, 1}};
+    struct alter_partition_reassignments_request_topic topic = {STR("t"), {&move, 1}};
+    lab_begin_with(3, "log.dirs=/data,/more\n");
+    create(one, 1);
+    produce(1, 10, NOW_MS);
+    lab_kill(3);
+    lab_wait_ms(3000);
+    lab_ask(1, API_ALTER_PARTITION_REASSIGNMENTS, 0,
+            &(struct alter_partition_reassignments_request){.timeout_ms = 5000, .topics = {&topic, 1}}, NULL);
+    struct disk *disk = lab_disk(3);
+    poor = *disk->ops;
+    open_file = poor.open;
+    poor.open = open_but_more;
+    disk->ops = &poor;
+    lab_start(3);
+    lab_wait_ms(20000);
+    cr_expect_eq(offset_of(3, -1), 10);
+    lab_end();
+}
