@@ -174,7 +174,10 @@ void api_on_request(struct request *request)
     if (tokens_refuse(request))
         return;
     if (!from_controller && api->forward) {
-        if (request->key != API_INCREMENTAL_ALTER_CONFIGS || !local_configs_take(node, request))
+        bool answered = request->key == API_ALTER_CONFIGS ? local_configs_refuse(node, request)
+                                                          : request->key == API_INCREMENTAL_ALTER_CONFIGS &&
+                                                                local_configs_take(node, request);
+        if (!answered)
             forward(request);
         return;
     }

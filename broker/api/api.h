@@ -249,6 +249,8 @@ void describe_loggers(const struct node *node, const struct describe_configs_req
 bool local_configs_alone(const struct request *request);
 /* Does what only this broker can do. true: that was all, and the request is answered. */
 bool local_configs_take(struct node *node, struct request *request);
+/* Of an AlterConfigs. true: it names keys or directories that are wrong here, and all of it is refused. */
+bool local_configs_refuse(struct node *node, struct request *request);
 /* The whole answer, once the controller has given its part. */
 const void *local_configs_join(struct request *request,
                                const struct incremental_alter_configs_response *others);

@@ -98,6 +98,8 @@ static void describe_owned(struct describing *d, const struct describe_configs_r
                     source);
         if (option->broker_name)
             add_broker_values(d, option->broker_name);
+        else if (resource->resource_type == RESOURCE_GROUP)
+            add_synonym(d, option->name, option->option.value, SETTING_DEFAULT);
         if (d->out->synonyms.count == 0) {
             char number[NUMBER_TEXT];
             d->out->config_source = SETTING_DEFAULT;

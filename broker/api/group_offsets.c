@@ -83,17 +83,6 @@ static bool is_late(const struct node *node, const struct request *request, cons
     return had;
 }
 
-/*
- * Clients in Go say 0 where they know no leader epoch. Partitions that were made after any topic was deleted
- * never had that one (image.h), and the next reader would take the whole log for another and begin anew.
- */
-static int32_t epoch_meant(const struct node *node, const struct topic *topic, int32_t partition,
-                           int32_t said)
-{
-    return said == 0 && node->image->fresh_epoch > 0 && topic->partitions[partition].leader_epoch > 0 ? -1
-                                                                                                      : said;
-}
-
 void handle_offset_commit(struct node *node, struct request *request)
 {
     const struct offset_commit_request *body = request->body;
@@ -131,18 +120,17 @@ void handle_offset_commit(struct node *node, struct request *request)
                 (struct offset_commit_response_partition){from->partition_index, error};
             if (error)
                 continue;
-            group_commit(group, &(struct commit){
-                                    .topic = str_of(topic->name),
-                                    .topic_id = topic->id,
-                                    .partition = from->partition_index,
-                                    .offset = from->committed_offset,
-                                    .leader_epoch = epoch_meant(node, topic, from->partition_index,
-                                                                from->committed_leader_epoch),
-                                    .metadata = from->committed_metadata,
-                                    .expire_ms = body->retention_time_ms >= 0
-                                                     ? env_wall(node->env) + span_of(body->retention_time_ms)
-                                                     : -1,
-                                    .producer_id = -1});
+            group_commit(group, &(struct commit){.topic = str_of(topic->name),
+                                                 .topic_id = topic->id,
+                                                 .partition = from->partition_index,
+                                                 .offset = from->committed_offset,
+                                                 .leader_epoch = from->committed_leader_epoch,
+                                                 .metadata = from->committed_metadata,
+                                                 .expire_ms = body->retention_time_ms >= 0
+                                                                  ? env_wall(node->env) +
+                                                                        span_of(body->retention_time_ms)
+                                                                  : -1,
+                                                 .producer_id = -1});
         }
     }
     if (refused) {
@@ -204,16 +192,14 @@ static void commit_in_txn(struct node *node, struct request *request, int16_t re
             if (error)
                 continue;
             written = true;
-            group_commit(group,
-                         &(struct commit){.topic = str_of(topic->name),
-                                          .topic_id = topic->id,
-                                          .partition = from->partition_index,
-                                          .offset = from->committed_offset,
-                                          .leader_epoch = epoch_meant(node, topic, from->partition_index,
-                                                                      from->committed_leader_epoch),
-                                          .metadata = from->committed_metadata,
-                                          .expire_ms = -1,
-                                          .producer_id = body->producer_id});
+            group_commit(group, &(struct commit){.topic = str_of(topic->name),
+                                                 .topic_id = topic->id,
+                                                 .partition = from->partition_index,
+                                                 .offset = from->committed_offset,
+                                                 .leader_epoch = from->committed_leader_epoch,
+                                                 .metadata = from->committed_metadata,
+                                                 .expire_ms = -1,
+                                                 .producer_id = body->producer_id});
         }
     }
     if (!written) {
@@ -456,10 +442,11 @@ void handle_offset_delete(struct node *node, struct request *request)
     const struct offset_delete_request *body = request->body;
     struct arena *arena = &request->arena;
     struct offset_delete_response *response = wire_new(arena, offset_delete_response);
-    struct groups *groups;
-    response->error_code = find_groups(node, body->group_id, &groups);
+    struct groups *groups = NULL;
+    response->error_code =
+        str_empty(body->group_id) ? KE_INVALID_GROUP_ID : find_groups(node, body->group_id, &groups);
     struct group *group = response->error_code ? NULL : group_find(groups, body->group_id);
-    if (!response->error_code && !group)
+    if (!response->error_code && (!group || group->share))
         response->error_code = KE_GROUP_ID_NOT_FOUND;
     else if (!response->error_code && !coordinator_writable(groups->shard))
         response->error_code = KE_COORDINATOR_NOT_AVAILABLE;
@@ -482,9 +469,10 @@ void handle_offset_delete(struct node *node, struct request *request)
         wire_array(arena, &out->partitions, offset_delete_response_partition, asked->partitions.count);
         for (int32_t p = 0; p < asked->partitions.count; p++) {
             int32_t partition = asked->partitions.items[p].partition_index;
-            int16_t error = refused ? refused
-                            : read  ? KE_GROUP_SUBSCRIBED_TO_TOPIC
-                                    : check_partition(image_topic(node->image, asked->name), partition);
+            int16_t error =
+                refused ? refused : check_partition(image_topic(node->image, asked->name), partition);
+            if (!error && read)
+                error = KE_GROUP_SUBSCRIBED_TO_TOPIC;
             out->partitions.items[p] = (struct offset_delete_response_partition){partition, error};
             if (!error && (group_committed(group, asked->name, partition) ||
                            group_is_unstable(group, asked->name, partition)))

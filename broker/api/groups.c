@@ -98,8 +98,9 @@ void handle_leave_group(struct node *node, struct request *request)
 {
     const struct leave_group_request *body = request->body;
     struct leave_group_response *response = wire_new(&request->arena, leave_group_response);
-    struct groups *groups;
-    response->error_code = find_groups(node, body->group_id, &groups);
+    struct groups *groups = NULL;
+    response->error_code =
+        str_empty(body->group_id) ? KE_INVALID_GROUP_ID : find_groups(node, body->group_id, &groups);
     struct group *group = response->error_code ? NULL : group_find(groups, body->group_id);
     if (!response->error_code && !coordinator_writable(groups->shard))
         response->error_code = KE_COORDINATOR_NOT_AVAILABLE;
@@ -281,8 +282,7 @@ static void delete_groups(struct node *node, struct request *request)
         out->group_id = body->groups_names.items[i];
         out->error_code = check_access(request, ACL_DELETE, ACL_GROUP, out->group_id);
         if (!out->error_code)
-            out->error_code =
-                str_empty(out->group_id) ? KE_INVALID_GROUP_ID : find_groups(node, out->group_id, &groups);
+            out->error_code = find_groups(node, out->group_id, &groups);
         if (out->error_code)
             continue;
         out->error_code = coordinator_writable(groups->shard) ? group_delete(groups, out->group_id)

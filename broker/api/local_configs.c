@@ -148,7 +148,7 @@ static int16_t check_keys(const struct request *request, const resource *asked, 
                           struct str *why)
 {
     const struct node *node = request->server->owner;
-    const struct map *now = node_own_settings(node, node->image);
+    const struct map *now = request->key == API_ALTER_CONFIGS ? NULL : node_own_settings(node, node->image);
     struct map then = {0};
     struct buf reason = {0};
     struct str name;
@@ -197,6 +197,39 @@ static int16_t check_own(const struct request *request, const resource *asked, i
     }
     int16_t error = check_dirs(node, asked, arena, why);
     return error ? error : check_keys(request, asked, arena, why);
+}
+
+/* ---- the old request, which replaces all that was set ---- */
+
+static resource as_changes(const struct alter_configs_request_resource *from, struct arena *arena)
+{
+    resource to = {.resource_type = from->resource_type, .resource_name = from->resource_name};
+    wire_array(arena, &to.configs, incremental_alter_configs_request_config, from->configs.count);
+    for (int32_t i = 0; i < from->configs.count; i++)
+        to.configs.items[i] = (change){from->configs.items[i].name, OP_SET, from->configs.items[i].value};
+    return to;
+}
+
+bool local_configs_refuse(struct node *node, struct request *request)
+{
+    const struct alter_configs_request *asked = request->body;
+    struct arena *arena = &request->arena;
+    struct str why;
+    int16_t error = KE_NONE;
+    for (int32_t i = 0, times = 0; i < asked->resources.count && !error; i++) {
+        resource one = as_changes(&asked->resources.items[i], arena);
+        times += count_own(node, &one, 1);
+        error = check_own(request, &one, times, arena, &why);
+    }
+    if (!error)
+        return false;
+    struct alter_configs_response *response = wire_new(arena, alter_configs_response);
+    wire_array(arena, &response->responses, alter_configs_response_response, asked->resources.count);
+    for (int32_t i = 0; i < asked->resources.count; i++)
+        response->responses.items[i] = (struct alter_configs_response_response){
+            error, why, asked->resources.items[i].resource_type, asked->resources.items[i].resource_name};
+    request_reply(request, response);
+    return true;
 }
 
 /* ---- taking apart and putting together ---- */

@@ -110,8 +110,8 @@ static int16_t alter_dir(struct node *node, struct map *seen, struct str path, s
         return KE_INVALID_REPLICA_ASSIGNMENT;
     if (dir->failed)
         return KE_KAFKA_STORAGE_ERROR;
-    if (!topic || index < 0 || index >= topic->partition_count)
-        return KE_REPLICA_NOT_AVAILABLE;
+    if (!topic_partition(topic, index))
+        return KE_UNKNOWN_TOPIC_OR_PARTITION;
     if (topic_partition_again(seen, topic, index))
         return KE_INVALID_REQUEST;
     snprintf(name, sizeof name, "%s-%d", topic->name, index);

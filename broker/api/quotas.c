@@ -128,15 +128,31 @@ static bool has_twin(const struct describe_client_quotas_request *asked)
     return twin;
 }
 
+static int16_t check_filter(const struct describe_client_quotas_request *asked, struct str *why)
+{
+    bool ip = false;
+    for (int32_t i = 0; i < asked->components.count; i++) {
+        struct str type = asked->components.items[i].entity_type;
+        *why = STR("Quotas are of a user, a client-id or an ip.");
+        if (!str_is(type, "user") && !str_is(type, "client-id") && !str_is(type, "ip"))
+            return str_empty(type) ? KE_INVALID_REQUEST : KE_UNSUPPORTED_VERSION;
+        ip |= str_is(type, "ip");
+    }
+    *why = has_twin(asked) ? STR("Duplicate filter component entity type")
+           : ip && asked->components.count > 1
+               ? STR("An ip has quotas by itself, not with a user or a client-id.")
+               : STR_NULL;
+    return why->size > 0 ? KE_INVALID_REQUEST : KE_NONE;
+}
+
 void handle_describe_client_quotas(struct node *node, struct request *request)
 {
     const struct describe_client_quotas_request *asked = request->body;
     struct arena *arena = &request->arena;
     struct describe_client_quotas_response *response = wire_new(arena, describe_client_quotas_response);
     struct config_set *set;
-    if (has_twin(asked)) {
-        response->error_code = KE_INVALID_REQUEST;
-        response->error_message = STR("Duplicate filter component entity type");
+    response->error_code = check_filter(asked, &response->error_message);
+    if (response->error_code) {
         request_reply(request, response);
         return;
     }

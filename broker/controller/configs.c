@@ -206,6 +206,10 @@ static int16_t check_resource(const struct controller *controller, int32_t type,
     case RESOURCE_TOPIC:
         if (image_topic(controller->image, name))
             return KE_NONE;
+        if (topic_name_fault(name)) {
+            buf_printf(why, "%s", topic_name_fault(name));
+            return str_empty(name) ? KE_INVALID_REQUEST : KE_INVALID_TOPIC_EXCEPTION;
+        }
         buf_printf(why, "The topic '%.*s' does not exist.", STR_ARG(name));
         return KE_UNKNOWN_TOPIC_OR_PARTITION;
     case RESOURCE_BROKER: {
@@ -299,6 +303,36 @@ static struct str edit_list(const char *now, const char *items, bool add, struct
     return text;
 }
 
+/* NULL: there is none of this name. */
+static const struct option *option_of(int32_t type, struct str key)
+{
+    const struct topic_option *owned = type == RESOURCE_TOPIC   ? topic_option(key)
+                                       : type == RESOURCE_GROUP ? group_option(key)
+                                                                : NULL;
+    return owned                             ? &owned->option
+           : type == RESOURCE_BROKER         ? broker_option(key)
+           : type == RESOURCE_CLIENT_METRICS ? metrics_option(key)
+                                             : NULL;
+}
+
+struct str controller_plain_value(int32_t type, struct str key, struct str value, struct arena *arena)
+{
+    const struct option *option = option_of(type, key);
+    if (!option || option->type == OPTION_PASSWORD || value.size > INT16_MAX || str_has_nul(value))
+        return value;
+    while (value.size > 0 && (uint8_t)value.data[0] <= ' ')
+        value = (struct str){value.data + 1, value.size - 1};
+    while (value.size > 0 && (uint8_t)value.data[value.size - 1] <= ' ')
+        value.size--;
+    if (option->type == OPTION_BOOLEAN)
+        return str_is_any_case(value, "true")    ? STR("true")
+               : str_is_any_case(value, "false") ? STR("false")
+                                                 : value;
+    return option->type == OPTION_LIST && option->choices && value.size > 0
+               ? edit_list("", arena_str(arena, value).data, true, arena)
+               : value;
+}
+
 struct change {
     struct str key, value;
     int8_t operation;
@@ -331,10 +365,7 @@ static int16_t prepare(const struct controller *controller, int32_t type, struct
         return KE_INVALID_REQUEST;
     }
     if (change->operation != OP_SET) {
-        const struct topic_option *topic = type == RESOURCE_TOPIC ? topic_option(change->key) : NULL;
-        const struct option *option = topic                             ? &topic->option
-                                      : type == RESOURCE_CLIENT_METRICS ? metrics_option(change->key)
-                                                                        : broker_option(change->key);
+        const struct option *option = type == RESOURCE_CLIENT_METRICS ? NULL : option_of(type, change->key);
         if (!option || option->type != OPTION_LIST) {
             buf_printf(why, "Can't %s to key %.*s because its type is not LIST.",
                        change->operation == OP_APPEND ? "append" : "subtract", STR_ARG(change->key));
@@ -345,6 +376,7 @@ static int16_t prepare(const struct controller *controller, int32_t type, struct
             edit_list(list_now(controller, type, name, option, number), arena_str(arena, change->value).data,
                       change->operation == OP_APPEND, arena);
     }
+    change->value = controller_plain_value(type, change->key, change->value, arena);
     return check_value(controller, type, name, change->key, change->value, why);
 }
 
@@ -386,6 +418,33 @@ static int16_t check_room(const struct controller *controller, int32_t type, str
     return many ? KE_INVALID_REQUEST : KE_POLICY_VIOLATION;
 }
 
+/* What this broker, or all of them, would have. NULL: nothing is said. */
+static struct str value_after(const struct controller *controller, struct str name, const char *key,
+                              const struct change *changes, int32_t count)
+{
+    struct str value = str_of(image_config(controller->image, RESOURCE_BROKER, name, key));
+    for (int32_t i = 0; i < count; i++)
+        if (str_is(changes[i].key, key))
+            value = changes[i].value;
+    if (value.size < 0 && !str_empty(name))
+        value = str_of(image_config(controller->image, RESOURCE_BROKER, STR(""), key));
+    return value.size < 0 ? str_of(config_given(controller->settings.config, key)) : value;
+}
+
+/* Nobody could come in to take it back. */
+static int16_t check_door(const struct controller *controller, struct str name, const struct change *changes,
+                          int32_t count, struct buf *why)
+{
+    int32_t most;
+    struct str said = value_after(controller, name, "max.connections.per.ip", changes, count);
+    if (said.size < 0 || !item_number(said, &most) || most > 0 ||
+        !str_empty(value_after(controller, name, "max.connections.per.ip.overrides", changes, count)))
+        return KE_NONE;
+    buf_printf(why, "max.connections.per.ip can be set to zero only if max.connections.per.ip.overrides "
+                    "property is set.");
+    return KE_INVALID_REQUEST;
+}
+
 /* Nothing of a resource changes unless everything that is asked of it is right. */
 static int16_t change_resource(struct controller *controller, int32_t type, struct str name,
                                struct change *changes, int32_t count, bool validate_only, struct arena *arena,
@@ -404,6 +463,8 @@ static int16_t change_resource(struct controller *controller, int32_t type, stru
         error = again ? KE_INVALID_REQUEST : prepare(controller, type, name, &changes[i], arena, why);
     }
     map_free(&seen);
+    if (!error && type == RESOURCE_BROKER)
+        error = check_door(controller, name, changes, count, why);
     for (int32_t i = 0; i < count && !error && !validate_only; i++) {
         if (type == RESOURCE_TOPIC && changes[i].operation != OP_DELETE)
             controller_tell_retired(controller, name, changes[i].key);

@@ -226,6 +226,8 @@ void controller_set_config(struct controller *controller, int32_t type, struct s
                            struct str value);
 /* Is this a legal setting of a topic? `why` gets a text otherwise. */
 int16_t controller_check_topic_config(struct str key, struct str value, struct buf *why);
+/* Without blanks around it; "true" for "TRUE"; each item of a list once. */
+struct str controller_plain_value(int32_t type, struct str key, struct str value, struct arena *arena);
 /* Warns if it is one that is accepted and dropped. Once for each: tools send them again and again. */
 void controller_tell_retired(struct controller *controller, struct str topic, struct str key);
 

@@ -150,6 +150,7 @@ static void decide_partition(struct controller *controller, struct uuid topic_id
     controller_decide(controller, &(struct meta_record){.type = META_PARTITION, .partition = partition});
 }
 
+/* It leaves their values as they are kept. */
 static int16_t check_configs(const struct create_topics_request_topic *asked, struct arena *arena,
                              struct str *message)
 {
@@ -157,8 +158,9 @@ static int16_t check_configs(const struct create_topics_request_topic *asked, st
     if (asked->configs.count > (int32_t)topic_option_count + SPARE)
         return refuse(message, KE_INVALID_REQUEST, STR("There are not so many settings."));
     for (int32_t i = 0; i < asked->configs.count; i++) {
-        const struct create_topics_request_config *config = &asked->configs.items[i];
+        struct create_topics_request_config *config = &asked->configs.items[i];
         struct buf why = {0};
+        config->value = controller_plain_value(RESOURCE_TOPIC, config->name, config->value, arena);
         int16_t error = controller_check_topic_config(config->name, config->value, &why);
         if (error)
             *message = arena_str(arena, (struct str){(char *)why.data, (int32_t)why.size});
@@ -248,7 +250,9 @@ static int16_t create_topic(struct controller *controller, const struct create_t
         error = controller_spend(controller, plan.partitions, message);
     if (error)
         return error;
-    if (!request->validate_only)
+    if (request->validate_only)
+        result->topic_id = controller_new_id(controller); /* As Kafka does; it means nothing. */
+    else
         create(controller, asked, &plan, result);
     if (!controller_may_quietly(controller, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, asked->name)) {
         result->topic_config_error_code = KE_TOPIC_AUTHORIZATION_FAILED;

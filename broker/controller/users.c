@@ -72,7 +72,7 @@ static void upsert(struct controller *controller, const upsertion *asked)
 }
 
 /* Yields whether the user may be dealt with; who is named more than once is refused once. */
-static bool is_alone(struct map *times, struct str name,
+static bool is_alone(struct map *times, struct str name, int16_t error, const char *why,
                      struct alter_user_scram_credentials_response *response)
 {
     intptr_t count = (intptr_t)map_get_str(times, name);
@@ -80,8 +80,8 @@ static bool is_alone(struct map *times, struct str name,
         map_put_str(times, name, (void *)(intptr_t)-1); /* Once is enough. */
         response->results.items[response->results.count++] =
             (struct alter_user_scram_credentials_response_result){
-                name, KE_DUPLICATE_RESOURCE,
-                STR("A user credential cannot be altered twice in the same request")};
+                name, error ? error : KE_DUPLICATE_RESOURCE,
+                str_of(error ? why : "A user credential cannot be altered twice in the same request")};
     }
     return count == 1;
 }
@@ -107,10 +107,10 @@ void controller_alter_users(struct controller *controller,
     response->results.count = 0;
     for (int32_t i = 0; i < request->deletions.count; i++) {
         const deletion *asked = &request->deletions.items[i];
-        if (may && !is_alone(&times, asked->name, response))
-            continue;
         int16_t error =
             may ? check_deletion(controller->image, asked, &why) : KE_CLUSTER_AUTHORIZATION_FAILED;
+        if (may && !is_alone(&times, asked->name, error, why, response))
+            continue;
         error = error ? error : check_room(controller, &why);
         if (!error)
             controller_set_config(controller, RESOURCE_SCRAM, asked->name,
@@ -121,9 +121,9 @@ void controller_alter_users(struct controller *controller,
     }
     for (int32_t i = 0; i < request->upsertions.count; i++) {
         const upsertion *asked = &request->upsertions.items[i];
-        if (may && !is_alone(&times, asked->name, response))
-            continue;
         int16_t error = may ? check_upsertion(asked, &why) : KE_CLUSTER_AUTHORIZATION_FAILED;
+        if (may && !is_alone(&times, asked->name, error, why, response))
+            continue;
         error = error ? error : check_room(controller, &why);
         if (!error)
             upsert(controller, asked);

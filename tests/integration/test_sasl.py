@@ -342,3 +342,13 @@ def test_passwords_among_the_settings_are_told_to_nobody(guarded):
     told = [entry.value or "" for setting in settings.values() for entry in (setting, *setting.synonyms.values())]
     assert "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512" in told
     assert not [value for value in told if "hush" in value or "password=" in value]
+
+
+def test_add_controller_logs_in_as_its_file_says(guarded, tmp_path):
+    node = guarded().nodes[1]
+    path = tmp_path / "controller.properties"
+    with open(node.directory + "/server.properties") as file:
+        path.write_text(file.read() + "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\n")
+    said = subprocess.run([CAIRN, "kafka-metadata-quorum", "--bootstrap-server", node.host + ":9094", "--command-config", path,
+                           "add-controller"], capture_output=True, text=True, timeout=GUARD_S)
+    assert "is a voter already" in said.stdout + said.stderr

@@ -139,6 +139,7 @@ Test(configs, refuses_what_is_no_setting)
         {RESOURCE_TOPIC, "t", "leader.replication.throttled.replicas", CONFIG_SET, "*,0:1",
          KE_INVALID_CONFIG},
         {RESOURCE_TOPIC, "t", "leader.replication.throttled.replicas", CONFIG_SET, "0:x", KE_INVALID_CONFIG},
+        {RESOURCE_BROKER, "1", "max.connections.per.ip", CONFIG_SET, "0", KE_INVALID_REQUEST},
         {RESOURCE_BROKER, "1", "max.connections.per.ip.overrides", CONFIG_SET, "10.0.0.1:5,::1:7", KE_NONE},
         {RESOURCE_BROKER, "1", "max.connections.per.ip.overrides", CONFIG_SET, "host:5", KE_INVALID_CONFIG},
         {RESOURCE_BROKER, "1", "listener.name.a.max.connections", CONFIG_SET, "5", KE_NONE},

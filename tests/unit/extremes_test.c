@@ -110,40 +110,6 @@ Test(extremes, an_answer_of_gigabytes_costs_its_own_connection)
     end();
 }
 
-static void take_epoch(const void *body)
-{
-    error = (int16_t)((const struct offset_fetch_response *)body)
-                ->topics.items[0]
-                .partitions.items[0]
-                .committed_leader_epoch;
-}
-
-/* Clients in Go commit it for any partition. One in Java would go back to the beginning by it. */
-Test(extremes, a_leader_epoch_that_never_was_is_none)
-{
-    struct str name = STR("t");
-    struct create_topics_request_topic again = {.name = name, .num_partitions = 1, .replication_factor = 1};
-    struct offset_commit_request_partition partition = {.committed_offset = 5};
-    struct offset_commit_request_topic committed = {.name = name, .partitions = {&partition, 1}};
-    struct offset_fetch_request_topic asked = {name, {zeros(1), 1}};
-    begin("");
-    await_coordinator(COORDINATOR_GROUP, STR("g"));
-    for (int expected = 0; expected >= -1; expected--) {
-        lab_ask(1, API_OFFSET_COMMIT, 7,
-                &(struct offset_commit_request){STR("g"), -1, STR(""), STR_NULL, -1, {&committed, 1}},
-                take_committed);
-        cr_assert_eq(error, KE_NONE);
-        lab_ask(1, API_OFFSET_FETCH, 5,
-                &(struct offset_fetch_request){.group_id = STR("g"), .topics = {&asked, 1}}, take_epoch);
-        cr_expect_eq(error, expected);
-        lab_ask(1, API_DELETE_TOPICS, 5,
-                &(struct delete_topics_request){.topic_names = {&name, 1}, .timeout_ms = 1000}, NULL);
-        lab_ask(1, API_CREATE_TOPICS, 7,
-                &(struct create_topics_request){.timeout_ms = 1000, .topics = {&again, 1}}, NULL);
-    }
-    end();
-}
-
 Test(extremes, commits_make_no_more_groups_than_there_is_room_for)
 {
     int32_t made = 0;

@@ -147,7 +147,11 @@ Test(hostile, offsets_of_many_topics_are_deleted_at_once, .timeout = FOR_EVER_S)
                                       .protocol_type = STR("consumer"),
                                       .group_instance_id = STR_NULL,
                                       .protocols = {&protocol, 1}};
+    struct create_topics_request_topic first = {
+        .name = number(0), .num_partitions = 1, .replication_factor = 1};
     lab_begin(1);
+    lab_ask(1, API_CREATE_TOPICS, 7,
+            &(struct create_topics_request){.timeout_ms = 1000, .topics = {&first, 1}}, NULL);
     await_coordinator(COORDINATOR_GROUP, STR("g"));
     lab_ask(1, API_JOIN_GROUP, 3, &join, take_joined);
     cr_assert_eq(error, KE_NONE);

@@ -3,6 +3,7 @@
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/kafka/tabbed.h"
 #include "broker/cli/kafka/tools.h"
+#include "broker/cli/secure.h"
 #include "broker/node/listeners.h"
 
 static const struct flag flags[] = {
@@ -206,8 +207,14 @@ static void add_controller(struct admin *admin)
     struct config config = {0};
     struct buf why = {0};
     char id[UUID_TEXT];
-    if (shell_read_config(&config, opts_text(opts, "command-config"), &why))
-        opts_fail(opts, "%.*s", (int)why.size, (char *)why.data);
+    struct props props;
+    props_read(&props, opts, "command-config", NULL, &admin->arena);
+    for (size_t i = 0; i < props.items.count; i++) {
+        struct str name = str_of(props.items.items[i].name);
+        if (broker_option(name) && config_set(&config, name, str_of(props.items.items[i].value), &why))
+            opts_fail(opts, "%.*s", (int)why.size, (char *)why.data);
+    }
+    props_free(&props);
     if (!config_given(&config, "node.id") || !roles_parse(&config).controller)
         opts_fail(opts, "process.roles did not contain 'controller' in configuration file. Is this a valid "
                         "controller configuration file?");
@@ -233,6 +240,17 @@ static void add_controller(struct admin *admin)
     config_free(&config);
 }
 
+/* The file is a controller's. Of all that it says only how to log in is about this client, too. */
+static void open_as_controller(struct admin *admin, const struct opts *opts)
+{
+    struct props props;
+    props_read(&props, opts, "command-config", NULL, &admin->arena);
+    for (size_t i = 0; props_get(&props, "security.protocol", NULL) && i < props.items.count; i++)
+        secure_take(props.items.items[i].name, props.items.items[i].value);
+    props_free(&props);
+    admin_open_as(admin, opts, "adminclient-1");
+}
+
 static int run(struct opts *opts)
 {
     struct admin admin = {0};
@@ -240,8 +258,8 @@ static int run(struct opts *opts)
     if (add && !opts_has(opts, "command-config"))
         opts_fail(opts, "You must supply the configuration file of the controller you are adding when using "
                         "add-controller.");
-    if (add) /* That file is not about this client. */
-        admin_open_as(&admin, opts, "adminclient-1");
+    if (add)
+        open_as_controller(&admin, opts);
     else
         admin_open(&admin, opts);
     if (add)
