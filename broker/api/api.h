@@ -160,6 +160,7 @@ void create_topics_for(struct node *node, const struct request *client,
                        struct create_topics_request *request);
 void create_missing_topics(struct node *node, const struct request *client, const struct str *names,
                            int32_t count);
+void create_ledger_topic(struct node *node); /* Of share groups, by the first who needs it. */
 void unmade_free(struct node *node);
 /* Gives an id to a producer when one is at hand; otherwise `ready` is called later. */
 void take_producer_id(struct node *node, void (*ready)(void *context, int64_t id), void *context);

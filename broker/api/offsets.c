@@ -203,17 +203,6 @@ void handle_list_offsets(struct node *node, struct request *request)
     timer_set(&node->timers, &node->finding_turn, env_now(node->env));
 }
 
-/*
- * Clients in Go commit epoch 0 where they know none. In Kafka that is a partition's first one. Here it may
- * have begun with a later one (image.h), and the next reader would hear that all was cut off, and begin anew.
- */
-static int32_t epoch_meant(const struct node *node, const struct partition *partition, int32_t said)
-{
-    const struct plog *log = partition->log;
-    int32_t first = log && log->epochs.list.count ? log->epochs.list.items[0].epoch : 0;
-    return said == 0 && first <= node->image->fresh_epoch ? first : said;
-}
-
 void handle_offset_for_leader_epoch(struct node *node, struct request *request)
 {
     struct arena *arena = &request->arena;
@@ -235,11 +224,11 @@ void handle_offset_for_leader_epoch(struct node *node, struct request *request)
             struct epoch_start end = {-1, -1};
             result->partition = want->partition;
             result->error_code =
-                refused     ? refused
-                : partition ? partition_end_of_epoch(partition, want->current_leader_epoch,
-                                                     epoch_meant(node, partition, want->leader_epoch), &end)
-                            : absent_error(image_topic(node->image, topic->topic), want->partition);
-            result->leader_epoch = end.epoch > 0 && want->leader_epoch == 0 ? 0 : end.epoch;
+                refused ? refused
+                : partition
+                    ? partition_end_of_epoch(partition, want->current_leader_epoch, want->leader_epoch, &end)
+                    : absent_error(image_topic(node->image, topic->topic), want->partition);
+            result->leader_epoch = end.epoch;
             result->end_offset = end.offset;
         }
     }

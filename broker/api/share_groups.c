@@ -11,6 +11,13 @@ static int16_t check_heartbeat(struct request *request)
     return body->member_id.size > SHARE_MEMBER_MAX ? KE_INVALID_REQUEST : KE_NONE;
 }
 
+void create_ledger_topic(struct node *node)
+{
+    struct str name = str_of(share_kind.topic);
+    if (!image_topic(node->image, name))
+        create_missing_topics(node, NULL, &name, 1);
+}
+
 void handle_share_group_heartbeat(struct node *node, struct request *request)
 {
     const struct share_group_heartbeat_request *body = request->body;
@@ -18,10 +25,8 @@ void handle_share_group_heartbeat(struct node *node, struct request *request)
     int16_t error = find_groups_of(node, "share", body->group_id, &groups);
     if (!error)
         error = check_heartbeat(request);
-    struct str ledgers = str_of(share_kind.topic);
     if (!error) {
-        if (!image_topic(node->image, ledgers)) /* The first member of all brings it into being. */
-            create_missing_topics(node, NULL, &ledgers, 1);
+        create_ledger_topic(node);
         share_heartbeat(groups, request);
         return;
     }

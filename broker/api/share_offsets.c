@@ -218,10 +218,14 @@ static void ask_ledgers(struct describing *describing, struct str group_id, grou
                         int64_t *under_way)
 {
     struct node *node = describing->request->server->owner;
+    bool any = image_topic(node->image, str_of(share_kind.topic)); /* Or nobody has ever read anything. */
     int32_t count = 0;
     for (int32_t t = 0; t < out->topics.count; t++)
-        for (int32_t p = 0; p < out->topics.items[t].partitions.count; p++)
+        for (int32_t p = 0; p < out->topics.items[t].partitions.count; p++) {
+            if (!any)
+                out->topics.items[t].partitions.items[p].start_offset = -1;
             count += is_asked(&out->topics.items[t].partitions.items[p]);
+        }
     if (count == 0)
         return;
     out->error_code = check_letters(node, count, *under_way);
@@ -355,6 +359,7 @@ void handle_alter_share_group_offsets(struct node *node, struct request *request
             group = group_make(groups, body->group_id);
             share_group_make(group);
         }
+        create_ledger_topic(node);
         error = share_group_move(group, stops.items, (int32_t)stops.count,
                                  (struct share_change){on_altered, request});
     }

@@ -224,14 +224,14 @@ static int16_t create_topic(struct controller *controller, const struct create_t
                             struct create_topics_response_topic *result)
 {
     struct str *message = &result->error_message;
+    if (str_is(asked->name, METADATA_TOPIC)) /* Its first partition would take the directory of the quorum. */
+        return refuse(message, KE_INVALID_REQUEST,
+                      STR("Creation of internal topic " METADATA_TOPIC " is prohibited."));
     if (!may_create(controller, asked->name))
         return refuse(message, KE_TOPIC_AUTHORIZATION_FAILED, STR("Authorization failed."));
     const char *bad = topic_name_fault(asked->name);
     if (bad)
         return refuse(message, KE_INVALID_TOPIC_EXCEPTION, str_of(bad));
-    if (str_is(asked->name, METADATA_TOPIC)) /* Its first partition would take the directory of the quorum. */
-        return refuse(message, KE_INVALID_REQUEST,
-                      STR("Creation of internal topic " METADATA_TOPIC " is prohibited."));
     if (controller_is_full(controller))
         return refuse(message, KE_POLICY_VIOLATION, STR(TOO_MUCH_TEXT));
     if (image_topic(controller->image, asked->name))

@@ -69,6 +69,15 @@ def test_takers_get_everything_while_leaders_die(cluster, takers):
     assert sum(len(taker.lines()) for taker in takers) <= sent + 3 * 500, "only what had just come when a leader died comes again"
 
 
+def test_the_first_group_of_all_can_be_told_where_to_begin(clusters):
+    cluster = clusters(nodes=1, share_coordinator_state_topic_num_partitions=1)
+    cluster.create("t")
+    cluster.cairn("produce", "t", text="a\nb\n")
+    reset = ["kafka-share-groups", "--reset-offsets", "--group", "g", "--topic", "t", "--to-earliest", "--execute"]
+    wait_for(lambda: cluster.run(*reset).returncode == 0, "its coordinator to be there")
+    assert cluster.cairn("kafka-console-share-consumer", "--topic", "t", "--group", "g", "--max-messages", 2) == "a\nb\n"
+
+
 def test_records_are_released_and_refused(clusters):
     cluster = clusters(nodes=1)
     cluster.create("t")

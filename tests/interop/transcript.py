@@ -102,7 +102,8 @@ class Transcript:
     def ask(self, name, *arguments, status=0, **how):
         return self.start(name, *arguments, **how).wait(status)
 
-    def check(self, name):
+    def check(self, name, on_purpose=()):
+        """`on_purpose`: what Kafka says, and what Cairn has to say instead."""
         path = os.path.join(GOLDEN, name + ".txt")
         text = "\n".join(self.lines) + "\n"
         if self.ours:
@@ -115,6 +116,9 @@ class Transcript:
             return
         with open(path) as file:
             expected = file.read()
+        for theirs, ours in on_purpose:
+            assert expected.count(theirs) == 1, theirs
+            expected = expected.replace(theirs, ours)
         for pattern, instead in ALLOWED + ([(TRACE, ""), (TWICE, r"\1")] if self.ours else []):
             expected = re.sub(pattern, instead, expected)
         difference = "\n".join(difflib.unified_diff(expected.splitlines(), text.splitlines(), "Apache Kafka", "Cairn", n=1, lineterm=""))

@@ -293,36 +293,3 @@ Test(fetch, sessions_that_nobody_uses_give_their_memory_back)
     cr_expect_neq(fetched.id, 0);
     lab_end();
 }
-
-/* ---- where an epoch ends ---- */
-
-static int64_t epoch_end;
-
-static void take_epoch_end(const void *body)
-{
-    epoch_end = ((const struct offset_for_leader_epoch_response *)body)
-                    ->topics.items[0]
-                    .partitions.items[0]
-                    .end_offset;
-}
-
-/* Clients in Go commit it for any partition. One in Java would go back to the beginning by it. */
-Test(fetch, epoch_0_is_the_first_one_also_after_a_topic_was_deleted)
-{
-    struct str name = STR("t");
-    struct create_topics_request_topic new = {.name = name, .num_partitions = 1, .replication_factor = 1};
-    struct offset_for_leader_epoch_request_partition partition = {.current_leader_epoch = -1};
-    struct offset_for_leader_epoch_request_topic topic = {name, {&partition, 1}};
-    lab_begin(1);
-    for (int life = 0; life < 2; life++) {
-        lab_ask(1, API_CREATE_TOPICS, 7,
-                &(struct create_topics_request){.timeout_ms = 1000, .topics = {&new, 1}}, NULL);
-        produce_into("t", 0);
-        lab_ask(1, API_OFFSET_FOR_LEADER_EPOCH, 4, &(struct offset_for_leader_epoch_request){-1, {&topic, 1}},
-                take_epoch_end);
-        cr_expect_eq(epoch_end, 1);
-        lab_ask(1, API_DELETE_TOPICS, 5,
-                &(struct delete_topics_request){.topic_names = {&name, 1}, .timeout_ms = 1000}, NULL);
-    }
-    lab_end();
-}

@@ -551,7 +551,7 @@ public class Calls {
             producer.sendOffsetsToTransaction(offsets, own);
             say("open: listConsumerGroupOffsets", () -> admin.listConsumerGroupOffsets("p-group").all());
             say("open: listConsumerGroupOffsets requireStable", () -> admin.listConsumerGroupOffsets(
-                Map.of("p-group", new ListConsumerGroupOffsetsSpec().topicPartitions(List.of(first))), new ListConsumerGroupOffsetsOptions().requireStable(true).timeoutMs(VAIN_MS)).all());
+                Map.of("p-group", new ListConsumerGroupOffsetsSpec().topicPartitions(List.of(first))), new ListConsumerGroupOffsetsOptions().requireStable(true)).all());
             for (IsolationLevel level : IsolationLevel.values())
                 for (OffsetSpec spec : List.of(OffsetSpec.latest(), OffsetSpec.maxTimestamp(), OffsetSpec.forTimestamp(0)))
                     say("open: listOffsets " + level + " " + spec.getClass().getSimpleName(), () -> admin.listOffsets(Map.of(first, spec), new ListOffsetsOptions(level)).all());
