@@ -52,7 +52,9 @@ void timer_set(struct timers *timers, struct timer *timer, int64_t at_ms)
 {
     verify(timer->fire != NULL);
     timer->at_ms = at_ms;
-    struct timer_entry entry = {at_ms, timers->next_number++, timer};
+    /* One that is set to the past again and again would stay in front of all others. */
+    struct timer_entry entry = {at_ms > timers->fired_ms ? at_ms : timers->fired_ms, timers->next_number++,
+                                timer};
     size_t at = 0;
     if (timer->place) {
         at = timer->place - 1;
@@ -85,6 +87,7 @@ void timers_fire(struct timers *timers, int64_t now_ms)
     close_gap(timers);
     if (!timers->heap.count || timers->heap.items[0].at_ms > now_ms)
         return;
+    timers->fired_ms = now_ms;
     bool slept = timers->listens && now_ms - timers->heap.items[0].at_ms > SLEPT_MS;
     timers->listened = slept && !timers->listened; /* Once is enough: one may be set anew to what it was. */
     if (timers->listened) {

@@ -31,6 +31,7 @@ struct timer_entry { /* All that the heap compares stands in the heap. */
 struct timers {
     VEC(struct timer_entry) heap;
     uint64_t next_number;
+    int64_t fired_ms; /* When some were last due. */
     bool
         gap; /* The first entry is that of a timer which fires now; the next one to be set takes its place. */
     bool listens, listened;

@@ -64,8 +64,8 @@ void classic_replay(struct group *group, const struct group_metadata_value *valu
             map_put_str(&classic->instances, from->group_instance_id, member);
         member->client_id = mem_copy_str(from->client_id);
         member->client_host = mem_copy_str(from->client_host);
-        member->session_ms = from->session_timeout;
-        member->rebalance_ms = from->rebalance_timeout < 0 ? from->session_timeout : from->rebalance_timeout;
+        member->session_ms = from->session_timeout > 0 ? from->session_timeout : 1;
+        member->rebalance_ms = from->rebalance_timeout < 0 ? member->session_ms : from->rebalance_timeout;
         member->synced = true;
         protocols_add(&member->protocols, value->protocol.size < 0 ? STR("") : value->protocol,
                       from->subscription);

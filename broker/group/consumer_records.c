@@ -147,7 +147,7 @@ static void replay_subscription(struct consumer_member *member,
          value->classic_member_metadata && i < value->classic_member_metadata->supported_protocols.count; i++)
         protocols_add(&member->protocols, value->classic_member_metadata->supported_protocols.items[i].name,
                       value->classic_member_metadata->supported_protocols.items[i].metadata);
-    if (member->protocols.count == 0) /* It could not be told anything. */
+    if (member->protocols.count == 0 || member->classic_session_ms < 0) /* It could not be told anything. */
         member->classic_session_ms = 0;
     consumer_count(member);
     buf_free(&why);

@@ -128,7 +128,9 @@ void fuzz_coordinator(const uint8_t *data, size_t size)
     struct settings settings = {&config, image, 1};
     struct coordinators coordinators = {
         .env = &env, .timers = &timers, .logger = &logger, .settings = &settings};
-    struct shard shard = {.coordinators = &coordinators, .kind = kind, .loading = true};
+    struct partition partition = {.isr.high_watermark = which >> 2};
+    struct shard shard = {
+        .coordinators = &coordinators, .partition = &partition, .kind = kind, .loading = true};
     shard.state = kind->create(&shard);
     struct record_batch batch = {.producer_id = -1, .size = 1000};
     for (int64_t offset = 0; cursor_left(&in) > 0; offset++) {

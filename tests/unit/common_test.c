@@ -201,6 +201,27 @@ Test(timers, who_was_halted_listens_before_they_fire)
     vec_free(&timers.heap);
 }
 
+static struct timers *own_timers;
+
+static void set_to_the_past(struct timer *timer)
+{
+    timer_set(own_timers, timer, -1000000);
+}
+
+/* A member's session of a negative length held up all others, and the node could not even stop. */
+Test(timers, one_that_is_always_overdue_holds_up_no_other)
+{
+    struct timers timers = {.listens = true};
+    struct timer stuck = {.fire = set_to_the_past}, timer = {.fire = count_fire};
+    own_timers = &timers;
+    set_to_the_past(&stuck);
+    timer_set(&timers, &timer, 1000);
+    for (int64_t now = 0; now < 1200; now += 10)
+        timers_fire(&timers, now);
+    cr_expect_eq(fired, 1);
+    vec_free(&timers.heap);
+}
+
 Test(rate, lets_a_piece_of_any_size_pass_and_keeps_the_average)
 {
     struct rate rate = {0};
