@@ -251,7 +251,7 @@ def test_a_disk_without_any_room(clusters, layer):
     check_complete(cluster, "v", newcomer, 2)
 
 
-LOG_DIR_NOT_FOUND, REPLICA_NOT_AVAILABLE = 57, 9
+LOG_DIR_NOT_FOUND, UNKNOWN_TOPIC_OR_PARTITION = 57, 3
 
 
 def home_of(node, topic, partition=0):
@@ -264,7 +264,7 @@ def test_replicas_move_between_disks_under_load(clusters):
     writer = Writer(cluster, "t", batch_size=50000)
     write_to_all(writer, 1, 20000, "x" * 100)
     assert move_replica(cluster.nodes[1], "t", "/nowhere") == LOG_DIR_NOT_FOUND
-    assert move_replica(cluster.nodes[1], "nothing", cluster.nodes[1].disks[0]) == REPLICA_NOT_AVAILABLE
+    assert move_replica(cluster.nodes[1], "nothing", cluster.nodes[1].disks[0]) == UNKNOWN_TOPIC_OR_PARTITION
     for turn in range(3):
         for node in cluster.nodes.values():
             home = home_of(node, "t")
