@@ -365,6 +365,7 @@ static int16_t prepare(const struct controller *controller, int32_t type, struct
         return KE_INVALID_REQUEST;
     }
     if (change->operation != OP_SET) {
+        /* Kafka does not take the lists of subscriptions for such here. */
         const struct option *option = type == RESOURCE_CLIENT_METRICS ? NULL : option_of(type, change->key);
         if (!option || option->type != OPTION_LIST) {
             buf_printf(why, "Can't %s to key %.*s because its type is not LIST.",

@@ -7,19 +7,23 @@
 enum { JOINER = 9 };
 
 static const struct uuid disk = {{9, 9}};
-static struct uuid third; /* The directory of node 3. */
-static int32_t epoch, voters;
+static struct uuid first, third; /* The directories of nodes 1 and 3. */
+static int32_t leader, epoch, voters;
 static int64_t end;
 static int16_t error;
 
 static void take_quorum(const void *body)
 {
-    const struct describe_quorum_response *response = body;
-    epoch = response->topics.items[0].partitions.items[0].leader_epoch;
-    end = response->topics.items[0].partitions.items[0].high_watermark;
-    voters = response->topics.items[0].partitions.items[0].current_voters.count;
-    if (voters == 3)
-        third = response->topics.items[0].partitions.items[0].current_voters.items[2].replica_directory_id;
+    const struct describe_quorum_response_partition *partition =
+        &((const struct describe_quorum_response *)body)->topics.items[0].partitions.items[0];
+    leader = partition->leader_id;
+    epoch = partition->leader_epoch;
+    end = partition->high_watermark;
+    voters = partition->current_voters.count;
+    if (voters == 3) {
+        first = partition->current_voters.items[0].replica_directory_id;
+        third = partition->current_voters.items[2].replica_directory_id;
+    }
 }
 
 static void describe(void)
@@ -67,6 +71,17 @@ static void take_removed(const void *body)
     error = ((const struct remove_raft_voter_response *)body)->error_code;
 }
 
+/* Node 1 hears of this leader just before the next request. */
+static void announce_ahead(int32_t id, int32_t its_epoch)
+{
+    struct begin_quorum_epoch_request_partition part = {.leader_id = id, .leader_epoch = its_epoch};
+    struct begin_quorum_epoch_request_topic topic = {STR(METADATA_TOPIC), {&part, 1}};
+    lab_ask_ahead(
+        -1, API_BEGIN_QUORUM_EPOCH, 1,
+        &(struct begin_quorum_epoch_request){.cluster_id = STR_NULL, .voter_id = 1, .topics = {&topic, 1}},
+        NULL);
+}
+
 /* Its record would stand in an epoch that is another's, where that one has something else (R4). */
 Test(voters, are_not_changed_by_who_has_just_heard_of_his_successor)
 {
@@ -76,12 +91,7 @@ Test(voters, are_not_changed_by_who_has_just_heard_of_his_successor)
     lab_hang(2, true);
     lab_hang(3, true);
     size_t size = log->size;
-    struct begin_quorum_epoch_request_partition part = {.leader_id = 2, .leader_epoch = epoch + 1};
-    struct begin_quorum_epoch_request_topic topic = {STR(METADATA_TOPIC), {&part, 1}};
-    lab_ask_ahead(
-        -1, API_BEGIN_QUORUM_EPOCH, 1,
-        &(struct begin_quorum_epoch_request){.cluster_id = STR_NULL, .voter_id = 1, .topics = {&topic, 1}},
-        NULL);
+    announce_ahead(2, epoch + 1);
     lab_ask(-1, API_REMOVE_RAFT_VOTER, 0,
             &(struct remove_raft_voter_request){
                 .cluster_id = STR_NULL, .voter_id = 3, .voter_directory_id = third},
@@ -163,26 +173,10 @@ Test(voters, that_are_empty_follow_no_call_for_another_disk)
     lab_end();
 }
 
-static struct uuid first;
-static int32_t leader;
-
-static void take_leader(const void *body)
-{
-    const struct describe_quorum_response_partition *partition =
-        &((const struct describe_quorum_response *)body)->topics.items[0].partitions.items[0];
-    leader = partition->leader_id;
-    epoch = partition->leader_epoch;
-    if (partition->current_voters.count > 0)
-        first = partition->current_voters.items[0].replica_directory_id;
-}
-
 static int32_t leader_after(int64_t ms)
 {
-    struct describe_quorum_request_partition partition = {0};
-    struct describe_quorum_request_topic topic = {STR(METADATA_TOPIC), {&partition, 1}};
     lab_wait_ms(ms);
-    lab_ask(-1, API_DESCRIBE_QUORUM, 2, &(struct describe_quorum_request){.topics = {&topic, 1}},
-            take_leader);
+    describe();
     return leader;
 }
 
@@ -197,14 +191,10 @@ Test(voters, that_were_removed_are_not_left_alone_in_a_later_epoch)
     cr_assert_eq(error, KE_NONE);
     cr_assert_gt(leader_after(10000), 1);
     /* Named as the leader itself, it takes the epoch and knows no leader. */
-    struct begin_quorum_epoch_request_partition part = {.leader_id = 1, .leader_epoch = epoch + 1};
-    struct begin_quorum_epoch_request_topic topic = {STR(METADATA_TOPIC), {&part, 1}};
-    lab_ask(
-        -1, API_BEGIN_QUORUM_EPOCH, 1,
-        &(struct begin_quorum_epoch_request){.cluster_id = STR_NULL, .voter_id = 1, .topics = {&topic, 1}},
-        NULL);
+    int32_t later = epoch + 1;
+    announce_ahead(1, later);
     cr_assert_eq(leader_after(0), -1);
     cr_expect_gt(leader_after(15000), 1);
-    cr_expect_gt(epoch, part.leader_epoch);
+    cr_expect_gt(epoch, later);
     lab_end();
 }
