@@ -6,6 +6,7 @@ import json
 import re
 import struct
 import subprocess
+import time
 
 from clients import text
 from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, wait_for
@@ -121,6 +122,8 @@ def test_nobody_stays_longer_than_his_token(guarded, tmp_path):  # noqa: F811
             break
     assert error == 0 and 0 < lifetime_ms <= 1000 * seconds
     wait_for(lambda: talk.ask(18) is None, "the end of his session")
+    # The token holds through its last millisecond, and a session is rounded down on two clocks: it ends first.
+    wait_for(lambda: time.time_ns() // 10**6 > token["expires"], "the end of the token")
     assert log_in(Talk(cluster.nodes[1]), token["token"], token["password"])[0] == FAILED
     wait_for(lambda: alice.rows("token", "list") == [], "the token to be forgotten")
 
