@@ -80,12 +80,18 @@ static void ask_to_note_place(struct quorum *quorum, const struct quorum_server 
     ask(quorum, API_UPDATE_RAFT_VOTER, request);
 }
 
+/* Only the log can tell: a founder that is a moment late looks the same until it has that. */
+static bool is_other_disk(const struct quorum *quorum, const struct raft_voter *known)
+{
+    return !uuid_is_zero(known->directory) && !uuid_eq(known->directory, quorum->raft.config.directory);
+}
+
 /* All seems well to an operator, but the quorum bears one failure less than he thinks. */
 static void tell_of_lost_disk(struct quorum *quorum, const struct raft_voter *known)
 {
     struct uuid own = quorum->raft.config.directory;
     char known_text[UUID_TEXT], own_text[UUID_TEXT];
-    if (quorum->told_of_disk || uuid_is_zero(known->directory) || uuid_eq(known->directory, own))
+    if (quorum->told_of_disk || !is_other_disk(quorum, known))
         return;
     quorum->told_of_disk = true;
     log_event(
@@ -118,9 +124,10 @@ void voters_ask(struct quorum *quorum)
     } else if (!raft->durable.lost_records && !raft->durable.lost_vote &&
                config_bool(node->config, "controller.quorum.auto.join.enable")) {
         const struct raft_voter *before = raft_voter_of(raft, node->id);
-        if (before) {
+        bool may_join = quorum->left || !quorum->has_voted; /* Or it would undo what an operator has done. */
+        if (before && is_other_disk(quorum, before)) {
             ask_to_leave(quorum, before->directory, &arena);
-        } else if (quorum->left || !quorum->has_voted) { /* Or it would undo what an operator has done. */
+        } else if (!before && may_join) {
             quorum->left = quorum->has_voted = false;
             ask_to_join(quorum, &arena);
         }

@@ -173,6 +173,29 @@ Test(voters, that_are_empty_follow_no_call_for_another_disk)
     lab_end();
 }
 
+static int asked_to_remove;
+
+static void count_removals(struct cursor *request, struct buf *answer)
+{
+    (void)answer;
+    asked_to_remove += get_be16(request->at) == API_REMOVE_RAFT_VOTER;
+}
+
+/* The others have begun a moment ago, and it hears of that before they call it by its directory. */
+Test(voters, that_are_late_for_the_founding_do_not_remove_themselves)
+{
+    lab_begin_wild("controller.quorum.voters=1@n1:9093,2@elsewhere:9093\n"
+                   "controller.quorum.auto.join.enable=true\n",
+                   count_removals);
+    for (int i = 0; i < 2; i++)
+        announce_ahead(2, 1);
+    describe();
+    cr_assert_eq(leader, 2);
+    lab_wait_ms(5000);
+    cr_expect_eq(asked_to_remove, 0);
+    lab_end();
+}
+
 static int32_t leader_after(int64_t ms)
 {
     lab_wait_ms(ms);
