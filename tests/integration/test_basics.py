@@ -20,7 +20,8 @@ def words(count):
         return [line.rstrip("\n") for line in file][:count]
 
 
-def test_text_goes_through_kcat_line_by_line(cluster):
+def test_text_goes_through_kcat_line_by_line(clusters):
+    cluster = clusters(**PATIENT)
     cluster.create("words", partitions=6)
     lines = words(10000)
     kcat(cluster, "-P", "-t", "words", "-X", "acks=all", "-z", "lz4", text="\n".join(lines) + "\n")
@@ -227,7 +228,7 @@ def test_a_batch_from_the_middle_of_a_log_is_not_taken_as_new(clusters):
     assert produce(leader, "t", log[end:], 8) == INVALID_RECORD
     # Nor is a compression that whoever speaks such old versions cannot read.
     assert produce(leader, "t", log[:end], 6) == UNSUPPORTED_COMPRESSION_TYPE
-    assert produce(leader, "t", log[:end], 8) == 0
+    assert produce(leader, "t", log[:end], 8, acks=-1) == 0
     assert read_all(cluster, "t")[0][2] == (2, b"first" * 100)
 
 
@@ -240,7 +241,8 @@ def test_an_idempotent_producer_goes_on_when_its_topic_was_made_anew(cluster):
         writer.finish()
         if life == 0:
             cluster.cairn("topic", "delete", "t")
-            cluster.create("t")
+            made = cluster.run("topic", "create", "t")  # Or the writer has just made it, by asking for it.
+            assert made.returncode == 0 or "TOPIC_ALREADY_EXISTS" in made.stderr, made.stderr
     assert read_all(cluster, "t")[0] == [(number, b"1.%d" % number) for number in range(10)]
 
 

@@ -13,7 +13,7 @@ import kafka
 from kafka.partitioner.default import DefaultPartitioner
 
 from clients import PATIENTLY, Writer, commit, heartbeat, kcat, packed, read_all
-from cluster import CAIRN, GUARD_S, own_address, wait_for
+from cluster import CAIRN, GUARD_S, PATIENT, own_address, wait_for
 
 DESCRIBE_QUORUM = 55
 
@@ -65,7 +65,8 @@ def test_produce_says_what_was_not_written(cluster):
     assert len(read_all(cluster, "t")[0]) == 5000
 
 
-def test_consume_begins_where_it_is_told(cluster):
+def test_consume_begins_where_it_is_told(clusters):
+    cluster = clusters(**PATIENT)
     cluster.create("t")
     producer = kafka.KafkaProducer(bootstrap_servers=cluster.bootstrap.split(","), acks="all", retries=100, **PATIENTLY)
     now = int(time.time() * 1000)
@@ -100,7 +101,8 @@ def test_consume_of_several_topics_and_in_a_wrong_group(clusters):
     assert "GROUP_ID_NOT_FOUND" in cluster.cairn("consume", "full", "--group", "shared", status=1)
 
 
-def test_consume_formats(cluster):
+def test_consume_formats(clusters):
+    cluster = clusters(**PATIENT)
     cluster.create("t", partitions=2)
     producer = kafka.KafkaProducer(bootstrap_servers=cluster.bootstrap.split(","), acks="all", retries=100, **PATIENTLY)
     producer.send("t", b'a "b"\n', key=b"k", partition=1, timestamp_ms=5, headers=[("h", b"1"), ("h", b"\xff")]).get(GUARD_S)
@@ -411,8 +413,8 @@ def is_alive(process):
     """Its parent may not have noticed yet that it has ended."""
     try:
         with open("/proc/%d/stat" % process) as file:
-            return file.read().rpartition(")")[2].split()[0] != "Z"
-    except FileNotFoundError:
+            return file.read().rpartition(")")[2].split()[0] not in "ZX"
+    except (FileNotFoundError, ProcessLookupError):
         return False
 
 

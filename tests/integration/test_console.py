@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from clients import kcat
-from cluster import ADMIN_PORT, wait_for
+from cluster import ADMIN_PORT, PATIENT, wait_for
 
 HOSTILE = '<img src=x onerror=alert(1)>"\\'
 
@@ -15,7 +15,8 @@ def look(node, path="/v1/cluster"):
     return json.loads(node.get(path))
 
 
-def test_every_node_tells_the_whole_story(cluster):
+def test_every_node_tells_the_whole_story(clusters):
+    cluster = clusters(**PATIENT)
     cluster.create("t", partitions=6)
     kcat(cluster, "-P", "-t", "t", text="x\n" * 60)
     cluster.cairn("consume", "t", "--group", HOSTILE, "--count", 10)

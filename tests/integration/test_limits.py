@@ -253,6 +253,7 @@ def test_a_share_group_is_not_described_half_a_million_times(node, key):
                               stdout=subprocess.DEVNULL)
     try:
         wait_for(lambda: len(cluster.run("kafka-share-groups", "--describe", "--group", "g").stdout.splitlines()) > 100, "its offsets")
+        wait_for(lambda: "100" in cluster.run("kafka-share-groups", "--describe", "--group", "g", "--members").stdout.split(), "its assignment")
         groups = b"\x02g" * 500000 + b"\0" if key == 77 else b"\x02g\0\0" * 500000
         body = b"\xa1\xc2\x1e" + groups + b"\0"  # 500,001 as the length of a compact array.
         head = struct.pack(">hhihb", key, 1 if key == 77 else 0, 7, -1, 0)

@@ -200,6 +200,8 @@ def test_old_records_go_everywhere_by_time_and_by_size(clusters):
         found = read_all(cluster, "by-size")[0]
         return found if len(found) * batch < 4000 and starts_on_disk(cluster, "by-size") == [found[0][0]] * 3 else None
 
+    # kcat jumps to the end when records go while it reads them.
+    wait_for(lambda: (100 - cluster.ask("topic", "offsets", "by-size")[0]["earliest"]) * batch < 4000, "the leader to let them go")
     found = wait_for(left, "the first segments to go")
     assert found == written[found[0][0]:] and len(found) * (batch + 5) >= 3000
     wait_for(lambda: starts_on_disk(cluster, "by-time") == [10] * 3, "the old records to go everywhere")

@@ -1,5 +1,6 @@
 """Listeners that ask for a name and a password."""
 import hashlib
+import itertools
 import json
 import re
 import socket
@@ -138,7 +139,7 @@ def test_nodes_prove_to_one_another_who_they_are(guarded):
     cluster = guarded(nodes=3, security="SASL_SSL", connections_max_reauth_ms=1500)
     cluster.create("a", partitions=3)
     cluster.wait_in_sync("a")
-    producer = confluent_kafka.Producer({**settings_of(cluster, "alice", "a"), "acks": "all"})
+    producer = confluent_kafka.Producer({**settings_of(cluster, "alice", "a"), "enable.idempotence": True})
     failed = []
     for i in range(30):  # Longer than a session lasts.
         producer.produce("a", b"%d" % i, on_delivery=lambda error, _: error and failed.append(error))
@@ -180,8 +181,8 @@ def in_one_session(node, *requests):
     """Who asks them one after the other, and the errors; anew, when that took longer than a session lasts."""
     def all_answered():
         talk = Talk(node)
-        answers = [talk.ask(*request) for request in requests]
-        return None not in answers and (talk, [struct.unpack(">h", answer[:2])[0] for answer in answers])
+        answers = list(itertools.takewhile(lambda answer: answer is not None, (talk.ask(*request) for request in requests)))
+        return len(answers) == len(requests) and (talk, [struct.unpack(">h", answer[:2])[0] for answer in answers])
 
     return wait_for(all_answered, "answers to all of it")
 

@@ -22,7 +22,13 @@ def test_a_fourth_joins_and_the_first_leaves(cluster):
     servers = ",".join("%s:%d" % (node.host, CONTROLLER_PORT) for node in cluster.nodes.values())
     fourth = cluster.nodes[4] = Node(cluster, 4)
     fourth.start(controller_quorum_voters="", controller_quorum_bootstrap_servers=servers, controller_quorum_auto_join_enable="true")
-    wait_for(lambda: voters(cluster) == {1, 2, 3, 4}, "the fourth to join")
+
+    def joined():
+        """A set of voters shows when it is written, and may change again when it is committed."""
+        rows = [row for row in cluster.quorum() if row["role"] != "observer"]
+        return {row["node"] for row in rows} == {1, 2, 3, 4} and len({row["end"] for row in rows}) == 1
+
+    wait_for(joined, "the fourth to join")
     cluster.cairn("quorum", "remove", 1)
     wait_for(lambda: voters(cluster) == {2, 3, 4}, "the first to leave")
     for i in range(1000):

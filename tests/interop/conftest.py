@@ -1,6 +1,6 @@
 import pytest
 
-from cluster import Cluster
+from cluster import PATIENT, Cluster
 from jvm import NEW, Jvms
 from programs import Java, Process
 from referee import KafkaCluster
@@ -60,7 +60,7 @@ def tools(request):
 @pytest.fixture(scope="module")
 def shared(tools):
     """One cluster for many small checks, which choose names of their own."""
-    cluster = (KafkaCluster if RECORD else Cluster)().start()
+    cluster = (KafkaCluster if RECORD else Cluster)(**PATIENT).start()
     yield cluster
     cluster.end(False)
 

@@ -28,7 +28,7 @@ def test_a_chain_processes_each_record_once_while_brokers_die(each_jvm, cluster)
 
     def feed(count):
         nonlocal fed
-        kcat(cluster, "-P", "-t", "in", "-X", "acks=all", text="".join("%d\n" % i for i in range(fed, fed + count)))
+        kcat(cluster, "-P", "-t", "in", "-X", "enable.idempotence=true", text="".join("%d\n" % i for i in range(fed, fed + count)))
         fed += count
 
     def done():
@@ -55,7 +55,7 @@ def test_a_chain_goes_on_when_the_epochs_of_its_producer_id_are_used_up(jvm, clu
     cluster.create("out")
     confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "x"}).init_transactions()  # There is a coordinator now.
     worn_out = wear_out(cluster.nodes[1], "out", 32750)
-    kcat(cluster, "-P", "-t", "in", "-X", "acks=all", text="".join("%d\n" % i for i in range(2000)))
+    kcat(cluster, "-P", "-t", "in", "-X", "enable.idempotence=true", text="".join("%d\n" % i for i in range(2000)))
     jvm.run("Clients", "chain", cluster.bootstrap, "in", "out", 2000)  # 50 records in a transaction.
     read_committed(cluster, "out", 2000)
     assert [value for _, value in read_all(cluster, "out", isolation_level="read_committed")[0]] == [b"%d" % i for i in range(2000)]

@@ -13,7 +13,7 @@ import pytest
 
 import names
 from clients import kcat
-from cluster import CONTROLLER_PORT, Cluster, wait_for
+from cluster import CONTROLLER_PORT, PATIENT, Cluster, wait_for
 from transcript import TOOLS
 
 # Logs and stack traces of the JVM, and what it recommends.
@@ -29,7 +29,7 @@ CLASS = re.compile(r"^[\w.]+(Exception|Error): ")
 
 @pytest.fixture(scope="module")
 def cluster():
-    cluster = Cluster().start()
+    cluster = Cluster(**PATIENT).start()
     for topic, assignment in ("one", "1:2:3"), ("two", "2:3:1,3:1:2"), ("t.three", "3:1,1:2"):
         cluster.cairn("kafka-topics", "--create", "--topic", topic, "--replica-assignment", assignment, "--config", "retention.ms=-1")
     kcat(cluster, "-P", "-t", "two", "-p", 0, "-X", "acks=all", text="a\nb\n")
@@ -154,7 +154,7 @@ def test_console_producer(jvm, cluster, options, text):
     written = []
     for run in jvm.start, names.Command:
         topic = "written%d" % len(written)
-        cluster.cairn("kafka-topics", "--create", "--topic", topic, "--partitions", 1)
+        cluster.cairn("kafka-topics", "--create", "--topic", topic, "--partitions", 1, "--replication-factor", 1)
         name = "kafka-console-producer" if run is names.Command else TOOLS["kafka-console-producer"]
         words = ["--bootstrap-server", cluster.bootstrap, "--topic", topic, *options.split(" ")]
         result = said(run(name, *[word for word in words if word], text=text), False)

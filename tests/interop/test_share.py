@@ -64,7 +64,7 @@ def test_nothing_is_lost_or_ended_twice_while_brokers_die(jvm, cluster):
 
     def send(count):
         nonlocal sent
-        kcat(cluster, "-P", "-t", "t", "-X", "acks=all", text="".join("%d\n" % i for i in range(sent, sent + count)))
+        kcat(cluster, "-P", "-t", "t", "-X", "enable.idempotence=true", text="".join("%d\n" % i for i in range(sent, sent + count)))
         sent += count
 
     def values(*words):

@@ -5,14 +5,14 @@ import pytest
 
 import names
 from clients import kcat
-from cluster import Cluster, wait_for
+from cluster import PATIENT, Cluster, wait_for
 from test_names import said, same, same_dump
 from transcript import TOOLS
 
 
 @pytest.fixture(scope="module")
 def cluster():
-    cluster = Cluster().start()
+    cluster = Cluster(**PATIENT).start()
     for topic, assignment in ("one", "1:2:3"), ("two", "2:3:1,3:1:2"):
         cluster.cairn("kafka-topics", "--create", "--topic", topic, "--replica-assignment", assignment)
     kcat(cluster, "-P", "-t", "two", "-p", 0, "-X", "acks=all", text="a\nb\n")

@@ -37,7 +37,7 @@ def test_words_are_counted_exactly_once_while_a_broker_dies(jvm, cluster, protoc
     def feed(lines):
         words = [["w%d" % chance.randrange(200) for _ in range(5)] for _ in range(lines)]
         expected.update(word for line in words for word in line)
-        kcat(cluster, "-P", "-t", "lines", "-X", "acks=all", text="".join(" ".join(line) + "\n" for line in words))
+        kcat(cluster, "-P", "-t", "lines", "-X", "enable.idempotence=true", text="".join(" ".join(line) + "\n" for line in words))
 
     def counted():
         """The last count of each word; a word is in one partition only, so its counts are in order."""

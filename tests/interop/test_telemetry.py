@@ -19,9 +19,11 @@ def test_java_clients_tell_what_they_do(jvm, cluster):
 
     wait_for(lambda: told("producer_topic_record_send_total", "writer", RECORDS), "the producer to tell what it wrote")
     wait_for(lambda: told("consumer_fetch_manager_records_consumed_total", "reader", RECORDS), "the consumer to tell what it read")
-    clients = {client["client"]: client for client in cluster.ask("clients")}
-    assert clients["writer"]["software"] == "apache-kafka-java"
-    assert clients["writer"]["errors"] == 0 and clients["writer"]["produce_ms"] >= 0
+    # It counts a record when it sends it, and the time when the answer has come.
+    writer, = wait_for(lambda: [c for c in cluster.ask("clients") if c["client"] == "writer" and c["produce_ms"] is not None],
+                       "the producer to tell how long it took")
+    assert writer["software"] == "apache-kafka-java"
+    assert writer["errors"] == 0 and writer["produce_ms"] >= 0
     assert wait_for(lambda: [c for c in cluster.ask("clients") if c["client"] == "reader" and c["lag"] == 0], "a lag of none")
     producer.write_end()
     producer.wait()

@@ -99,7 +99,9 @@ static void take_long(struct job *job)
 
 static void finish(struct shell *shell, void (*work)(struct job *job), size_t others)
 {
-    struct job slow = {.work = work, .done = count}, other = {.work = nothing, .done = count};
+    static struct job slow, other; /* One that is left behind may not even have begun. */
+    slow = (struct job){.work = work, .done = count};
+    other = (struct job){.work = nothing, .done = count};
     shell->env.ops->finish(&shell->env, (struct job *const[]){&slow, &other}, 1 + others, 10);
 }
 
