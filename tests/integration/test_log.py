@@ -94,6 +94,7 @@ def test_committed_offsets_survive_compaction_and_a_crash_of_all(clusters):
     cluster = clusters(**QUICK, offsets_topic_num_partitions=1, offsets_topic_segment_bytes=10000)
     cluster.create("t", partitions=4)
     consumer = confluent_kafka.Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "g"})
+    committed_offsets(consumer, [confluent_kafka.TopicPartition("t", 0)])  # There is a coordinator now.
     for i in range(600):
         consumer.commit(offsets=[confluent_kafka.TopicPartition("t", i % 4, i)], asynchronous=False)
     wait_compacted(cluster, "__consumer_offsets", 300)

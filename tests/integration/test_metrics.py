@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import confluent_kafka
 
 from clients import kcat
-from cluster import ROOT, wait_for
+from cluster import PATIENT, ROOT, wait_for
 
 NAME = r"[a-zA-Z_:][a-zA-Z0-9_:]*"
 SAMPLE = re.compile(r'(%s)(?:\{(.*)\})? (\S+)' % NAME)
@@ -56,7 +56,8 @@ def total(samples, name, **labels):
     return sum(value for found, value in samples[name].items() if wanted <= set(found))
 
 
-def test_numbers_add_up_over_all_nodes(cluster):
+def test_numbers_add_up_over_all_nodes(clusters):
+    cluster = clusters(**PATIENT)
     cluster.create("t", partitions=6)
     cluster.create("once", replicas=1)
     kcat(cluster, "-P", "-t", "t", text="x\n" * 300)
@@ -148,7 +149,7 @@ def test_the_board_asks_for_what_there_is(cluster):
     cluster.create("t")
     kcat(cluster, "-P", "-t", "t", text="x\n")
     cluster.cairn("consume", "t", "--group", "g", "--count", 1)
-    there = read(cluster)
+    there = wait_for(lambda: (found := read(cluster))["kafka_consumergroup_lag_sum"] and found, "the lag")
     with open(os.path.join(ROOT, "deploy/grafana.json")) as file:
         asked = [target["expr"] for panel in json.load(file)["panels"] for target in panel["targets"]]
     names = {name for expression in asked for name in re.findall(r"(?:kafka|process)_\w+", expression)}

@@ -4,7 +4,7 @@ import subprocess
 import threading
 
 from clients import Writer, check_complete
-from cluster import CAIRN, CONTROLLER_PORT, Node
+from cluster import CAIRN, CONTROLLER_PORT, PATIENT, Node
 
 THROTTLES = {"leader.replication.throttled.replicas", "follower.replication.throttled.replicas",
              "leader.replication.throttled.rate", "follower.replication.throttled.rate"}
@@ -32,7 +32,8 @@ def throttled(cluster, topics):
     return {row["name"] for owner in owners for row in cluster.ask("config", "list", *owner)} & THROTTLES
 
 
-def test_a_broker_joins_and_another_goes_under_load(cluster):
+def test_a_broker_joins_and_another_goes_under_load(clusters):
+    cluster = clusters(**PATIENT)
     topics = ["a", "b"]
     for topic in topics:
         cluster.create(topic, partitions=6)

@@ -164,6 +164,7 @@ def test_a_coordinator_waits_for_the_repair_of_what_it_has_to_load(clusters, byt
     cluster = clusters(log_scrub_interval_ms=-1, offsets_topic_num_partitions=1)
     cluster.create("t", partitions=50)
     consumer = confluent_kafka.Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "g"})
+    committed_offsets(consumer, [confluent_kafka.TopicPartition("t", 0)])  # There is a coordinator now.
     for partition in range(50):
         consumer.commit(offsets=[confluent_kafka.TopicPartition("t", partition, 1000 + partition)], asynchronous=False)
     cluster.wait_in_sync("__consumer_offsets")
@@ -224,6 +225,9 @@ def test_a_leader_whose_records_rot_before_they_are_copied_lets_another_lead(clu
     for number in range(5):
         hasty.write("hasty")
         hasty.finish()
+        if number == 0:  # Or a follower's next question might wait unread, and be answered with the last record.
+            writer.write("both have asked again")
+            writer.finish()
         for node in followers:
             node.signal(signal.SIGSTOP)
     path, = glob.glob(leader.disks[0] + "/t-0/*.log")
