@@ -229,7 +229,11 @@ static void add_up(struct workload *workload)
 
 bool workload_end(struct workload *workload)
 {
-    interrupted = 0; /* Whoever pressed Ctrl-C wants to know as well. */
+    /* Whoever pressed Ctrl-C wants to know as well. If he does it again, he does not: the cluster may be
+     * gone. */
+    interrupted = 0;
+    signal(SIGINT, SIG_DFL);
+    signal(SIGTERM, SIG_DFL);
     timer_cancel(&workload->client->timers, &workload->clock);
     bool good = workload_wait(workload, is_idle, workload) && !workload->writer->failure.size;
     if (workload->writer->failure.size)

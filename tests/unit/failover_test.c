@@ -111,3 +111,23 @@ Test(failover, a_new_leader_finds_out_where_the_log_ends_before_it_answers)
         lab_end();
     }
 }
+
+/* How long does node 2 take to stop, when there is no controller that could take anything from it? */
+static int64_t stop_alone(const char *settings)
+{
+    lab_begin_with(3, settings);
+    lab_wait_ms(100);
+    lab_kill(1);
+    lab_kill(3);
+    int64_t begin_ms = lab_now_ms();
+    lab_stop(2);
+    int64_t taken_ms = lab_now_ms() - begin_ms;
+    lab_end();
+    return taken_ms;
+}
+
+Test(failover, a_broker_hands_over_before_it_stops_unless_it_is_told_not_to)
+{
+    cr_expect_geq(stop_alone(""), 1000);
+    cr_expect_lt(stop_alone("controlled.shutdown.enable=false\n"), 500);
+}

@@ -214,6 +214,47 @@ Test(fetch, only_a_leader_knows_that_there_is_no_such_offset)
     lab_end();
 }
 
+static int32_t record_bytes;
+
+static void take_size(const void *body)
+{
+    const struct fetch_response_partition *partition =
+        &((const struct fetch_response *)body)->topics.items[0].partitions.items[0];
+    cr_assert_eq(partition->error_code, KE_NONE);
+    record_bytes = partition->records.size;
+}
+
+/* kafka-replica-verification says -2, to be answered by followers as well. */
+Test(fetch, who_inspects_replicas_sees_only_what_is_committed)
+{
+    struct create_topics_request_assignment assignment = {0, {(int32_t[]){1, 2, 3}, 3}};
+    struct create_topics_request_topic new = {
+        .name = STR("t"), .num_partitions = -1, .replication_factor = -1, .assignments = {&assignment, 1}};
+    struct fetch_request_partition partition = {
+        .current_leader_epoch = -1, .log_start_offset = -1, .partition_max_bytes = 1000};
+    struct fetch_request_topic topic = {.topic = STR("t"), .partitions = {&partition, 1}};
+    struct fetch_request request = {
+        .replica_id = -2, .session_epoch = -1, .max_bytes = 1000, .topics = {&topic, 1}};
+    lab_begin(3);
+    lab_ask(1, API_CREATE_TOPICS, 5, &(struct create_topics_request){.timeout_ms = 1000, .topics = {&new, 1}},
+            NULL);
+    lab_wait_ms(1000);
+    lab_hang(3, true);
+    produce_into("t", 0);
+    lab_wait_ms(10);
+    for (int node = 1; node <= 2; node++) {
+        lab_ask(node, API_FETCH, 10, &request, take_size);
+        cr_expect_leq(record_bytes, 0, "node %d", node);
+    }
+    lab_hang(3, false);
+    lab_wait_ms(1000);
+    for (int node = 1; node <= 2; node++) {
+        lab_ask(node, API_FETCH, 10, &request, take_size);
+        cr_expect_gt(record_bytes, 0, "node %d", node);
+    }
+    lab_end();
+}
+
 /* ---- when there is less than he wants ---- */
 
 static int32_t topic_count;

@@ -115,3 +115,22 @@ Test(ledger, who_led_before_writes_no_more)
     cr_assert_eq(put(id, 5, 0, batch), KE_NONE);
     finish();
 }
+
+/* Whoever may read makes one for each partition, with each name of a group that he thinks of. */
+Test(ledger, only_so_many_are_kept)
+{
+    struct share_id id = begin(), other = {id.group, id.topic_id, 0};
+    int64_t *used = &group_world.coordinators.lasting_bytes[LASTING_LEDGERS];
+    group_world.budget.most = 1;
+    cr_assert_eq(ledger_begin(ledgers(), id, 3, 10), KE_NONE);
+    cr_assert_geq(*used, (int64_t)sizeof(struct ledger));
+    int64_t elsewhere = (128 << 20) - *used; /* As if other shards had the rest. */
+    *used += elsewhere;
+    cr_expect_eq(ledger_begin(ledgers(), other, 3, 10), KE_COORDINATOR_NOT_AVAILABLE);
+    cr_expect_eq(ledger_begin(ledgers(), id, 4, 10), KE_NONE, "that one is there already");
+    cr_assert_eq(ledger_end(ledgers(), id), KE_NONE);
+    cr_expect_eq(*used, elsewhere);
+    cr_expect_eq(ledger_begin(ledgers(), other, 3, 10), KE_NONE);
+    coordinator_write(&group_world.shard);
+    finish();
+}
