@@ -2,6 +2,7 @@
 #include "broker/coordinator/coordinator.h"
 
 #include "common/bugs.h"
+#include "messages.h"
 
 enum { REPLAY_BYTES = 1024 * 1024, UNPACK_MAX = 128 * 1024 * 1024 };
 
@@ -325,6 +326,27 @@ struct reply { /* In the request's arena. */
     } parts[];
 };
 
+#define SAY_MOVED(request, message)                                   \
+    do {                                                              \
+        struct message *moved = wire_new(&(request)->arena, message); \
+        moved->error_code = KE_NOT_COORDINATOR;                       \
+        buf_free(&(request)->reply);                                  \
+        request_reply(request, moved);                                \
+    } while (0)
+
+/* franz-go gives up when a connection ends at its first request, and these often are the first. */
+static void take_back(struct request *request)
+{
+    switch (request->key) {
+    case API_INIT_PRODUCER_ID: SAY_MOVED(request, init_producer_id_response); break;
+    case API_ADD_OFFSETS_TO_TXN: SAY_MOVED(request, add_offsets_to_txn_response); break;
+    case API_END_TXN: SAY_MOVED(request, end_txn_response); break;
+    case API_JOIN_GROUP: SAY_MOVED(request, join_group_response); break;
+    case API_SYNC_GROUP: SAY_MOVED(request, sync_group_response); break;
+    default: request_abort(request);
+    }
+}
+
 static void part_done(struct shard_wait *wait, int16_t error)
 {
     struct reply *reply = ((struct reply_part *)(void *)wait)->reply;
@@ -332,7 +354,7 @@ static void part_done(struct shard_wait *wait, int16_t error)
     if (--reply->waits > 0)
         return;
     if (reply->failed)
-        request_abort(reply->request);
+        take_back(reply->request);
     else
         request_send(reply->request);
 }

@@ -140,7 +140,8 @@ void coordinator_write_txn(struct shard *shard, int64_t producer_id, int16_t epo
 
 /*
  * Answers once everything that this shard has written so far is committed. The response is encoded now. If
- * it cannot come true any more the connection is closed: the client finds the new coordinator and asks again.
+ * it cannot come true any more the client hears NOT_COORDINATOR, or its connection is closed: it finds the
+ * new coordinator and asks again.
  */
 void coordinator_reply(struct shard *shard, struct request *request, const void *response);
 /* The same for an answer that several shards had a part in. */

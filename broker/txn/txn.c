@@ -5,8 +5,9 @@
 #include "common/bugs.h"
 #include "messages.h"
 
-/* A leader asks for all his producers over one connection, and answers leave in order. */
-enum { WAIT_MS = 10000, LEADER_WAIT_MS = 100 };
+/* franz-go waits 10 s for an answer. A leader asks for all his producers over one connection, and answers
+ * leave in order. */
+enum { WAIT_MS = 5000, LEADER_WAIT_MS = 100 };
 
 static struct coordinators *coordinators_of(const struct txn *txn)
 {

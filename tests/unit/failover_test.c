@@ -131,3 +131,41 @@ Test(failover, a_broker_hands_over_before_it_stops_unless_it_is_told_not_to)
     cr_expect_geq(stop_alone(""), 1000);
     cr_expect_lt(stop_alone("controlled.shutdown.enable=false\n"), 500);
 }
+
+static int32_t coordinator;
+static int16_t error;
+
+static void take_coordinator(const void *body)
+{
+    coordinator = ((const struct find_coordinator_response *)body)->coordinators.items[0].node_id;
+}
+
+static void take_producer(const void *body)
+{
+    error = ((const struct init_producer_id_response *)body)->error_code;
+}
+
+Test(failover, a_coordinator_that_is_relieved_says_so_to_who_waits_for_it)
+{
+    struct str id = STR("x");
+    const struct init_producer_id_request init = {id, 60000, -1, -1, false, false};
+    lab_begin_with(3, "transaction.state.log.num.partitions=1\n");
+    for (int i = 0; i < 2; i++) {
+        lab_ask(1, API_FIND_COORDINATOR, 6,
+                &(struct find_coordinator_request){.key_type = 1, .coordinator_keys = {&id, 1}},
+                take_coordinator);
+        lab_wait_ms(1000);
+    }
+    lab_ask(coordinator, API_INIT_PRODUCER_ID, 5, &init, take_producer);
+    cr_assert_eq(error, KE_NONE);
+    int slow = coordinator == 3 ? 2 : 3, next = 6 - slow - coordinator;
+    struct alter_partition_reassignments_request_partition move = {0, {(int32_t[]){next, slow}, 2}};
+    struct alter_partition_reassignments_request_topic moves = {STR("__transaction_state"), {&move, 1}};
+    lab_hang(slow, true); /* Nothing is committed for a while. */
+    lab_ask_ahead(coordinator, API_INIT_PRODUCER_ID, 5, &init, take_producer);
+    lab_wait_ms(10);
+    lab_ask(next, API_ALTER_PARTITION_REASSIGNMENTS, 0,
+            &(struct alter_partition_reassignments_request){.timeout_ms = 1000, .topics = {&moves, 1}}, NULL);
+    cr_expect_eq(error, KE_NOT_COORDINATOR, "%d", error);
+    lab_end();
+}
