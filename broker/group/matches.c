@@ -26,6 +26,7 @@ static int64_t go_on(struct match *match, int64_t steps)
             break;
         if (matches)
             vec_push(&match->next, match->topics.items[match->at]);
+        match->passed_over += left < 0;
         match->steps_left -= left < 0 ? MATCH_FAILURE_STEPS : most - left;
         match->at++;
         match->name_at += 1 + (size_t)name.size;
@@ -47,7 +48,7 @@ static void begin(struct match *match)
         vec_push(&match->topics, topic);
     }
     match->version = image->topics_version;
-    match->named = match->at = match->name_at = 0;
+    match->named = match->at = match->name_at = match->passed_over = 0;
     match->steps_left = MATCH_ALL_STEPS;
     match->begun = true;
 }
@@ -95,7 +96,10 @@ static void tell(const struct match *match)
         return;
     matches->quiet_until_ms = now + QUIET_MS;
     log_event(matches->coordinators->logger, LOG_WARN, "group",
-              "a consumer's pattern takes too long and matches nothing", "pattern=\"%.200s\"", match->text);
+              match->steps_left <= 0
+                  ? "a consumer's pattern takes too long and matches nothing"
+                  : "a consumer's pattern takes too long for some names, and does not match those",
+              "pattern=\"%.200s\" names=%zu", match->text, match->passed_over);
 }
 
 static void count(struct match *match)
@@ -107,10 +111,10 @@ static void count(struct match *match)
 
 static void finish(struct match *match)
 {
-    if (match->steps_left <= 0) {
+    if (match->steps_left <= 0)
         match->next.count = 0;
+    if (match->steps_left <= 0 || match->passed_over > 0)
         tell(match);
-    }
     bool same = match->made && match->next.count == match->found.count &&
                 (match->next.count == 0 ||
                  memcmp(match->next.items, match->found.items, match->next.count * sizeof(struct uuid)) == 0);

@@ -6,7 +6,7 @@
  * before it holds. It is looked for anew when topics have changed.
  *
  * A pattern that would take too long for a name does not match it, and one that takes too long for all of
- * them matches nothing, which the log tells.
+ * them matches nothing. The log tells of both.
  *
  * OWNER: one for all groups of a node, as many members have the same pattern.
  */
@@ -49,6 +49,7 @@ struct match {
     struct buf names;   /* Of as many of them as have one by now: a byte for the size, and the text. */
     size_t named;       /* So many of the topics were asked for theirs... */
     size_t at, name_at; /* ...and so many have been looked at. */
+    size_t passed_over; /* Of those, since they took too long. */
     int64_t steps_left;
     topic_id_list next;
 };

@@ -132,3 +132,20 @@ Test(matches, that_nobody_wants_any_more_are_given_up)
     cr_assert(group_world_help() && group_world.coordinators.matches->working == find("b")->match);
     group_world_end(); /* With a helper at work. */
 }
+
+/* franz-go joins its patterns so. Who misses a topic must at least find out why. */
+Test(matches, that_take_too_long_for_one_name_are_complained_of)
+{
+    char name[250] = "";
+    begin(1);
+    beat("a", ".*(?:(?:.*-one)|(?:.*-two)|(?:.*0)).*");
+    help();
+    cr_assert_eq(group_world.coordinators.matches->quiet_until_ms, 0);
+    group_world_topic(memset(name, 'b', sizeof name - 1), 1);
+    group_world_pass(1000);
+    beat("a", NULL);
+    help();
+    cr_expect_eq(find("a")->match->found.count, 1);
+    cr_expect_gt(group_world.coordinators.matches->quiet_until_ms, 0);
+    group_world_end();
+}
