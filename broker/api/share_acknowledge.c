@@ -144,6 +144,8 @@ static const void *answer(struct share_task *task)
             const struct meta_partition *partition = share_part_state(part);
             result->partition_index = part->index;
             result->error_code = part->ack_error;
+            /* Kafka leaves 0 there, and at any error franz-go before 1.22.3 turns to a broker 0 for good. */
+            result->current_leader.leader_id = result->current_leader.leader_epoch = -1;
             if (part->ack_error == KE_NOT_LEADER_OR_FOLLOWER && partition && task->request->conn)
                 HINT_LEADER(task->node, task->request, partition, result, response);
         }

@@ -18,6 +18,7 @@ static void fill(struct share_part *part, struct share_fetch_response *response,
     out->partition_index = part->index;
     out->error_code = part->error;
     out->acknowledge_error_code = part->ack_error;
+    out->current_leader.leader_id = out->current_leader.leader_epoch = -1; /* See share_acknowledge.c. */
     out->records = (struct records){
         .size = part->taken.slice.size, .file = part->taken.slice.file, .pos = part->taken.slice.pos};
     wire_array(&task->request->arena, &out->acquired_records, share_fetch_response_acquired_record,

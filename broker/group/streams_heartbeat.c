@@ -409,6 +409,8 @@ static answer *stay(struct group *group, struct streams_member *member, const st
         member->confirmed = false;
     }
     bool changed = update(member, request);
+    if (body->member_epoch == EPOCH_JOIN) /* The others hear of it, also if it gets no task. */
+        group->streams->endpoint_epoch += streams_info(member)->user_endpoint != NULL;
     if (changed)
         group_note_rebalance(group, "%s member=%s client=%.*s",
                              is_new ? "a member joined" : "a member is another one than before", member->id,

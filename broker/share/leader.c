@@ -321,6 +321,10 @@ struct share_leader *share_leader_find(struct share_leaders *leaders, struct sha
     uint8_t key[SHARE_KEY_MAX];
     struct share_leader *leader = map_get(&leaders->by_key, key, share_map_key(id, key));
     struct partition *partition = leader ? partition_of(leader) : NULL;
+    /* In the very next epoch nobody else has led between, as when a follower was moved: the locks hold. */
+    if (partition && leader->phase == LEADER_ACTIVE &&
+        partition->state.leader_epoch - 1 == leader->leader_epoch && !partition_check_leader(partition, -1))
+        leader->leader_epoch++;
     if (leader && leader->phase != LEADER_FAILED &&
         (!partition || partition_check_leader(partition, leader->leader_epoch)))
         fail(leader, KE_NOT_LEADER_OR_FOLLOWER);

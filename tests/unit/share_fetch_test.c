@@ -79,8 +79,10 @@ static void begin_group(void)
     want_coordinator(COORDINATOR_SHARE, str_of(key));
     struct initialize_share_group_state_request_partition partition = {0};
     struct initialize_share_group_state_request_topic topic = {topic_id, {&partition, 1}};
-    lab_ask(1, API_INITIALIZE_SHARE_GROUP_STATE, 0,
-            &(struct initialize_share_group_state_request){STR("g"), {&topic, 1}}, take_begun);
+    error = KE_NOT_COORDINATOR;
+    for (int node = 1; error == KE_NOT_COORDINATOR; node++)
+        lab_ask(node, API_INITIALIZE_SHARE_GROUP_STATE, 0,
+                &(struct initialize_share_group_state_request){STR("g"), {&topic, 1}}, take_begun);
     cr_assert_eq(error, KE_NONE);
 }
 
@@ -192,5 +194,45 @@ Test(share_fetch, who_has_gone_takes_nothing_with_him)
     lab_hang_up(tube);
     fetch();
     cr_assert_eq(first, 0);
+    lab_end();
+}
+
+static void take_acknowledged(const void *body)
+{
+    const struct share_acknowledge_response_partition *partition =
+        &((const struct share_acknowledge_response *)body)->responses.items[0].partitions.items[0];
+    error = partition->error_code;
+    cr_expect_eq(partition->current_leader.leader_id, -1, "0 could be taken for a broker");
+}
+
+/* That raises the leader's epoch, though the leader stays. */
+Test(share_fetch, records_stay_with_who_has_them_when_a_follower_goes)
+{
+    struct create_topics_request_assignment assignment = {0, {(int32_t[]){1, 2}, 2}};
+    struct create_topics_request_topic topic = {
+        .name = STR("t"), .num_partitions = -1, .replication_factor = -1, .assignments = {&assignment, 1}};
+    lab_begin_with(
+        2, "share.coordinator.state.topic.min.isr=1\nshare.coordinator.state.topic.num.partitions=1\n");
+    lab_ask(1, API_CREATE_TOPICS, 7,
+            &(struct create_topics_request){.timeout_ms = 1000, .topics = {&topic, 1}}, take_created);
+    begin_group();
+    produce(-1);
+    fetch();
+    cr_assert_eq(first, 0);
+    struct alter_partition_reassignments_request_partition move = {0, {(int32_t[]){1}, 1}};
+    struct alter_partition_reassignments_request_topic moves = {STR("t"), {&move, 1}};
+    lab_ask(1, API_ALTER_PARTITION_REASSIGNMENTS, 0,
+            &(struct alter_partition_reassignments_request){.timeout_ms = 1000, .topics = {&moves, 1}}, NULL);
+    lab_wait_ms(1000);
+    struct share_acknowledge_request_acknowledgement_batche batch = {0, 0, {(int8_t[]){1}, 1}};
+    struct share_acknowledge_request_partition partition = {0, {&batch, 1}};
+    struct share_acknowledge_request_topic acknowledged = {topic_id, {&partition, 1}};
+    lab_ask(1, API_SHARE_ACKNOWLEDGE, 1,
+            &(struct share_acknowledge_request){.group_id = STR("g"),
+                                                .member_id = STR("m"),
+                                                .share_session_epoch = 1,
+                                                .topics = {&acknowledged, 1}},
+            take_acknowledged);
+    cr_expect_eq(error, KE_NONE, "%d", error);
     lab_end();
 }

@@ -529,6 +529,21 @@ Test(streams, threads_with_one_endpoint_are_told_of_together)
     group_world_end();
 }
 
+Test(streams, who_gets_no_task_is_told_of_too)
+{
+    struct request request;
+    begin();
+    join("a", "p", "here");
+    group_world_pass(4000);
+    int32_t epoch = settle("a", 1);
+    make_beat(&request, "a", epoch);
+    int32_t known = ask(&request)->endpoint_information_epoch;
+    arena_free(&request.arena);
+    join("b", "q", "there"); /* All tasks are still the first one's. */
+    cr_expect_neq(group_find(group_world.groups, STR("g"))->streams->endpoint_epoch, known);
+    group_world_end();
+}
+
 Test(streams, tells_who_has_what_and_when_all_is_over)
 {
     begin();
