@@ -275,7 +275,7 @@ static void on_write(evutil_socket_t fd, short what, void *context)
         socklen_t size = sizeof error;
         if (!error)
             getsockopt(self->fd, SOL_SOCKET, SO_ERROR, &error, &size);
-        if (error) {
+        if (error && error != ECONNRESET) { /* That one was connected, and has ended: reading it tells. */
             await_write(self, false, NULL);
             self->socket.ready(&self->socket, SOCKET_FAILED | (error == ECONNREFUSED ? SOCKET_REFUSED : 0));
             return;

@@ -456,12 +456,7 @@ public class Rights {
                 does("assign, poll and commitSync", () -> { consumer.assign(List.of(first)); Calls.next(consumer::poll); consumer.commitSync(offsets); grant(left); });
                 does("then commitSync", () -> consumer.commitSync(offsets));
                 say("then committed", () -> consumer.committed(Set.of(first)));
-                say("then poll", () -> {
-                    consumer.seek(first, 0);
-                    Calls.next(consumer::poll); // The client may have fetched it a second time while that was allowed.
-                    consumer.seek(first, 0);
-                    return Calls.next(consumer::poll);
-                });
+                say("then poll", () -> { consumer.seek(first, 0); return Calls.next(consumer::poll); });
             });
         }
     }

@@ -1,0 +1,41 @@
+/* sockets_test.c - what the shell makes of the kernel's answers. */
+#include "broker/shell/shell.h"
+
+#include <arpa/inet.h>
+#include <criterion/criterion.h>
+#include <poll.h>
+#include <unistd.h>
+
+enum { GUARD_MS = 60000 };
+
+static int heard;
+
+static void note(struct socket *socket, int events)
+{
+    heard |= events;
+    socket->ops->want(socket, SOCKET_READ);
+}
+
+/* So ends a process at whose door the controller has just knocked. It knocks again only if it had got in. */
+Test(sockets, one_that_is_reset_before_anybody_looks_was_connected)
+{
+    struct shell shell;
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t size = sizeof at;
+    char byte;
+    int door = socket(AF_INET, SOCK_STREAM, 0);
+    cr_assert(!bind(door, (void *)&at, size) && !listen(door, 1) && !getsockname(door, (void *)&at, &size));
+    shell_init(&shell);
+    struct socket *knock = shell.env.ops->connect(&shell.env, "127.0.0.1", ntohs(at.sin_port), REMOTE_PORT);
+    knock->ready = note;
+    knock->ops->want(knock, SOCKET_READ | SOCKET_WRITE);
+    cr_assert_eq(poll(&(struct pollfd){door, POLLIN, 0}, 1, GUARD_MS), 1);
+    close(door);
+    while (!(heard & (SOCKET_READ | SOCKET_FAILED)))
+        event_base_loop(shell.base, EVLOOP_ONCE);
+    cr_assert_not(heard & SOCKET_FAILED);
+    int64_t got = knock->ops->read(knock, &byte, 1);
+    cr_expect(got == 0 || got == SOCKET_BROKEN);
+    knock->ops->close(knock);
+    shell_free(&shell);
+}
