@@ -111,19 +111,25 @@ def log_in(talk, token, password):
     return error, lifetime_ms
 
 
+def now_ms():
+    return time.time_ns() // 10**6
+
+
 def test_nobody_stays_longer_than_his_token(guarded, tmp_path):  # noqa: F811
     cluster = guarded(delegation_token_secret_key=KEY, delegation_token_expiry_check_interval_ms=100)
     alice = Person(cluster, tmp_path, "alice", "a")
     for seconds in 2, 20, 100:  # A slow machine gets a longer one.
         token, = alice.rows("token", "create", "--lifetime", "%ds" % seconds)
-        talk = Talk(cluster.nodes[1])
+        talk, begun_ms = Talk(cluster.nodes[1]), now_ms()
         error, lifetime_ms = log_in(talk, token["token"], token["password"])
+        taken_ms = now_ms() - begun_ms
         if not error:
             break
     assert error == 0 and 0 < lifetime_ms <= 1000 * seconds
     wait_for(lambda: talk.ask(18) is None, "the end of his session")
-    # The token holds through its last millisecond, and a session is rounded down on two clocks: it ends first.
-    wait_for(lambda: time.time_ns() // 10**6 > token["expires"], "the end of the token")
+    # It may end first, by the time of the login and what the clocks round off. The token holds through its last millisecond.
+    assert now_ms() >= token["expires"] - taken_ms - 4
+    wait_for(lambda: now_ms() > token["expires"], "the end of the token")
     assert log_in(Talk(cluster.nodes[1]), token["token"], token["password"])[0] == FAILED
     wait_for(lambda: alice.rows("token", "list") == [], "the token to be forgotten")
 
