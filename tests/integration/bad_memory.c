@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 enum { PLACES = 1 << 16, DEPTH = 5 }; /* Two of those are in this file. */
+enum { EARLY = 20 };                  /* That allocation is part of the start, before there are threads. */
 
 static struct {
     uint64_t count, at, largest, stride, failed, places[PLACES];
@@ -50,7 +51,11 @@ __attribute__((always_inline)) static inline int is_new_place(void)
     uint64_t place = 1;
     for (int i = 0, count = backtrace(callers, DEPTH); i < count; i++)
         place = (place ^ ((uintptr_t)callers[i] & 0xfff)) * 0x9e3779b97f4a7c15 >> 1;
-    if ((place >> 20) % control->stride)
+    /* A certain one is among the chosen, or there would be builds in which none is. */
+    static uint64_t early, seen;
+    if (seen < EARLY && ++seen == EARLY)
+        early = place;
+    if ((place >> 20) % control->stride != (early >> 20) % control->stride)
         return 0;
     for (size_t at = place % PLACES;; at = (at + 1) % PLACES) {
         uint64_t known = __sync_val_compare_and_swap(&control->places[at], 0, place);
