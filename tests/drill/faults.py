@@ -261,10 +261,19 @@ def ring(cluster, load):
 
 @fault("links mended", cluster_class=net.FarCluster)
 def loss(cluster, load):
-    """of the packets between nodes 1, 10 or 30 in a hundred get lost"""
-    cluster.lose(random.choice([0.01, 0.1, 0.3]))
+    """of the packets between nodes 1 or 10 in a hundred get lost"""
+    cluster.lose(random.choice([0.01, 0.1]))
     time.sleep(LONG_S)
     return cluster.mend_links
+
+
+@fault("links mended", cluster_class=net.FarCluster)
+def storm(cluster, load):
+    """for 10 s 30 in a hundred get lost: TCP then carries much less than is written, between any two nodes"""
+    cluster.lose(0.3)
+    time.sleep(10)
+    cluster.mend_links()
+    return lambda: None
 
 
 @fault("line wide again", cluster_class=net.FarCluster)
