@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { UNREACHED_MS = 3000 };
+enum { UNREACHED_MS = 3000, AWAKE_MS = 1000 };
 
 int64_t client_now(struct client *client)
 {
@@ -217,6 +217,7 @@ struct peer *client_any(struct client *client)
 struct waiter {
     struct arena *arena;
     int16_t key, version;
+    int32_t timeout_ms;
     void *response;
     enum err err;
     bool done;
@@ -245,7 +246,7 @@ static enum err ask_peer(struct client *client, struct peer *peer, const struct 
                          const void *request, void **response)
 {
     struct waiter waiter = *how;
-    struct call call = {on_reply, &waiter, how->key, how->version, CALL_MS};
+    struct call call = {on_reply, &waiter, how->key, how->version, how->timeout_ms};
     int64_t until = client_now(client) + CONNECT_MS;
     bool late = false;
     peer_call(peer, &call, request);
@@ -295,14 +296,33 @@ const char *client_silence(struct client *client)
     return (const char *)text->data;
 }
 
+/*
+ * A request may take long, and cannot simply be made to a second broker. So one that costs nothing goes
+ * first, and passes over a server that hangs. If all are that slow, all get their full time afterwards.
+ */
+static void find_awake(struct client *client, struct arena *arena)
+{
+    struct waiter how = {.arena = arena, .key = API_API_VERSIONS, .timeout_ms = AWAKE_MS};
+    void *response;
+    client->begun = true;
+    for (size_t i = 0; client->peers.count > 1 && i < client->peers.count; i++, client->next_peer++) {
+        struct peer *peer = client->peers.items[client->next_peer % client->peers.count];
+        if (ask_peer(client, peer, &how, &(struct api_versions_request){0}, &response) != ERR_TIMEOUT &&
+            !peer->refused)
+            return;
+    }
+}
+
 enum err client_ask(struct client *client, int32_t broker, int16_t key, int16_t version, const void *request,
                     struct arena *arena, void **response)
 {
-    struct waiter how = {.arena = arena, .key = key, .version = version};
+    struct waiter how = {.arena = arena, .key = key, .version = version, .timeout_ms = CALL_MS};
     if (broker != ANY_BROKER) {
         struct peer *peer = client_peer(client, broker);
         return peer ? ask_peer(client, peer, &how, request, response) : ERR_MISSING;
     }
+    if (!client->begun)
+        find_awake(client, arena);
     enum err err = ERR_MISSING;
     for (size_t i = 0; i < client->peers.count; i++, client->next_peer++) {
         err = ask_peer(client, client->peers.items[client->next_peer % client->peers.count], &how, request,

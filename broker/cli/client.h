@@ -21,6 +21,7 @@ struct client {
     struct scratch scratch;
     VEC(struct peer *) peers; /* The bootstrap servers, then the brokers that were learnt. */
     size_t next_peer;
+    bool begun;          /* Some broker was asked. */
     struct map brokers;  /* Id -> struct peer. */
     struct map pollers;  /* The same for long polls. */
     struct login *login; /* See secure.h. NULL: nobody asks who this is. */

@@ -1,5 +1,6 @@
 """A node that hangs: its connections stay open, and whoever waits for an answer waits for ever."""
 import signal
+import time
 
 import pytest
 
@@ -59,3 +60,11 @@ def test_a_leader_that_is_left_alone_sends_writers_elsewhere(clusters):
         node.signal(signal.SIGCONT)
     cluster.wait_in_sync("t")
     kcat(cluster, "-P", "-t", "t", text="more\n")
+
+
+def test_a_command_passes_over_a_first_server_that_hangs(cluster):
+    cluster.create("t")
+    cluster.nodes[1].signal(signal.SIGSTOP)
+    begun = time.monotonic()
+    assert "t" in cluster.cairn("topic", "list").split()
+    assert time.monotonic() - begun < 30, "so long it waits for the answer to a request"
