@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { UNREACHED_MS = 3000, AWAKE_MS = 1000 };
+enum { UNREACHED_MS = 3000, AWAKE_MS = 3000 };
 
 int64_t client_now(struct client *client)
 {

@@ -64,7 +64,9 @@ def test_a_leader_that_is_left_alone_sends_writers_elsewhere(clusters):
 
 def test_a_command_passes_over_a_first_server_that_hangs(cluster):
     cluster.create("t")
-    cluster.nodes[1].signal(signal.SIGSTOP)
+    first = next(node for node in cluster.nodes.values() if node is not cluster.controller())
+    cluster.nodes = {first.id: first, **cluster.nodes}
+    first.signal(signal.SIGSTOP)
     begun = time.monotonic()
     assert "t" in cluster.cairn("topic", "list").split()
     assert time.monotonic() - begun < 30, "so long it waits for the answer to a request"
