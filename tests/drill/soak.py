@@ -10,6 +10,7 @@ import random
 import statistics
 import sys
 import time
+import types
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "integration"))
@@ -140,7 +141,9 @@ class Churn(Steady):
         writer = Writer(self.cluster, topic)
         for number in range(100):
             writer.write(b"%d" % number)
-        check_complete(self.cluster, topic, writer, 4)
+        # kcat puts its first question to one node only, also when that dies over it and stays away.
+        safely = types.SimpleNamespace(bootstrap=self.cluster.spared.address, cairn=self.cluster.cairn)
+        check_complete(safely, topic, writer, 4)
         self.cluster.cairn("topic", "delete", topic)
         return True
 
