@@ -261,8 +261,8 @@ def ring(cluster, load):
 
 @fault("links mended", cluster_class=net.FarCluster)
 def loss(cluster, load):
-    """of the packets between nodes 1 or 10 in a hundred get lost"""
-    cluster.lose(random.choice([0.01, 0.1]))
+    """of the packets between nodes 1, 10 or 30 in a hundred get lost"""
+    cluster.lose(random.choice([0.01, 0.1, 0.3]))
     time.sleep(LONG_S)
     return cluster.mend_links
 

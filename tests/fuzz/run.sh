@@ -28,8 +28,7 @@ note_spent() (
 ) 9<tests/fuzz/spent
 
 # To note who allocated each block is a tenth of the time. The input that breaks a target tells it later.
-# What is freed is kept aside to notice its use, and counts as memory of the target.
-export ASAN_OPTIONS=malloc_context_size=2:quarantine_size_mb=64
+export ASAN_OPTIONS=malloc_context_size=2
 TIMEFORMAT='%0U + %0S'
 # A batch may unpack to the size of the largest request, 100 MiB: who unpacks anything has room and time for that.
 unpacking='batch unpack telemetry log compaction follow coordinator metadata startup node answers dump'
@@ -38,7 +37,7 @@ printf '%-14s %10s %8s %7s %9s %7s\n' target runs seconds inputs failures 'in al
 for target in "${targets[@]}"; do
     corpus=tests/fuzz/corpus/$target found=$build/found/$target broken=$build/broken/$target log=$build/$target.log
     mkdir -p "$corpus" "$found" "$broken"
-    limits=(-timeout=5 -rss_limit_mb=512 -malloc_limit_mb=64) words=()
+    limits=(-timeout=5 -rss_limit_mb=768 -malloc_limit_mb=64) words=() # 512, and 256 that ASan keeps aside.
     [[ " $unpacking " == *" $target "* ]] && limits=(-timeout=10 -rss_limit_mb=1024 -malloc_limit_mb=200)
     [ -f "tests/fuzz/words/$target" ] && words=("-dict=tests/fuzz/words/$target")
     used=$({ time FUZZ=$target "$build/fuzz" "${limits[@]}" -max_total_time="$time" -print_final_stats=1 "${words[@]}" \
