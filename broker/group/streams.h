@@ -43,15 +43,14 @@ struct streams {
     struct task_plan plan;
     uint64_t topics_version; /* Of the metadata that the plan was made with; UINT64_MAX: there is none. */
     int32_t epoch, target_epoch;
-    int64_t target_ms; /* When the target was made, since 1970; 0: not known. */
-    int32_t copies;    /* streams.num.standby.replicas as it was then; -1: not known. */
-    bool outdated;     /* Topics had changed before this coordinator took over. */
-    int32_t
-        endpoint_epoch; /* Rises when somebody who can be asked for his state comes, or has other tasks. */
-    char *stopped_by;   /* A member that wants all of them to end; NULL: none. */
-    struct timer delay; /* Until tasks are shared out: others may come or go at about the same time. */
-    int64_t create_ms;  /* Missing topics are not asked for again before. */
-    size_t counted;     /* Of the topology, see room.h. */
+    int64_t target_ms;      /* When the target was made, since 1970; 0: not known. */
+    int32_t copies;         /* streams.num.standby.replicas as it was then; -1: not known. */
+    bool outdated;          /* Topics had changed before this coordinator took over. */
+    int32_t endpoint_epoch; /* Rises when who can be asked for his state comes, or has other tasks. */
+    char *stopped_by;       /* A member that wants all of them to end; NULL: none. */
+    struct timer delay;     /* Until tasks are shared out: others may come or go at about the same time. */
+    int64_t create_ms;      /* Missing topics are not asked for again before. */
+    size_t counted;         /* Of the topology, see room.h. */
 };
 
 static inline const topology_value *streams_topology(const struct streams *streams)
