@@ -24,11 +24,22 @@ void arena_free(struct arena *arena)
     *arena = (struct arena){.limit = arena->limit};
 }
 
+static size_t aligned(size_t size)
+{
+    return size ? (size + 15) & ~(size_t)15 : 16; /* Nothing has an address as well. */
+}
+
+/* The size of the chunk that an aligned `size` needs; 0: the last one has room. */
+static size_t chunk_for(const struct arena *arena, size_t size)
+{
+    return (size_t)(arena->end - arena->at) >= size ? 0 : size > ARENA_CHUNK / 2 ? size : ARENA_CHUNK;
+}
+
 void *arena_alloc(struct arena *arena, size_t size)
 {
-    size = size ? (size + 15) & ~(size_t)15 : 16; /* Nothing has an address as well. */
-    if ((size_t)(arena->end - arena->at) < size) {
-        size_t wanted = size > ARENA_CHUNK / 2 ? size : ARENA_CHUNK;
+    size = aligned(size);
+    size_t wanted = chunk_for(arena, size);
+    if (wanted) {
         struct arena_chunk *chunk = mem_alloc(sizeof *chunk + wanted);
         arena->total += sizeof *chunk + wanted;
         chunk->next = arena->chunks;
@@ -50,9 +61,13 @@ void *arena_zalloc(struct arena *arena, size_t size)
 
 void *arena_try(struct arena *arena, size_t size)
 {
-    if (arena->limit && (size > arena->limit || arena->total > arena->limit - size))
+    if (!arena->limit)
+        return arena_alloc(arena, size);
+    if (size > arena->limit)
         return NULL;
-    return arena_alloc(arena, size);
+    size_t wanted = chunk_for(arena, aligned(size));
+    size_t more = wanted ? sizeof(struct arena_chunk) + wanted : 0;
+    return arena->total + more > arena->limit ? NULL : arena_alloc(arena, size);
 }
 
 struct str arena_str(struct arena *arena, struct str text)

@@ -1,5 +1,6 @@
 /* common_test.c - the vocabulary: maps, codecs, cursors, epochs. */
 #include "common/address.h"
+#include "common/arena.h"
 #include "common/compress.h"
 #include "common/cursor.h"
 #include "common/epochs.h"
@@ -102,6 +103,17 @@ Test(codec, unfolds_what_it_packed_and_stops_at_the_limit)
             buf_free(&back);
             mem_free(data);
         }
+}
+
+Test(arena, never_takes_more_than_its_limit)
+{
+    for (size_t size = 0; size < 1200; size += 7) {
+        struct arena arena = {.limit = 5000};
+        while (arena_try(&arena, size))
+            cr_assert_leq(arena.total, arena.limit, "%zu", size);
+        cr_assert_gt(arena.total, arena.limit - 1300);
+        arena_free(&arena);
+    }
 }
 
 Test(cursor, never_passes_the_end)

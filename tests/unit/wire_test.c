@@ -190,7 +190,7 @@ Test(wire, what_a_count_claims_is_never_allocated_unseen)
     buf_put_zero(&bytes, 2000001); /* ...all without a name. */
     struct arena arena = {.limit = 1 << 20};
     cr_assert_eq(decode(&metadata_request_message, 4, &bytes, &arena), ERR_LIMIT);
-    cr_assert_leq(arena.total, arena.limit + 1024);
+    cr_assert_leq(arena.total, arena.limit);
     arena_free(&arena);
     arena.limit = 0;
     cr_assert_eq(decode(&metadata_request_message, 4, &bytes, &arena), OK);
