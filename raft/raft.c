@@ -209,6 +209,12 @@ void raft_campaign(struct raft *raft, int64_t now_ms, bool pre_vote)
     raft_on_vote_reply(raft, now_ms, raft->config.node_id, raft->durable.epoch, true, pre_vote);
 }
 
+/* The leader that this node follows has resigned, or his process has ended. */
+static bool has_left(const struct raft *raft)
+{
+    return raft->durable.leader_id == raft->gone_id && raft->durable.epoch == raft->gone_epoch;
+}
+
 void raft_tick(struct raft *raft, int64_t now_ms)
 {
     if (now_ms < raft->deadline_ms)
@@ -218,7 +224,7 @@ void raft_tick(struct raft *raft, int64_t now_ms)
     case RAFT_LEADER: raft_lead_tick(raft, now_ms); return;
     default: break;
     }
-    bool gone = raft->durable.leader_id == raft->gone_id && raft->durable.epoch == raft->gone_epoch;
+    bool gone = has_left(raft);
     if (raft->role == RAFT_FOLLOWER && !gone && !raft->slept && raft_is_late(raft, now_ms)) {
         /* It did not listen. If the leader was halted too, as on one machine, he has only now spoken again.
          */
@@ -318,6 +324,12 @@ enum raft_verdict raft_on_end(struct raft *raft, int64_t now_ms, int32_t leader_
     if (epoch == raft->durable.epoch && raft->role == RAFT_FOLLOWER && raft->durable.leader_id == leader_id)
         follow_on(raft, now_ms, rank);
     return RAFT_OK;
+}
+
+void raft_on_arriving(struct raft *raft, int64_t at_ms)
+{
+    if (raft->role == RAFT_FOLLOWER && !has_left(raft) && raft->deadline_ms < at_ms + raft->config.fetch_ms)
+        raft->deadline_ms = at_ms + raft->config.fetch_ms;
 }
 
 void raft_on_leader_gone(struct raft *raft, int64_t now_ms, int32_t leader_id)

@@ -195,6 +195,11 @@ void raft_on_fetch(struct raft *raft, int64_t now_ms, const struct raft_fetch *f
 /* The leader answered this follower's fetch; its high watermark came along. */
 void raft_on_fetched(struct raft *raft, int64_t now_ms, int32_t leader_id, int64_t high_watermark);
 /*
+ * Part of the leader's answer came at `at_ms`: this follower waits for the rest. He does not count as heard
+ * by it, as a kernel goes on sending for a process that has ended.
+ */
+void raft_on_arriving(struct raft *raft, int64_t at_ms);
+/*
  * The leader answered that it has no records which this node lacks. One whose log was damaged has no vote
  * until then: others count on what it has confirmed, and it could help somebody to power who has never heard
  * of that. A leader of the epoch in which it lost them, or of a later one, has all of them that may be

@@ -6,6 +6,7 @@
 #include "messages.h"
 
 enum { FRAME_MAX = 256 * 1024 * 1024, RETRY_MS = 50 };
+enum { NARROW_BYTES_A_MS = 100 }; /* What a line of 1 Mbit/s carries. */
 
 struct pending {
     struct list link; /* First. */
@@ -160,6 +161,19 @@ static void send_waiting(struct peer *peer)
     }
 }
 
+/* Each byte earns a millisecond, up to the whole time of the call: a peer that drips runs out of it. */
+static void note_arriving(struct peer *peer, uint64_t bytes)
+{
+    peer->arriving_ms = env_now(peer->env);
+    list_each(&peer->waiting, link) {
+        struct pending *pending = (struct pending *)(void *)link;
+        int64_t earned = pending->deadline_ms + (int64_t)bytes;
+        int64_t most = peer->arriving_ms + pending->call.timeout_ms;
+        pending->deadline_ms = earned < most ? earned : most;
+    }
+    arm(peer);
+}
+
 static void on_ready(struct socket *socket, int events)
 {
     struct peer *peer = socket->owner;
@@ -180,7 +194,10 @@ static void on_ready(struct socket *socket, int events)
         if (!peer->stream.socket)
             return;
     }
+    uint64_t before = peer->stream.moved;
     stream_ready(&peer->stream, events);
+    if (peer->stream.partial && peer->stream.moved > before)
+        note_arriving(peer, peer->stream.moved - before);
 }
 
 static void connect_now(struct peer *peer)
@@ -268,7 +285,6 @@ static struct pending *new_pending(struct peer *peer, const struct call *call, c
     struct pending *pending = mem_zalloc(sizeof *pending);
     pending->call = *call;
     pending->id = peer->next_id++;
-    pending->deadline_ms = env_now(peer->env) + call->timeout_ms;
     struct buf *out = &pending->bytes;
     buf_put_u32(out, 0);
     struct request_header header = {call->key, call->version, pending->id, str_of(peer->client_id), {0}};
@@ -277,6 +293,8 @@ static struct pending *new_pending(struct peer *peer, const struct call *call, c
     header_put(out, &header);
     wire_encode(message, call->version, request, out, NULL);
     put_be32(out->data, (uint32_t)(out->size - 4));
+    pending->call.timeout_ms += (int64_t)(out->size / NARROW_BYTES_A_MS);
+    pending->deadline_ms = env_now(peer->env) + pending->call.timeout_ms;
     return pending;
 }
 

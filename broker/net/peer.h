@@ -4,6 +4,9 @@
  * It connects when there is something to say and again when that failed. A call that cannot be answered
  * any more is told so; nothing is ever sent twice on its own account, since only the caller knows
  * whether that is safe.
+ *
+ * NARROW LINES. What is given up for its size would take just as long the next time, for ever. So a large
+ * request has more time, and no call runs out of it while an answer is arriving at 1 kB a second or more.
  */
 #ifndef BROKER_NET_PEER_H
 #define BROKER_NET_PEER_H
@@ -53,6 +56,7 @@ struct peer {
     bool gone;            /* ...and the other machine said so: the process that listened there has ended. */
     bool sending, broken; /* It broke in the middle of peer_call(), which must not be told there. */
     int64_t next_try_ms;  /* No new attempt before. */
+    int64_t arriving_ms;  /* When bytes last came that did not complete their answer. */
     struct login *login;  /* Borrowed. NULL: nobody asks who we are. */
     struct scram *scram;  /* While it is at work. */
     enum greeting greeting;
@@ -73,7 +77,7 @@ void peer_free(struct peer *peer);
 /* Encodes and sends; the answer comes through the call, never before this returns. */
 void peer_call(struct peer *peer, const struct call *call, const void *request);
 void peer_disconnect(struct peer *peer); /* Fails what waits. */
-/* When the oldest call was made that has no answer yet; INT64_MAX: there is none. */
+/* Since when the oldest call has waited in vain; INT64_MAX: all have their answers. */
 int64_t peer_asked_ms(const struct peer *peer);
 
 /* ---- for login.c ---- */

@@ -188,6 +188,7 @@ static void note_role(struct quorum *quorum)
     timer_cancel(&quorum->node->timers, &quorum->fetch_timer); /* The pause was for the last leader... */
     quorum->fetching = NULL; /* ...and so was the question: if he hangs, it would hold up the next one. */
     quorum->incoming = NULL;
+    quorum->portion = 0;
     quorum->change_due = raft->role == RAFT_LEADER;
     if (raft->role == RAFT_LEADER) {
         quorum->controller_due = true;

@@ -3,12 +3,16 @@
  *
  * A fetch waits at the leader until there are records for it, or until the follower does not know yet
  * how far the log is committed (KIP-1166): so news of a commit costs one way and no timer.
+ *
+ * The leader hears of a follower only by its next question. So one that is far behind asks for no more than
+ * its line brings in a part of the fetch time-out: a little at first, and more with each quick answer.
  */
 #include "broker/node/node.h"
 
 #include "common/bugs.h"
 
-enum { FETCH_WAIT_MS = 500, FRESH_MS = 3 * FETCH_WAIT_MS, FETCH_BYTES = 8 * 1024 * 1024 };
+enum { FETCH_WAIT_MS = 500, FRESH_MS = 3 * FETCH_WAIT_MS };
+enum { PORTION_MIN = 16 * 1024, PORTION_MAX = 8 * 1024 * 1024, PORTION_GROWTH = 4 };
 
 /* ---- the leader ---- */
 
@@ -194,6 +198,19 @@ void quorum_pause_fetching(struct quorum *quorum)
                   config_int(quorum->node->config, "controller.quorum.retry.backoff.ms"));
 }
 
+void quorum_note_portion(struct quorum *quorum, int32_t bytes, int64_t asked_ms)
+{
+    int64_t took_ms = env_now(quorum->node->env) - asked_ms, aim_ms = quorum->raft.config.fetch_ms / 4;
+    int64_t next =
+        took_ms * PORTION_GROWTH > aim_ms ? bytes * aim_ms / took_ms : (int64_t)bytes * PORTION_GROWTH;
+    quorum->portion = (int32_t)(next < PORTION_MAX ? next : PORTION_MAX);
+}
+
+int32_t quorum_portion(const struct quorum *quorum)
+{
+    return quorum->portion > PORTION_MIN ? quorum->portion : PORTION_MIN;
+}
+
 static void take_records(struct quorum *quorum, const struct fetch_response_partition *partition)
 {
     struct node *node = quorum->node;
@@ -301,6 +318,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     if (!err && response->error_code == KE_INCONSISTENT_CLUSTER_ID)
         node_turned_away(node, &from->peer);
     if (err || !is_usable(response)) {
+        quorum->portion = 0;
         quorum_pause_fetching(quorum);
         return;
     }
@@ -309,6 +327,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
                      response->node_endpoints.items[i].host, response->node_endpoints.items[i].port);
     const struct fetch_response_partition *partition = &response->topics.items[0].partitions.items[0];
     int64_t now = env_now(node->env);
+    quorum_note_portion(quorum, partition->records.size, asked_ms);
     raft_on_epoch(raft, now, partition->current_leader.leader_epoch, partition->current_leader.leader_id);
     if (partition->error_code == KE_NOT_LEADER_OR_FOLLOWER &&
         partition->current_leader.leader_epoch == raft->durable.epoch)
@@ -383,7 +402,7 @@ void quorum_fetch_next(struct quorum *quorum)
     partition->fetch_offset = quorum->log->end_offset;
     partition->last_fetched_epoch = raft_last_epoch(&quorum->raft);
     partition->log_start_offset = quorum->log->start_offset;
-    partition->partition_max_bytes = FETCH_BYTES;
+    partition->partition_max_bytes = quorum_portion(quorum);
     partition->replica_directory_id = quorum->raft.config.directory;
     partition->high_watermark = quorum->raft.high_watermark;
     struct fetching *fetching = mem_alloc(sizeof *fetching);

@@ -10,6 +10,11 @@ enum { PEERS_MANY = 3 * QUORUM_SERVERS_MAX };
 static void on_raft_timer(struct timer *timer)
 {
     struct quorum *quorum = container_of(timer, struct quorum, timer);
+    if (quorum->raft.role == RAFT_FOLLOWER && (quorum->fetching || quorum->incoming)) {
+        const struct quorum_peer *leader = quorum_peer_of(quorum, quorum->raft.durable.leader_id);
+        if (leader && leader->peer.arriving_ms)
+            raft_on_arriving(&quorum->raft, leader->peer.arriving_ms);
+    }
     raft_tick(&quorum->raft, env_now(quorum->node->env));
 }
 

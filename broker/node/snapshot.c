@@ -363,14 +363,14 @@ void quorum_on_fetch_snapshot(struct node *node, struct request *request)
         partition->error_code = KE_POSITION_OUT_OF_RANGE;
     if (!partition->error_code) {
         int64_t left = file->ops->size(file) - want->position;
+        int32_t most =
+            asked->max_bytes > 0 && asked->max_bytes < FETCH_BYTES ? asked->max_bytes : FETCH_BYTES;
         wait_for(&node->quorum, asked->replica_id);
         partition->size = file->ops->size(file);
         partition->position = want->position;
         if (left > 0)
-            partition->unaligned_records =
-                (struct records){.size = (int32_t)(left < FETCH_BYTES ? left : FETCH_BYTES),
-                                 .file = file_ref(file),
-                                 .pos = want->position};
+            partition->unaligned_records = (struct records){
+                .size = (int32_t)(left < most ? left : most), .file = file_ref(file), .pos = want->position};
     }
     file_unref(file);
     request_reply(request, response);
@@ -383,6 +383,7 @@ struct incoming {
     struct file *file;
     struct metadata_snapshot id;
     int64_t size; /* So much of it is here. */
+    int64_t asked_ms;
 };
 
 static void fetch_part(struct incoming *incoming);
@@ -482,6 +483,7 @@ static void on_part(void *context, enum err err, void *body, struct arena *arena
     }
     raft_on_fetched(&quorum->raft, env_now(quorum->node->env), quorum->raft.durable.leader_id,
                     quorum->raft.high_watermark);
+    quorum_note_portion(quorum, part->unaligned_records.size, incoming->asked_ms);
     size_t size = (size_t)part->unaligned_records.size;
     err = incoming->file->ops->write(incoming->file, incoming->size, part->unaligned_records.data, size);
     incoming->size += (int64_t)size;
@@ -513,7 +515,7 @@ static void fetch_part(struct incoming *incoming)
     struct fetch_snapshot_request *request = wire_new(&arena, fetch_snapshot_request);
     request->cluster_id = str_of(node_cluster_id(quorum->node));
     request->replica_id = quorum->node->id;
-    request->max_bytes = FETCH_BYTES;
+    request->max_bytes = quorum_portion(quorum);
     wire_array(&arena, &request->topics, fetch_snapshot_request_topic, 1);
     request->topics.items[0].name = STR(METADATA_TOPIC);
     wire_array(&arena, &request->topics.items[0].partitions, fetch_snapshot_request_partition, 1);
@@ -523,6 +525,7 @@ static void fetch_part(struct incoming *incoming)
     part->snapshot_id.epoch = incoming->id.epoch;
     part->position = incoming->size;
     part->replica_directory_id = quorum->raft.config.directory;
+    incoming->asked_ms = env_now(quorum->node->env);
     peer_call(&peer->peer,
               &(struct call){.on_reply = on_part,
                              .context = incoming,
@@ -552,6 +555,6 @@ void snapshot_fetch(struct quorum *quorum, struct metadata_snapshot id)
         return;
     }
     quorum->incoming = mem_alloc(sizeof *quorum->incoming);
-    *quorum->incoming = (struct incoming){quorum, file, id, 0};
+    *quorum->incoming = (struct incoming){.quorum = quorum, .file = file, .id = id};
     fetch_part(quorum->incoming);
 }

@@ -481,6 +481,46 @@ Test(net, what_a_node_said_before_it_asked_again_comes_too_late)
         request_done(net.waiting[i]);
 }
 
+static void note_end(void *context, enum err err, void *response, struct arena *arena)
+{
+    (void)response, (void)arena;
+    cr_expect_eq(err, ERR_TIMEOUT);
+    *(int64_t *)context = net.now_ms;
+}
+
+/* How long a call of 3 s is waited for, if bytes of an answer before it come in the first 20 s. */
+static int64_t patience_ms(size_t bytes_a_second, int32_t request_bytes)
+{
+    static const char name[30 * KB];
+    struct sync_group_request request = {.group_id = {name, request_bytes}, .member_id = STR("m")};
+    struct peer peer;
+    int64_t begun_ms = net.now_ms, ended_ms = 0;
+    peer_init(&peer, &env, &net.timers, &net.server.scratch, "here", 1, "a node");
+    for (int i = 0; i < 2; i++)
+        peer_call(&peer, &(struct call){note_end, &ended_ms, API_SYNC_GROUP, 5, 3000}, &request);
+    timers_fire(&net.timers, net.now_ms);
+    struct far *own = &net.peers[net.count - 1];
+    net.peers[net.count - 2].late = true;
+    buf_put_u32(&own->sent, 1000 * KB);
+    for (int tenth = 0; !ended_ms; tenth++) {
+        buf_put_zero(&own->sent, tenth < 200 ? bytes_a_second / 10 : 0);
+        wait_ms(100);
+    }
+    peer_free(&peer);
+    return ended_ms - begun_ms;
+}
+
+Test(net, a_call_has_the_time_that_a_narrow_line_needs)
+{
+    begin(-1, 1000 * KB);
+    cr_expect_eq(patience_ms(0, 1), 3000);
+    cr_expect_eq(patience_ms(0, 30000), 3300);
+    cr_expect_eq(patience_ms(10, 1), 3100);
+    cr_expect_eq(patience_ms(1000, 1), 22900);
+    cr_expect_eq(patience_ms(20000, 1), 22900);
+    end();
+}
+
 /* ---- deadlines ---- */
 
 static void says_zeros(struct far *far, size_t count)
