@@ -84,8 +84,6 @@ const struct option inert_options[] = {
     INERT("unstable.feature.versions.enable", BOOLEAN, "false", "All versions that are built are on."),
     INERT("log.dir.failure.timeout.ms", LONG, "30000", "The controller hears of a failed directory as soon as it can be reached."),
     INERT("metadata.log.max.snapshot.interval.ms", LONG, "3600000", "Snapshots follow the size of the log: see metadata.log.max.record.bytes.between.snapshots."),
-    INERT("controller.quorum.fetch.max.bytes", INT, "1048576", "How much metadata is fetched at once."),
-    INERT("controller.quorum.fetch.snapshot.max.bytes", INT, "1048576", "How much of a snapshot is fetched at once."),
     INERT("add.partitions.to.txn.retry.backoff.ms", INT, "20", "Pause before a partition is added to a transaction again."),
     INERT("add.partitions.to.txn.retry.backoff.max.ms", INT, "100", "Pause before a partition is added to a transaction again."),
     INERT("group.share.assignors", LIST, "simple", "There is one."),

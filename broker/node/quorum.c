@@ -169,6 +169,18 @@ static void end_controller(struct quorum *quorum)
     timer_cancel(&node->timers, &node->controller_timer);
 }
 
+static void forget_question(struct quorum *quorum)
+{
+    bool asked = quorum->fetching || quorum->incoming;
+    quorum->fetching = NULL;
+    quorum->incoming = NULL;
+    quorum->portion = 0;
+    /* An answer that is half here would be waited for, and on a narrow line the next ones would pile up. */
+    for (size_t i = 0; asked && i < quorum->peers.count; i++)
+        if (quorum->peers.items[i]->peer.stream.partial)
+            peer_disconnect(&quorum->peers.items[i]->peer);
+}
+
 static void note_role(struct quorum *quorum)
 {
     struct raft *raft = &quorum->raft;
@@ -186,9 +198,7 @@ static void note_role(struct quorum *quorum)
     quorum->seen_epoch = raft->durable.epoch;
     quorum->seen_end = -1; /* Whoever waits for records here must look elsewhere. */
     timer_cancel(&quorum->node->timers, &quorum->fetch_timer); /* The pause was for the last leader... */
-    quorum->fetching = NULL; /* ...and so was the question: if he hangs, it would hold up the next one. */
-    quorum->incoming = NULL;
-    quorum->portion = 0;
+    forget_question(quorum); /* ...and so was the question: if he hangs, it would hold up the next one. */
     quorum->change_due = raft->role == RAFT_LEADER;
     if (raft->role == RAFT_LEADER) {
         quorum->controller_due = true;

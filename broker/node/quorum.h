@@ -89,7 +89,7 @@ struct quorum {
     bool flushing, controller_due;
     bool change_due;           /* It leads, and the first record of its epoch is still to be written. */
     struct fetching *fetching; /* The question for records that counts; NULL: none is under way. */
-    int32_t portion;     /* Bytes that the next one asks for; 0: the least. See quorum_note_portion(). */
+    int64_t portion;     /* Bytes that the next one asks for; 0: the least. See quorum_note_portion(). */
     struct map known;    /* Node id -> the watermark that it has heard of, plus one. */
     int64_t saved_flush; /* What the state file says is on the platter. */
     int64_t saved_ms;
@@ -189,8 +189,9 @@ void quorum_pause_fetching(struct quorum *quorum); /* For controller.quorum.retr
 void quorum_seek(struct quorum *quorum);           /* If no leader has been known for a while. */
 /* An answer to a question of `asked_ms` has brought `bytes` of records or of a snapshot. */
 void quorum_note_portion(struct quorum *quorum, int32_t bytes, int64_t asked_ms);
-int32_t quorum_portion(const struct quorum *quorum); /* How many bytes to ask for next. */
-void quorum_answer_fetches(struct quorum *quorum);   /* Those that have got what they wait for. */
+/* How many bytes to ask for next; not more than that option says. */
+int32_t quorum_portion(const struct quorum *quorum, const char *most_key);
+void quorum_answer_fetches(struct quorum *quorum); /* Those that have got what they wait for. */
 void quorum_drop_fetches(struct quorum *quorum);
 /* OK: what raft has promised is on disk. Otherwise nothing of it may leave: this node ends, or tries again
  * soon. */

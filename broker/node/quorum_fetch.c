@@ -12,7 +12,7 @@
 #include "common/bugs.h"
 
 enum { FETCH_WAIT_MS = 500, FRESH_MS = 3 * FETCH_WAIT_MS };
-enum { PORTION_MIN = 16 * 1024, PORTION_MAX = 8 * 1024 * 1024, PORTION_GROWTH = 4 };
+enum { PORTION_MIN = 16 * 1024, PORTION_GROWTH = 4 };
 
 /* ---- the leader ---- */
 
@@ -201,14 +201,15 @@ void quorum_pause_fetching(struct quorum *quorum)
 void quorum_note_portion(struct quorum *quorum, int32_t bytes, int64_t asked_ms)
 {
     int64_t took_ms = env_now(quorum->node->env) - asked_ms, aim_ms = quorum->raft.config.fetch_ms / 4;
-    int64_t next =
+    quorum->portion =
         took_ms * PORTION_GROWTH > aim_ms ? bytes * aim_ms / took_ms : (int64_t)bytes * PORTION_GROWTH;
-    quorum->portion = (int32_t)(next < PORTION_MAX ? next : PORTION_MAX);
 }
 
-int32_t quorum_portion(const struct quorum *quorum)
+int32_t quorum_portion(const struct quorum *quorum, const char *most_key)
 {
-    return quorum->portion > PORTION_MIN ? quorum->portion : PORTION_MIN;
+    int64_t most = config_int(quorum->node->config, most_key);
+    int64_t portion = quorum->portion > PORTION_MIN ? quorum->portion : PORTION_MIN;
+    return (int32_t)(portion < most ? portion : most);
 }
 
 static void take_records(struct quorum *quorum, const struct fetch_response_partition *partition)
@@ -402,7 +403,7 @@ void quorum_fetch_next(struct quorum *quorum)
     partition->fetch_offset = quorum->log->end_offset;
     partition->last_fetched_epoch = raft_last_epoch(&quorum->raft);
     partition->log_start_offset = quorum->log->start_offset;
-    partition->partition_max_bytes = quorum_portion(quorum);
+    partition->partition_max_bytes = quorum_portion(quorum, "controller.quorum.fetch.max.bytes");
     partition->replica_directory_id = quorum->raft.config.directory;
     partition->high_watermark = quorum->raft.high_watermark;
     struct fetching *fetching = mem_alloc(sizeof *fetching);
@@ -434,7 +435,8 @@ bool quorum_is_fresh(const struct quorum *quorum)
     int64_t now = env_now(quorum->node->env), since = now - FRESH_MS;
     if (raft->role != RAFT_LEADER) /* What it has heard in this turn is not in its image before the end. */
         return raft->role == RAFT_FOLLOWER && now - quorum->fresh_ms < follower_fresh_ms(quorum) &&
-               quorum->node->image->next_offset >= raft->high_watermark;
+               quorum->node->image->next_offset >= raft->high_watermark &&
+               quorum->node->image->next_offset >= quorum->told_watermark;
     size_t present = 0;
     for (size_t i = 0; i < raft->voters.count; i++)
         present += raft->voters.items[i].id == quorum->node->id || raft->voters.items[i].fetched_ms >= since;

@@ -515,7 +515,7 @@ static void fetch_part(struct incoming *incoming)
     struct fetch_snapshot_request *request = wire_new(&arena, fetch_snapshot_request);
     request->cluster_id = str_of(node_cluster_id(quorum->node));
     request->replica_id = quorum->node->id;
-    request->max_bytes = quorum_portion(quorum);
+    request->max_bytes = quorum_portion(quorum, "controller.quorum.fetch.snapshot.max.bytes");
     wire_array(&arena, &request->topics, fetch_snapshot_request_topic, 1);
     request->topics.items[0].name = STR(METADATA_TOPIC);
     wire_array(&arena, &request->topics.items[0].partitions, fetch_snapshot_request_partition, 1);

@@ -267,6 +267,14 @@ def loss(cluster, load):
     return cluster.mend_links
 
 
+@fault("links mended", load=loads.Transactions, cluster_class=net.FarCluster)
+def loss_txn(cluster, load):
+    """30 in a hundred get lost until two more transactions are committed: a load that TCP can still carry"""
+    cluster.lose(0.3)
+    time.sleep(LONG_S)
+    return cluster.mend_links
+
+
 @fault("links mended", cluster_class=net.FarCluster)
 def storm(cluster, load):
     """for 10 s 30 in a hundred get lost: TCP then carries much less than is written, between any two nodes"""

@@ -1,10 +1,13 @@
 """A node that is behind catches up with the metadata over a line on which that takes longer than any time-out."""
+import signal
 import socket
+import struct
 import threading
 import time
 
 import pytest
 
+from clients import ask, text
 from cluster import CONTROLLER_PORT, PATIENT, wait_for
 
 LINE_PORT, BYTES_A_SECOND = 9094, 20000
@@ -108,3 +111,28 @@ def test_one_batch_takes_longer_than_the_fetch_time_out(lined):
     late.stop()
     fill(cluster, "t", 64000)
     comes_back(late, lines)
+
+
+def test_who_has_only_a_part_of_the_news_denies_no_topic(lined):
+    """librdkafka drops the records of a topic that is said to be unknown."""
+    cluster, lines = lined(controller_quorum_fetch_max_bytes=4000)
+    late, _ = followers(cluster)
+    late.signal(signal.SIGSTOP)
+    del cluster.nodes[late.id]  # No command waits for it.
+    try:
+        for number in range(3):
+            fill(cluster, "t%d" % number, 8000)
+    finally:
+        cluster.nodes[late.id] = late
+    time.sleep(2)  # For 1.5 s what a node has heard counts as news.
+    for line in lines:
+        line.narrow = True
+    late.signal(signal.SIGCONT)
+
+    def knows():
+        answer = ask(late, 3, 4, struct.pack(">i", 1) + text("t2") + b"\0")
+        end = answer.rindex(text("t2"))
+        assert answer[end - 2:end] != struct.pack(">h", 3)
+        return answer[end - 2:end] == b"\0\0"
+
+    wait_for(knows, "it to know the last topic")

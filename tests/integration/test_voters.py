@@ -373,6 +373,18 @@ def test_who_was_removed_does_not_join_again_by_itself(clusters):
     assert gone.id not in voters(cluster)
 
 
+def test_who_was_removed_while_it_was_down_joins_again_at_its_start(clusters):
+    """What it hears first, one batch at a time, still counts it among the voters."""
+    cluster = clusters(controller_quorum_auto_join_enable="true", controller_quorum_fetch_max_bytes=1)
+    leader = cluster.controller()
+    gone = next(node for node in cluster.nodes.values() if node is not leader)
+    gone.stop()
+    cluster.create("t", replicas=1)
+    cluster.cairn("quorum", "remove", gone.id)
+    gone.start()
+    wait_for(lambda: gone.id in voters(cluster), "it to join")
+
+
 def test_records_outlive_a_controller_that_begins_anew_under_the_same_name(clusters):
     cluster = clusters(nodes=1, start=False, cluster_id="q1Sh-9_ISia_zwGINzRvyQ")
     controller, broker = cluster.nodes[1], Node(cluster, 2)

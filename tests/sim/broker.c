@@ -59,6 +59,9 @@ static void put_settings(const struct machine *machine, struct buf *out)
                plan->election_ms);
     buf_printf(out, "metadata.log.max.record.bytes.between.snapshots=%lld\nreplica.fetch.max.bytes=%lld\n",
                (long long)plan->snapshot_bytes, (long long)plan->fetch_bytes);
+    buf_printf(out,
+               "controller.quorum.fetch.max.bytes=%lld\ncontroller.quorum.fetch.snapshot.max.bytes=%lld\n",
+               (long long)plan->fetch_bytes, (long long)plan->fetch_bytes);
     buf_printf(out, "leader.imbalance.check.interval.seconds=10\nlog.segment.delete.delay.ms=1000\n");
     buf_printf(out, "offsets.topic.num.partitions=%d\noffsets.topic.replication.factor=%d\n",
                plan->group_logs ? plan->group_logs : 1, plan->replicas);

@@ -148,7 +148,7 @@ Test(config, takes_the_settings_of_kafkas_own_files)
                                         "super.users",
                                         "log.dir.failure.timeout.ms",
                                         "metadata.log.max.snapshot.interval.ms",
-                                        "controller.quorum.fetch.max.bytes",
+                                        "add.partitions.to.txn.retry.backoff.ms",
                                         "group.share.assignors",
                                         "sasl.oauthbearer.jwt.validator.class",
                                         "rsm.config.bucket"};
