@@ -107,6 +107,17 @@ static bool is_sent(const struct list *link)
     return ((const struct pending *)(const void *)link)->bytes.size == 0;
 }
 
+/* A step towards being heard is done. Far away all of them together outlast a call, at each attempt. */
+static void renew_unsent(struct peer *peer)
+{
+    list_each(&peer->waiting, link) {
+        struct pending *pending = (struct pending *)(void *)link;
+        if (!is_sent(link))
+            pending->deadline_ms = env_now(peer->env) + pending->call.timeout_ms;
+    }
+    arm(peer);
+}
+
 /* Who he is comes first, and nothing else may be under way then. */
 static void greet(struct peer *peer)
 {
@@ -184,6 +195,7 @@ static void on_ready(struct socket *socket, int events)
     }
     if (!peer->connected && (events & SOCKET_WRITE)) {
         drop_unwanted(peer);
+        renew_unsent(peer);
         peer->connected = true;
         peer->refused = false;
         peer->greet_again_ms = INT64_MAX;
@@ -330,7 +342,7 @@ void peer_greet(struct peer *peer, const struct call *call, const void *request)
     peer->greet_again_ms = env_now(peer->env);
     list_push(peer->waiting.next, &pending->link); /* Before the first one. */
     send_now(peer, pending);
-    arm(peer);
+    renew_unsent(peer);
 }
 
 void peer_greeted(struct peer *peer, int64_t session_ms)
@@ -341,6 +353,7 @@ void peer_greeted(struct peer *peer, int64_t session_ms)
      * so what is said now has to get there before that, however busy the other side is.
      */
     peer->greet_again_ms = session_ms > 0 ? peer->greet_again_ms + session_ms / 2 : INT64_MAX;
+    renew_unsent(peer);
     send_waiting(peer);
 }
 

@@ -44,8 +44,20 @@ void isr_set(struct isr *isr, const struct meta_partition *state, int32_t self, 
                                               .broker_epoch = -1};
         follower->member = ids_has(&state->isr, id);
         follower->proposed = false;
+        follower->awaited &= !follower->member;
     }
     isr_check(isr);
+}
+
+/* A question that waits for records is seen here again and again: only a new offset can fall short. */
+static void note_nearness(struct isr *isr, struct follower *follower, const struct isr_fetch *fetch)
+{
+    bool known = follower->end_offset >= 0 && fetch->broker_epoch == follower->broker_epoch;
+    if (known && fetch->offset == follower->end_offset)
+        return;
+    follower->awaited =
+        known && (fetch->offset >= follower->leader_end || fetch->offset >= isr->high_watermark);
+    isr->awaits |= follower->awaited;
 }
 
 void isr_on_fetch(struct isr *isr, const struct isr_fetch *fetch)
@@ -60,6 +72,8 @@ void isr_on_fetch(struct isr *isr, const struct isr_fetch *fetch)
     if (!follower || fetch->broker_epoch < 0 || fetch->broker_epoch < follower->broker_epoch ||
         (fetch->broker_epoch == follower->broker_epoch && fetch->offset < follower->end_offset))
         return;
+    if (!follower->member)
+        note_nearness(isr, follower, fetch);
     /* It had everything now, or everything of the time of its last fetch (KIP-16). */
     if (fetch->offset >= fetch->leader_end)
         follower->caught_up_ms = fetch->now_ms;
@@ -119,7 +133,8 @@ bool isr_advance(struct isr *isr, int64_t leader_end)
     int64_t safe = leader_end;
     for (int32_t i = 0; i < isr->count; i++) {
         const struct follower *follower = &isr->followers[i];
-        bool counts = follower->member || (follower->proposed && !has_bug(BUG_PROPOSED_IGNORED));
+        bool counts =
+            follower->member || follower->awaited || (follower->proposed && !has_bug(BUG_PROPOSED_IGNORED));
         if (counts && follower->end_offset < safe)
             safe = follower->end_offset;
     }
@@ -127,6 +142,23 @@ bool isr_advance(struct isr *isr, int64_t leader_end)
         return false;
     isr->high_watermark = safe;
     return true;
+}
+
+/* Who has all there is need not have asked lately: followers name only partitions that changed. */
+static bool keeps_up(const struct follower *follower, const struct isr_moment *moment)
+{
+    return follower->end_offset >= moment->leader_end ||
+           moment->now_ms - follower->caught_up_ms <= moment->lag_ms;
+}
+
+void isr_let_go(struct isr *isr, const struct isr_moment *moment)
+{
+    isr->awaits = false;
+    for (int32_t i = 0; i < isr->count; i++) {
+        struct follower *follower = &isr->followers[i];
+        follower->awaited &= keeps_up(follower, moment) && ids_has(moment->able, follower->id);
+        isr->awaits |= follower->awaited;
+    }
 }
 
 bool isr_propose(struct isr *isr, const struct isr_moment *moment, struct isr_proposal *proposal)
@@ -139,9 +171,6 @@ bool isr_propose(struct isr *isr, const struct isr_moment *moment, struct isr_pr
     for (int32_t i = 0; i < isr->count; i++) {
         const struct follower *follower = &isr->followers[i];
         bool member = follower->member;
-        /* Who has all there is need not have asked lately: followers name only partitions that changed. */
-        bool keeps_up = follower->end_offset >= moment->leader_end ||
-                        moment->now_ms - follower->caught_up_ms <= moment->lag_ms;
         /*
          * P6: it joins once it has all that is committed, the beginning of this epoch included. While too few
          * are in sync nothing more is committed (KIP-966), so that alone would let in who is far behind, and
@@ -151,9 +180,10 @@ bool isr_propose(struct isr *isr, const struct isr_moment *moment, struct isr_pr
             (follower->end_offset >= isr->high_watermark && follower->end_offset >= isr->epoch_start) ||
             has_bug(BUG_JOINS_BEHIND);
         if (!member)
-            member = keeps_up && follower->end_offset >= 0 && has_all && ids_has(moment->able, follower->id);
+            member = keeps_up(follower, moment) && follower->end_offset >= 0 && has_all &&
+                     ids_has(moment->able, follower->id);
         else
-            member = keeps_up;
+            member = keeps_up(follower, moment);
         changed |= member != follower->member || (follower->proposed && !member);
         if (member) {
             proposal->epochs[proposal->members.count] = follower->broker_epoch;

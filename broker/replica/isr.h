@@ -7,6 +7,9 @@
  * MAXIMAL ISR. A follower that was proposed counts from the moment of the proposal, since the controller
  * may take it in at any time; one that is to leave counts until the controller has said so (P4).
  *
+ * JOINING. Under steady writes a follower that is slower than the members would never hold all that is
+ * committed. So the watermark waits for one that has caught up, as Kafka's does, until it is proposed.
+ *
  * PURE. INVARIANTS (isr_check): the watermark never falls and is never beyond a member's end.
  * OWNER: struct partition. SPEC: KIP-497, KIP-841, KIP-903, KIP-966.
  */
@@ -19,6 +22,7 @@ struct follower {
     int32_t id;
     bool member;          /* In the ISR as the controller has it. */
     bool proposed;        /* In a proposal that is under way. */
+    bool awaited;         /* No member, but about to be one: see JOINING. */
     int64_t end_offset;   /* One past the last record that it is known to hold; -1: not heard yet. */
     int64_t start_offset; /* Where its log begins, as it said last; -1: not heard yet. */
     int64_t caught_up_ms; /* When it last held all that the leader held. */
@@ -38,6 +42,7 @@ struct isr {
     int64_t epoch_start; /* The leader's first offset. */
     bool outsiders;      /* The controller might let replicas lead that are not in sync (KIP-966). */
     bool proposing;
+    bool awaits;        /* Somebody may be awaited: isr_let_go() is due before isr_advance(). */
     bool unsure;        /* An earlier proposal may still be accepted. */
     uint32_t proposals; /* So far. An answer counts for the one that it is about. */
 };
@@ -82,6 +87,8 @@ struct isr_moment {
     int64_t leader_end, broker_epoch;
     const struct id_list *able; /* Brokers that the controller would take in. */
 };
+/* Nobody is awaited whom the controller would not take, or who has not kept up. */
+void isr_let_go(struct isr *isr, const struct isr_moment *moment);
 /*
  * true: the ISR should change, or the controller should say once more how it is, as somebody counts only
  * since he was proposed. Marks it as proposed; one of the three below ends that.

@@ -185,6 +185,16 @@ void partition_tell_role(struct partition *partition)
         replicas->on_role(replicas, partition);
 }
 
+static void look_at_awaited(struct partition *partition)
+{
+    const struct replicas *replicas = partition->replicas;
+    struct id_list able;
+    partition_able_replicas(partition, &able);
+    isr_let_go(&partition->isr,
+               &(struct isr_moment){env_now(replicas->env), replicas->lag_ms, partition->log->end_offset,
+                                    replicas->broker_epoch, &able});
+}
+
 void partition_settle(struct partition *partition)
 {
     if (partition->dir->failed && partition->log) {
@@ -197,6 +207,8 @@ void partition_settle(struct partition *partition)
         return;
     }
     if (partition->role == PARTITION_LEADER) {
+        if (partition->isr.awaits)
+            look_at_awaited(partition);
         if (isr_advance(&partition->isr, partition_own_end(partition)))
             partition->stuck = false;
         partition_look_for_joiners(partition);

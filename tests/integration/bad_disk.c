@@ -5,6 +5,7 @@
  *   eio    reading goes on, whatever writes or syncs fails
  *   sync   only syncing of records fails
  *   hang   syncing does not end before the word is gone
+ *   tardy N  each sync takes N ms
  *   full   there is no room: files do not grow, and none is made. The bytes that still fit are written
  *   little less than a megabyte is free, as the disk says when it is asked; writing goes on
  *
@@ -25,6 +26,8 @@
 
 #define REAL(name) ((__typeof__(&name))dlsym(RTLD_NEXT, #name))
 
+static __thread char word[16]; /* What fault_at() has read last. */
+
 /* The first letter of what is wrong with the directory that `path` lies in; 0: nothing. */
 static char fault_at(const char *path)
 {
@@ -32,7 +35,7 @@ static char fault_at(const char *path)
     if (snprintf(name, sizeof name, "%s", path) >= (int)sizeof name)
         return 0;
     for (char *slash = name + strlen(name); slash && slash > name; slash = strrchr(name, '/')) {
-        char word = 0;
+        memset(word, 0, sizeof word);
         *slash = '\0';
         size_t size = strlen(name);
         if (size + 7 > sizeof name)
@@ -42,9 +45,9 @@ static char fault_at(const char *path)
         name[size] = '\0';
         if (fd < 0)
             continue;
-        ssize_t got = read(fd, &word, 1);
+        ssize_t got = read(fd, word, sizeof word - 1);
         close(fd);
-        return got == 1 ? word : 0;
+        return got > 0 ? word[0] : 0;
     }
     return 0;
 }
@@ -138,6 +141,8 @@ static int sync_fails(int fd)
     char fault;
     while ((fault = fault_at(path)) == 'h')
         usleep(10000);
+    if (fault == 't')
+        usleep(1000 * (unsigned)atoi(word + strlen("tardy")));
     const char *kind = strrchr(path, '.');
     return fault == 'e' || (fault == 's' && kind && strcmp(kind, ".log") == 0);
 }

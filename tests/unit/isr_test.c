@@ -202,3 +202,37 @@ Test(isr, who_is_not_registered_does_not_join)
     fetch(&isr, 2, 10, 10, 0);
     cr_assert(propose(&isr, 10, 0, all, &members) && ids_eq(&members, &two));
 }
+
+/* Ten records come in each of its rounds, and the member has them before it. */
+static struct isr with_slow_follower(void)
+{
+    struct isr isr = leader(two, 2);
+    for (int64_t round = 1; round <= 2; round++) {
+        fetch(&isr, 2, 10 * round, 10 * round, 100 * round);
+        cr_assert(isr_advance(&isr, 10 * round));
+        for (int again = 0; again < 3; again++)
+            fetch(&isr, 3, 10 * round - 10, 10 * round, 100 * round);
+    }
+    fetch(&isr, 2, 30, 30, 300);
+    return isr;
+}
+
+Test(isr, a_follower_that_is_always_a_round_behind_is_waited_for_and_joins)
+{
+    struct isr isr = with_slow_follower();
+    struct id_list members;
+    isr_let_go(&isr, &(struct isr_moment){300, LAG_MS, 30, 7, &all});
+    cr_assert_not(isr_advance(&isr, 30));
+    fetch(&isr, 3, 20, 30, 300);
+    cr_assert_not(isr_advance(&isr, 30));
+    cr_assert(propose(&isr, 30, 300, all, &members) && ids_eq(&members, &all));
+}
+
+Test(isr, nobody_is_waited_for_who_is_fenced_or_silent_or_falls_short)
+{
+    struct isr fenced = with_slow_follower(), silent = fenced, short_of_it = fenced;
+    isr_let_go(&fenced, &(struct isr_moment){300, LAG_MS, 30, 7, &two});
+    isr_let_go(&silent, &(struct isr_moment){101 + LAG_MS, LAG_MS, 30, 7, &all});
+    fetch(&short_of_it, 3, 15, 30, 300);
+    cr_assert(isr_advance(&fenced, 30) && isr_advance(&silent, 30) && isr_advance(&short_of_it, 30));
+}

@@ -521,6 +521,23 @@ Test(net, a_call_has_the_time_that_a_narrow_line_needs)
     end();
 }
 
+Test(net, the_time_of_a_call_begins_when_it_can_leave)
+{
+    struct peer peer;
+    int64_t ended_ms = 0;
+    begin(-1, 1000 * KB);
+    peer_init(&peer, &env, &net.timers, &net.server.scratch, "here", 1, "a node");
+    peer_call(&peer, &(struct call){note_end, &ended_ms, API_API_VERSIONS, 0, 3000},
+              &(struct api_versions_request){0});
+    timers_fire(&net.timers, net.now_ms);
+    net.peers[0].late = true;
+    net.now_ms = 3000; /* So long it takes to connect. */
+    wait_ms(5000);
+    cr_expect_eq(ended_ms, 6000);
+    peer_free(&peer);
+    end();
+}
+
 /* ---- deadlines ---- */
 
 static void says_zeros(struct far *far, size_t count)
