@@ -124,7 +124,7 @@ void raft_on_fetched(struct raft *raft, int64_t now_ms, int32_t leader_id, int64
 void raft_lead_tick(struct raft *raft, int64_t now_ms)
 {
     int64_t late = raft_is_late(raft, now_ms) ? now_ms - raft->deadline_ms : 0;
-    int64_t patience = (int64_t)raft->config.fetch_ms * 3 / 2 + late;
+    int64_t patience = (int64_t)raft->config.fetch_ms * 3 / 2 + late + 3 * raft->disk_ms;
     size_t present = 0;
     for (size_t i = 0; i < raft->voters.count; i++) {
         struct raft_voter *voter = &raft->voters.items[i];

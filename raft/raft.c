@@ -326,10 +326,19 @@ enum raft_verdict raft_on_end(struct raft *raft, int64_t now_ms, int32_t leader_
     return RAFT_OK;
 }
 
-void raft_on_arriving(struct raft *raft, int64_t at_ms)
+void raft_excuse_leader(struct raft *raft, int64_t at_ms)
 {
     if (raft->role == RAFT_FOLLOWER && !has_left(raft) && raft->deadline_ms < at_ms + raft->config.fetch_ms)
         raft->deadline_ms = at_ms + raft->config.fetch_ms;
+}
+
+void raft_on_saved(struct raft *raft, int64_t took_ms)
+{
+    enum { MOST_MS = 5000 }; /* More is no measure of the others: this disk hung, or the process. */
+    raft->disk_ms = took_ms < MOST_MS ? took_ms : MOST_MS;
+    if (raft->role != RAFT_LEADER && raft->role != RAFT_FORMING && !has_left(raft))
+        raft->deadline_ms +=
+            3 * raft->disk_ms; /* Its own time, and the other's: twice, if he becomes the leader. */
 }
 
 void raft_on_leader_gone(struct raft *raft, int64_t now_ms, int32_t leader_id)

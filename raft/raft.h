@@ -111,6 +111,7 @@ struct raft {
     /* The leader that this node has lost because he said nothing any more, since when; -1: none. */
     int32_t silent_id;
     int64_t silent_ms;
+    int64_t disk_ms; /* How long this node's disk has taken lately: see raft_on_saved(). */
     int32_t failed_elections;
     int32_t yielded_epoch; /* The last one in which it has let another ask first. */
     int64_t forming_ms;    /* Since when this node is looking for the others. */
@@ -195,10 +196,16 @@ void raft_on_fetch(struct raft *raft, int64_t now_ms, const struct raft_fetch *f
 /* The leader answered this follower's fetch; its high watermark came along. */
 void raft_on_fetched(struct raft *raft, int64_t now_ms, int32_t leader_id, int64_t high_watermark);
 /*
- * Part of the leader's answer came at `at_ms`: this follower waits for the rest. He does not count as heard
- * by it, as a kernel goes on sending for a process that has ended.
+ * At `at_ms` it was not the leader's fault that he was not heard: his answer was still arriving, or this
+ * follower could not ask yet. He does not count as heard by it: a kernel goes on sending for a process that
+ * has ended.
  */
-void raft_on_arriving(struct raft *raft, int64_t at_ms);
+void raft_excuse_leader(struct raft *raft, int64_t at_ms);
+/*
+ * To write down what is `durable` took so long. The others' disks may be no faster, and they write before
+ * they answer: without more time for that nobody would ever be elected.
+ */
+void raft_on_saved(struct raft *raft, int64_t took_ms);
 /*
  * The leader answered that it has no records which this node lacks. One whose log was damaged has no vote
  * until then: others count on what it has confirmed, and it could help somebody to power who has never heard

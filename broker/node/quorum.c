@@ -37,11 +37,15 @@ static void flush_done(struct job *job)
     enum err err = done->flush.err;
     plog_flush_end(quorum->log, &done->flush);
     quorum->flushing = false;
+    int64_t now = env_now(quorum->node->env);
+    raft_excuse_leader(&quorum->raft, now); /* Only now he can be asked again. */
+    if (now - quorum->flushing_ms < quorum->raft.disk_ms)
+        quorum->raft.disk_ms = now - quorum->flushing_ms;
     if (err == ERR_IO) {
         dirs_metadata_failed(quorum->node, err);
     } else if (err) {
-        quorum->flush_ms = env_now(quorum->node->env) + FLUSH_AGAIN_MS;
-        raft_resign(&quorum->raft, env_now(quorum->node->env));
+        quorum->flush_ms = now + FLUSH_AGAIN_MS;
+        raft_resign(&quorum->raft, now);
     } else {
         raft_on_flushed(&quorum->raft,
                         has_bug(BUG_FLUSH_OVERRATED) ? quorum->log->end_offset : quorum->log->recovery_point);
@@ -59,6 +63,7 @@ void quorum_flush(struct quorum *quorum)
     job->quorum = quorum;
     plog_flush_begin(quorum->log, &job->flush, true);
     quorum->flushing = true;
+    quorum->flushing_ms = env_now(quorum->node->env);
     quorum->node->env->ops->submit(quorum->node->env, &job->job);
 }
 

@@ -93,6 +93,9 @@ struct quorum {
     struct map known;    /* Node id -> the watermark that it has heard of, plus one. */
     int64_t saved_flush; /* What the state file says is on the platter. */
     int64_t saved_ms;
+    uint64_t saves;           /* Counts what makes an earlier text of that file untrue. */
+    bool renewing;            /* A helper writes the next one. */
+    int64_t flushing_ms;      /* When the last flush of the log began. */
     int64_t unsaved_ms;       /* When it was last told that this file cannot be written; 0: it can. */
     int64_t flush_ms;         /* Not before: there was no room for what a flush needs. */
     struct timer timer;       /* Raft's. */

@@ -6,16 +6,22 @@
 
 /* More than the configuration, the voters, a leader and this node can be together. */
 enum { PEERS_MANY = 3 * QUORUM_SERVERS_MAX };
+/* A follower whose flush takes longer gives its leader up, and halts as it writes that down: so it is fenced.
+ */
+enum { HUNG_DISK_MS = 20000 };
 
 static void on_raft_timer(struct timer *timer)
 {
     struct quorum *quorum = container_of(timer, struct quorum, timer);
+    int64_t now = env_now(quorum->node->env);
     if (quorum->raft.role == RAFT_FOLLOWER && (quorum->fetching || quorum->incoming)) {
         const struct quorum_peer *leader = quorum_peer_of(quorum, quorum->raft.durable.leader_id);
         if (leader && leader->peer.arriving_ms)
-            raft_on_arriving(&quorum->raft, leader->peer.arriving_ms);
+            raft_excuse_leader(&quorum->raft, leader->peer.arriving_ms);
+    } else if (quorum->flushing && now - quorum->flushing_ms < HUNG_DISK_MS) {
+        raft_excuse_leader(&quorum->raft, now);
     }
-    raft_tick(&quorum->raft, env_now(quorum->node->env));
+    raft_tick(&quorum->raft, now);
 }
 
 static void on_fetch_timer(struct timer *timer)

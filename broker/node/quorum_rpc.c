@@ -97,7 +97,8 @@ static void call(struct node *node, const struct raft_message *message, int16_t 
                              .context = sent,
                              .key = key,
                              .version = version,
-                             .timeout_ms = config_int(node->config, "controller.quorum.request.timeout.ms")},
+                             .timeout_ms = config_int(node->config, "controller.quorum.request.timeout.ms") +
+                                           2 * node->quorum.raft.disk_ms},
               request);
 }
 

@@ -29,10 +29,9 @@ static void complain(struct quorum *quorum, enum err err)
               "file=%s/quorum-state error=\"%s\"", quorum->dir, err_text(err));
 }
 
-enum err quorum_save_state(struct quorum *quorum)
+static struct buf state_text(const struct raft *raft)
 {
-    const struct raft *raft = &quorum->raft;
-    char path[SEGMENT_PATH_MAX], id[UUID_TEXT];
+    char id[UUID_TEXT];
     struct buf text = {0};
     buf_printf(&text,
                "{\"leaderId\":%d,\"leaderEpoch\":%d,\"votedId\":%d,\"votedDirectoryId\":\"%s\","
@@ -45,10 +44,26 @@ enum err quorum_save_state(struct quorum *quorum)
                    uuid_print(raft->voters.items[i].directory, id));
     buf_printf(&text, "],\"data_version\":1");
     buf_printf(&text, CHECKSUM "%u}", crc32c(0, text.data, text.size));
-    snprintf(path, sizeof path, "%s/quorum-state", quorum->dir);
+    return text;
+}
+
+static void state_path(const struct quorum *quorum, const char *ending, char path[SEGMENT_PATH_MAX])
+{
+    snprintf(path, SEGMENT_PATH_MAX, "%s/quorum-state%s", quorum->dir, ending);
+}
+
+enum err quorum_save_state(struct quorum *quorum)
+{
+    struct raft *raft = &quorum->raft;
+    char path[SEGMENT_PATH_MAX];
+    struct buf text = state_text(raft);
+    int64_t begun_ms = env_now(quorum->node->env);
+    state_path(quorum, "", path);
+    quorum->saves++;
     enum err err = plog_write_safely(quorum->node->env->disk, path, text.data, text.size);
     buf_free(&text);
     quorum->saved_ms = env_now(quorum->node->env);
+    raft_on_saved(raft, quorum->saved_ms - begun_ms);
     if (err_may_pass(err) && !raft->save && raft->flushed_offset >= quorum->saved_flush)
         return OK; /* The old one is still true. */
     if (err_may_pass(err))
@@ -63,14 +78,71 @@ enum err quorum_save_state(struct quorum *quorum)
     return OK;
 }
 
+/* Nothing waits for a higher `flushed`, so a helper waits for the disk; only the name is given here. */
+struct renewal {
+    struct job job; /* First. */
+    struct quorum *quorum;
+    struct disk *disk;
+    char path[SEGMENT_PATH_MAX];
+    struct buf text;
+    int64_t flushed;
+    uint64_t saves; /* When it began. */
+    enum err err;
+};
+
+static void renewal_work(struct job *job)
+{
+    struct renewal *renewal = (struct renewal *)(void *)job;
+    renewal->err = plog_write_safely(renewal->disk, renewal->path, renewal->text.data, renewal->text.size);
+}
+
+static void renewal_done(struct job *job)
+{
+    struct renewal *renewal = (struct renewal *)(void *)job;
+    struct quorum *quorum = renewal->quorum;
+    enum err err = renewal->err;
+    char path[SEGMENT_PATH_MAX];
+    state_path(quorum, "", path);
+    quorum->renewing = false;
+    if (!err && renewal->saves == quorum->saves && !quorum->node->failed) {
+        err = renewal->disk->ops->rename(renewal->disk, renewal->path, path);
+        quorum->saved_flush = err ? quorum->saved_flush : renewal->flushed;
+        quorum->saved_ms = env_now(quorum->node->env);
+    }
+    if (err && !err_may_pass(err)) /* Otherwise the old one is still true. */
+        dirs_metadata_failed(quorum->node, err);
+    buf_free(&renewal->text);
+    mem_free(renewal);
+}
+
+static void renew_if_due(struct quorum *quorum)
+{
+    const struct raft *raft = &quorum->raft;
+    struct env *env = quorum->node->env;
+    if (raft->flushed_offset == quorum->saved_flush || raft->role == RAFT_FORMING || quorum->renewing ||
+        quorum->node->failed || env_now(env) - quorum->saved_ms < STATE_EVERY_MS)
+        return;
+    struct renewal *renewal = mem_alloc(sizeof *renewal);
+    *renewal = (struct renewal){.job = {.work = renewal_work, .done = renewal_done, .lane = quorum},
+                                .quorum = quorum,
+                                .disk = env->disk,
+                                .text = state_text(raft),
+                                .flushed = raft->flushed_offset,
+                                .saves = quorum->saves};
+    state_path(quorum, ".next", renewal->path);
+    quorum->renewing = true;
+    quorum->saved_ms = env_now(env);
+    env->ops->submit(env, &renewal->job);
+}
+
 bool quorum_keeps_its_word(struct quorum *quorum)
 {
     struct raft *raft = &quorum->raft;
     int64_t now = env_now(quorum->node->env);
-    bool late = raft->flushed_offset != quorum->saved_flush && raft->role != RAFT_FORMING &&
-                now - quorum->saved_ms >= STATE_EVERY_MS;
     bool pauses = quorum->unsaved_ms && now - quorum->saved_ms < SAVE_AGAIN_MS;
-    if ((!raft->save && !late) || (!pauses && !quorum_save_state(quorum)))
+    if (!raft->save)
+        renew_if_due(quorum);
+    if (!raft->save || (!pauses && !quorum_save_state(quorum)))
         return !quorum->node->failed;
     if (raft_majority(raft) > 1)
         raft_resign(raft, now);
@@ -134,7 +206,7 @@ static enum err read_state(struct quorum *quorum, const char *text, struct raft_
 enum err quorum_load_state(struct quorum *quorum, struct raft_durable *durable)
 {
     char path[SEGMENT_PATH_MAX];
-    snprintf(path, sizeof path, "%s/quorum-state", quorum->dir);
+    state_path(quorum, "", path);
     struct buf bytes = {0};
     enum err err = plog_read_file(quorum->node->env->disk, path, &bytes);
     buf_put_u8(&bytes, 0);
@@ -193,6 +265,7 @@ static enum err forget_note(const struct quorum *quorum)
 enum err quorum_lower_flushed(struct quorum *quorum, int64_t offset)
 {
     verify(!quorum->flushing); /* It would write the note again. */
+    quorum->saves++;           /* What a helper is writing may claim more. */
     enum err err = forget_note(quorum);
     if (err || offset >= quorum->saved_flush)
         return err;

@@ -344,6 +344,17 @@ def stall(cluster, load):
     return lambda: mend_disk(disk)
 
 
+@fault("disk fast again", cluster_class=FragileCluster)
+def tardy(cluster, load):
+    """each sync takes 5 s on the disk on which a node has its metadata and records, and there is something to decide"""
+    disk = some_node(cluster).disks[0]
+    break_disk(disk, "tardy 5000")
+    for _ in range(3):
+        cluster.cairn("config", "set", "retention.ms=%d" % random.randrange(10 ** 9, 10 ** 10), "--topic", load.topic)
+        time.sleep(2)
+    return lambda: mend_disk(disk)
+
+
 @fault("started with an empty disk", aim_ms=200, controller_quorum_auto_join_enable="true")
 def wipe(cluster, load):
     """a node dies and its disk is lost, metadata and vote with it"""

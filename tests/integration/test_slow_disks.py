@@ -48,3 +48,29 @@ def test_a_slower_follower_gets_back_in_sync_while_writing_goes_on(apart):
     start(slow)
     wait_for(lambda: has(3), "it to be in sync")
     check_complete(cluster, "t", writer)
+
+
+@pytest.mark.parametrize("leads", [False, True])
+def test_a_slow_disk_for_metadata_halts_nobody(apart, leads):
+    """A session of 8 s would end in the two syncs of a small file."""
+    cluster = apart(broker_hang_timeout_ms=0, broker_session_timeout_ms=8000, broker_heartbeat_interval_ms=200)
+    cluster.create("t")
+    leader = cluster.controller()
+    slow = leader if leads else next(node for node in cluster.nodes.values() if node is not leader)
+    break_disk(metadata_disk(slow), "tardy 5000")
+    end = time.monotonic() + 16  # Every 5 s a node notes how much of the metadata is on its disk.
+    while time.monotonic() < end:
+        cluster.cairn("config", "set", "retention.ms=%d" % time.time_ns(), "--topic", "t")
+        time.sleep(1)
+    assert not any("fenced a broker" in node.log() for node in cluster.nodes.values())
+
+
+def test_a_leader_is_elected_when_all_disks_are_slow(apart):
+    cluster = apart(**PATIENT)
+    cluster.create("t")
+    leader = cluster.controller()
+    for node in cluster.nodes.values():
+        break_disk(metadata_disk(node), "tardy 1000")
+    leader.kill()
+    del cluster.nodes[leader.id]
+    wait_for(lambda: cluster.run("config", "set", "retention.ms=5", "--topic", "t").returncode == 0, "a decision")
