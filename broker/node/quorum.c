@@ -38,7 +38,6 @@ static void flush_done(struct job *job)
     plog_flush_end(quorum->log, &done->flush);
     quorum->flushing = false;
     int64_t now = env_now(quorum->node->env);
-    raft_excuse_leader(&quorum->raft, now); /* Only now he can be asked again. */
     if (now - quorum->flushing_ms < quorum->raft.disk_ms)
         quorum->raft.disk_ms = now - quorum->flushing_ms;
     if (err == ERR_IO) {
@@ -47,6 +46,7 @@ static void flush_done(struct job *job)
         quorum->flush_ms = now + FLUSH_AGAIN_MS;
         raft_resign(&quorum->raft, now);
     } else {
+        raft_excuse_leader(&quorum->raft, now); /* Only now he can be asked again. */
         raft_on_flushed(&quorum->raft,
                         has_bug(BUG_FLUSH_OVERRATED) ? quorum->log->end_offset : quorum->log->recovery_point);
     }

@@ -6,22 +6,30 @@
 
 /* More than the configuration, the voters, a leader and this node can be together. */
 enum { PEERS_MANY = 3 * QUORUM_SERVERS_MAX };
-/* A follower whose flush takes longer gives its leader up, and halts as it writes that down: so it is fenced.
- */
-enum { HUNG_DISK_MS = 20000 };
+/* Fetch time-outs for a flush. Who takes longer gives up its role and halts as it writes that down: so it is
+ * fenced. */
+enum { HUNG_DISK = 10 };
 
 static void on_raft_timer(struct timer *timer)
 {
     struct quorum *quorum = container_of(timer, struct quorum, timer);
+    struct raft *raft = &quorum->raft;
     int64_t now = env_now(quorum->node->env);
-    if (quorum->raft.role == RAFT_FOLLOWER && (quorum->fetching || quorum->incoming)) {
-        const struct quorum_peer *leader = quorum_peer_of(quorum, quorum->raft.durable.leader_id);
+    /* If this process slept, the end of the flush may wait to be heard of. */
+    bool hangs = quorum->flushing && !raft_is_late(raft, now) &&
+                 now - quorum->flushing_ms >= (int64_t)HUNG_DISK * raft->config.fetch_ms;
+    if (hangs && raft->role == RAFT_LEADER && raft_majority(raft) > 1) {
+        log_event(&quorum->node->logger, LOG_ERROR, "raft", "the disk does not answer; stepping down",
+                  "dir=%s ms=%lld", quorum->dir, (long long)(now - quorum->flushing_ms));
+        raft_resign(raft, now);
+    } else if (raft->role == RAFT_FOLLOWER && (quorum->fetching || quorum->incoming)) {
+        const struct quorum_peer *leader = quorum_peer_of(quorum, raft->durable.leader_id);
         if (leader && leader->peer.arriving_ms)
-            raft_excuse_leader(&quorum->raft, leader->peer.arriving_ms);
-    } else if (quorum->flushing && now - quorum->flushing_ms < HUNG_DISK_MS) {
-        raft_excuse_leader(&quorum->raft, now);
+            raft_excuse_leader(raft, leader->peer.arriving_ms);
+    } else if (quorum->flushing && !hangs) {
+        raft_excuse_leader(raft, now);
     }
-    raft_tick(&quorum->raft, now);
+    raft_tick(raft, now);
 }
 
 static void on_fetch_timer(struct timer *timer)

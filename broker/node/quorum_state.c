@@ -63,7 +63,6 @@ enum err quorum_save_state(struct quorum *quorum)
     enum err err = plog_write_safely(quorum->node->env->disk, path, text.data, text.size);
     buf_free(&text);
     quorum->saved_ms = env_now(quorum->node->env);
-    raft_on_saved(raft, quorum->saved_ms - begun_ms);
     if (err_may_pass(err) && !raft->save && raft->flushed_offset >= quorum->saved_flush)
         return OK; /* The old one is still true. */
     if (err_may_pass(err))
@@ -74,6 +73,7 @@ enum err quorum_save_state(struct quorum *quorum)
         return err;
     quorum->saved_flush = raft->flushed_offset;
     quorum->unsaved_ms = 0;
+    raft_on_saved(raft, quorum->saved_ms - begun_ms);
     quorum->raft.save = false;
     return OK;
 }

@@ -4,7 +4,7 @@
 #include "common/bugs.h"
 #include "common/check.h"
 
-enum { IN_VAIN = 3 };
+enum { IN_VAIN = 3, ROUND_MS = 2000, AWAITED_MS = 2 * ROUND_MS };
 
 static struct follower *find(struct isr *isr, int32_t id)
 {
@@ -55,8 +55,10 @@ static void note_nearness(struct isr *isr, struct follower *follower, const stru
     bool known = follower->end_offset >= 0 && fetch->broker_epoch == follower->broker_epoch;
     if (known && fetch->offset == follower->end_offset)
         return;
+    bool near = fetch->offset >= follower->leader_end || fetch->offset >= isr->high_watermark;
     follower->awaited =
-        known && (fetch->offset >= follower->leader_end || fetch->offset >= isr->high_watermark);
+        known && near && fetch->offset >= isr->epoch_start && fetch->now_ms - follower->gained_ms <= ROUND_MS;
+    follower->gained_ms = fetch->now_ms;
     isr->awaits |= follower->awaited;
 }
 
@@ -156,7 +158,8 @@ void isr_let_go(struct isr *isr, const struct isr_moment *moment)
     isr->awaits = false;
     for (int32_t i = 0; i < isr->count; i++) {
         struct follower *follower = &isr->followers[i];
-        follower->awaited &= keeps_up(follower, moment) && ids_has(moment->able, follower->id);
+        follower->awaited &= moment->now_ms - follower->gained_ms <= AWAITED_MS &&
+                             keeps_up(follower, moment) && ids_has(moment->able, follower->id);
         isr->awaits |= follower->awaited;
     }
 }

@@ -9,6 +9,7 @@
  *
  * JOINING. Under steady writes a follower that is slower than the members would never hold all that is
  * committed. So the watermark waits for one that has caught up, as Kafka's does, until it is proposed.
+ * Unlike Kafka's only for one whose rounds take 2 s at most, and for 4 s: those who write wait with it.
  *
  * PURE. INVARIANTS (isr_check): the watermark never falls and is never beyond a member's end.
  * OWNER: struct partition. SPEC: KIP-497, KIP-841, KIP-903, KIP-966.
@@ -26,6 +27,7 @@ struct follower {
     int64_t end_offset;   /* One past the last record that it is known to hold; -1: not heard yet. */
     int64_t start_offset; /* Where its log begins, as it said last; -1: not heard yet. */
     int64_t caught_up_ms; /* When it last held all that the leader held. */
+    int64_t gained_ms;    /* When it last told a new offset while it was no member. */
     int64_t fetched_ms;   /* Its last fetch, and... */
     int64_t leader_end;   /* ...how much the leader had by then. */
     int64_t broker_epoch; /* Of the life that fetched. */
@@ -87,7 +89,7 @@ struct isr_moment {
     int64_t leader_end, broker_epoch;
     const struct id_list *able; /* Brokers that the controller would take in. */
 };
-/* Nobody is awaited whom the controller would not take, or who has not kept up. */
+/* Nobody is awaited whom the controller would not take, or whose time is over. */
 void isr_let_go(struct isr *isr, const struct isr_moment *moment);
 /*
  * true: the ISR should change, or the controller should say once more how it is, as somebody counts only

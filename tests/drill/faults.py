@@ -338,7 +338,7 @@ def stall(cluster, load):
     """no sync ends on the disk on which the leader of the quorum has the metadata, and there is something to decide"""
     disk = cluster.controller().disks[0]
     break_disk(disk, "hang")
-    for _ in range(7):  # Longer than it goes without noting what is on the disk.
+    for _ in range(25):  # After 20 s it steps down.
         cluster.cairn("config", "set", "retention.ms=%d" % random.randrange(10 ** 9, 10 ** 10), "--topic", load.topic)
         time.sleep(1)
     return lambda: mend_disk(disk)

@@ -1,5 +1,6 @@
 """Disks on which everything works, only slowly."""
 import os
+import threading
 import time
 
 import pytest
@@ -34,26 +35,30 @@ def test_a_slower_follower_gets_back_in_sync_while_writing_goes_on(apart):
     cluster.create("t", flush_messages=1)
     slow = next(node for node in cluster.nodes.values() if node is not cluster.leader("t"))
     slow.stop()
-    writer = Writer(cluster, "t")
+    writer, enough = Writer(cluster, "t"), threading.Event()
 
-    def has(members):
-        for _ in range(100):
-            writer.write(b"%f" % time.monotonic())
-            time.sleep(0.002)
-        writer.write(b"%f" % time.monotonic())
-        return len(cluster.partition("t")["isr"]) == members
+    def write():
+        while not enough.wait(0.002):
+            writer.write(b"%d" % time.monotonic_ns())
 
-    wait_for(lambda: has(2), "it to be missed")
-    break_disk(slow.disks[0], "tardy 400")
-    start(slow)
-    wait_for(lambda: has(3), "it to be in sync")
+    writing = threading.Thread(target=write)
+    writing.start()
+    try:
+        wait_for(lambda: len(cluster.partition("t")["isr"]) == 2 and writer.acknowledged, "it to be missed")
+        break_disk(slow.disks[0], "tardy 200")
+        start(slow)
+        cluster.wait_in_sync("t")
+    finally:
+        enough.set()
+        writing.join()
     check_complete(cluster, "t", writer)
 
 
 @pytest.mark.parametrize("leads", [False, True])
 def test_a_slow_disk_for_metadata_halts_nobody(apart, leads):
     """A session of 8 s would end in the two syncs of a small file."""
-    cluster = apart(broker_hang_timeout_ms=0, broker_session_timeout_ms=8000, broker_heartbeat_interval_ms=200)
+    cluster = apart(broker_hang_timeout_ms=0, broker_session_timeout_ms=8000, broker_heartbeat_interval_ms=200,
+                    controller_quorum_fetch_timeout_ms=60000 if leads else 4000)
     cluster.create("t")
     leader = cluster.controller()
     slow = leader if leads else next(node for node in cluster.nodes.values() if node is not leader)
@@ -74,3 +79,16 @@ def test_a_leader_is_elected_when_all_disks_are_slow(apart):
     leader.kill()
     del cluster.nodes[leader.id]
     wait_for(lambda: cluster.run("config", "set", "retention.ms=5", "--topic", "t").returncode == 0, "a decision")
+
+
+def test_a_leader_whose_disk_does_not_answer_is_replaced(apart):
+    cluster = apart(controller_quorum_fetch_timeout_ms=1000, **PATIENT)
+    cluster.create("t")
+
+    def reigns():
+        return {node: node.log().count("this is the active controller now") for node in cluster.nodes.values()}
+
+    before, leader = reigns(), cluster.controller()
+    break_disk(metadata_disk(leader), "hang")
+    cluster.run("config", "set", "retention.ms=5", "--topic", "t")
+    wait_for(lambda: any(count > before[node] for node, count in reigns().items() if node is not leader), "another leader")

@@ -281,6 +281,7 @@ def test_voters_that_were_given_different_clusters_name_both(clusters):
 def test_directories_must_be_of_one_cluster_and_no_copies(clusters):
     one, other = clusters(nodes=1), clusters(nodes=1)
     node = one.nodes[1]
+    other.nodes[1].stop()
     data, more = node.disks[0], node.directory + "/more"
     for source, complaint in ((other.nodes[1].disks[0], "belongs to the cluster"), (data, "is a copy of the other")):
         node.stop()

@@ -236,3 +236,21 @@ Test(isr, nobody_is_waited_for_who_is_fenced_or_silent_or_falls_short)
     fetch(&short_of_it, 3, 15, 30, 300);
     cr_assert(isr_advance(&fenced, 30) && isr_advance(&silent, 30) && isr_advance(&short_of_it, 30));
 }
+
+Test(isr, those_who_write_wait_for_no_follower_that_takes_long)
+{
+    struct isr late = with_slow_follower(), rare = late, early = leader(two, 2);
+    isr_let_go(&late, &(struct isr_moment){4200, 30000, 30, 7, &all});
+    cr_assert_not(isr_advance(&late, 30));
+    isr_let_go(&late, &(struct isr_moment){4201, 30000, 30, 7, &all});
+    cr_assert(isr_advance(&late, 30));
+
+    fetch(&rare, 3, 20, 30, 2201);
+    cr_assert(isr_advance(&rare, 30));
+
+    early.epoch_start = 30; /* It is beyond the watermark, which a new leader has not moved yet. */
+    fetch(&early, 3, 1, 30, 0);
+    fetch(&early, 3, 2, 30, 1);
+    fetch(&early, 2, 30, 30, 2);
+    cr_assert(isr_advance(&early, 30) && early.high_watermark == 30);
+}
