@@ -46,14 +46,14 @@ static uint8_t next_byte(struct walker *w)
     return *w->at++;
 }
 
-static int64_t next_long_varint(struct walker *w, int64_t *left)
+static int64_t next_long_varint(struct walker *w, int64_t *left, unsigned bits)
 {
     uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64 && !w->broken; shift += 7) {
+    for (unsigned shift = 0; shift < bits && !w->broken; shift += 7) {
         uint8_t byte = next_byte(w);
         --*left;
         value |= (uint64_t)(byte & 0x7f) << shift;
-        if (!(byte & 0x80))
+        if (!(byte & 0x80) && (bits == 64 || value <= UINT32_MAX))
             return (int64_t)(value >> 1) ^ -(int64_t)(value & 1);
     }
     if (!w->broken)
@@ -61,14 +61,20 @@ static int64_t next_long_varint(struct walker *w, int64_t *left)
     return 0;
 }
 
-/* A varint; `left` counts down the bytes that the record still has. Most have one byte. */
-static inline int64_t next_varint(struct walker *w, int64_t *left)
+/* `left` counts down the bytes that the record still has. Most have one byte. No Java reader takes more
+ * `bits`. */
+static inline int64_t next_number(struct walker *w, int64_t *left, unsigned bits)
 {
     if (w->at == w->end || (*w->at & 0x80) || w->broken)
-        return next_long_varint(w, left);
+        return next_long_varint(w, left, bits);
     uint8_t byte = *w->at++;
     --*left;
     return (int64_t)(byte >> 1) ^ -(int64_t)(byte & 1);
+}
+
+static inline int64_t next_varint(struct walker *w, int64_t *left)
+{
+    return next_number(w, left, 32);
 }
 
 static void skip_far(struct walker *w, int64_t size, int64_t *left)
@@ -131,7 +137,7 @@ static void check_record(struct walker *w, const struct record_batch *batch, int
     if (w->unpacker && left > (int64_t)(w->limit - w->passed) + (w->end - w->at) && !w->broken)
         w->broken = TOO_MUCH; /* Before all of it is unpacked, which takes its time. */
     skip(w, 1, &left);
-    int64_t delta = next_varint(w, &left);
+    int64_t delta = next_number(w, &left, 64);
     int64_t timestamp = (int64_t)((uint64_t)batch->base_timestamp + (uint64_t)delta);
     int64_t offset_delta = next_varint(w, &left);
     int64_t key = next_varint(w, &left);
@@ -163,6 +169,14 @@ static void check_record(struct walker *w, const struct record_batch *batch, int
         report->max_timestamp = timestamp;
 }
 
+/* liblz4 reads more than Java's consumers do: blocks that depend on each other or on a dictionary. */
+static bool is_plain_lz4(const uint8_t *frame, size_t size)
+{
+    enum { INDEPENDENT = 0x20, DICTIONARY = 0x01 };
+    return size > 4 && memcmp(frame, "\x04\x22\x4d\x18", 4) == 0 &&
+           (frame[4] & (INDEPENDENT | DICTIONARY)) == INDEPENDENT;
+}
+
 void records_check(const struct record_batch *batch, const struct record_rules *rules, size_t limit,
                    struct record_report *report)
 {
@@ -177,6 +191,9 @@ void records_check(const struct record_batch *batch, const struct record_rules *
     w.at = w.end = records;
     if (batch_codec(batch) == CODEC_NONE) {
         w.end = records + size;
+    } else if (batch_codec(batch) == CODEC_LZ4 && !is_plain_lz4(records, size)) {
+        refuse_batch(report, KE_INVALID_RECORD, "the records must be an LZ4 frame of independent blocks");
+        return;
     } else if (!(w.unpacker = unpacker_open(batch_codec(batch), records, size, rules->spare))) {
         refuse_batch(report, KE_UNSUPPORTED_COMPRESSION_TYPE, "unknown compression");
         return;

@@ -112,7 +112,7 @@ struct plog_slice { /* Batches as they stand in a file. The receiver owns one re
     struct file *file;
     int64_t pos;
     int32_t size; /* 0: nothing to read, and no file. The last batch may be cut short. */
-    bool goes_on; /* It ends with its segment, and the next one has more: waiting would not make it longer. */
+    bool goes_on; /* A later segment has more: waiting would not make it longer. */
 };
 
 struct plog_want {

@@ -238,7 +238,7 @@ static bool expired(struct plog *log, struct segment *segment, int64_t wall_ms)
 {
     struct file *file;
     int64_t interval = log->config.index_interval_bytes;
-    return log->config.retention_ms >= 0 && segment->size > 0 && !segment_load_dates(segment, interval) &&
+    return log->config.retention_ms >= 0 && !segment_load_dates(segment, interval) &&
            !segment_file(segment, false, &file) && is_old(log, segment, file, wall_ms) &&
            !segment_check_age(segment, interval) && is_old(log, segment, file, wall_ms);
 }
@@ -249,9 +249,11 @@ bool plog_retain(struct plog *log, int64_t wall_ms, int64_t limit)
     for (size_t i = 0; log->config.remove && i < log->segments.count; i++) {
         struct segment *segment = log->segments.items[i];
         bool last = i + 1 == log->segments.count;
+        if (segment->size == 0) /* It goes with the next one. */
+            continue;
         int64_t end = last ? log->end_offset : log->segments.items[i + 1]->base;
-        bool too_large = log->config.retention_bytes >= 0 && segment->size > 0 &&
-                         size - segment->size >= log->config.retention_bytes;
+        bool too_large =
+            log->config.retention_bytes >= 0 && size - segment->size >= log->config.retention_bytes;
         if (end > limit || !(too_large || expired(log, segment, wall_ms)))
             break;
         if (last && plog_roll(log))

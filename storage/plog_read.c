@@ -192,7 +192,7 @@ static enum err find_slice(struct plog *log, const struct plog_want *want, bool 
         if (err)
             return err;
         slice->size = (int32_t)(end - pos < size ? end - pos : size);
-        slice->goes_on = !last && end - pos <= size && log->segments.items[i + 1]->base < want->limit;
+        slice->goes_on = !last && log->segments.items[i + 1]->base < want->limit;
         slice->pos = pos;
         slice->file = file_ref(file);
         return OK;

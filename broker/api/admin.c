@@ -335,6 +335,10 @@ static void describe_internal(const struct node *node, const struct internal_top
             STR("min.insync.replicas"), str_of(config_text(node->config, own->min_isr))};
     if (strcmp(own->cleanup, "delete") == 0)
         configs[count++] = (struct create_topics_request_config){STR("retention.ms"), STR("-1")};
+    /* A replica that lacks a decision would abort what some partitions have committed. */
+    if (strcmp(own->name, "__transaction_state") == 0)
+        configs[count++] =
+            (struct create_topics_request_config){STR("unclean.leader.election.enable"), STR("false")};
     topic->configs.count = count;
 }
 

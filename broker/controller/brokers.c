@@ -353,26 +353,6 @@ static void note_cordoned(struct controller *controller, const struct meta_broke
     controller_decide(controller, &record);
 }
 
-static bool leads_something(const struct controller *controller, int32_t id)
-{
-    struct topic *topic;
-    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
-        for (int32_t i = 0; i < topic->partition_count; i++)
-            if (topic->partitions[i].leader == id)
-                return true;
-    return false;
-}
-
-/* Is there anybody who could take over what it leads? */
-static bool is_last(const struct controller *controller, int32_t id)
-{
-    struct image_broker *broker;
-    for (size_t at = 0; map_next(&controller->image->brokers, &at, &broker);)
-        if (broker->info.id != id && !broker->info.fenced && !broker->info.in_shutdown)
-            return false;
-    return true;
-}
-
 int16_t controller_heartbeat(struct controller *controller, const struct broker_heartbeat_request *request,
                              int64_t now_ms, struct broker_heartbeat_response *response)
 {
@@ -406,7 +386,8 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
             set_state(controller, broker, false, true);
         }
         each_replica(controller, id, controller_hand_over);
-        response->should_shut_down = !leads_something(controller, id) || is_last(controller, id);
+        /* To wait would help nothing that it still leads: nobody joins the ISR of a leader who leaves. */
+        response->should_shut_down = true;
     } else if (request->want_shut_down) {
         response->should_shut_down = true;
     } else if (broker->fenced && !request->want_fence && response->is_caught_up) {

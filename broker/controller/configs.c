@@ -419,14 +419,21 @@ static int16_t check_room(const struct controller *controller, int32_t type, str
     return many ? KE_INVALID_REQUEST : KE_POLICY_VIOLATION;
 }
 
+static struct str own_after(const struct controller *controller, int32_t type, struct str name,
+                            const char *key, const struct change *changes, int32_t count)
+{
+    struct str value = str_of(image_config(controller->image, type, name, key));
+    for (int32_t i = 0; i < count; i++)
+        if (str_is(changes[i].key, key))
+            value = changes[i].value;
+    return value;
+}
+
 /* What this broker, or all of them, would have. NULL: nothing is said. */
 static struct str value_after(const struct controller *controller, struct str name, const char *key,
                               const struct change *changes, int32_t count)
 {
-    struct str value = str_of(image_config(controller->image, RESOURCE_BROKER, name, key));
-    for (int32_t i = 0; i < count; i++)
-        if (str_is(changes[i].key, key))
-            value = changes[i].value;
+    struct str value = own_after(controller, RESOURCE_BROKER, name, key, changes, count);
     if (value.size < 0 && !str_empty(name))
         value = str_of(image_config(controller->image, RESOURCE_BROKER, STR(""), key));
     return value.size < 0 ? str_of(config_given(controller->settings.config, key)) : value;
@@ -466,6 +473,10 @@ static int16_t change_resource(struct controller *controller, int32_t type, stru
     map_free(&seen);
     if (!error && type == RESOURCE_BROKER)
         error = check_door(controller, name, changes, count, why);
+    if (!error && type == RESOURCE_TOPIC)
+        error = controller_check_lags(
+            own_after(controller, type, name, "min.compaction.lag.ms", changes, count),
+            own_after(controller, type, name, "max.compaction.lag.ms", changes, count), why);
     for (int32_t i = 0; i < count && !error && !validate_only; i++) {
         if (type == RESOURCE_TOPIC && changes[i].operation != OP_DELETE)
             controller_tell_retired(controller, name, changes[i].key);

@@ -226,6 +226,9 @@ void controller_set_config(struct controller *controller, int32_t type, struct s
                            struct str value);
 /* Is this a legal setting of a topic? `why` gets a text otherwise. */
 int16_t controller_check_topic_config(struct str key, struct str value, struct buf *why);
+/* Of min.compaction.lag.ms and max.compaction.lag.ms as a topic is to have them; null: it has none of its
+ * own. */
+int16_t controller_check_lags(struct str least, struct str most, struct buf *why);
 /* Without blanks around it; "true" for "TRUE"; each item of a list once. */
 struct str controller_plain_value(int32_t type, struct str key, struct str value, struct arena *arena);
 /* Warns if it is one that is accepted and dropped. Once for each: tools send them again and again. */

@@ -1,6 +1,9 @@
 /* topics.c - creating and deleting topics, and giving them more partitions. */
 #include "broker/controller/controller.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+
 /* What one request creates has to fit into one piece of the metadata log, and into memory. */
 enum { PARTITIONS_PER_REQUEST_MAX = 10000 };
 enum { FILE_NAME_MAX = 255 };
@@ -150,6 +153,23 @@ static void decide_partition(struct controller *controller, struct uuid topic_id
     controller_decide(controller, &(struct meta_record){.type = META_PARTITION, .partition = partition});
 }
 
+static int64_t lag_ms(struct str value)
+{
+    char text[NUMBER_TEXT];
+    snprintf(text, sizeof text, "%.*s", STR_ARG(value));
+    return strtoll(text, NULL, 10);
+}
+
+int16_t controller_check_lags(struct str least, struct str most, struct buf *why)
+{
+    if (least.size <= 0 || most.size <= 0 || lag_ms(least) <= lag_ms(most))
+        return KE_NONE;
+    buf_printf(why,
+               "conflict topic config setting min.compaction.lag.ms (%lld) > max.compaction.lag.ms (%lld)",
+               (long long)lag_ms(least), (long long)lag_ms(most));
+    return KE_INVALID_CONFIG;
+}
+
 /* It leaves their values as they are kept. */
 static int16_t check_configs(const struct create_topics_request_topic *asked, struct arena *arena,
                              struct str *message)
@@ -157,18 +177,22 @@ static int16_t check_configs(const struct create_topics_request_topic *asked, st
     enum { SPARE = 100 }; /* For those that are there no more, and that are given twice. */
     if (asked->configs.count > (int32_t)topic_option_count + SPARE)
         return refuse(message, KE_INVALID_REQUEST, STR("There are not so many settings."));
-    for (int32_t i = 0; i < asked->configs.count; i++) {
+    struct str least = STR_NULL, most = STR_NULL;
+    struct buf why = {0};
+    int16_t error = KE_NONE;
+    for (int32_t i = 0; i < asked->configs.count && !error; i++) {
         struct create_topics_request_config *config = &asked->configs.items[i];
-        struct buf why = {0};
         config->value = controller_plain_value(RESOURCE_TOPIC, config->name, config->value, arena);
-        int16_t error = controller_check_topic_config(config->name, config->value, &why);
-        if (error)
-            *message = arena_str(arena, (struct str){(char *)why.data, (int32_t)why.size});
-        buf_free(&why);
-        if (error)
-            return error;
+        error = controller_check_topic_config(config->name, config->value, &why);
+        least = str_is(config->name, "min.compaction.lag.ms") ? config->value : least;
+        most = str_is(config->name, "max.compaction.lag.ms") ? config->value : most;
     }
-    return KE_NONE;
+    if (!error)
+        error = controller_check_lags(least, most, &why);
+    if (error)
+        *message = arena_str(arena, (struct str){(char *)why.data, (int32_t)why.size});
+    buf_free(&why);
+    return error;
 }
 
 static void create(struct controller *controller, const struct create_topics_request_topic *asked,

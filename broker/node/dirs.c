@@ -117,9 +117,9 @@ static enum news news_of(const struct node *node, const struct partition *partit
         return partition->replaced && partition->log->end_offset == 0 ? NEWS_BLANK : NEWS_FOUND;
     if (partition_is_worthless(partition))
         return NEWS_DAMAGED;
-    /* All would have to wait for room here, and somebody else may have some. */
-    return partition->dir->full && state->isr.count > 1 && ids_has(&state->isr, node->id) ? NEWS_FULL
-                                                                                          : NEWS_KINDS;
+    /* All would have to wait here, for room or for a flush, and somebody else may be better off. */
+    bool holds_up = partition->dir->full || partition_waits_in_vain(partition);
+    return holds_up && state->isr.count > 1 && ids_has(&state->isr, node->id) ? NEWS_FULL : NEWS_KINDS;
 }
 
 static int32_t collect(const struct node *node, enum news news, struct arena *arena,

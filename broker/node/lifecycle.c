@@ -2,7 +2,7 @@
  * lifecycle.c - how a broker enters the cluster, stays in it, and leaves.
  *
  * STARTING --registered--> FENCED --has the metadata, controller agrees--> RUNNING
- * RUNNING --SIGTERM--> LEAVING --leads nothing any more, or nobody to take over--> STOPPED
+ * RUNNING --SIGTERM--> LEAVING --others lead what they can--> STOPPED
  * Whenever the controller does not know it any more, it registers again.
  *
  * A node that is only a controller is RUNNING at once. It registers just to say which features it has.

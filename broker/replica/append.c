@@ -129,6 +129,8 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
     enum err err = batch_view(data, size, &batch);
     if (err == ERR_UNSUPPORTED)
         return refuse(result, KE_INVALID_RECORD, "batches must have magic 2");
+    if (err && (batch.base_offset < 0 || batch.last_offset_delta < 0 || batch.count < 0))
+        return refuse(result, KE_INVALID_RECORD, "a batch needs records, and offsets from 0 on");
     if (err)
         return refuse(result, KE_CORRUPT_MESSAGE, "this is not a whole record batch");
     error = check_batch(partition, &batch, size, result);

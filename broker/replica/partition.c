@@ -158,6 +158,13 @@ void partition_look_for_joiners(struct partition *partition)
     }
 }
 
+bool partition_waits_in_vain(const struct partition *partition)
+{
+    return partition->durable && partition->flushing && partition->role == PARTITION_LEADER &&
+           partition->log && partition->flushed_end < partition->log->end_offset &&
+           env_now(partition->replicas->env) - partition->flushing_ms > partition->replicas->lag_ms;
+}
+
 bool partition_is_unreadable(const struct partition *partition)
 {
     return !partition->log && partition->damaged && !partition->dir->failed &&

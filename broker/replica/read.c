@@ -193,9 +193,9 @@ int16_t partition_find_offset(struct partition *partition, const struct offset_w
     default:
         if (want->timestamp < 0)
             return KE_UNSUPPORTED_VERSION;
-        if (unsure)
-            return KE_OFFSET_NOT_AVAILABLE;
         err = plog_find_time(log, want->timestamp, limit, found);
+        if (unsure && !err && found->offset < 0) /* It may be among what was committed since. */
+            return KE_OFFSET_NOT_AVAILABLE;
     }
     if (!err && found->offset >= 0 && found->epoch < 0)
         found->epoch = epochs_at(&log->epochs, found->offset);

@@ -225,6 +225,8 @@ bool partition_is_unreadable(const struct partition *partition);
 /* Followers that the controller would take into the ISR. */
 void partition_able_replicas(const struct partition *partition, struct id_list *able);
 void partition_look_for_joiners(struct partition *partition);
+/* It leads, and has waited for its disk longer than a follower may lag (replica.lag.time.max.ms). */
+bool partition_waits_in_vain(const struct partition *partition);
 void partition_settle(struct partition *partition);
 void partition_fail_waits(struct partition *partition, int16_t error);
 void partition_configure(struct partition *partition);

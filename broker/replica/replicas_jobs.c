@@ -72,8 +72,9 @@ void replicas_flush(struct replicas *replicas, struct partition *partition, bool
     job->index = partition->index;
     job->number = partition->number;
     plog_flush_begin(partition->log, &job->flush, all);
+    partition->flushing_ms = env_now(replicas->env);
     if (all)
-        partition->flushed_ms = env_now(replicas->env);
+        partition->flushed_ms = partition->flushing_ms;
     partition->flushing = true;
     replicas->env->ops->submit(replicas->env, &job->job);
 }
@@ -361,6 +362,7 @@ static void look_for_slow_disk(const struct partition *partition, int64_t now)
 {
     enum { SLOW_MS = 5000, AGAIN_MS = 60000 };
     struct replicas *replicas = partition->replicas;
+    replicas->offline_changed |= partition_waits_in_vain(partition);
     if (!partition->flushing || !partition->durable || now - partition->flushed_ms < SLOW_MS ||
         now < replicas->slow_ms)
         return;

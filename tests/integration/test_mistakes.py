@@ -190,3 +190,12 @@ def test_the_metadata_may_be_in_a_log_directory_by_another_spelling(clusters):
     cluster = clusters(nodes=1, start=False)
     cluster.nodes[1].start(metadata_log_dir=cluster.nodes[1].disks[0] + "/")
     cluster.wait_ready()
+
+
+def test_records_cannot_be_due_for_compaction_before_they_may_be_compacted(clusters):
+    cluster = clusters(nodes=1)
+    least, most = "min.compaction.lag.ms=2000", "max.compaction.lag.ms=1000"
+    assert "INVALID_CONFIG" in cluster.cairn("topic", "create", "t", "--config", least, "--config", most, status=1)
+    cluster.cairn("topic", "create", "t", "--config", least)
+    assert "INVALID_CONFIG" in cluster.cairn("config", "set", most, "--topic", "t", status=1)
+    cluster.cairn("config", "set", most, "min.compaction.lag.ms=1000", "--topic", "t")

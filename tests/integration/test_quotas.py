@@ -132,3 +132,23 @@ def test_a_replica_moves_to_another_disk_at_the_throttled_rate(clusters):
     cluster.cairn("config", "set", rate + "=2000000", "--broker", 1)
     wait_for(lambda: list(describe_dirs(node, "t")) == [other], "the move")
     assert time.monotonic() - begin > 1.4
+
+
+def test_throttled_partitions_take_turns(clusters):
+    cluster = clusters(replica_fetch_response_max_bytes=10000, min_insync_replicas=1)
+    cluster.cairn("kafka-topics", "--create", "--topic", "t", "--replica-assignment", ",".join(["1:2"] * 6))
+    late = cluster.nodes[2]
+    late.stop()
+    writer = Writer(cluster, "t", acks=1, enable_idempotence=False, batch_num_messages=1)
+    for number in range(6 * 30):
+        writer.write(bytes(10000), partition=number % 6)
+    writer.finish()
+    cluster.cairn("config", "set", "follower.replication.throttled.replicas=*", "--topic", "t")
+    cluster.cairn("config", "set", "follower.replication.throttled.rate=100000", "--all-brokers")
+    late.start()
+
+    def sizes():
+        return [os.path.getsize("%s/t-%d/%020d.log" % (late.disks[0], partition, 0)) for partition in range(6)]
+
+    wait_for(lambda: sum(sizes()) > 6 * 70000, "seven batches for each")
+    assert min(sizes()) > 40000

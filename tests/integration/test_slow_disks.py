@@ -92,3 +92,15 @@ def test_a_leader_whose_disk_does_not_answer_is_replaced(apart):
     break_disk(metadata_disk(leader), "hang")
     cluster.run("config", "set", "retention.ms=5", "--topic", "t")
     wait_for(lambda: any(count > before[node] for node, count in reigns().items() if node is not leader), "another leader")
+
+
+def test_others_lead_what_waits_for_a_disk_that_does_not_answer(apart):
+    cluster = apart(replica_lag_time_max_ms=3000, **PATIENT)
+    cluster.create("t", flush_messages=1)
+    writer = Writer(cluster, "t")
+    writer.write(b"before")
+    writer.finish()
+    cluster.wait_in_sync("t")
+    break_disk(cluster.leader("t").disks[0], "hang")
+    writer.write(b"after")
+    check_complete(cluster, "t", writer)

@@ -180,3 +180,10 @@ def test_a_chain_processes_each_record_once_while_brokers_die(cluster):
             dead = None
     consumer.close()
     assert read_committed(cluster, "out", count, partitions=3) == sorted(b"%d" % i for i in range(count))
+
+
+def test_no_setting_of_the_cluster_lets_a_stale_replica_coordinate(clusters):
+    cluster = clusters(nodes=1, unclean_leader_election_enable="true")
+    confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "x"}).init_transactions(GUARD_S)
+    row, = cluster.ask("config", "get", "unclean.leader.election.enable", "--topic", "__transaction_state")
+    assert row["value"] == "false"

@@ -310,6 +310,29 @@ Test(fetch, nobody_waits_at_the_end_of_an_old_segment)
     lab_end();
 }
 
+Test(fetch, nor_in_the_middle_of_one)
+{
+    lab_begin_with(1, "create.topics=t:2:1,u:1:1\nlog.roll.ms=1000\n");
+    for (int i = 0; i < 41; i++) {
+        lab_wait_ms(i == 40 ? 2000 : 0);
+        produce_into("t", 0);
+    }
+    struct fetch_request_partition partition = {
+        .current_leader_epoch = -1, .last_fetched_epoch = -1, .partition_max_bytes = 100};
+    struct fetch_request_topic topic = {.topic = STR("t"), .partitions = {&partition, 1}};
+    int64_t begin_ms = lab_now_ms();
+    lab_ask(1, API_FETCH, 12,
+            &(struct fetch_request){.replica_id = -1,
+                                    .session_epoch = -1,
+                                    .max_bytes = 1000,
+                                    .min_bytes = 1000,
+                                    .max_wait_ms = 1000,
+                                    .topics = {&topic, 1}},
+            take_size);
+    cr_expect(lab_now_ms() - begin_ms < 1000 && record_bytes > 0);
+    lab_end();
+}
+
 /* ---- sessions that were left behind ---- */
 
 static void open_large_session(void)

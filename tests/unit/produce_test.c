@@ -88,6 +88,15 @@ static struct record_batch first_batch(void)
     return batch;
 }
 
+/* CORRUPT_MESSAGE would make the client try again until its time is over. */
+Test(produce, an_empty_batch_is_refused_for_good, .fini = end)
+{
+    begin(NULL, 0);
+    struct produce_request_partition batch = batch_of((struct batch_meta)BATCH_META_NONE, &NOW_MS, 1, 1);
+    put_be32((uint8_t *)(uintptr_t)batch.records.data + 23, (uint32_t)-1); /* Its last offset. */
+    cr_expect_eq(send_all(STR_NULL, &batch, 1), KE_INVALID_RECORD);
+}
+
 /* ---- times ---- */
 
 Test(produce, each_record_of_a_wrong_time_is_named, .fini = end)

@@ -4,6 +4,7 @@
 #include "protocol/record_iter.h"
 
 #include <criterion/criterion.h>
+#include <lz4frame.h>
 #include <stdio.h>
 
 static const struct record_rules no_rules = {.min_timestamp = INT64_MIN, .max_timestamp = INT64_MAX};
@@ -101,6 +102,55 @@ Test(records, a_claim_that_does_not_fit_is_refused)
         cr_assert_eq(report.error, KE_INVALID_RECORD, "lie %zu", i);
         cr_assert_not_null(report.reason);
         buf_free(&bytes);
+    }
+}
+
+static int16_t verdict_on(struct buf *bytes)
+{
+    struct record_batch batch;
+    struct record_report report;
+    put_be32(bytes->data + 8, (uint32_t)(bytes->size - BATCH_PREFIX));
+    cr_assert_eq(batch_view(bytes->data, bytes->size, &batch), OK);
+    records_check(&batch, &no_rules, 1 << 20, &report);
+    buf_free(bytes);
+    return report.error;
+}
+
+/* Every Java consumer would stop at it. */
+Test(records, a_length_has_five_bytes_and_32_bits_at_most)
+{
+    const struct {
+        struct str key_length;
+        int16_t error;
+    } cases[] = {{STR("\x81\x80\x80\x80\x00"), KE_NONE},
+                 {STR("\x81\x80\x80\x80\x80\x00"), KE_INVALID_RECORD},
+                 {STR("\x81\x80\x80\x80\x10"), KE_INVALID_RECORD}};
+    for (size_t i = 0; i < countof(cases); i++) {
+        struct buf bytes = {0};
+        make(CODEC_NONE, 1, &bytes);
+        bytes.size = BATCH_HEADER;
+        buf_put_varint(&bytes, 5 + cases[i].key_length.size);
+        buf_put_zero(&bytes, 3);
+        buf_put(&bytes, cases[i].key_length.data, (size_t)cases[i].key_length.size);
+        buf_put_zero(&bytes, 2);
+        cr_expect_eq(verdict_on(&bytes), cases[i].error, "case %zu", i);
+    }
+}
+
+/* So it would at this, which is what liblz4 writes unless it is told otherwise. */
+Test(records, blocks_of_lz4_must_not_depend_on_each_other)
+{
+    static uint8_t packed[1 << 20];
+    for (int linked = 0; linked < 2; linked++) {
+        struct buf bytes = {0};
+        LZ4F_preferences_t how = {.frameInfo.blockMode = linked ? LZ4F_blockLinked : LZ4F_blockIndependent};
+        make(CODEC_NONE, 2000, &bytes);
+        size_t size = LZ4F_compressFrame(packed, sizeof packed, bytes.data + BATCH_HEADER,
+                                         bytes.size - BATCH_HEADER, &how);
+        bytes.size = BATCH_HEADER;
+        buf_put(&bytes, packed, size);
+        put_be16(bytes.data + BATCH_ATTRIBUTES_AT, CODEC_LZ4);
+        cr_expect_eq(verdict_on(&bytes), linked ? KE_INVALID_RECORD : KE_NONE);
     }
 }
 

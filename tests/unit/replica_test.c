@@ -327,6 +327,63 @@ Test(replica, a_leader_that_does_not_know_yet_what_is_committed_does_not_say_whi
                      KE_OFFSET_NOT_AVAILABLE, "%lld", (long long)asked[i]);
 }
 
+Test(replica, but_it_finds_a_time_among_what_is_known_to_be_committed)
+{
+    int32_t two[] = {1, 2};
+    lab_begin_with(3, "min.insync.replicas=2\n");
+    create(two, 2);
+    produce(1, 2, NOW_MS);
+    lab_wait_ms(6000);
+    produce(1, 1, NOW_MS + 1);
+    lab_kill(1); /* Before the other one hears that the last record is committed. */
+    lab_wait_ms(5000);
+    cr_assert_eq(offset_of(2, -1), -1);
+    cr_expect_eq(offset_of(2, NOW_MS), 0);
+    lab_end();
+}
+
+static enum err (*sync_dir)(struct disk *disk, const char *path);
+static int syncs;
+
+static enum err count_sync(struct disk *disk, const char *path)
+{
+    syncs++;
+    return sync_dir(disk, path);
+}
+
+/* The node's own thread waits for each of them. */
+Test(replica, a_topic_that_comes_back_costs_no_syncs_for_each_partition)
+{
+    static struct disk_ops counting;
+    struct create_topics_request_topic topic = {
+        .name = STR("t"), .num_partitions = 50, .replication_factor = 1};
+    struct create_topics_request request = {.topics = {&topic, 1}, .timeout_ms = 5000};
+    lab_begin(1);
+    lab_ask(1, API_CREATE_TOPICS, 7, &request, take_created);
+    lab_stop(1);
+    lab_start(1);
+    lab_ask(1, API_DELETE_TOPICS, 5,
+            &(struct delete_topics_request){.topic_names = {&topic.name, 1}, .timeout_ms = 5000}, NULL);
+    counting = *lab_disk(1)->ops;
+    sync_dir = counting.sync_dir;
+    counting.sync_dir = count_sync;
+    lab_disk(1)->ops = &counting;
+    lab_ask(1, API_CREATE_TOPICS, 7, &request, take_created);
+    cr_expect(syncs > 0 && syncs < 50, "%d", syncs);
+    lab_end();
+}
+
+Test(replica, a_broker_does_not_wait_to_leave_for_what_nobody_can_take_over)
+{
+    int32_t three[] = {3};
+    lab_begin(3);
+    create(three, 1);
+    int64_t begin_ms = lab_now_ms();
+    lab_stop(3);
+    cr_expect_lt(lab_now_ms() - begin_ms, 1000);
+    lab_end();
+}
+
 /* ---- clocks ---- */
 
 Test(replica, a_clock_that_leaps_ahead_deletes_nothing)

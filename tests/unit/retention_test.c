@@ -195,6 +195,33 @@ Test(retention, looks_into_the_log_before_it_believes_an_index)
     memory_disk_free(&world.disk);
 }
 
+/* Kafka's cleaner leaves such. */
+Test(retention, an_empty_segment_protects_nothing_behind_it)
+{
+    struct world world = {0};
+    struct file *file;
+    open_log(&world);
+    cr_assert_eq(plog_restart(world.log, 5), OK);
+    append(world.log, NOW, 100, 0);
+    cr_assert_eq(plog_roll(world.log), OK);
+    append(world.log, NOW + 10, 100, 0);
+    struct plog_config config = world.log->config;
+    cr_assert_eq(plog_save(world.log), OK);
+    plog_close(world.log);
+    cr_assert_eq(
+        world.disk.disk.ops->open(&world.disk.disk, "t-0/00000000000000000000.log", FILE_CREATE, &file), OK);
+    file_unref(file);
+    config.retention_ms = 1000;
+    struct plog_how how = {
+        .disk = &world.disk.disk, .logger = &quiet, .dir = "t-0", .config = &config, .clean = true};
+    cr_assert_eq(plog_open(&how, &world.log), OK);
+    cr_assert_eq(world.log->segments.count, 3);
+    cr_expect_not(plog_retain(world.log, NOW, world.log->end_offset));
+    cr_expect(plog_retain(world.log, NOW + 1005, world.log->end_offset) && world.log->start_offset == 6);
+    plog_close(world.log);
+    memory_disk_free(&world.disk);
+}
+
 /* Records can bear the date of a day. All of its segments go at once then, while everybody waits. */
 Test(retention, does_not_read_what_it_deletes)
 {
