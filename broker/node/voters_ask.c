@@ -106,10 +106,10 @@ void voters_ask(struct quorum *quorum)
 {
     struct node *node = quorum->node;
     struct raft *raft = &quorum->raft;
-    quorum->has_voted |=
-        node->roles.controller && raft_is_voter(raft) && quorum->voter_sets.count &&
-        vec_last(&quorum->voter_sets).offset < raft->high_watermark &&
-        quorum->log->end_offset >= quorum->told_watermark; /* Its removal may be in what is still to come. */
+    /* Not before it has all of the log: its removal may be in what is still to come. */
+    if (!quorum->has_voted && node->roles.controller && quorum->log->end_offset >= quorum->told_watermark)
+        quorum->has_voted = raft_is_voter(raft) && quorum->voter_sets.count &&
+                            vec_last(&quorum->voter_sets).offset < raft->high_watermark;
     if (!node->roles.controller || raft->role != RAFT_FOLLOWER || quorum->asking ||
         env_now(node->env) < quorum->ask_ms)
         return;
