@@ -336,9 +336,9 @@ void raft_on_saved(struct raft *raft, int64_t took_ms)
 {
     enum { MOST_MS = 5000 }; /* More is no measure of the others: this disk hung, or the process. */
     raft->disk_ms = took_ms < MOST_MS ? took_ms : MOST_MS;
+    /* Its own time, and the other's: twice, if he becomes the leader. */
     if (raft->role != RAFT_LEADER && raft->role != RAFT_FORMING && !has_left(raft))
-        raft->deadline_ms +=
-            3 * raft->disk_ms; /* Its own time, and the other's: twice, if he becomes the leader. */
+        raft->deadline_ms += 3 * raft->disk_ms;
 }
 
 void raft_on_leader_gone(struct raft *raft, int64_t now_ms, int32_t leader_id)

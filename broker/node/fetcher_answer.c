@@ -127,8 +127,8 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
         err = follow(partition, answer, portion);
     if (!err) {
         partition_copied(partition, COPY_IN, answer->records.size > 0 ? answer->records.size : 0);
-        if (answer->records.size >
-            0) { /* Without a session the leader serves them in the order of the request. */
+        /* Without a session the leader serves them in the order of the request. */
+        if (answer->records.size > 0) {
             list_unlink(&fetched->link);
             list_push(fetched->rests ? &fetched->fetcher->resting : &fetched->fetcher->due, &fetched->link);
         }

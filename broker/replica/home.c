@@ -315,8 +315,8 @@ static void put_away(struct partition *partition, bool keep)
     snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
     partition_close(partition);
     replicas_note_gone(replicas, name);
-    log_dir_forget(dir,
-                   name); /* Or it would be noted again when the name comes back, each time with its syncs. */
+    /* Or it would be noted again when the name comes back, each time with its syncs. */
+    log_dir_forget(dir, name);
     map_remove_str(&replicas->wanted_dirs, str_of(name));
     if (!dir->failed)
         replicas_set_aside(replicas, dir, name, keep);

@@ -262,17 +262,18 @@ static int32_t topic_count;
 static void take_topics(const void *body)
 {
     topic_count = ((const struct fetch_response *)body)->topics.count;
+    take_size(body);
 }
 
 /* Of t-0, t-1 and u-0, for a second. Yields how long it took. */
-static int64_t fetch_much(void)
+static int64_t fetch_much(int32_t partition_bytes)
 {
     struct fetch_request_partition partitions[2];
     for (int32_t p = 0; p < 2; p++)
         partitions[p] = (struct fetch_request_partition){.partition = p,
                                                          .current_leader_epoch = -1,
                                                          .last_fetched_epoch = -1,
-                                                         .partition_max_bytes = 1000};
+                                                         .partition_max_bytes = partition_bytes};
     struct fetch_request_topic topics[] = {{.topic = STR("t"), .partitions = {partitions, 2}},
                                            {.topic = STR("u"), .partitions = {partitions, 1}}};
     int64_t begin_ms = lab_now_ms();
@@ -294,7 +295,7 @@ Test(fetch, a_topic_stands_once_in_an_answer_that_has_waited)
     lab_wait_ms(2000);
     produce_into("t", 1);
     produce_into("u", 0);
-    cr_expect_geq(fetch_much(), 1000);
+    cr_expect_geq(fetch_much(1000), 1000);
     cr_expect_eq(topic_count, 2);
     lab_end();
 }
@@ -306,7 +307,7 @@ Test(fetch, nobody_waits_at_the_end_of_an_old_segment)
         lab_wait_ms(2000);
         produce_into("t", 0);
     }
-    cr_expect_lt(fetch_much(), 1000);
+    cr_expect_lt(fetch_much(1000), 1000);
     lab_end();
 }
 
@@ -317,19 +318,8 @@ Test(fetch, nor_in_the_middle_of_one)
         lab_wait_ms(i == 40 ? 2000 : 0);
         produce_into("t", 0);
     }
-    struct fetch_request_partition partition = {
-        .current_leader_epoch = -1, .last_fetched_epoch = -1, .partition_max_bytes = 100};
-    struct fetch_request_topic topic = {.topic = STR("t"), .partitions = {&partition, 1}};
-    int64_t begin_ms = lab_now_ms();
-    lab_ask(1, API_FETCH, 12,
-            &(struct fetch_request){.replica_id = -1,
-                                    .session_epoch = -1,
-                                    .max_bytes = 1000,
-                                    .min_bytes = 1000,
-                                    .max_wait_ms = 1000,
-                                    .topics = {&topic, 1}},
-            take_size);
-    cr_expect(lab_now_ms() - begin_ms < 1000 && record_bytes > 0);
+    cr_expect_lt(fetch_much(100), 1000);
+    cr_expect_gt(record_bytes, 0);
     lab_end();
 }
 
