@@ -95,7 +95,8 @@ struct conn {
     struct list gathered;   /* In server->gathered, if there is something to flush. */
     struct list waiting;    /* In the budget, until there is memory again. */
     struct list line;       /* In a line of turns, until its turn has come. */
-    int32_t cost_ns;        /* What its visits have lately cost: see turns.h. */
+    int32_t cost_ns;        /* What its visits have lately cost: see turns.h... */
+    int32_t usual_visits;   /* ...and how many of them can be set against one that costs more. */
     uint64_t producer_id;   /* The last one that it brought and a partition did not know, plus one. */
     int64_t used_ms;
     uint64_t seen_moved; /* Of the stream, when the budget last looked. */

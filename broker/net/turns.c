@@ -3,10 +3,11 @@
 
 enum { TURN_NS = 10000000, SHARE_NS = 1000000 };
 enum { MIDDLING_NS = SHARE_NS / 16, DEAR_NS = SHARE_NS / 4 }; /* Where these ranks begin, by conn->cost_ns. */
-enum {
-    VISIT_PARTS = 3
-};                   /* Many cheap requests at once cost as much as one that takes such a part of them. */
+/* Many cheap requests at once cost as much as one that takes such a part of them. */
+enum { VISIT_PARTS = 3 };
 enum { MEMORY = 8 }; /* The latest visit is one in so many, and counts as a share at most. */
+/* So many visits that befit a rank excuse one that would cost it, and so many excuses are kept. */
+enum { EXCUSE_VISITS = 8, EXCUSES = 5 };
 
 void turns_init(struct turns *turns)
 {
@@ -20,15 +21,15 @@ void turns_welcome(struct conn *conn)
     conn->cost_ns = DEAR_NS;
 }
 
-static enum rank rank_of(const struct conn *conn)
+static enum rank rank_of(int32_t cost_ns)
 {
-    return conn->cost_ns < MIDDLING_NS ? RANK_MODEST : conn->cost_ns < DEAR_NS ? RANK_MIDDLING : RANK_DEAR;
+    return cost_ns < MIDDLING_NS ? RANK_MODEST : cost_ns < DEAR_NS ? RANK_MIDDLING : RANK_DEAR;
 }
 
 static void stand_in_line(struct conn *conn)
 {
     list_unlink(&conn->line);
-    list_push(&conn->server->turns.lines[rank_of(conn)], &conn->line);
+    list_push(&conn->server->turns.lines[rank_of(conn->cost_ns)], &conn->line);
 }
 
 bool turns_admit(struct conn *conn)
@@ -38,7 +39,7 @@ bool turns_admit(struct conn *conn)
     int64_t now_ns = env_now_ns(server->env);
     if (!turns->begun_ns)
         turns->begun_ns = now_ns;
-    enum rank rank = rank_of(conn);
+    enum rank rank = rank_of(conn->cost_ns);
     bool open = rank != RANK_DEAR && now_ns - turns->begun_ns <= TURN_NS && list_empty(&turns->lines[rank]);
     if (open || conn == turns->speaker || conn == server->budget.favoured || conn_is_free(conn)) {
         turns->speaker = conn;
@@ -73,12 +74,25 @@ void turns_check(struct conn *conn)
         stand_in_line(conn);
 }
 
+static void note_visit(struct conn *conn, int32_t ns)
+{
+    int32_t cost_ns = conn->cost_ns + (ns - conn->cost_ns) / MEMORY;
+    enum rank rank = rank_of(conn->cost_ns);
+    if (rank_of(ns) <= rank) {
+        conn->usual_visits += conn->usual_visits < EXCUSES * EXCUSE_VISITS;
+    } else if (rank_of(cost_ns) > rank && conn->usual_visits >= EXCUSE_VISITS) {
+        conn->usual_visits -= EXCUSE_VISITS;
+        return;
+    }
+    conn->cost_ns = cost_ns;
+}
+
 void turns_end(struct conn *conn)
 {
     struct turns *turns = &conn->server->turns;
     if (turns->asked_count) {
         int64_t ns = turns->spent_ns / (turns->asked_count < VISIT_PARTS ? turns->asked_count : VISIT_PARTS);
-        conn->cost_ns += ((ns < SHARE_NS ? (int32_t)ns : SHARE_NS) - conn->cost_ns) / MEMORY;
+        note_visit(conn, ns < SHARE_NS ? (int32_t)ns : SHARE_NS);
     }
     turns->spent_ns = turns->asked_count = 0;
     turns->speaker = NULL;

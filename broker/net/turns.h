@@ -13,7 +13,10 @@
  * left: ranks go by the past, so who asks for one dear thing among many cheap ones is heard as a modest one.
  *
  * The time of a single request says little, as the machine may have turned to something else meanwhile. It
- * likes to do so when an answer is sent, which is why that is not counted.
+ * likes to do so when an answer is sent, which is why that is not counted. And who is cheap as a rule is
+ * excused now and then: or one interruption would make him wait behind a whole crowd, visit after visit,
+ * until it is forgotten. Fair queueing would not help him there: he may well need as much time in all as each
+ * of the crowd gets.
  *
  * Brokers at a listener of their own, and controllers, never wait.
  */
