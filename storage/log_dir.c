@@ -2,6 +2,7 @@
 #include "storage/log_dir.h"
 
 #include "common/bugs.h"
+#include "common/crc32c.h"
 #include "storage/plog.h"
 
 #include <stdio.h>
@@ -42,16 +43,38 @@ static char *property(const struct buf *text, const char *name)
     return NULL;
 }
 
+/* The first line of meta.properties, a comment to Kafka. With one wrong bit an id is another good one. */
+#define CHECKSUM "#crc32c="
+enum { CHECKSUM_LINE = sizeof CHECKSUM "01234567\n" - 1 };
+
+static void checksum_line(const struct buf *text, char line[CHECKSUM_LINE + 1])
+{
+    snprintf(line, CHECKSUM_LINE + 1, CHECKSUM "%08x\n",
+             crc32c(0, text->data + CHECKSUM_LINE, text->size - CHECKSUM_LINE));
+}
+
+static bool belies_checksum(const struct buf *text)
+{
+    char line[CHECKSUM_LINE + 1];
+    if (text->size < CHECKSUM_LINE || memcmp(text->data, CHECKSUM, strlen(CHECKSUM)) != 0)
+        return false;
+    checksum_line(text, line);
+    return memcmp(text->data, line, CHECKSUM_LINE) != 0;
+}
+
 enum err log_dir_save(struct log_dir *dir)
 {
-    char path[SEGMENT_PATH_MAX], id[UUID_TEXT];
+    char path[SEGMENT_PATH_MAX], id[UUID_TEXT], line[CHECKSUM_LINE + 1] = "";
     path_in(dir, "meta.properties", path);
     struct buf text = {0};
+    buf_put(&text, line, CHECKSUM_LINE);
     buf_printf(&text, "version=1\nnode.id=%d\ndirectory.id=%s\n", dir->node_id, uuid_print(dir->id, id));
     if (dir->cluster_id)
         buf_printf(&text, "cluster.id=%s\n", dir->cluster_id);
     if (dir->of_voter) /* Kafka passes over what it does not know. */
         buf_printf(&text, "cairn.voter=true\n");
+    checksum_line(&text, line);
+    memcpy(text.data, line, CHECKSUM_LINE);
     enum err err = has_bug(BUG_IDENTITY_UNSYNCED)
                        ? plog_write_file(dir->disk, path, text.data, text.size, NULL)
                        : plog_write_safely(dir->disk, path, text.data, text.size);
@@ -71,6 +94,13 @@ static enum err read_meta(struct log_dir *dir, int32_t node_id, struct uuid new_
         /* The directory's own name first: a start that finds the file takes all of that for done. */
         err = plog_sync_parent(dir->disk, dir->path);
         return err ? err : log_dir_save(dir);
+    }
+    if (!err && belies_checksum(&text)) {
+        buf_printf(why,
+                   "%s is damaged: its checksum is wrong. If you have changed it yourself, remove its first "
+                   "line; otherwise restore it, or treat the disk as lost",
+                   path);
+        err = ERR_INVALID;
     }
     char *node = err ? NULL : property(&text, "node.id"), *id = err ? NULL : property(&text, "directory.id");
     if (!err && !node)

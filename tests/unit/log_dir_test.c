@@ -76,6 +76,29 @@ Test(log_dir, a_damaged_id_is_not_replaced)
     disk_end();
 }
 
+Test(log_dir, no_wrong_bit_makes_it_another_one)
+{
+    struct disk *disk = disk_begin(1);
+    struct log_dir *dir = open_dir(disk);
+    dir->of_voter = true;
+    cr_assert_eq(log_dir_join(dir, "abc"), OK);
+    log_dir_close(dir);
+    for (size_t bit = 0; bit < 8 * disk_file("/d/meta.properties")->size; bit++) {
+        struct buf why = {0};
+        disk_file("/d/meta.properties")->data[bit / 8] ^= (uint8_t)(1 << bit % 8);
+        if (log_dir_open(disk, &(struct logger){0}, "/d", 1, UUID_ZERO, &dir, &why)) {
+            cr_assert(says(&why, "is damaged"), "bit %zu", bit);
+        } else {
+            cr_assert(uuid_eq(dir->id, fresh) && dir->of_voter && str_is(str_of(dir->cluster_id), "abc"),
+                      "bit %zu", bit);
+            log_dir_close(dir);
+        }
+        disk_file("/d/meta.properties")->data[bit / 8] ^= (uint8_t)(1 << bit % 8);
+        buf_free(&why);
+    }
+    disk_end();
+}
+
 Test(log_dir, half_a_line_of_a_checkpoint_is_none)
 {
     static const struct {
