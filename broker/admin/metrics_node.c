@@ -185,6 +185,12 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
                    replicas->rot_mended);
     metric_counter(out, "cairn_log_scrubbed_bytes_total", "Bytes that were read in search of damage",
                    replicas->scrubbed_bytes);
+    metric_counter(
+        out, "cairn_log_truncated_records_total",
+        "Records that were cut as a new leader lacked them; with acks=1 they may have been acknowledged",
+        replicas->records_cut);
+    metric_counter(out, "cairn_log_slow_flushes_total", "Flushes that took a second or more",
+                   replicas->slow_flushes);
     metric_gauge(out, "cairn_shards", "Threads that may append at a time", replicas->shards.count);
     metric_counter(out, "cairn_shard_rounds_total", "Times that they were given work",
                    replicas->shards.rounds);

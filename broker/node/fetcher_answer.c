@@ -43,6 +43,8 @@ static enum err cut_back(struct partition *partition, int32_t epoch, int64_t lea
               "cut records that the leader does not have",
               "topic=%s partition=%d from=%lld to=%lld watermark=%lld", partition->topic, partition->index,
               (long long)log->end_offset, (long long)end, (long long)partition->isr.high_watermark);
+    if (end < log->end_offset)
+        partition->replicas->records_cut += (uint64_t)log->end_offset - (uint64_t)end;
     if (end < log->end_offset && end <= log->start_offset)
         return partition_begin_at(partition, end);
     enum err err = plog_cut_end(log, end);

@@ -57,6 +57,8 @@ struct replicas {
     struct scrubber scrubbers[SCRUB_KINDS];
     uint64_t scrubbed_bytes;        /* So far... */
     uint64_t rot_found, rot_mended; /* ...and how many damaged places there were, or are good again. */
+    uint64_t records_cut;           /* From the ends of followers, as their leaders did not have them. */
+    uint64_t slow_flushes;          /* That were awaited for a second or more. */
     int64_t lag_ms;
     struct rate copying[COPY_KINDS]; /* Of the replicas that are throttled. */
     VEC(struct garbage) garbage;

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-enum { REGULAR_MS = 1000, IDLE_TURNS = 64 };
+enum { REGULAR_MS = 1000, IDLE_TURNS = 64, SLOW_FLUSH_MS = 1000 };
 
 void replicas_complain(const struct partition *partition, enum err err)
 {
@@ -47,6 +47,8 @@ static void flush_done(struct job *job)
     plog_flush_end(partition ? partition->log : NULL, &done->flush);
     if (partition) {
         partition->flushing = false;
+        done->replicas->slow_flushes +=
+            env_now(done->replicas->env) - partition->flushing_ms >= SLOW_FLUSH_MS;
         replicas_complain(partition, err);
         if (err == ERR_IO)
             replicas_dir_failed(done->replicas, partition->dir, err);

@@ -6,7 +6,7 @@ import time
 import pytest
 
 from bad_disk import break_disk, failing_disks
-from clients import Writer, check_complete
+from clients import Writer, check_complete, metric
 from cluster import PATIENT, wait_for
 
 
@@ -52,6 +52,16 @@ def test_a_slower_follower_gets_back_in_sync_while_writing_goes_on(apart):
         enough.set()
         writing.join()
     check_complete(cluster, "t", writer)
+
+
+def test_slow_flushes_are_counted(apart):
+    cluster = apart(nodes=1, **PATIENT)
+    cluster.create("t", flush_messages=1)
+    node, writer = cluster.nodes[1], Writer(cluster, "t")
+    break_disk(node.disks[0], "tardy 1100")
+    writer.write(b"x")
+    writer.finish()
+    assert metric(node, "cairn_log_slow_flushes_total") > 0
 
 
 @pytest.mark.parametrize("leads", [False, True])
