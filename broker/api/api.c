@@ -145,6 +145,12 @@ static bool is_of_broker(const struct request *request)
     return may_quietly(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
 }
 
+static bool is_of_node(const struct request *request)
+{
+    return (request->of_broker || request->conn->sender.id) && !conn_is_unproved(request->conn) &&
+           may_quietly(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
+}
+
 void api_on_request(struct request *request)
 {
     struct node *node = request->server->owner;
@@ -193,6 +199,8 @@ void api_on_request(struct request *request)
         return;
     if (request->of_broker)
         conn_prefer(request->conn);
+    if (from_controller && request->conn->visit.next && is_of_node(request))
+        conn_end_visit(request->conn);
     quotas_sweep(&node->quotas, env_now(node->env));
     struct rate *rate =
         from_controller || request->of_broker ? NULL : request_quota(node, request, QUOTA_REQUEST);

@@ -68,8 +68,8 @@ static void dismiss(struct request *request, const void *response, const char *w
 static bool is_same_user(const struct conn *conn)
 {
     struct str user = conn_user(conn);
-    return !conn->sasl->known_once || (conn->sasl->user.size == (size_t)user.size &&
-                                       memcmp(conn->sasl->user.data, user.data, (size_t)user.size) == 0);
+    return !conn->sasl->known_once ||
+           str_eq(user, (struct str){(char *)conn->sasl->user.data, (int32_t)conn->sasl->user.size});
 }
 
 /* NULL: good. Otherwise what he is told about it. */
@@ -85,10 +85,15 @@ static const char *hear(struct request *request, struct str token, struct buf *a
     sasl->begun_ms = sasl->scram ? sasl->begun_ms : env_now(node->env);
     const char *fault = sasl_hear(sasl, token, (struct str){(char *)nonce.data, (int32_t)nonce.size}, answer);
     buf_free(&nonce);
+    /* Be the password right or wrong: or who is in could try those of others, and without a limit. */
+    if ((fault || sasl->state == SASL_KNOWN) && !is_same_user(conn))
+        return "Cannot change principals during re-authentication";
+    if (fault && !sasl->known_once)
+        guesses_note(&node->doors[conn->listener]->guesses, str_of(conn->peer),
+                     (double)config_int(node->config, "connection.failed.authentication.max.rate"),
+                     env_now(node->env));
     if (fault || sasl->state != SASL_KNOWN)
         return fault;
-    if (!is_same_user(conn))
-        return "Cannot change principals during re-authentication";
     int64_t taken_ms = sasl->by_token ? env_now(node->env) - sasl->begun_ms : 0;
     if (sasl->session_ms > 0)
         sasl->session_ms = sasl->session_ms > taken_ms ? sasl->session_ms - taken_ms : 1;
@@ -120,6 +125,12 @@ static void hear_bare(struct request *request)
     buf_free(&answer);
 }
 
+static bool has_guessed_enough(struct node *node, const struct conn *conn)
+{
+    return conn->sasl->state == SASL_TALKING && !conn->sasl->known_once &&
+           !guesses_allow(&node->doors[conn->listener]->guesses, str_of(conn->peer), env_now(node->env));
+}
+
 bool sasl_admits(struct request *request)
 {
     struct node *node = request->server->owner;
@@ -128,6 +139,12 @@ bool sasl_admits(struct request *request)
     if (sasl->steps < STEPS_MAX) { /* Some clients take one only when they are polled. */
         sasl->steps++;
         deadline_for_login(request->conn);
+    }
+    if (has_guessed_enough(node, request->conn)) {
+        /* Without an answer: clients give up for good on an error, and he may be the guesser's neighbour. */
+        dismiss(request, NULL,
+                "too many have failed from his address: connection.failed.authentication.max.rate");
+        return false;
     }
     if (request->bare) {
         hear_bare(request);

@@ -62,13 +62,19 @@ bool broker_setting_bool(const struct settings *settings, const char *name)
     return value && strcasecmp(value, "true") == 0;
 }
 
-int64_t listener_setting_int(const struct settings *settings, const char *listener, const char *name)
+int64_t listener_own_int(const struct settings *settings, const char *listener, const char *name,
+                         int64_t none)
 {
     char own[OPTION_NAME_MAX];
     listener_option_name(listener, name, own);
     const char *value = dynamic_value(settings, own);
     value = value ? value : config_given(settings->config, own);
-    return value ? strtoll(value, NULL, 10) : broker_setting_int(settings, name);
+    return value ? strtoll(value, NULL, 10) : none;
+}
+
+int64_t listener_setting_int(const struct settings *settings, const char *listener, const char *name)
+{
+    return listener_own_int(settings, listener, name, broker_setting_int(settings, name));
 }
 
 const char *topic_setting(const struct settings *settings, struct str topic, const char *name,

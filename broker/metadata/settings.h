@@ -40,6 +40,9 @@ bool broker_setting_bool(const struct settings *settings, const char *name);
 
 /* The value for one listener: listener.name.NAME.SETTING, or else the general one. */
 int64_t listener_setting_int(const struct settings *settings, const char *listener, const char *name);
+/* Only what is said of this very listener; else `none`. */
+int64_t listener_own_int(const struct settings *settings, const char *listener, const char *name,
+                         int64_t none);
 
 /* An unset one is empty. The text lives like that of broker_setting(), and no longer than `number`. */
 const char *topic_setting(const struct settings *settings, struct str topic, const char *name,

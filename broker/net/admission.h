@@ -3,8 +3,11 @@
  *
  * While there are as many connections as there may be, or when too many came a moment ago, listeners are not
  * served: whoever comes then waits in the kernel's queue. The listener of brokers is an exception, if clients
- * have another one: only its own limits hold there, and somebody else leaves for whoever came. Listeners of
- * controllers have no limits.
+ * have another one: only its own limits hold there, and somebody else leaves for whoever came.
+ *
+ * Listeners of controllers stand apart: they have their own limits alone, and a share of the descriptors. A
+ * full one is still served, since a voter may be the next: the visitor who came first leaves for him.
+ * Who has shown that he is a node is not counted.
  *
  * An address with too many connections is not waited for but sent away, or it would keep the others out.
  *
@@ -17,17 +20,21 @@
 #include "common/rate.h"
 
 enum { ADMISSION_LISTENERS_MAX = 16 };
+/* So many, and so many a second, may always come to controllers: only a quorum can take a setting back. */
+enum { ADMISSION_APART_MIN = 16 };
 
 struct admission_limit {
     int64_t most;     /* max.connections */
     int64_t count;    /* That there are. */
     struct rate rate; /* max.connection.creation.rate */
+    bool apart;       /* It is a listener of controllers. */
 };
 
 struct admission {
     struct admission_limit all;
     struct admission_limit listeners[ADMISSION_LISTENERS_MAX];
     int reserved;         /* The listener of brokers; -1: clients use it as well. */
+    int64_t most_apart;   /* At each that stands apart, by the descriptors there are; 0: not known. */
     int64_t most_per_ip;  /* max.connections.per.ip */
     struct map ip_limits; /* Address -> the most from there, plus one, where it is another. */
     struct map ips;       /* Address -> how many come from there. */
@@ -45,6 +52,14 @@ void admission_free(struct admission *admission);
 static inline bool admission_is_crowded(const struct admission *admission)
 {
     return admission->all.count > admission->all.most;
+}
+
+/* The same for one that stands apart. */
+static inline bool admission_overflows(const struct admission *admission, int listener)
+{
+    const struct admission_limit *own = &admission->listeners[listener];
+    return own->apart && own->count > ADMISSION_APART_MIN &&
+           (own->count > own->most || (admission->most_apart && own->count > admission->most_apart));
 }
 
 #endif

@@ -22,6 +22,8 @@ void server_init(struct server *server, struct env *env, struct timers *timers, 
     list_init(&server->conns);
     list_init(&server->gathered);
     list_init(&server->dead);
+    for (size_t i = 0; i < countof(server->visitors); i++)
+        list_init(&server->visitors[i]);
     server->admission.reserved = -1;
     server->admission_timer.fire = wake_up;
     budget_init(server);
@@ -234,7 +236,9 @@ void conn_close(struct conn *conn)
         else if (request->impatient && timer_is_set(&request->timer))
             timer_set(server->timers, &request->timer, env_now(server->env));
     }
-    if (!conn->controller)
+    if (conn->controller)
+        conn_end_visit(conn);
+    else
         admission_leave(&server->admission, conn->listener, str_of(conn->peer));
     list_unlink(&conn->link);
     list_push(&server->dead, &conn->link);
@@ -464,6 +468,28 @@ void server_make_room(struct server *server)
     }
 }
 
+static void begin_visit(struct conn *newcomer)
+{
+    struct server *server = newcomer->server;
+    struct list *visitors = &server->visitors[newcomer->listener];
+    list_push(visitors, &newcomer->visit);
+    while (admission_overflows(&server->admission, newcomer->listener)) {
+        struct conn *conn = container_of(visitors->next, struct conn, visit);
+        if (server_drops(server, DROPPED_CROWD))
+            log_event(server->logger, LOG_WARN, "net",
+                      "ended a connection: there are too many at the listener of controllers", "peer=%s",
+                      conn->peer);
+        conn_close(conn);
+    }
+}
+
+void conn_end_visit(struct conn *conn)
+{
+    if (conn->visit.next)
+        admission_leave(&conn->server->admission, conn->listener, str_of(conn->peer));
+    list_unlink(&conn->visit);
+}
+
 void conn_prefer(struct conn *conn)
 {
     const struct socket *socket = conn->stream.socket;
@@ -476,7 +502,7 @@ void server_accept(struct server *server, struct socket *socket, int listener, b
                    const char *peer, const char *local)
 {
     int64_t now = env_now(server->env);
-    if (!controller && !admission_enter(&server->admission, listener, str_of(peer), now)) {
+    if (!admission_enter(&server->admission, listener, str_of(peer), now)) {
         socket->ops->close(socket);
         if (server_drops(server, DROPPED_CROWD))
             log_event(server->logger, LOG_WARN, "net",
@@ -503,6 +529,8 @@ void server_accept(struct server *server, struct socket *socket, int listener, b
     conn->stream.gathers = true;
     conn->pause.fire = on_pause_over;
     stream_open(&conn->stream, socket, &server->scratch, server->limits.request_max);
+    if (controller)
+        begin_visit(conn);
     if (server->on_open)
         server->on_open(conn);
     deadline_for_login(conn);

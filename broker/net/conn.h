@@ -63,7 +63,8 @@ struct server {
     struct map senders;                   /* Their ids -> the conn that counts. */
     uint64_t accepted;                    /* So many connections. */
     struct admission admission;
-    struct timer admission_timer; /* For a turn in which listeners are looked after again. */
+    struct list visitors[ADMISSION_LISTENERS_MAX]; /* Of controllers: who may be no node, oldest first. */
+    struct timer admission_timer;                  /* For a turn in which listeners are looked after again. */
     struct timer idle_timer;
     struct budget budget;
     /* By API: from the arrival of a request to the last word of its answer, in microseconds. NULL: none came.
@@ -93,6 +94,7 @@ struct conn {
     size_t ready_bytes;     /* and replies that wait for earlier ones. */
     size_t counted_bytes;   /* What the budget knows of. */
     struct list gathered;   /* In server->gathered, if there is something to flush. */
+    struct list visit;      /* In server->visitors. */
     struct list waiting;    /* In the budget, until there is memory again. */
     struct list line;       /* In a line of turns, until its turn has come. */
     int32_t cost_ns;        /* What its visits have lately cost: see turns.h... */
@@ -164,7 +166,8 @@ void server_reap(struct server *server);  /* At the end of each turn. */
 void server_close_all(struct server *server);
 
 void conn_close(struct conn *conn);
-bool conn_is_free(const struct conn *conn); /* Of a controller, or of brokers among themselves. */
+bool conn_is_unproved(const struct conn *conn); /* It has yet to give a password. */
+bool conn_is_free(const struct conn *conn);     /* Of a controller, or of brokers among themselves. */
 /* The name of Kafka's principal, of the type User, that the other side has proved to be; else ANONYMOUS, as
  * for a connection that has gone (NULL). The text lives as long as the connection. */
 struct str conn_user(const struct conn *conn);
@@ -175,6 +178,7 @@ struct str request_host(const struct request *request);
 void conn_set_software(struct conn *conn, struct str name, struct str version);
 void conn_update_pause(struct conn *conn); /* Something has changed that decides whether it is read. */
 int64_t conn_note_use(struct conn *conn);  /* It is not idle. Yields the time in nanoseconds. */
+void conn_end_visit(struct conn *conn);    /* The limit of a listener of controllers counts it no more. */
 void conn_prefer(struct conn *conn);       /* It is another node's: see common/env.h. */
 void conn_throttle(struct conn *conn, int64_t ms);    /* Reads nothing for so long. 0 is fine. */
 void conn_close_later(struct conn *conn, int64_t ms); /* Hears nothing any more, and ends after so long. */

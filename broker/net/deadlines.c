@@ -11,7 +11,7 @@
 
 enum { IDLE_MIN_MS = 100, FRAME_MS = 30000, FRAME_MOVED_MIN = 16 * 1024 };
 
-static bool is_unproved(const struct conn *conn)
+bool conn_is_unproved(const struct conn *conn)
 {
     return conn->sasl && !conn->sasl->known_once;
 }
@@ -26,7 +26,7 @@ static void on_deadline(struct timer *timer)
 {
     struct conn *conn = container_of(timer, struct conn, deadline);
     struct server *server = conn->server;
-    bool unproved = is_unproved(conn);
+    bool unproved = conn_is_unproved(conn);
     if (!unproved && !conn->stream.head_size)
         return;
     bool excused = unproved ? conn->waiting.next != NULL
@@ -47,13 +47,13 @@ static void on_deadline(struct timer *timer)
 void deadline_for_login(struct conn *conn)
 {
     conn->deadline.fire = on_deadline;
-    if (conn->stream.socket && is_unproved(conn))
+    if (conn->stream.socket && conn_is_unproved(conn))
         give_time(conn, conn->server->limits.login_ms);
 }
 
 void deadline_met(struct conn *conn)
 {
-    if (!is_unproved(conn))
+    if (!conn_is_unproved(conn))
         timer_cancel(conn->server->timers, &conn->deadline);
 }
 

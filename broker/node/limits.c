@@ -4,6 +4,14 @@
 
 _Static_assert((int)ADMISSION_LISTENERS_MAX >= (int)LISTENERS_MAX, "each listener needs limits");
 
+static int64_t limit_of(const struct node *node, const struct listener *listener, const char *name)
+{
+    if (!listener->controller)
+        return listener_setting_int(&node->settings, listener->name, name);
+    int64_t own = listener_own_int(&node->settings, listener->name, name, INT32_MAX);
+    return own > ADMISSION_APART_MIN ? own : ADMISSION_APART_MIN;
+}
+
 void limits_apply(struct node *node)
 {
     const struct settings *settings = &node->settings;
@@ -14,10 +22,11 @@ void limits_apply(struct node *node)
     admission_set(&admission->all, broker_setting_int(settings, "max.connections"),
                   broker_setting_int(settings, "max.connection.creation.rate"), now);
     for (int i = 0; i < listeners->count; i++) {
-        const char *name = listeners->list[i].name;
-        for_clients += !listeners->list[i].controller;
-        admission_set(&admission->listeners[i], listener_setting_int(settings, name, "max.connections"),
-                      listener_setting_int(settings, name, "max.connection.creation.rate"), now);
+        const struct listener *listener = &listeners->list[i];
+        for_clients += !listener->controller;
+        admission->listeners[i].apart = listener->controller;
+        admission_set(&admission->listeners[i], limit_of(node, listener, "max.connections"),
+                      limit_of(node, listener, "max.connection.creation.rate"), now);
     }
     admission->reserved = for_clients > 1 ? listeners->inter_broker : -1;
     admission->most_per_ip = broker_setting_int(settings, "max.connections.per.ip");

@@ -59,6 +59,12 @@ void node_take_settings(struct node *node)
     node->settings_due = false;
 }
 
+/* Such a one is never published, and has listeners all the same. */
+static bool only_controls(const struct node *node)
+{
+    return node->roles.controller && !node->roles.broker;
+}
+
 void node_apply(struct node *node, const struct meta_record *record)
 {
     if (record->type != META_CONFIG || record->config.type != RESOURCE_BROKER)
@@ -81,6 +87,8 @@ void node_apply(struct node *node, const struct meta_record *record)
         (record->type == META_CONFIG && record->config.type == RESOURCE_BROKER))
         dirs_note_cordons(node);
     note_keys(node, record);
+    if (only_controls(node) && record->type == META_CONFIG && record->config.type == RESOURCE_BROKER)
+        limits_apply(node);
     if (node->published) {
         switch (record->type) {
         case META_PARTITION: replicas_update(&node->replicas, &record->partition); break;
@@ -125,6 +133,8 @@ void node_adopt(struct node *node, struct image *image)
     if (image->cluster_id)
         node_join_cluster(node);
     dirs_note_cordons(node);
+    if (only_controls(node))
+        limits_apply(node);
     if (node->published) {
         struct topic *topic;
         for (size_t at = 0; map_next(&old->topics, &at, &topic);)
@@ -329,6 +339,7 @@ enum err node_create(struct env *env, const struct config *config, struct node *
     if (!err) {
         char path[SEGMENT_PATH_MAX];
         snprintf(path, sizeof path, "%s/%s-0", node->metadata_dir->path, METADATA_TOPIC);
+        limits_apply(node);
         channel_init(node);
         node->admin = admin_new(node);
         err = init_replicas(node, why);

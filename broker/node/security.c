@@ -234,8 +234,10 @@ void security_close(struct node *node)
             }
             mem_free(door->nodes[m]);
         }
-        if (door)
+        if (door) {
             map_free(&door->passwords);
+            guesses_free(&door->guesses);
+        }
         mem_free(door);
     }
     for (int i = 0; i < REMOTE_KINDS; i++)

@@ -8,6 +8,7 @@
 #ifndef BROKER_SASL_SASL_H
 #define BROKER_SASL_SASL_H
 
+#include "broker/sasl/guesses.h"
 #include "broker/sasl/scram.h"
 #include "common/map.h"
 
@@ -40,6 +41,7 @@ struct sasl_door {
     struct map passwords;                     /* Of PLAIN: user -> char *. */
     struct sasl_node *nodes[SASL_MECHANISMS]; /* Of SCRAM; NULL: it is not said. */
     uint8_t own_secret[32];                   /* Until there is one for the whole cluster. */
+    struct guesses guesses;
     void *owner;
     /* Makes up the salt of users that nobody has heard of. If brokers had different ones, he who asks two of
      * them would know. */

@@ -299,8 +299,9 @@ static void on_door(evutil_socket_t fd, short what, void *context)
     struct process *process = door->process;
     (void)what;
     bool controller = process->node->listeners.list[door->number].controller;
-    for (int i = 0; i < 64; i++) {
-        if (!controller && !server_lets_in(&process->node->server, door->number)) {
+    /* A voter has to be heard before those behind him have pushed him out. */
+    for (int i = 0; i < (controller ? 2 : 64); i++) {
+        if (!server_lets_in(&process->node->server, door->number)) {
             shut(door, 0);
             return;
         }
@@ -397,9 +398,8 @@ static bool open_admin_doors(struct process *process, const struct admin_listene
 static void look_after(struct door *door)
 {
     struct process *process = door->process;
-    bool limited = door->number >= 0 && !process->node->listeners.list[door->number].controller;
     if (env_now(&process->shell.env) < door->shut_ms ||
-        (limited && !server_lets_in(&process->node->server, door->number)))
+        (door->number >= 0 && !server_lets_in(&process->node->server, door->number)))
         return;
     door->shut = false;
     event_add(&door->event, NULL);
@@ -506,6 +506,7 @@ int cli_server(int argc, char **argv)
     }
     if (process.node->server.budget.most == BUDGET_NONE)
         process.node->server.budget.most = shell_memory_size("") / 4;
+    process.node->server.admission.most_apart = process.client_fds / 4;
     log4j_set_loggers(&process.node->logger, getenv("KAFKA_LOG4J_LOGGERS"));
     process.shell.logger = &process.node->logger;
     keys_serve(process.keys, process.node);

@@ -2,19 +2,30 @@
 import os
 import resource
 import socket
+import struct
+import time
 
-from clients import Writer, check_complete, kcat
-from cluster import CAIRN, GUARD_S, wait_for
+import pytest
+
+from clients import Writer, check_complete, dropped, kcat
+from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, wait_for
 
 
-def crowd(node, count):
+def crowd(node, count, port=None):
     """Connections that are there, and say nothing."""
-    return [socket.create_connection((node.host, node.port), GUARD_S) for _ in range(count)]
+    return [socket.create_connection((node.host, port or node.port), GUARD_S) for _ in range(count)]
 
 
 def leave(connections):
     for connection in connections:
         connection.close()
+
+
+def is_heard_as_node(connection):
+    """Replica 9 fetches nothing."""
+    frame = struct.pack(">hhihiiiibi", 1, 4, 7, -1, 9, 0, 0, 0, 0, 0)
+    connection.sendall(struct.pack(">i", len(frame)) + frame)
+    return connection.recv(1000) != b""
 
 
 def open_files(node):
@@ -39,6 +50,37 @@ def test_a_crowd_leaves_descriptors_for_files_and_brokers(clusters):
     wait_for(lambda: open_files(node) < 60, "the crowd to be gone")
     wait_for(lambda: node.get("/readyz", None) == "ok\n", "it to be ready")
     check_complete(cluster, "t", writer)
+
+
+@pytest.mark.parametrize("files, settings", [(200, {}), (1000, {"listener_name_controller_max_connections": 0})])
+def test_a_crowd_at_the_door_of_controllers_keeps_nobody_out(clusters, files, settings):
+    """Of two voters both are needed."""
+    cluster = clusters(nodes=2, start=False, **settings)
+    node, other = cluster.nodes.values()
+    node.command = lambda properties: ["prlimit", "--nofile=%d" % files, CAIRN, "server", properties]
+    cluster.start()
+    follower, = crowd(node, 1, CONTROLLER_PORT)
+    assert is_heard_as_node(follower)
+    visitors = crowd(node, 300, CONTROLLER_PORT)
+    wait_for(lambda: dropped(node, "crowd") >= 260, "the first of them to be sent away")
+    assert is_heard_as_node(follower)
+    other.kill()
+    other.start()
+    cluster.wait_ready()
+    cluster.create("t")
+    writer = Writer(cluster, "t")
+    writer.write("x")
+    check_complete(cluster, "t", writer)
+    leave(visitors)
+
+
+def test_the_door_of_controllers_has_a_rate_and_never_closes(clusters):
+    begin = time.monotonic()
+    node = clusters(nodes=1, listener_name_controller_max_connection_creation_rate=0).nodes[1]
+    for _ in range(200):
+        with crowd(node, 1, CONTROLLER_PORT)[0] as connection:
+            assert is_heard_as_node(connection)
+    assert time.monotonic() - begin > 2, "16 a second, and those of ten seconds at once"
 
 
 def test_a_voter_outlives_a_time_without_descriptors(clusters):

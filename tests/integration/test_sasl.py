@@ -158,8 +158,8 @@ def test_nodes_prove_to_one_another_who_they_are(guarded):
 class Talk:
     """Requests by hand."""
 
-    def __init__(self, node):
-        self.connection = socket.create_connection((node.host, 9094), GUARD_S)
+    def __init__(self, node, source=""):
+        self.connection = socket.create_connection((node.host, 9094), GUARD_S, (source, 0))
         self.answers = self.connection.makefile("rb")
 
     def ask(self, key, version=0, body=b""):
@@ -185,6 +185,31 @@ def in_one_session(node, *requests):
         return len(answers) == len(requests) and (talk, [struct.unpack(">h", answer[:2])[0] for answer in answers])
 
     return wait_for(all_answered, "answers to all of it")
+
+
+def test_an_address_has_only_so_many_guesses(guarded):
+    node = guarded(connection_failed_authentication_max_rate=1, connection_failed_authentication_delay_ms=0).nodes[1]
+    guesser, begin = own_address(), time.monotonic()
+
+    def verdict(source, password):
+        talk = Talk(node, source)
+        assert talk.error(17, 1, text("PLAIN")) == 0
+        answer = talk.ask(*token(b"\0alice\0" + password))
+        return answer and struct.unpack(">h", answer[:2])[0]
+
+    verdicts = [verdict(guesser, b"%d" % i) for i in range(100)]
+    assert 10 <= verdicts.count(FAILED) <= 12 + time.monotonic() - begin
+    wait_for(lambda: verdict(guesser, b"b") is None and verdict(guesser, b"a") is None, "a right guess to tell nothing")
+    assert verdict(own_address(), b"a") == 0
+    wait_for(lambda: verdict(guesser, b"a") == 0, "him to be heard again")
+
+
+def test_who_is_in_learns_nothing_of_the_passwords_of_others(guarded):
+    node = guarded(connections_max_reauth_ms=3600000).nodes[1]
+    plain = 17, 1, text("PLAIN")
+    right, wrong = (in_one_session(node, plain, token(b"\0alice\0a"), plain)[0].ask(*token(b"\0node\0" + guess))
+                    for guess in (b"n", b"x"))
+    assert right == wrong and b"Cannot change" in right
 
 
 def salt(node, user):

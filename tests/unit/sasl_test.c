@@ -320,3 +320,16 @@ Test(jaas, reads_one_module)
         buf_free(&why);
     }
 }
+
+Test(sasl, many_guessers_do_not_fill_the_memory_or_free_one_who_goes_on)
+{
+    struct guesses guesses = {0};
+    for (int32_t i = 0; i < 3 * GUESSERS_MAX; i++) {
+        guesses_note(&guesses, (struct str){(const char *)&i, sizeof i}, 1, 0);
+        if (i % 100 == 0)
+            guesses_note(&guesses, STR("stubborn"), 1, 0);
+        cr_assert_eq(guesses_allow(&guesses, STR("stubborn"), 0), i < 100 * GUESSES_SAVED_S);
+    }
+    cr_expect_eq(guesses.rates.count, GUESSERS_MAX);
+    guesses_free(&guesses);
+}

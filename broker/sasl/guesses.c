@@ -1,0 +1,33 @@
+/* guesses.c - see guesses.h. */
+#include "broker/sasl/guesses.h"
+
+#include "common/mem.h"
+#include "common/rate.h"
+
+bool guesses_allow(struct guesses *guesses, struct str ip, int64_t now_ms)
+{
+    struct rate *rate = map_get_str(&guesses->rates, ip);
+    return !rate || rate_wait_ms(rate, now_ms) == 0;
+}
+
+void guesses_note(struct guesses *guesses, struct str ip, double per_second, int64_t now_ms)
+{
+    struct rate *rate = map_remove_str(&guesses->rates, ip), *oldest;
+    struct str key;
+    size_t at = 0;
+    if (guesses->rates.count == GUESSERS_MAX && map_next_key(&guesses->rates, &at, &key, &oldest))
+        mem_free(map_remove_str(&guesses->rates, key));
+    if (!rate)
+        rate = mem_zalloc(sizeof *rate);
+    rate_set(rate, per_second, GUESSES_SAVED_S, now_ms);
+    rate_take(rate, 1, now_ms);
+    map_put_str(&guesses->rates, ip, rate);
+}
+
+void guesses_free(struct guesses *guesses)
+{
+    struct rate *rate;
+    for (size_t at = 0; map_next(&guesses->rates, &at, &rate);)
+        mem_free(rate);
+    map_free(&guesses->rates);
+}
