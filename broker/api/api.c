@@ -246,6 +246,7 @@ void api_free(struct node *node)
     line_free(node);
     fetch_free(node);
     offsets_free(node);
+    astray_free(node);
     refusals_free(&node->refusals);
     for (int i = 0; i < SHARDS_MAX; i++)
         codec_spare_free(&node->codec_spares[i]);

@@ -280,6 +280,15 @@ bool refusals_await_another(const struct refusals *refusals, const struct offer 
 bool refusals_is_back(const struct refusals *refusals, const struct offer *offer);
 void refusals_free(struct refusals *refusals);
 
+/* ---- astray.c; the requests must still have their connections ---- */
+
+/* It gets NOT_LEADER_OR_FOLLOWER for this partition. */
+void astray_note(struct node *node, const struct request *produce, const struct meta_partition *partition);
+/* `out` describes the topic. Takes the leader out of the partitions for which this client is astray. */
+void astray_redirect(struct node *node, const struct request *metadata, const struct topic *topic,
+                     struct metadata_response_topic *out);
+void astray_free(struct node *node);
+
 /* ---- tokens.c ---- */
 /* Is it about delegation tokens, and he cannot have any? Then that is the answer. */
 bool tokens_refuse(struct request *request);

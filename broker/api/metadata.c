@@ -46,7 +46,7 @@ static struct id_list offline_replicas(const struct node *node, const struct met
     return offline;
 }
 
-static void describe_topic(const struct node *node, const struct request *request, const struct topic *topic,
+static void describe_topic(struct node *node, const struct request *request, const struct topic *topic,
                            struct arena *arena, struct metadata_response_topic *out)
 {
     const struct metadata_request *asked = request->body;
@@ -68,6 +68,8 @@ static void describe_topic(const struct node *node, const struct request *reques
         put_ids(arena, &partition->isr, &to->isr_nodes.items, &to->isr_nodes.count);
         put_ids(arena, &offline, &to->offline_replicas.items, &to->offline_replicas.count);
     }
+    if (node->astray.count)
+        astray_redirect(node, request, topic, out);
 }
 
 static void put_brokers(const struct node *node, const struct request *request, struct arena *arena,

@@ -18,8 +18,10 @@ static void hint_leaders(struct node *node, struct request *request, struct prod
                                             ? image_topic(node->image, topic->name)
                                             : image_topic_by_id(node->image, topic->topic_id);
             const struct meta_partition *partition = topic_partition(known, result->index);
-            if (partition)
-                HINT_LEADER(node, request, partition, result, response);
+            if (!partition)
+                continue;
+            HINT_LEADER(node, request, partition, result, response);
+            astray_note(node, request, partition);
         }
     }
 }

@@ -130,6 +130,7 @@ struct node {
     struct list findings;      /* Who looks for a time in many partitions, in api/offsets.c... */
     struct timer finding_turn; /* ...and when one of them goes on. */
     struct refusals refusals;
+    struct map astray; /* Producers that came to the wrong broker: see api/astray.c. */
     struct map unmade; /* Topics that clients miss -> why they could not be made, in api/admin.c. */
     uint64_t unheard;  /* So often nobody said what became of such topics. */
     bool fetching_ids;

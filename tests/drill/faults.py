@@ -169,6 +169,15 @@ def coma(cluster, load):
     return hang(some_node(cluster), 15)
 
 
+@fault("woken up", load=loads.Inquisitive)
+def astray(cluster, load):
+    """others take over from a node that hangs; when it wakes, it tells clients without leader epochs who led before"""
+    cluster.run("kafka-leader-election", "--election-type", "preferred", "--all-topic-partitions")
+    load.mark()
+    hang(cluster.leader(load.topic, random.randrange(loads.PARTITIONS)), 2 * LONG_S)()
+    return nothing
+
+
 @fault("node started again", aim_ms=1000, load=loads.Group)
 def kill_group(cluster, load):
     """kill -9 of a consumer group's coordinator; the gap is between commits of offsets"""

@@ -10,10 +10,11 @@ import time
 
 import confluent_kafka
 
-from clients import read_all
+from clients import Writer, read_all
 from cluster import CAIRN, GUARD_S, wait_for
 
 PARTITIONS = 6
+TOTALS = ("acknowledged", "lost", "duplicated", "reordered")
 SWIFT = {"reconnect.backoff.max.ms": 100, "topic.metadata.refresh.interval.ms": 1000, "log_level": 0}  # For librdkafka.
 
 
@@ -86,6 +87,55 @@ class Repeated:
         self.stopping = True
         self.thread.join(GUARD_S)
         assert not self.failure and not self.thread.is_alive(), repr(self.failure)
+
+
+def add_up(totals, promised, values):
+    """Rising numbers as they were acknowledged, and as they were read."""
+    found = set(values)
+    totals["acknowledged"] += len(promised)
+    totals["lost"] += len(set(promised) - found)
+    # Twice, or taken back and seen all the same.
+    totals["duplicated"] += len(values) - len(found) + len(found - set(promised))
+    totals["reordered"] += sum(int(a) > int(b) for a, b in zip(values, values[1:]))
+
+
+class Inquisitive(Repeated):
+    """Producers of librdkafka that ask who leads fifty times a second; the gap is until all have written everywhere."""
+
+    topic, WRITERS = "inquisitive", 6
+
+    def __init__(self, cluster):
+        self.cluster, self.count, self.awaited = cluster, 0, 0
+        cluster.create(self.topic, partitions=PARTITIONS, replicas=3)
+        self.writers = [Writer(cluster, self.topic, topic_metadata_refresh_interval_ms=20) for _ in range(self.WRITERS)]
+        self.counts = [[0] * PARTITIONS for _ in self.writers]
+        super().__init__()
+
+    def work(self):
+        for number, (writer, counts) in enumerate(zip(self.writers, self.counts)):
+            for partition in range(PARTITIONS):
+                writer.write(b"%d" % (self.count * self.WRITERS + number), partition=partition)
+            for partition, _, _ in writer.acknowledged[sum(counts):]:
+                counts[partition] += 1
+        self.count += 1
+        if min(map(min, self.counts)) > self.awaited:
+            self.awaited = self.count
+            self.succeeded()
+        time.sleep(0.05)
+
+    def drop(self):
+        super().drop()
+        self.writers = []  # Or they would go on asking.
+
+    def finish(self):
+        self.stop()
+        promised = [writer.finish() for writer in self.writers]
+        totals = dict.fromkeys(TOTALS, 0)
+        for partition, records in read_all(self.cluster, self.topic, PARTITIONS).items():
+            for number, acknowledged in enumerate(promised):
+                add_up(totals, [value for at, _, value in acknowledged if at == partition],
+                       [value for _, value in records if int(value) % self.WRITERS == number])
+        return totals
 
 
 class Group(Repeated):
@@ -189,13 +239,7 @@ class Transactions(Repeated):
 
     def finish(self):
         self.stop()
-        totals = dict.fromkeys(("acknowledged", "lost", "duplicated", "reordered"), 0)
+        totals = dict.fromkeys(TOTALS, 0)
         for records in read_all(self.cluster, self.topic, PARTITIONS, isolation_level="read_committed").values():
-            values = [value for _, value in records]
-            found = set(values)
-            totals["acknowledged"] += len(self.committed)
-            totals["lost"] += len(set(self.committed) - found)
-            # Twice, or taken back and seen all the same.
-            totals["duplicated"] += len(values) - len(found) + len(found - set(self.committed))
-            totals["reordered"] += sum(int(a) > int(b) for a, b in zip(values, values[1:]))
+            add_up(totals, self.committed, [value for _, value in records])
         return totals

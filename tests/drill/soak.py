@@ -43,18 +43,21 @@ class Steady(loads.Repeated):
 
 
 class Writing(Steady):
-    """Goes on when a record is acknowledged."""
+    """Goes on when each partition has acknowledged a record."""
 
     keeps = False  # What was acknowledged, in the memory of this program.
 
     def begin(self):
         self.cluster.create(self.topic, replicas=3, **self.config)
-        self.writer, self.seen = Writer(self.cluster, self.topic), 0
+        self.writer, self.seen, self.heard = Writer(self.cluster, self.topic), 0, set()
 
     def step(self, count):
         self.write(count)
         before, self.seen = self.seen, len(self.writer.acknowledged)
-        grown = self.seen > before
+        self.heard.update(partition for partition, _, _ in self.writer.acknowledged[before:])
+        grown = len(self.heard) == self.config.get("partitions", 1)
+        if grown:
+            self.heard.clear()
         if not self.keeps:
             del self.writer.acknowledged[:]
             self.seen = 0

@@ -86,7 +86,7 @@ static void write_record(int32_t partition)
     batch_finish(&writer, &(struct batch_meta)BATCH_META_NONE, &batch);
     struct produce_request_partition to = {partition, {.data = batch.data, .size = (int32_t)batch.size}};
     struct produce_request_topic topic = {.name = STR("t"), .partitions = {&to, 1}};
-    lab_ask(1, API_PRODUCE, 9,
+    lab_ask(1, API_PRODUCE, 7,
             &(struct produce_request){
                 .transactional_id = STR_NULL, .acks = 1, .timeout_ms = 5000, .topics = {&topic, 1}},
             NULL);
@@ -94,18 +94,17 @@ static void write_record(int32_t partition)
     buf_free(&batch);
 }
 
-/* How often the first node has found that a replica was not in sync any more. */
-static long count_shrinks(void)
+/* Of the first node. `name` stands between a line's end and a space. */
+static long metric(const char *name)
 {
     static const char question[] = "GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n";
-    static const char name[] = "\nkafka_server_replicamanager_isrshrinks_total ";
     struct buf answer = {0};
     struct tube *tube = lab_dial(LAB_HTTP);
     lab_say(tube, question, sizeof question - 1, 100, &answer);
     buf_put(&answer, "", 1);
     const char *at = strstr((char *)answer.data, name);
     cr_assert(at, "%s", (char *)answer.data);
-    long count = strtol(at + sizeof name - 1, NULL, 10);
+    long count = strtol(at + strlen(name), NULL, 10);
     buf_free(&answer);
     lab_hang_up(tube);
     return count;
@@ -122,7 +121,55 @@ Test(halted, a_leader_that_was_halted_sends_no_replica_away)
     lab_hang(2, false);
     lab_hang(3, false);
     lab_wait_ms(5000);
-    cr_expect_eq(count_shrinks(), 0);
+    cr_expect_eq(metric("\nkafka_server_replicamanager_isrshrinks_total "), 0);
+    lab_end();
+}
+
+/* ---- what has happened meanwhile ---- */
+
+Test(halted, what_a_deposed_leader_acknowledged_alone_is_counted)
+{
+    begin(3);
+    halt(1, HALT_MS);
+    lab_hang(2, true); /* Nobody tells it. */
+    lab_hang(3, true);
+    write_record(0);
+    write_record(0);
+    lab_hang(2, false);
+    lab_hang(3, false);
+    lab_wait_ms(10000);
+    cr_expect_eq(metric("\ncairn_log_truncated_records_total "), 2);
+    lab_end();
+}
+
+static void take_leaders(const void *body)
+{
+    const struct metadata_response_topic *topic = &((const struct metadata_response *)body)->topics.items[0];
+    error = topic->partitions.items[1].error_code;
+    cr_expect_eq(topic->partitions.items[1].leader_id, error ? -1 : 2);
+    cr_expect_eq(topic->partitions.items[2].leader_id, 3);
+}
+
+static int16_t ask_who_leads(int16_t version)
+{
+    struct metadata_request_topic topic = {.name = STR("t")};
+    lab_ask(1, API_METADATA, version, &(struct metadata_request){.topics = {&topic, 1}}, take_leaders);
+    return error;
+}
+
+/* Old answers of a node that wakes make librdkafka do so: `make drill W=astray`. */
+Test(halted, who_stays_with_a_former_leader_hears_once_that_there_is_none)
+{
+    begin(3);
+    write_record(2); /* Of this one he learns better. */
+    write_record(1);
+    write_record(1);
+    lab_wait_ms(2000);
+    cr_expect_eq(ask_who_leads(4), KE_NONE);
+    write_record(1);
+    cr_expect_eq(ask_who_leads(7), KE_NONE);
+    cr_expect_eq(ask_who_leads(4), KE_LEADER_NOT_AVAILABLE);
+    cr_expect_eq(ask_who_leads(4), KE_NONE);
     lab_end();
 }
 
