@@ -150,7 +150,7 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
 /*
  * The checkpoint says how far a log was flushed. It has to come down before the log does, or a restart soon
  * afterwards would take the log for damaged. Once for all that this answer will cut; on an error nothing may
- * be.
+ * be. The whole node waits for it, but what is cut is mostly younger than the last checkpoint.
  */
 static enum err lower_checkpoints(struct fetcher *fetcher, const struct fetch_response *response)
 {
@@ -172,7 +172,8 @@ static enum err lower_checkpoints(struct fetcher *fetcher, const struct fetch_re
                 end = 0; /* All of it goes, and the power may fail before its new start is written down. */
             if (!log || end < 0)
                 continue;
-            any |= end < log->recovery_point || fetched->partition->dir->points_unsaved;
+            any |= (end < log->recovery_point && partition_is_noted_beyond(fetched->partition, end)) ||
+                   fetched->partition->dir->points_unsaved;
             if (end < log->recovery_point)
                 log->recovery_point = end;
         }

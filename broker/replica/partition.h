@@ -100,6 +100,7 @@ struct partition {
     bool flushing;
     int64_t flush_ms;        /* Not before: there was no room for what a flush needs. */
     int64_t flushed_end;     /* On disk, when `durable`. */
+    int64_t noted_point;     /* The highest recovery point that this process has put into a checkpoint. */
     int64_t flushing_ms;     /* When the last flush began. */
     int64_t flushed_ms;      /* When all of it was last on its way there. */
     int64_t noted_watermark; /* As of the last look by the clock. */

@@ -153,6 +153,8 @@ enum err replicas_checkpoint(struct replicas *replicas, bool sync);
 void replicas_note_failure(struct replicas *replicas, struct log_dir *dir, enum err err); /* Of one, or OK. */
 /* The same for one directory, on any thread while the node's own stands still. It is not given up here. */
 NODISCARD enum err replicas_checkpoint_dir(const struct replicas *replicas, struct log_dir *dir, bool sync);
+/* May a checkpoint say, now or after a power failure, that its log was flushed further than this? */
+bool partition_is_noted_beyond(const struct partition *partition, int64_t offset);
 /*
  * Checkpoints go by name. An old one would claim that a new log with the same name was flushed further than
  * it reaches, and after a restart that log would count as damaged. So a name is noted when its replica goes,

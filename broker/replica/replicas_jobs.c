@@ -201,9 +201,19 @@ static void take_entries(const struct replicas *replicas, const struct log_dir *
     entries->count = 0;
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
         int64_t value = partition->dir == dir ? checkpoint_value(partition, which) : -1;
+        if (which == CHECKPOINT_RECOVERY && value > partition->noted_point)
+            partition->noted_point = value;
         if (value >= 0)
             vec_push(entries, ((struct checkpoint_entry){partition->topic, partition->index, value}));
     }
+}
+
+bool partition_is_noted_beyond(const struct partition *partition, int64_t offset)
+{
+    char name[PARTITION_NAME];
+    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    return partition->noted_point > offset ||
+           log_dir_offset(partition->dir, CHECKPOINT_RECOVERY, name, 0) > offset;
 }
 
 void replicas_note_failure(struct replicas *replicas, struct log_dir *dir, enum err err)

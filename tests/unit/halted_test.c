@@ -127,19 +127,57 @@ Test(halted, a_leader_that_was_halted_sends_no_replica_away)
 
 /* ---- what has happened meanwhile ---- */
 
-Test(halted, what_a_deposed_leader_acknowledged_alone_is_counted)
+/* The first node takes two records, and hears so much later that it does not lead any more. */
+static void write_when_deposed(int64_t ms)
 {
-    begin(3);
     halt(1, HALT_MS);
     lab_hang(2, true); /* Nobody tells it. */
     lab_hang(3, true);
+    lab_wait_ms(200); /* Its overdue timers fire. */
     write_record(0);
     write_record(0);
+    lab_wait_ms(ms);
     lab_hang(2, false);
     lab_hang(3, false);
     lab_wait_ms(10000);
+}
+
+Test(halted, what_a_deposed_leader_acknowledged_alone_is_counted)
+{
+    begin(3);
+    write_when_deposed(0);
     cr_expect_eq(metric("\ncairn_log_truncated_records_total "), 2);
     lab_end();
+}
+
+static enum err (*rename_file)(struct disk *disk, const char *from, const char *to);
+static int urgent_checkpoints;
+
+/* Those that helpers write have another name at first. */
+static enum err watch_renames(struct disk *disk, const char *from, const char *to)
+{
+    urgent_checkpoints += strstr(to, "recovery-point") && !strstr(from, ".next");
+    return rename_file(disk, from, to);
+}
+
+Test(halted, a_cut_waits_for_the_disk_only_if_a_checkpoint_has_to_come_down)
+{
+    struct incremental_alter_configs_request_config durable = {.name = STR("flush.messages"),
+                                                               .value = STR("1")};
+    struct incremental_alter_configs_request_resource topic = {2, STR("t"), {&durable, 1}};
+    for (int noted = 0; noted <= 1; noted++) {
+        begin(3);
+        lab_ask(1, API_INCREMENTAL_ALTER_CONFIGS, 1,
+                &(struct incremental_alter_configs_request){.resources = {&topic, 1}}, NULL);
+        struct disk_ops ops = *lab_disk(1)->ops;
+        rename_file = ops.rename;
+        ops.rename = watch_renames;
+        lab_disk(1)->ops = &ops;
+        urgent_checkpoints = 0;
+        write_when_deposed(noted ? 7000 : 10);
+        cr_expect_eq(urgent_checkpoints, noted);
+        lab_end();
+    }
 }
 
 static void take_leaders(const void *body)
