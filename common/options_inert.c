@@ -88,11 +88,32 @@ const struct option inert_options[] = {
     INERT("add.partitions.to.txn.retry.backoff.max.ms", INT, "100", "Pause before a partition is added to a transaction again."),
     INERT("group.share.assignors", LIST, "simple", "There is one."),
 
+    /* Kafka does not document these, but files for tests have them. */
+    INERT("controller.performance.sample.period.ms", LONG, "60000", "For Kafka's own reports on its controller."),
+    INERT("controller.performance.always.log.threshold.ms", LONG, "2000", "For Kafka's own reports on its controller."),
+    INERT("server.max.startup.time.ms", LONG, "9223372036854775807", "A start takes as long as it takes."),
+    INERT("internal.metadata.log.segment.bytes", INT, NULL, "See metadata.log.segment.bytes."),
+    INERT("internal.metadata.max.batch.size.in.bytes", INT, "8388608", "Batches of metadata have a fixed limit."),
+    INERT("internal.metadata.delete.delay.millis", LONG, "60000", "The metadata log is cut at its snapshots."),
+    INERT("unclean.leader.election.interval.ms", LONG, "300000", "Such an election is held as soon as it is allowed and possible."),
+    INERT("log.initial.task.delay.ms", LONG, "30000", "Logs are looked after from the beginning."),
+    INERT("producer.id.expiration.check.interval.ms", INT, "600000", "Each partition has its turn about once a minute."),
+    INERT("group.share.initialize.retry.interval.ms", INT, "30000", "Share groups try again at a pace of their own."),
+    INERT("share.coordinator.state.topic.prune.interval.ms", INT, "300000", "The state of share groups is pruned at a pace of its own."),
+    INERT("share.coordinator.cold.partition.snapshot.interval.ms", INT, "300000", "The state of share groups is pruned at a pace of its own."),
+    INERT("remote.log.index.file.cache.ttl.ms", LONG, "900000", NO_REMOTE),
+    INERT("remote.log.manager.task.retry.backoff.ms", LONG, "500", NO_REMOTE),
+    INERT("remote.log.manager.task.retry.backoff.max.ms", LONG, "30000", NO_REMOTE),
+    INERT("remote.log.manager.task.retry.jitter", DOUBLE, "0.2", NO_REMOTE),
+
     /* Who relies on these must not find the doors open. */
     {.name = "transaction.two.phase.commit.enable", .type = OPTION_BOOLEAN, .scope = OPTION_INERT, .value = "false", .doc = "There is no two-phase commit here.",
      .refused = "there is no two-phase commit here, and transactions would end by their time-out"},
     {.name = "remote.log.storage.system.enable", .type = OPTION_BOOLEAN, .scope = OPTION_INERT, .value = "false", .doc = NO_REMOTE,
      .refused = "there is no remote storage here, and records would stay on these disks"},
+    {.name = "group.share.persister.class.name", .type = OPTION_STRING, .scope = OPTION_INERT,
+     .value = "org.apache.kafka.server.share.persister.DefaultStatePersister", .doc = "The state of share groups stands in __share_group_state.",
+     .refused = "Java classes cannot be loaded, and share groups would not find the state that this one keeps"},
 
     /* TLS. */
     INERT("ssl.protocol", STRING, "TLSv1.3", "See ssl.enabled.protocols."),
