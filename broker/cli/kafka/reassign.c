@@ -11,7 +11,7 @@
 
 static const struct flag flags[] = {
     FLAG_BOOTSTRAP,
-    {"bootstrap-controller", "HOST:PORT", "!ask a broker, by --bootstrap-server"},
+    {"bootstrap-controller", "HOST:PORT,...", "Its controllers, which are enough for --list and --cancel"},
     FLAG_CONFIG("command-config"),
     {"generate", NULL, "Propose places for the topics of --topics-to-move-json-file on --broker-list"},
     {"execute", NULL, "Start what --reassignment-json-file says"},
@@ -163,17 +163,26 @@ static void list(struct admin *admin)
         puts("No partition reassignments found.");
     else
         puts("Current partition reassignments:");
+    struct moves moves = {0};
     for (int32_t t = 0; t < active->topics.count; t++)
         for (int32_t p = 0; p < active->topics.items[t].partitions.count; p++) {
-            const active_move *move = &active->topics.items[t].partitions.items[p];
-            printf("%.*s-%d: ", STR_ARG(active->topics.items[t].name), move->partition_index);
-            print_ids("replicas: ", move->replicas.items, move->replicas.count, ".");
-            if (move->adding_replicas.count)
-                print_ids(" adding: ", move->adding_replicas.items, move->adding_replicas.count, ".");
-            if (move->removing_replicas.count)
-                print_ids(" removing: ", move->removing_replicas.items, move->removing_replicas.count, ".");
-            putchar('\n');
+            int32_t index = active->topics.items[t].partitions.items[p].partition_index;
+            vec_push(&moves.items,
+                     ((struct move){.topic = active->topics.items[t].name, .partition = index}));
         }
+    if (moves.items.count)
+        qsort(moves.items.items, moves.items.count, sizeof *moves.items.items, by_place);
+    for (size_t i = 0; i < moves.items.count; i++) {
+        const active_move *move = moves_active(active, &moves.items.items[i]);
+        printf("%.*s-%d: ", STR_ARG(moves.items.items[i].topic), move->partition_index);
+        print_ids("replicas: ", move->replicas.items, move->replicas.count, ".");
+        if (move->adding_replicas.count)
+            print_ids(" adding: ", move->adding_replicas.items, move->adding_replicas.count, ".");
+        if (move->removing_replicas.count)
+            print_ids(" removing: ", move->removing_replicas.items, move->removing_replicas.count, ".");
+        putchar('\n');
+    }
+    vec_free(&moves.items);
 }
 
 static void verify_moves(struct admin *admin)
@@ -262,7 +271,8 @@ static void execute(struct admin *admin)
     if (!opts_has(admin->opts, "additional") && active->topics.count) {
         puts(
             "Cannot execute because there is an existing partition assignment.  Use --additional to override "
-            "this.");
+            "this and create a new partition assignment in addition to the existing one. The --additional "
+            "flag can also be used to change the throttle by resubmitting the current reassignment.");
         exit(1);
     }
     check_moves(admin, &moves);
@@ -407,7 +417,10 @@ static void check(const struct opts *opts)
             opts_has(opts, "cancel") + opts_has(opts, "list") !=
         1)
         opts_usage(opts, "Command must include exactly one action: " ACTIONS);
-    if (!opts_has(opts, "bootstrap-server"))
+    bool controllers = opts_has(opts, "bootstrap-controller");
+    if (controllers && opts_has(opts, "bootstrap-server"))
+        opts_usage(opts, "Please don't specify both --bootstrap-server and --bootstrap-controller");
+    if (!controllers && !opts_has(opts, "bootstrap-server"))
         opts_usage(opts, "Please specify either --bootstrap-server or --bootstrap-controller");
     if (opts_has(opts, "generate")) {
         opts_need(opts, "topics-to-move-json-file");
@@ -415,6 +428,11 @@ static void check(const struct opts *opts)
     } else if (!opts_has(opts, "list")) {
         opts_need(opts, "reassignment-json-file");
     }
+    static const char *const of_brokers[] = {"generate", "execute", "verify"};
+    for (size_t i = 0; controllers && i < countof(of_brokers); i++)
+        if (opts_has(opts, of_brokers[i]))
+            opts_usage(opts, "Option \"[bootstrap-controller]\" can't be used with action \"[%s]\"",
+                       of_brokers[i]);
 }
 
 static int run(struct opts *opts)

@@ -1,6 +1,8 @@
 /* reassign_dirs.c - directories of replicas, for `kafka-reassign-partitions`; see reassign.h. */
 #include "broker/cli/kafka/reassign.h"
 
+#include "broker/cli/kafka/errors.h"
+
 #include <stdlib.h>
 
 enum { PAUSE_MS = 100, PATIENCE_MS = 10000 };
@@ -137,7 +139,9 @@ static bool start(struct admin *admin, const struct dir_move *move)
         admin_ask(admin, move->broker, API_ALTER_REPLICA_LOG_DIRS, 2, request);
     int16_t error = client_first(client_first(response->results)->partitions)->error_code;
     if (error && error != KE_REPLICA_NOT_AVAILABLE && error != KE_UNKNOWN_TOPIC_OR_PARTITION)
-        opts_refuse(admin->opts, error, STR_NULL);
+        opts_fail(admin->opts, "Failed to alter dir for %.*s-%d-%d\nCaused by: %.*s",
+                  STR_ARG(move->move->topic), partition, move->broker,
+                  STR_ARG(exception_text(&admin->arena, error, STR_NULL)));
     return !error;
 }
 
@@ -146,6 +150,10 @@ void moves_dirs_move(struct admin *admin, const struct moves *moves, bool back)
     struct dir_moves all = {0};
     int64_t until = client_now(admin->client) + opts_int(admin->opts, "timeout", PATIENCE_MS);
     collect(&all, moves);
+    if (all.items.count && opts_has(admin->opts, "bootstrap-controller"))
+        opts_fail(
+            admin->opts,
+            "Controllers do not know of moves between directories. Ask a broker, by --bootstrap-server");
     for (size_t i = all.items.count; back && i-- > 0;) { /* Back to where it is read from now. */
         struct dir_move *at = &all.items.items[i];
         struct dir_view view = moves_dirs_find(admin, at->move->topic, at->move->partition, at->broker);
