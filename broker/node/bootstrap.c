@@ -2,14 +2,17 @@
  * bootstrap.c - what `kafka-storage format` left for the first controller of a new cluster.
  *
  * The file bootstrap.checkpoint says that an operator wants a cluster here, and with which levels of its
- * features it should begin (--release-version, --feature). It is a snapshot in Kafka's form.
+ * features it should begin (--release-version, --feature) and which users (--add-scram). It is a snapshot in
+ * Kafka's form.
  */
+#include "broker/node/bootstrap.h"
+
 #include "broker/node/node.h"
 #include "protocol/record_iter.h"
 
 #include <stdio.h>
 
-enum { FRAME_VERSION = 1, FEATURE_LEVEL = 12 };
+_Static_assert(SASL_SCRAM_256 == 1 && SASL_SCRAM_512 == 2, "the file has these numbers");
 
 static bool read_file(const struct node *node, struct buf *bytes)
 {
@@ -26,19 +29,48 @@ bool bootstrap_wanted(const struct node *node)
     return there;
 }
 
-/* A FeatureLevelRecord: its kind, its version, name and level. Others are of no interest. */
-static void take_record(const struct node *node, const struct record *record, int16_t *levels)
+/* Empty also when it is null or cut off. */
+static struct str read_sized(struct cursor *in)
 {
-    struct cursor in = cursor_of(record->value.data, record->value.size > 0 ? (size_t)record->value.size : 0);
-    if (cursor_uvarint(&in) != FRAME_VERSION || cursor_uvarint(&in) != FEATURE_LEVEL)
+    uint64_t size = cursor_uvarint(in);
+    const uint8_t *data = size > 1 && size <= INT16_MAX ? cursor_take(in, (size_t)size - 1) : NULL;
+    return data ? (struct str){(const char *)data, (int32_t)size - 1} : STR("");
+}
+
+static void read_user(const struct node *node, struct cursor *in, void *controller)
+{
+    struct str name = read_sized(in);
+    uint8_t mechanism = cursor_u8(in);
+    struct str salt = read_sized(in), stored = read_sized(in), server = read_sized(in);
+    struct scram_credential credential = {.salt_size = (size_t)salt.size, .rounds = (int32_t)cursor_u32(in)};
+    enum digest digest = sasl_digest(mechanism);
+    struct buf text = {0};
+    bool named = name.size && name.size <= SCRAM_USER_MAX && !str_has_nul(name);
+    bool salted = salt.size && salt.size <= SCRAM_SALT_MAX && credential.rounds >= SCRAM_ROUNDS_MIN &&
+                  credential.rounds <= SCRAM_ROUNDS_MAX;
+    bool keyed = (mechanism == SASL_SCRAM_256 || mechanism == SASL_SCRAM_512) &&
+                 (size_t)stored.size == digest_size(digest) && server.size == stored.size;
+    if (in->bad || !named || !salted || !keyed || controller_is_full(controller)) {
+        log_event(&node->logger, LOG_WARN, "controller", "a user of bootstrap.checkpoint cannot be added",
+                  "user=\"%.*s\"", STR_ARG(name));
         return;
-    cursor_uvarint(&in);
-    uint64_t size = cursor_uvarint(&in);
-    const uint8_t *text = size > 1 && size <= INT16_MAX ? cursor_take(&in, (size_t)size - 1) : NULL;
-    int16_t level = (int16_t)cursor_u16(&in);
-    if (!text || in.bad)
+    }
+    memcpy(credential.salt, salt.data, credential.salt_size);
+    memcpy(credential.stored_key, stored.data, (size_t)stored.size);
+    memcpy(credential.server_key, server.data, (size_t)server.size);
+    scram_print(digest, &credential, &text);
+    controller_set_config(controller, RESOURCE_SCRAM, name, str_of(sasl_names[mechanism]),
+                          (struct str){(char *)text.data, (int32_t)text.size});
+    buf_free(&text);
+}
+
+static void read_level(const struct node *node, struct cursor *in, void *context)
+{
+    int16_t *levels = context;
+    struct str name = read_sized(in);
+    int16_t level = (int16_t)cursor_u16(in);
+    if (!name.size || in->bad)
         return;
-    struct str name = {(const char *)text, (int32_t)size - 1};
     const struct feature_range *range = feature_range(name);
     if (!range || level < range->min || level > range->max) {
         log_event(&node->logger, LOG_WARN, "controller", "bootstrap.checkpoint asks for what is not there",
@@ -48,14 +80,14 @@ static void take_record(const struct node *node, const struct record *record, in
     levels[range - features] = level;
 }
 
-bool bootstrap_levels(const struct node *node, int16_t levels[FEATURES_MAX])
+/* Gives the fields of each record of this kind to `each`. false: there is no file. */
+static bool read_records(const struct node *node, enum bootstrap_kind kind,
+                         void (*each)(const struct node *node, struct cursor *in, void *context),
+                         void *context)
 {
     struct buf bytes = {0};
     struct record_batch batch;
     bool there = read_file(node, &bytes);
-    for (size_t i = 0; i < feature_count; i++) /* What is not named stays off. */
-        levels[i] =
-            features[i].min > 0 || str_is(STR("kraft.version"), features[i].name) ? features[i].initial : 0;
     for (size_t at = 0; there && at < bytes.size && !batch_view(bytes.data + at, bytes.size - at, &batch);
          at += (size_t)batch.size) {
         struct record_iter iter;
@@ -63,10 +95,30 @@ bool bootstrap_levels(const struct node *node, int16_t levels[FEATURES_MAX])
         if ((batch.attributes & BATCH_CONTROL) || !batch_crc_ok(&batch))
             continue;
         enum err err = record_iter_init(&iter, &batch, BATCH_UNPACKED_MAX);
-        while (!err && record_next(&iter, &record))
-            take_record(node, &record, levels);
+        while (!err && record_next(&iter, &record)) {
+            struct cursor in =
+                cursor_of(record.value.data, record.value.size > 0 ? (size_t)record.value.size : 0);
+            if (cursor_uvarint(&in) != BOOTSTRAP_FRAME_VERSION || cursor_uvarint(&in) != kind)
+                continue;
+            cursor_uvarint(&in);
+            each(node, &in, context);
+        }
         record_iter_free(&iter);
     }
     buf_free(&bytes);
     return there;
+}
+
+bool bootstrap_levels(const struct node *node, int16_t levels[FEATURES_MAX])
+{
+    for (size_t i = 0; i < feature_count; i++) /* What is not named stays off. */
+        levels[i] =
+            features[i].min > 0 || str_is(STR("kraft.version"), features[i].name) ? features[i].initial : 0;
+    return read_records(node, BOOTSTRAP_LEVEL, read_level, levels);
+}
+
+void bootstrap_users(struct node *node)
+{
+    verify(node->controller != NULL);
+    read_records(node, BOOTSTRAP_USER, read_user, node->controller);
 }

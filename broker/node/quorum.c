@@ -2,6 +2,7 @@
 #include "broker/node/quorum.h"
 
 #include "broker/admin/admin.h"
+#include "broker/node/bootstrap.h"
 #include "broker/node/node.h"
 #include "common/bugs.h"
 #include "protocol/record_iter.h"
@@ -352,6 +353,7 @@ static void start_controller(struct quorum *quorum)
         node->env->ops->random(node->env, random, sizeof random);
         controller_found_cluster(node->controller, str_of(node_cluster_id(node)), random,
                                  bootstrap_levels(node, levels) ? levels : NULL);
+        bootstrap_users(node);
     }
     make_secret(node);
     quorum_append_decided(quorum, &end);

@@ -1,6 +1,7 @@
 /* checkpoint.c - see checkpoint.h. */
 #include "broker/cli/kafka/checkpoint.h"
 
+#include "broker/node/bootstrap.h"
 #include "messages.h"
 #include "protocol/record_batch.h"
 
@@ -55,22 +56,49 @@ static void end(struct checkpoint *checkpoint)
     buf_free(&checkpoint->writer.records);
 }
 
-void checkpoint_levels(const struct feature_level *levels, size_t count, struct buf *out)
+static void put_sized(struct buf *value, const void *data, size_t size)
 {
-    enum { FRAME_VERSION = 1, FEATURE_LEVEL = 12 };
+    buf_put_uvarint(value, size + 1);
+    buf_put(value, data, size);
+}
+
+static struct buf begin_record(enum bootstrap_kind kind, struct str name)
+{
+    struct buf value = {0};
+    buf_put_uvarint(&value, BOOTSTRAP_FRAME_VERSION);
+    buf_put_uvarint(&value, kind);
+    buf_put_uvarint(&value, 0); /* Its version. */
+    put_sized(&value, name.data, (size_t)name.size);
+    return value;
+}
+
+static void end_record(struct checkpoint *checkpoint, struct buf *value)
+{
+    buf_put_uvarint(value, 0); /* No tags. */
+    add(checkpoint, (struct bytes){NULL, -1}, value);
+    buf_free(value);
+}
+
+void checkpoint_bootstrap(const struct feature_level *levels, size_t count, const struct first_users *users,
+                          struct buf *out)
+{
     struct checkpoint checkpoint = begin(out);
     end_batch(&checkpoint, BATCH_CONTROL);
     for (size_t i = 0; i < count; i++) {
-        struct buf value = {0};
-        buf_put_uvarint(&value, FRAME_VERSION);
-        buf_put_uvarint(&value, FEATURE_LEVEL);
-        buf_put_uvarint(&value, 0); /* Its version. */
-        buf_put_uvarint(&value, (uint64_t)levels[i].name.size + 1);
-        buf_put(&value, levels[i].name.data, (size_t)levels[i].name.size);
+        struct buf value = begin_record(BOOTSTRAP_LEVEL, levels[i].name);
         buf_put_u16(&value, (uint16_t)levels[i].level);
-        buf_put_uvarint(&value, 0); /* No tags. */
-        add(&checkpoint, (struct bytes){NULL, -1}, &value);
-        buf_free(&value);
+        end_record(&checkpoint, &value);
+    }
+    for (size_t i = 0; i < users->items.count; i++) {
+        const struct first_user *user = &users->items.items[i];
+        size_t key_size = digest_size(sasl_digest(user->mechanism));
+        struct buf value = begin_record(BOOTSTRAP_USER, user->name);
+        buf_put_u8(&value, (uint8_t)user->mechanism);
+        put_sized(&value, user->credential.salt, user->credential.salt_size);
+        put_sized(&value, user->credential.stored_key, key_size);
+        put_sized(&value, user->credential.server_key, key_size);
+        buf_put_u32(&value, (uint32_t)user->credential.rounds);
+        end_record(&checkpoint, &value);
     }
     end_batch(&checkpoint, 0);
     end(&checkpoint);

@@ -8,6 +8,7 @@
 
 #include "broker/cli/kafka/releases.h"
 #include "broker/node/listeners.h"
+#include "broker/sasl/sasl.h"
 #include "common/buf.h"
 #include "common/uuid.h"
 
@@ -20,8 +21,19 @@ struct first_voters {
     VEC(struct first_voter) items;
 };
 
-/* bootstrap.checkpoint: levels of features. */
-void checkpoint_levels(const struct feature_level *levels, size_t count, struct buf *out);
+struct first_user {
+    struct str name;
+    enum sasl_mechanism mechanism;
+    struct scram_credential credential;
+};
+
+struct first_users {
+    VEC(struct first_user) items;
+};
+
+/* bootstrap.checkpoint: levels of features, and users. */
+void checkpoint_bootstrap(const struct feature_level *levels, size_t count, const struct first_users *users,
+                          struct buf *out);
 /* The first snapshot of the metadata: who is in the quorum. `listener` is the one of controllers. */
 void checkpoint_voters(const struct first_voters *voters, const char *listener, struct buf *out);
 

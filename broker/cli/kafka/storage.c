@@ -18,8 +18,7 @@ static const struct flag flags[] = {
     {"standalone|s", NULL, "Begin with this node as the only controller"},
     {"initial-controllers|I", "ID@HOST:PORT:DIRECTORY,...", "Begin with these controllers"},
     {"no-initial-controllers|N", NULL, "Others know the controllers"},
-    {"add-scram|S", "TEXT",
-     "!sasl.jaas.config has the one of the nodes, and kafka-configs gives users theirs"},
+    {"add-scram|S", "TEXT", "Begin with this user: SCRAM-SHA-512=[name=NAME,password=TEXT]; may come again"},
     {0}};
 
 struct uuid storage_new_id(void)

@@ -4,6 +4,7 @@
 #ifndef BROKER_CLI_KAFKA_STORAGE_H
 #define BROKER_CLI_KAFKA_STORAGE_H
 
+#include "broker/cli/kafka/checkpoint.h"
 #include "broker/cli/kafka/props.h"
 #include "common/config.h"
 #include "common/uuid.h"
@@ -25,5 +26,7 @@ struct storage {
 
 struct uuid storage_new_id(void);
 void storage_format(struct storage *storage); /* storage_format.c */
+/* storage_users.c: "MECHANISM=[name=NAME,password=TEXT]", or the command ends. */
+struct first_user storage_read_user(struct storage *storage, const char *given);
 
 #endif

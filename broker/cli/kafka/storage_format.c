@@ -12,7 +12,7 @@ struct levels {
     VEC(struct feature_level) items; /* metadata.version, then the others by name. */
 };
 
-/* ---- with which features ---- */
+/* ---- with which features and users ---- */
 
 static int metadata_version(const struct opts *opts)
 {
@@ -94,12 +94,31 @@ static void choose_levels(const struct opts *opts, bool dynamic, struct levels *
     qsort(levels->items.items + 1, levels->items.count - 1, sizeof *levels->items.items, by_name);
 }
 
-static void print_levels(const struct levels *levels)
+static void choose_users(struct storage *storage, int metadata, struct first_users *users)
+{
+    enum { SCRAM_NEEDS = 11 };
+    const char *text;
+    for (int at = 0; (text = opts_next(storage->opts, "add-scram", &at));) {
+        if (metadata < SCRAM_NEEDS)
+            opts_fail(storage->opts, "SCRAM is only supported in metadata.version %s or later.",
+                      release_name(SCRAM_NEEDS));
+        vec_push(&users->items, storage_read_user(storage, text));
+    }
+}
+
+/* Kafka's prints salts and keys too. This line ends up in logs, whose readers could try passwords on them. */
+static void print_records(const struct levels *levels, const struct first_users *users)
 {
     printf("Bootstrap metadata: BootstrapMetadata(records=[");
     for (size_t i = 0; i < levels->items.count; i++)
         printf("%sApiMessageAndVersion(FeatureLevelRecord(name='%.*s', featureLevel=%d) at version 0)",
                i ? ", " : "", STR_ARG(levels->items.items[i].name), levels->items.items[i].level);
+    for (size_t i = 0; i < users->items.count; i++) {
+        const struct first_user *user = &users->items.items[i];
+        printf(", ApiMessageAndVersion(UserScramCredentialRecord(name='%.*s', mechanism=%d, salt=[hidden], "
+               "storedKey=[hidden], serverKey=[hidden], iterations=%d) at version 0)",
+               STR_ARG(user->name), (int)user->mechanism, user->credential.rounds);
+    }
     printf("], metadataVersionLevel=%d, source=format command)\n", levels->items.items[0].level);
 }
 
@@ -222,6 +241,7 @@ struct formatting {
     const char *cluster;
     int32_t node;
     struct levels levels;
+    struct first_users users;
     struct first_voters voters;
     char listener[64]; /* Where they meet. */
 };
@@ -250,7 +270,7 @@ static void format_place(const struct formatting *how, const struct place *place
             id = how->voters.items.items[i].directory;
         }
     printf("Formatting %s %s with metadata.version %s.\n", kind, place->path, release_name(levels->level));
-    checkpoint_levels(levels, how->levels.items.count, &bytes);
+    checkpoint_bootstrap(levels, how->levels.items.count, &how->users, &bytes);
     write_file(how->storage, place->path, "bootstrap.checkpoint", &bytes);
     if (metadata && dynamic)
         write_voters(how, place);
@@ -265,17 +285,19 @@ void storage_format(struct storage *storage)
     how.cluster = opts_text(storage->opts, "cluster-id");
     choose_voters(storage, &how.voters, how.listener);
     choose_levels(storage->opts, !config_given(&storage->config, "controller.quorum.voters"), &how.levels);
+    choose_users(storage, how.levels.items.items[0].level, &how.users);
     check_places(storage, how.cluster, how.node);
     for (size_t i = 0; i < storage->places.count; i++) {
         if (storage->places.items[i].formatted)
             continue;
         if (!done)
-            print_levels(&how.levels);
+            print_records(&how.levels, &how.users);
         format_place(&how, &storage->places.items[i]);
         done = true;
     }
     if (!done)
         puts("All of the log directories are already formatted.");
+    vec_free(&how.users.items);
     vec_free(&how.voters.items);
     vec_free(&how.levels.items);
 }
