@@ -1,6 +1,6 @@
 """The same command lines, once by Kafka's tool and once by ours: not a character may differ.
 
-What changes a cluster is compared in test_tools.py, each on a cluster of its own.
+What changes a cluster is compared in test_tools.py and test_effects.py, each on a cluster of its own.
 """
 import glob
 import json
@@ -439,6 +439,10 @@ kafka-configs --bootstrap-controller ADDRESS --describe --entity-type brokers --
 kafka-configs --bootstrap-controller ADDRESS --describe --entity-type brokers --entity-name 2 --all
 kafka-configs --bootstrap-controller ADDRESS --alter --entity-type brokers --entity-default --add-config log.cleaner.threads=1
 kafka-configs --bootstrap-controller ADDRESS --bootstrap-server ADDRESS --describe --entity-type brokers
+kafka-reassign-partitions --bootstrap-controller ADDRESS --bootstrap-server ADDRESS --list
+kafka-reassign-partitions --bootstrap-controller ADDRESS --verify --reassignment-json-file none
+kafka-reassign-partitions --bootstrap-controller ADDRESS --execute --reassignment-json-file none
+kafka-reassign-partitions --bootstrap-controller ADDRESS --generate --topics-to-move-json-file none --broker-list 1
 """.strip().splitlines())
 def test_controllers(jvm, cluster, line):
     for node in list(cluster.nodes.values())[:2]:
@@ -506,6 +510,18 @@ format -c FIXED -t abc -f group.version=7
 format -c FIXED -t abc -f metadata.version=1
 format -c FIXED -t abc -f metadata.version=31
 format -c FIXED -t abc -f metadata.version=29 -r 4.0
+format -c FIXED -t abc -S none
+format -c FIXED -t abc -S PLAIN=[name=a,password=b]
+format -c FIXED -t abc -S SCRAM-SHA-256=
+format -c FIXED -t abc -S SCRAM-SHA-256=[
+format -c FIXED -t abc -S SCRAM-SHA-256=[password=b]
+format -c FIXED -t abc -S SCRAM-SHA-256=[name=a]
+format -c FIXED -t abc -S SCRAM-SHA-256=[name=a,saltedpassword=YWJj]
+format -c FIXED -t abc -S SCRAM-SHA-256=[name=a,password=b,salt=?]
+format -c FIXED -t abc -S SCRAM-SHA-256=[name=a,password=b,iterations=x]
+format -c FIXED -t abc -S SCRAM-SHA-256=[name=a,password=b,iterations=4095]
+format -c FIXED -t abc -S SCRAM-SHA-256=[name=a,password=b,iterations=16385]
+format -c FIXED -t abc -S SCRAM-SHA-256=[name=a,password=b] -r 3.5-IV1
 format -c FIXED -t abc --standalone
 format -c FREE -t abc
 format -c FREE -t abc -s; info -c FREE
