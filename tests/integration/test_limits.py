@@ -1,5 +1,6 @@
 """Greedy and broken clients cost the others nothing."""
 import glob
+import io
 import os
 import signal
 import socket
@@ -10,7 +11,7 @@ import time
 import pytest
 from kafka.record import MemoryRecordsBuilder
 
-from clients import Writer, dropped, kcat, produce_frame, read_all, set_quota, text
+from clients import Writer, check_complete, dropped, kcat, produce_frame, read_all, set_quota, text
 from cluster import CAIRN, GUARD_S, wait_for
 
 API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, -1)
@@ -308,3 +309,66 @@ def test_the_largest_request_is_as_large_as_it_was_set(clusters):
     for size in 5000, 5001:
         frame = struct.pack(">i", size) + API_VERSIONS[4:].ljust(size, b"\0")
         assert Peer(node).pushes(frame).is_answered() is (size == 5000)
+
+
+def test_each_address_without_a_rate_of_its_own_has_the_default(node):
+    def comes_in(source):
+        """How many of a crowd."""
+        peers = [Peer(node, source=source).asks() for _ in range(40)]
+        return sum(peer.is_answered() for peer in peers)
+
+    assert comes_in("127.0.0.7") == 40
+    assert set_quota(node.cluster, [("ip", "127.0.0.9")], "connection_creation_rate", 1000) == 0
+    assert set_quota(node.cluster, [("ip", None)], "connection_creation_rate", 1) == 0
+    wait_for(lambda: comes_in("127.0.0.7") < 40, "it to be too often")
+    assert comes_in("127.0.0.8") >= 10, "so many can be saved up"
+    assert comes_in("127.0.0.9") == 40
+
+
+def test_who_sends_a_request_by_drops_has_to_go(node):
+    """It takes half a minute, which no setting changes."""
+    node.cluster.create("t")
+    writer = Writer(node.cluster, "t")
+    request = struct.pack(">i", 40 * MEGABYTE) + API_VERSIONS[4:].ljust(40 * MEGABYTE, b"\0")
+    unsent = io.BytesIO(request)
+    begin = time.monotonic()
+    steady = Peer(node).pushes(unsent.read(100), GUARD_S)  # He takes longer, but at the pace of a real line.
+    slow = Peer(node).pushes(request[:100], GUARD_S)
+
+    def has_gone():
+        steady.socket.sendall(unsent.read(20000))
+        writer.write("served")
+        writer.finish()
+        return slow.pushes(b"\0").is_answered(0.2) is False
+
+    wait_for(has_gone, "the slow one to go")
+    assert time.monotonic() - begin > 29
+    assert steady.pushes(unsent.read(), GUARD_S).is_answered()
+    assert dropped(node, "slow") == 1 and "a client has begun a request, and does not go on" in node.log()
+    check_complete(node.cluster, "t", writer)
+
+
+def test_who_does_not_take_his_answers_has_to_go_when_others_need_the_memory(clusters):
+    cluster = clusters(nodes=1, queued_max_request_bytes=MEGABYTE)
+    node = cluster.nodes[1]
+    cluster.create("t")
+    writer, modest, deaf = Writer(cluster, "t"), Peer(node), []
+
+    def has_enough():
+        if len(deaf) < 10:
+            deaf.append(Peer(node))
+            deaf[-1].socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)  # Or the kernel would take most of it.
+            deaf[-1].pushes(ALL_SETTINGS * 300, GUARD_S)
+        writer.write("served")
+        writer.finish()
+        return dropped(node, "memory")
+
+    def is_cut_off(peer):
+        """Without reading, which would be a move."""
+        return len(peer.pushes(API_VERSIONS, GUARD_S).rest) > 0
+
+    wait_for(has_enough, "the broker to have enough")
+    wait_for(lambda: any(map(is_cut_off, deaf)), "one of them to go")
+    assert "a client that holds some does not move" in node.log()
+    assert modest.asks().is_answered()
+    check_complete(cluster, "t", writer)

@@ -1,12 +1,17 @@
 """The life of a log, as stock clients see it."""
+import glob
 import os
+import pathlib
 import shutil
 import signal
+import struct
 import time
 
 import confluent_kafka
+import pytest
+from kafka.record import MemoryRecordsBuilder
 
-from clients import Writer, committed_offsets, delete_records, lines_of, read_all
+from clients import Writer, ask, committed_offsets, delete_records, lines_of, read_all, text
 from cluster import GUARD_S, PATIENT, wait_for
 
 QUICK = {"log_cleaner_backoff_ms": 50, "log_cleaner_min_cleanable_ratio": 0.01}
@@ -109,6 +114,7 @@ def test_committed_offsets_survive_compaction_and_a_crash_of_all(clusters):
 
 
 REQUEST_TIMED_OUT, OFFSET_OUT_OF_RANGE, INVALID_TOPIC, POLICY_VIOLATION = 7, 1, 17, 44
+INVALID_TIMESTAMP, HOUR_MS = 32, 3600000
 
 
 def noted_on_disk(cluster, topic, checkpoint):
@@ -278,3 +284,96 @@ def test_room_that_was_taken_ahead_is_given_back_with_the_segment(clusters):
     writers["ahead"].finish()
     assert spare("ahead") < 100000
     assert read_all(cluster, "ahead")[0] == [(0, value), (1, b"next")]
+
+
+def batch_at(timestamps, magic=2):
+    batch = MemoryRecordsBuilder(magic, 0, 100000)
+    for timestamp in timestamps:
+        batch.append(timestamp, None, b"value")
+    batch.close()
+    return bytes(batch.buffer())
+
+
+@pytest.mark.parametrize("magic", [0, 1, 2])
+def test_a_log_of_an_old_format_is_refused_and_left_as_it_is(clusters, magic):
+    """Format 2 shows that nothing else is wrong with what is put there."""
+    cluster = clusters(nodes=1)
+    node = cluster.nodes[1]
+    for topic in "old", "other":
+        cluster.create(topic)
+        cluster.cairn("produce", topic, text="value\n" * 3)
+    assert node.stop() == 0
+    segment = pathlib.Path(node.disks[0], "old-0", "%020d.log" % 0)
+    segment.write_bytes(batch_at([int(time.time() * 1000)] * 3, magic))
+
+    def files():
+        return {path.name: path.read_bytes() for path in segment.parent.iterdir()}
+
+    before, records = files(), [(offset, b"value") for offset in range(3)]
+    node.start()
+    wait_for(node.answers, "it to let clients in")
+    cluster.leader("other")
+    assert read_all(cluster, "other")[0] == records
+    if magic == 2:
+        assert read_all(cluster, "old")[0] == records and "format v0 or v1" not in node.log()
+        return
+    wait_for(lambda: cluster.partition("old")["leader"] == -1, "it to be offline")
+    assert node.stop() == 0
+    line = next(line for line in node.log().splitlines() if "format v0 or v1" in line)
+    assert str(segment) in line and "copy its records to a new topic" in line
+    assert files() == before
+
+
+def refusal(cluster, topic, value, timestamp=0, **settings):
+    """What librdkafka says about a record; '' if it is taken."""
+    writer = Writer(cluster, topic, **settings)
+    writer.write(value, timestamp=timestamp)
+    assert writer.producer.flush(GUARD_S) == 0
+    return "".join(writer.failed)
+
+
+def test_a_batch_has_to_fit_after_it_was_packed_anew(clusters):
+    cluster = clusters(nodes=1)
+    value = os.urandom(10000).hex()  # gzip and zstd make about half of it; lz4 finds nothing that repeats.
+    for codec, fits in ("producer", True), ("zstd", True), ("lz4", False), ("uncompressed", False):
+        cluster.create(codec, compression_type=codec, max_message_bytes=15000)
+        said = refusal(cluster, codec, value, compression_type="gzip")
+        assert said == "" if fits else "MSG_SIZE_TOO_LARGE" in said
+        assert read_all(cluster, codec)[0] == ([(0, value.encode())] if fits else [])
+
+
+def test_records_that_are_too_old_are_named_and_their_batch_is_refused(clusters):
+    cluster = clusters(nodes=1)
+    cluster.create("usual")
+    cluster.create("t", message_timestamp_before_max_ms=2 * HOUR_MS)
+    recent, old = (int(time.time() * 1000) - hours * HOUR_MS for hours in (1, 3))
+    assert refusal(cluster, "usual", "old", old) == refusal(cluster, "t", "recent", recent) == ""
+    assert "INVALID_TIMESTAMP" in refusal(cluster, "t", "old", old)
+    # KIP-467 takes version 8, which the clients at hand do not send.
+    batch = batch_at([recent, old, recent, old, recent])
+    head = struct.pack(">i", 1) + text("t") + struct.pack(">ii", 1, 0)
+    answer = ask(cluster.nodes[1], 0, 8, struct.pack(">hhi", -1, 1, GUARD_S * 1000) + head + struct.pack(">i", len(batch)) + batch)
+    why = text("the timestamp is too far from the broker's clock")
+    assert answer.startswith(head + struct.pack(">h", INVALID_TIMESTAMP))
+    assert answer.endswith(struct.pack(">ii", 2, 1) + why + struct.pack(">i", 3) + why + why + bytes(4))
+    assert read_all(cluster, "t")[0] == [(0, b"recent")]
+
+
+def test_jitter_lets_partitions_begin_new_segments_at_different_times(clusters):
+    cluster = clusters(nodes=1)
+    begin_ms = int(time.time() * 1000) - 24 * HOUR_MS
+
+    def second_segments(topic, **config):
+        """Their first offsets, which count hours: the age of a segment goes by the times of records."""
+        cluster.create(topic, partitions=12, segment_ms=20 * HOUR_MS, **config)
+        writer = Writer(cluster, topic, batch_num_messages=1)
+        for hour in range(22):
+            for partition in range(12):
+                writer.write("x", partition=partition, timestamp=begin_ms + hour * HOUR_MS)
+        writer.finish()
+        return {int(sorted(glob.glob("%s/%s-%d/*.log" % (cluster.nodes[1].disks[0], topic, partition)))[1][-24:-4])
+                for partition in range(12)}
+
+    assert second_segments("usual") == {21}
+    hours = second_segments("jitter", segment_jitter_ms=10 * HOUR_MS)
+    assert len(hours) > 1 and hours <= set(range(11, 22))

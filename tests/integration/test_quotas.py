@@ -5,10 +5,12 @@ import socket
 import struct
 import time
 
+import confluent_kafka
 import pytest
 
 from clients import Writer, describe_dirs, move_replica, set_quota, text
 from cluster import GUARD_S, wait_for
+from test_sasl import PLAIN, doors, settings_of
 
 
 def write_as_told(cluster, client_id):
@@ -152,3 +154,66 @@ def test_throttled_partitions_take_turns(clusters):
 
     wait_for(lambda: sum(sizes()) > 6 * 70000, "seven batches for each")
     assert min(sizes()) > 40000
+
+
+def test_the_quota_that_names_a_user_most_closely_is_his(clusters):
+    cluster = clusters(nodes=1, start=False, sasl_enabled_mechanisms="PLAIN")
+    cluster.settings["listener.name.sasl_plaintext.plain.sasl.jaas.config"] = PLAIN + 'user_alice="x" user_bob="x" user_carol="x";'
+    cluster.nodes[1].start(listeners=doors(cluster.nodes[1]))
+    cluster.wait_ready()
+    cluster.create("t")
+
+    def pause(user, client_id):
+        """In hours, after 360 kB: it tells the rate, however slow this machine is. Nobody sits it out."""
+        pauses = [0]
+        writer = Writer(cluster, "t", client_id=client_id, on_throttle=lambda event: pauses.append(event.throttle_time),
+                        **settings_of(cluster, user, "x"))
+        writer.write(bytes(360000))
+        writer.finish()
+        return round(max(pauses) / 3600)
+
+    assert set_quota(cluster, [("user", "alice")], "producer_byte_rate", 20) == 0
+    assert set_quota(cluster, [("user", "alice"), ("client-id", "special")], "producer_byte_rate", 50) == 0
+    assert pause("bob", "special") == 0
+    assert set_quota(cluster, [("user", None)], "producer_byte_rate", 5) == 0
+    assert pause("alice", "one") == 5
+    assert pause("alice", "special") == 2
+    assert pause("alice", "another") == 10, "her other clients share one quota"
+    assert pause("bob", "special") == 20
+    assert pause("carol", "special") == 20, "each user has the default for himself"
+
+
+def test_librdkafka_hears_that_it_has_read_too_much(clusters):
+    cluster = clusters(nodes=1)
+    cluster.create("t")
+    cluster.cairn("produce", "t", text="." * 360000 + "\n")
+    assert set_quota(cluster, [("client-id", "slow")], "consumer_byte_rate", 50) == 0
+    for client_id, hours in ("slow", 2), ("other", 0):
+        pauses = [0]
+        consumer = confluent_kafka.Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "g", "enable.auto.commit": False,
+                                             "client.id": client_id, "enable.partition.eof": True,
+                                             "throttle_cb": lambda event: pauses.append(event.throttle_time)})
+        consumer.assign([confluent_kafka.TopicPartition("t", 0, 0)])
+        assert len(wait_for(lambda: consumer.poll(0.1), "the record").value()) == 360000
+        wait_for(lambda: consumer.poll(0.1) is not None or max(pauses), "the next answer: the end, or a pause")
+        consumer.close()
+        assert round(max(pauses) / 3600) == hours
+
+
+def test_librdkafka_hears_that_it_has_taken_too_much_time(clusters):
+    cluster = clusters(nodes=1, quota_window_num=2)
+    cluster.create("t")
+    slow, other = [], []
+    writers = [Writer(cluster, "t", client_id=client_id, on_throttle=events.append, topic_metadata_refresh_interval_ms=GUARD_S * 1000)
+               for client_id, events in (("slow", slow), ("other", other))]
+
+    def is_throttled():
+        for writer in writers:
+            writer.write("x")
+            writer.finish()
+        return slow
+
+    assert not is_throttled()
+    assert set_quota(cluster, [("client-id", "slow")], "request_percentage", 0.0001) == 0
+    wait_for(is_throttled, "a pause")
+    assert 0 < slow[0].throttle_time <= 1 and not other

@@ -1,4 +1,5 @@
 """`cairn rebalance`: brokers come and go while clients write, and each ends with its share."""
+import os
 import signal
 import subprocess
 import threading
@@ -115,3 +116,19 @@ def test_what_was_interrupted_goes_on_or_back(clusters):
     assert held(cluster, ["t"])[0] == {1: 3, 2: 3, 3: 3, 4: 3}
     assert not throttled(cluster, ["t"])
     check_complete(cluster, "t", writer, 4)
+
+
+def test_of_unequal_partitions_the_smallest_move(clusters):
+    """Any three of six would do. The smallest are neither the first, nor the last, nor every other one."""
+    cluster = clusters(nodes=1, **PATIENT)
+    cluster.create("t", partitions=6)
+    writer = Writer(cluster, "t")
+    for partition, kilobytes in enumerate([500, 10, 30, 700, 20, 600]):
+        writer.write(b"." * kilobytes * 1000, partition=partition)
+    writer.finish()
+    join(cluster, 2)
+    smallest = {partition: os.path.getsize("%s/t-%d/%020d.log" % (cluster.nodes[1].disks[0], partition, 0)) for partition in (1, 2, 4)}
+    assert {move["partition"]: move["bytes"] for move in cluster.ask("rebalance", "--dry-run")["moves"]} == smallest
+    cluster.cairn("rebalance", "--execute")
+    assert [row["replicas"] for row in cluster.ask("topic", "describe", "t")] == [[1], [2], [2], [1], [2], [1]]
+    check_complete(cluster, "t", writer, 6)
