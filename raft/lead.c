@@ -117,6 +117,17 @@ void raft_on_fetched(struct raft *raft, int64_t now_ms, int32_t leader_id, int64
         raft->high_watermark = safe;
 }
 
+/* Brokers are taken away without a word to the quorum. After five minutes, as with Kafka. */
+static void forget_observers(struct raft *raft, int64_t now_ms)
+{
+    enum { OBSERVER_MS = 5 * 60 * 1000 };
+    size_t kept = 0;
+    for (size_t i = 0; i < raft->observers.count; i++)
+        if (now_ms - raft->observers.items[i].fetched_ms < OBSERVER_MS)
+            raft->observers.items[kept++] = raft->observers.items[i];
+    raft->observers.count = kept;
+}
+
 /*
  * Check-quorum: a leader that a majority has left must not believe that it decides (KAFKA-15489). The time in
  * which it did nothing itself says nothing about the others: they get a fetch time-out to speak again.
@@ -126,6 +137,7 @@ void raft_lead_tick(struct raft *raft, int64_t now_ms)
     int64_t late = raft_is_late(raft, now_ms) ? now_ms - raft->deadline_ms : 0;
     int64_t patience = (int64_t)raft->config.fetch_ms * 3 / 2 + late + 3 * raft->disk_ms;
     size_t present = 0;
+    forget_observers(raft, now_ms);
     for (size_t i = 0; i < raft->voters.count; i++) {
         struct raft_voter *voter = &raft->voters.items[i];
         bool self = voter->id == raft->config.node_id;

@@ -179,6 +179,21 @@ Test(raft, the_new_disk_of_an_observer_has_nothing_of_the_old_one)
     raft_free(&raft);
 }
 
+Test(raft, forgets_an_observer_that_has_not_asked_for_five_minutes)
+{
+    struct raft raft = {0};
+    struct raft_fetch_answer answer;
+    begin(&raft, (struct setup){5, 4, 10, 0});
+    raft_become(&raft, RAFT_LEADER, 5, SELF, 0);
+    raft_on_fetch(&raft, 0, &(struct raft_fetch){.id = 7, .epoch = 5}, &answer);
+    raft_on_fetch(&raft, 1000, &(struct raft_fetch){.id = 8, .epoch = 5}, &answer);
+    raft_tick(&raft, 300000);
+    cr_assert_eq(raft.role, RAFT_LEADER);
+    cr_assert_eq(raft.observers.count, 1);
+    cr_expect_eq(raft.observers.items[0].id, 8);
+    raft_free(&raft);
+}
+
 Test(raft, finds_where_a_follower_went_another_way)
 {
     static const struct {
