@@ -183,6 +183,28 @@ static void make_first(struct node *node, struct request *request, struct str *n
     seek(node, request, &made);
 }
 
+/* While a listener is added, one broker after the other: a leader that lacks it is none for this client. */
+static void hide_leaders_out_of_reach(const struct node *node, const struct request *request,
+                                      struct metadata_response_topic *topic)
+{
+    for (int32_t i = 0; i < topic->partitions.count; i++) {
+        struct metadata_response_partition *partition = &topic->partitions.items[i];
+        const struct meta_broker *leader = image_broker(node->image, partition->leader_id);
+        if (!leader || broker_endpoint(node, request->conn, leader, &(struct endpoint){0}))
+            continue;
+        partition->leader_id = -1;
+        partition->error_code = request->version >= 6 ? KE_LISTENER_NOT_FOUND : KE_LEADER_NOT_AVAILABLE;
+    }
+}
+
+static void reply(const struct node *node, struct request *request, struct metadata_response *response)
+{
+    if ((size_t)response->brokers.count < node->image->brokers.count)
+        for (int32_t i = 0; i < response->topics.count; i++)
+            hide_leaders_out_of_reach(node, request, &response->topics.items[i]);
+    request_reply(request, response);
+}
+
 static void answer(struct node *node, struct request *request)
 {
     struct arena *arena = &request->arena;
@@ -200,7 +222,7 @@ static void answer(struct node *node, struct request *request)
             if (may_describe(request, topic->name))
                 describe_topic(node, request, topic, arena, &response->topics.items[count++]);
         response->topics.count = count;
-        request_reply(request, response);
+        reply(node, request, response);
         return;
     }
     int32_t missing = 0;
@@ -223,7 +245,7 @@ static void answer(struct node *node, struct request *request)
     if (missing && !request->context)
         make_first(node, request, names, missing);
     else
-        request_reply(request, response);
+        reply(node, request, response);
 }
 
 /* ---- is it about to change? ---- */

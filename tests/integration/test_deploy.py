@@ -4,9 +4,10 @@ import os
 import shutil
 import subprocess
 
+import confluent_kafka
 import yaml
 
-from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, ROOT, Cluster, free_port, wait_for
+from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, ROOT, Cluster, free_port, wait_for
 
 SETTINGS = os.path.join(ROOT, "deploy/server.properties")
 
@@ -175,3 +176,16 @@ def test_topics_of_the_environment_are_there_when_all_brokers_are(clusters):
     assert len(cluster.ask("topic", "describe", "one")) == 3
     assert len(cluster.partition("two")["replicas"]) == 2
     assert cluster.ask("config", "get", "cleanup.policy", "--topic", "two")[0]["value"] == "compact"
+
+
+def test_a_leader_that_lacks_the_listener_of_a_client_is_not_named_to_him(clusters):
+    cluster = clusters(start=False, listener_security_protocol_map="PLAINTEXT:PLAINTEXT,NEW:PLAINTEXT", **PATIENT)
+    first, *others = cluster.nodes.values()
+    first.start(listeners="PLAINTEXT://{0}:9092,CONTROLLER://{0}:9093,NEW://{0}:9094".format(first.host))
+    for node in others:
+        node.start()
+    cluster.wait_ready()
+    cluster.create("t", partitions=3)
+    client = confluent_kafka.Producer({"bootstrap.servers": first.host + ":9094"})
+    partitions = wait_for(lambda: client.list_topics("t", GUARD_S).topics["t"].partitions, "it to know the topic").values()
+    assert sorted((one.leader, one.error is not None) for one in partitions) == [(-1, True), (-1, True), (first.id, False)]
