@@ -94,6 +94,7 @@ enum bug {
     BUG_SWAP_ABANDONED,    /* C1: a compacted segment that a crash kept from its place is thrown away. */
     BUG_CLEANED_UNSYNCED,  /* S6: a compacted segment takes its place before it is on the platter. */
     BUG_MENDED_BLINDLY,    /* S7: over damaged records goes whatever another replica has at their offset. */
+    BUG_SENT_UNPROVED,     /* S8: records go to readers as they stand in the file. */
 
     /* Groups and transactions. */
     BUG_UNCOMMITTED_TOLD,   /* G1: coordinators answer before what they say is committed. */

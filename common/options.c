@@ -265,6 +265,8 @@ const struct option broker_options[] = {
      .doc = "How often all records on disk are read, to find damaged ones and fetch them again from another replica; -1: only when something seems to be wrong."},
     {.name = "log.scrub.bytes.per.second", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "10485760", .min = 1, .max = INT64_MAX,
      .doc = "How much a broker may read for that in a second."},
+    {.name = "log.scrub.on.read", .type = OPTION_STRING, .scope = OPTION_DYNAMIC, .value = "old", .choices = "all|old|none",
+     .doc = "Which records are checked before a reader gets them; old: all but those that this process has written within the last minute."},
     {.name = "message.max.bytes", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "1048588", .min = 0, .max = INT64_MAX,
      .doc = "The largest batch that is taken in."},
     {.name = "compression.type", .type = OPTION_STRING, .scope = OPTION_DYNAMIC, .value = "producer", .choices = "producer|gzip|snappy|lz4|zstd|uncompressed|none",

@@ -386,6 +386,23 @@ static void preallocate(const struct plog *log, struct segment *segment, struct 
         file->ops->reserve(file, segment->size, segment->reserved - segment->size);
 }
 
+static void note_fresh(struct plog *log, int64_t now_ms)
+{
+    enum { FRESH_MS = 60000 };
+    if (log->fresh[1].until_ms - now_ms <= FRESH_MS / 2) {
+        log->fresh[0] = log->fresh[1];
+        log->fresh[1] = (struct fresh){log->end_offset, now_ms + FRESH_MS};
+    }
+    if (log->fresh[1].offset > log->end_offset) /* Its end was cut. */
+        log->fresh[1].offset = log->end_offset;
+}
+
+bool plog_is_fresh(const struct plog *log, int64_t offset, int64_t now_ms)
+{
+    return (offset >= log->fresh[1].offset && now_ms < log->fresh[1].until_ms) ||
+           (offset >= log->fresh[0].offset && now_ms < log->fresh[0].until_ms);
+}
+
 enum err plog_append(struct plog *log, const uint8_t *data, size_t size, int64_t now_ms)
 {
     struct record_batch first = {0};
@@ -410,6 +427,7 @@ enum err plog_append(struct plog *log, const uint8_t *data, size_t size, int64_t
         enum err cut = file->ops->truncate(file, segment->size);
         return cut ? ERR_IO : err;
     }
+    note_fresh(log, now_ms);
     note_batches(log, segment, data, size, now_ms);
     segment->begun_ms = segment->begun_ms ? segment->begun_ms : now_ms + 1;
     log->last_append_ms = now_ms;

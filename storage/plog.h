@@ -36,6 +36,10 @@ struct tail_entry {       /* Batches that were written last, so that their reade
 
 enum { TAIL_MAX = 32 };
 
+struct fresh { /* All from `offset` on was written so lately that it is fresh until then. */
+    int64_t offset, until_ms;
+};
+
 struct rot {        /* A batch on disk that is not what was written: see scrub.h. */
     int64_t base;   /* Of its segment... */
     int64_t pos;    /* ...and where it begins in that file. */
@@ -64,11 +68,12 @@ struct plog {
     int64_t saved_end;   /* Where it ended when plog_save() last ran; -1: it has to run. */
     int64_t cut_since_flush; /* Lowest end that the log was cut to since the last flush began. */
     int64_t last_append_ms;
-    int64_t midway[2];   /* Offsets of the last snapshots of producers within segments, 0: none... */
-    int64_t midway_pos;  /* ...and where the last segment ended then. */
-    enum err behind;     /* Why some small file could not be written yet: see plog_catch_up()... */
-    bool epochs_unsaved; /* ...the one of the epochs, which waits for a flush anyway... */
-    bool snapshots_left; /* ...or producers' snapshots could not be removed: all but... */
+    struct fresh fresh[2]; /* The older one first. */
+    int64_t midway[2];     /* Offsets of the last snapshots of producers within segments, 0: none... */
+    int64_t midway_pos;    /* ...and where the last segment ended then. */
+    enum err behind;       /* Why some small file could not be written yet: see plog_catch_up()... */
+    bool epochs_unsaved;   /* ...the one of the epochs, which waits for a flush anyway... */
+    bool snapshots_left;   /* ...or producers' snapshots could not be removed: all but... */
     int64_t snapshots_first, snapshots_last; /* ...these. */
     bool epochs_stale;      /* That one differs in epochs without records: it counts once there are more. */
     bool epochs_unsynced;   /* Their file must reach the platter before the next recovery point... */
@@ -108,8 +113,12 @@ void plog_close(struct plog *log);
  */
 NODISCARD enum err plog_append(struct plog *log, const uint8_t *data, size_t size, int64_t now_ms);
 
+/* Has this process written all from `offset` on within a minute? Certain for the last half of one. */
+bool plog_is_fresh(const struct plog *log, int64_t offset, int64_t now_ms);
+
 struct plog_slice { /* Batches as they stand in a file. The receiver owns one reference to it. */
     struct file *file;
+    int64_t base; /* Of its segment. */
     int64_t pos;
     int32_t size; /* 0: nothing to read, and no file. The last batch may be cut short. */
     bool goes_on; /* A later segment has more: waiting would not make it longer. */

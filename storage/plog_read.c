@@ -2,6 +2,7 @@
 #include "storage/plog.h"
 
 #include "protocol/record_iter.h"
+#include "storage/proof.h"
 
 struct located { /* A batch in its segment. */
     int64_t offset, last, pos;
@@ -51,55 +52,17 @@ enum err plog_locate(struct plog *log, struct segment *segment, int64_t offset, 
     return err;
 }
 
-/* Steps to `pos`. *next: the end of the batch in front of it; *fell: that one began too early. */
-static enum err approach(struct batch_scan *scan, int64_t pos, int64_t *next, bool *fell)
+static enum err check_place(struct plog *log, struct segment *segment, int64_t offset, int64_t pos)
 {
-    struct record_batch batch;
-    enum err err = OK;
-    while (scan->pos < pos && !(err = scan_next(scan, &batch))) {
-        *fell = batch.base_offset < *next;
-        *next = batch_next_offset(&batch);
-    }
-    if (err || scan->pos != pos) { /* What is damaged there says nothing about this one. */
-        *next = 0;
-        *fell = false;
-        scan->pos = pos;
-    }
-    return err == ERR_IO ? err : OK;
-}
-
-/*
- * Does the batch at `pos`, which was found for `offset`, fit between its neighbours? If its own offset has
- * grown, or that of the one before has fallen, the reader would take the records between for compacted.
- */
-static enum err check_place(struct plog *log, size_t number, int64_t offset, int64_t pos)
-{
-    struct segment *segment = log->segments.items[number];
-    int64_t next = segment->base;
-    int64_t end = number + 1 < log->segments.count ? log->segments.items[number + 1]->base : log->end_offset;
-    struct batch_scan scan;
-    struct record_batch batch;
-    struct file *file;
-    bool fell = false;
-    enum err err = segment_file(segment, false, &file);
+    struct plog_slice slice = {.base = segment->base, .pos = pos, .size = BATCH_HEADER};
+    struct proof proof;
+    enum err err = segment_file(segment, false, &slice.file);
     if (err)
         return err;
-    /* What is deleted may rot, and nobody mends it. */
-    int64_t from = offset > log->start_offset ? segment_behind(segment, pos) : pos;
-    scan_init(&scan, file, from, segment->size, false);
-    err = approach(&scan, pos, &next, &fell);
-    if (!err)
-        err = scan_next(&scan, &batch);
-    if (!err) {
-        int32_t epoch = epochs_at(&log->epochs, batch_last_offset(&batch));
-        bool fits = batch.base_offset >= next && !(fell && batch.base_offset > offset) &&
-                    (epoch < 0 || epoch == batch.leader_epoch);
-        next = batch_next_offset(&batch);
-        fits &= next <= end && (scan_next(&scan, &batch) || batch.base_offset >= next);
-        err = fits ? OK : ERR_CORRUPT;
-    }
-    scan_free(&scan);
-    return !err || err == ERR_IO ? err : ERR_CORRUPT;
+    proof_begin(&proof, log, offset, &slice);
+    err = proof_check_place(&proof);
+    proof_free(&proof);
+    return err;
 }
 
 /* How far into `segment` a reader may see when nothing from `limit` on is for him. */
@@ -165,13 +128,14 @@ static enum err find_slice(struct plog *log, const struct plog_want *want, bool 
         enum err err = locate(log, segment, want->offset, &first);
         int64_t pos = first.pos, end;
         bool last = i + 1 == log->segments.count;
-        if (err == ERR_UNSUPPORTED || (err == ERR_RANGE && plog_is_torn(log, i, want->offset)) ||
+        if (err == ERR_UNSUPPORTED ||
+            (err == ERR_RANGE && (pos < segment->size || plog_is_torn(log, i, want->offset))) ||
             (err == ERR_RANGE && last && want->offset < log->end_offset))
             return ERR_CORRUPT; /* Going on behind it would hide that records are lost. */
         if (err == ERR_RANGE)
             continue; /* Compaction took the end of this segment. */
         if (!err && !raw && (want->careful || first.offset > want->offset))
-            err = check_place(log, i, want->offset, pos);
+            err = check_place(log, segment, want->offset, pos);
         if (!err)
             err = visible_end(log, i, limit_from(log, want, first.last), &end);
         if (err)
@@ -193,6 +157,7 @@ static enum err find_slice(struct plog *log, const struct plog_want *want, bool 
             return err;
         slice->size = (int32_t)(end - pos < size ? end - pos : size);
         slice->goes_on = !last && log->segments.items[i + 1]->base < want->limit;
+        slice->base = segment->base;
         slice->pos = pos;
         slice->file = file_ref(file);
         return OK;

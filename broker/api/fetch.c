@@ -3,7 +3,7 @@
  * request without a session gets one that ends with it: there is one way through here.
  */
 #include "broker/api/api.h"
-#include "broker/api/fetch_sessions.h"
+#include "broker/api/fetch_proofs.h"
 
 #include <stdlib.h>
 
@@ -180,6 +180,7 @@ static void send(struct fetch_session *session, struct request *request, struct 
     struct fetch_response *response = wire_new(arena, fetch_response);
     response->session_id = session->id;
     wire_array(arena, &response->topics, fetch_response_topic, count);
+    struct fetch_proofs *proofs = NULL;
     int32_t topics = 0;
     int64_t bytes = 0;
     for (int32_t i = 0; i < count; i++) {
@@ -199,6 +200,8 @@ static void send(struct fetch_session *session, struct request *request, struct 
         }
         struct fetch_response_partition *out = &topic->partitions.items[topic->partitions.count++];
         fill_partition(arena, request, &parts[i], out);
+        if (parts[i].read.unproved && parts[i].read.slice.size && request->conn)
+            fetch_proofs_add(&proofs, slot, &parts[i].read.slice, out);
         const struct meta_partition *partition =
             topic_partition(image_topic_by_id(node->image, slot->topic_id), slot->index);
         if (partition && request->conn &&
@@ -215,7 +218,10 @@ static void send(struct fetch_session *session, struct request *request, struct 
     if (!session->follower) /* He has it by then: the next time he pauses. */
         throttle(node, request, QUOTA_FETCH, (double)bytes);
     session->used_ms = env_now(node->env);
-    request_reply(request, response);
+    if (proofs)
+        fetch_proofs_begin(proofs, request, response);
+    else
+        request_reply(request, response);
     session->request = NULL; /* Only now: the connection may have ended with the answer. */
     drop_parts(parts, count);
     if (!session->id)

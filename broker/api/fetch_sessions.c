@@ -2,6 +2,7 @@
 #include "broker/api/fetch_sessions.h"
 
 #include "broker/api/api.h"
+#include "broker/api/fetch_proofs.h"
 
 enum { EVICT_AFTER_MS = 120000 };
 
@@ -56,11 +57,13 @@ void fetch_init(struct node *node)
     node->sessions = mem_zalloc(sizeof *node->sessions);
     list_init(&node->sessions->all);
     list_init(&node->sessions->woken);
+    list_init(&node->sessions->proofs);
     list_init(&node->id_waits);
 }
 
 void fetch_free(struct node *node)
 {
+    fetch_proofs_free(node);
     list_each_safe(&node->sessions->all, link) {
         struct fetch_session *session = (struct fetch_session *)(void *)link;
         if (session->request)

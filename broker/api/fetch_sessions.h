@@ -51,6 +51,7 @@ struct fetch_sessions {
     size_t slot_count; /* Of all of them. */
     struct map by_id;  /* Those that outlive their request. */
     struct list woken;
+    struct list proofs; /* Answers that wait: fetch_proofs.h. */
 };
 
 void fetch_slot_ready(struct slot *slot); /* It may have something. */

@@ -18,5 +18,6 @@ void hint_leader(struct node *node, struct request *request, const struct meta_p
         endpoints->items = arena_alloc(&request->arena, REPLICAS_MAX * sizeof *endpoints->items);
     if (endpoints->count < REPLICAS_MAX && broker_endpoint(node, request->conn, broker, &endpoint))
         endpoints->items[endpoints->count++] =
-            (struct leader_endpoint){broker->id, endpoint.host, endpoint.port, broker->rack};
+            (struct leader_endpoint){broker->id, arena_str(&request->arena, endpoint.host), endpoint.port,
+                                     arena_str(&request->arena, broker->rack)};
 }

@@ -186,6 +186,12 @@ void request_done(struct request *request)
     budget_settle(server);
 }
 
+void request_count(struct request *request)
+{
+    count_request(request,
+                  request->frame->size + sizeof *request + request->arena.total + request->apart_bytes);
+}
+
 void request_abort(struct request *request)
 {
     request->answered = true;
@@ -425,8 +431,7 @@ static void on_frame(struct stream *stream, struct frame *frame)
         return;
     /* If it waits for its answer, all that was made of it waits as well. */
     if (conn->requests.prev == &request->link && !request->answered)
-        count_request(request,
-                      request->frame->size + sizeof *request + request->arena.total + request->apart_bytes);
+        request_count(request);
     turns_check(conn);
     conn_update_pause(conn);
 }

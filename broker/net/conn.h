@@ -205,6 +205,7 @@ bool request_outgrows(struct request *request);
 /* Does so much wait for the client that this answer need not be made yet? There is a turn when he takes it.
  */
 bool request_is_early(const struct request *request);
+void request_count(struct request *request); /* It goes on waiting, and holds more memory than before. */
 void request_done(struct request *request);  /* Needs no reply: acks=0. */
 void request_abort(struct request *request); /* Closes the connection: nothing sensible can be said. */
 /* The same for a client. But a broker that brought it in an envelope hears the error, and closes the client's

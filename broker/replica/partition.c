@@ -268,6 +268,9 @@ void partition_configure(struct partition *partition)
     const char *name = topic_setting(settings, topic, "compression.type", number);
     partition->codec = codec_parse(str_of(name), &codec) ? (int)codec : -1;
     partition->codec_level = codec_level(settings, topic, partition->codec);
+    const char *proved = broker_setting(settings, "log.scrub.on.read");
+    partition->proves_old = strcmp(proved, "none") != 0;
+    partition->proves_fresh = strcmp(proved, "all") == 0;
     partition->isr.min = (int32_t)topic_setting_int(settings, topic, "min.insync.replicas");
     partition->flush_messages = topic_setting_int(settings, topic, "flush.messages");
     partition->flush_after_ms = topic_setting_int(settings, topic, "flush.ms");

@@ -83,6 +83,7 @@ struct partition {
     bool configured;             /* The settings in force are here, and the log has its own: */
     int32_t max_message_bytes;
     bool keys_required, append_time, durable;
+    bool proves_old, proves_fresh;          /* log.scrub.on.read */
     int64_t flush_messages, flush_after_ms; /* Of one that is not `durable`. */
     int64_t before_max_ms, after_max_ms;
     int codec; /* -1: the producer's. */
@@ -131,6 +132,9 @@ int64_t partition_low_watermark(const struct partition *partition);
 void partition_touch(struct partition *partition);
 /* Something is wrong with the records in [from, to): they are looked at soon (scrubbing.c). */
 void partition_suspect(struct partition *partition, int64_t from, int64_t to);
+/* A slice of it has not passed (storage/proof.h). Yields the error for a reader who gets nothing. */
+struct proof;
+int16_t partition_fail_proof(struct partition *partition, const struct proof *proof);
 /* Are there damaged records in its log that only come back with all the others? */
 bool partition_is_worthless(const struct partition *partition);
 
@@ -211,7 +215,8 @@ struct read_result {
     int16_t error;
     int64_t high_watermark, stable_offset, start_offset;
     struct plog_slice slice;
-    bool more; /* There is something at this offset, whether it fitted or not. */
+    bool more;     /* There is something at this offset, whether it fitted or not. */
+    bool unproved; /* The slice has to pass a proof before anybody gets it: storage/proof.h. */
     bool diverged;
     struct epoch_start common;
     aborted_list aborted; /* To be freed. */

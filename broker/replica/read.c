@@ -2,6 +2,7 @@
 #include "broker/replica/replicas.h"
 
 #include "common/bugs.h"
+#include "storage/proof.h"
 
 static int16_t check_reader(const struct partition *partition, const struct read_want *want)
 {
@@ -88,6 +89,29 @@ static int16_t read_error(const struct partition *partition, int64_t offset, enu
                                                                         : KE_KAFKA_STORAGE_ERROR;
 }
 
+/* Scrubbing finds one place in a segment at a time. */
+static bool has_rot_beside(const struct plog *log, int64_t offset)
+{
+    int64_t base = log->segments.items[plog_segment_at(log, offset)]->base;
+    for (size_t i = 0; i < log->rotten.count; i++)
+        if (log->rotten.items[i].base == base)
+            return true;
+    return false;
+}
+
+int16_t partition_fail_proof(struct partition *partition, const struct proof *proof)
+{
+    int64_t offset = proof->limit - 1; /* Any of that segment will do. */
+    int16_t error = read_error(partition, offset, proof->err);
+    if (proof->err == ERR_IO) {
+        replicas_dir_failed(partition->replicas, partition->dir, proof->err);
+    } else if (!has_rot_beside(partition->log, offset)) {
+        partition_suspect(partition, offset, offset + 1);
+        scrubbing_hurry(partition->replicas);
+    }
+    return error;
+}
+
 enum err partition_aborted(struct partition *partition, int64_t from, int64_t to, aborted_list *found)
 {
     enum err err = has_bug(BUG_ABORTED_SHOWN) ? OK : plog_aborted(partition->log, from, to, found);
@@ -147,6 +171,9 @@ void partition_read(struct partition *partition, const struct read_want *want, i
         if (!follower) /* A follower learns from it where to start over. */
             result->start_offset = -1;
     }
+    result->unproved =
+        result->slice.size && !has_bug(BUG_SENT_UNPROVED) &&
+        (plog_is_fresh(log, want->offset, now_ms) ? partition->proves_fresh : partition->proves_old);
     int64_t around = err == ERR_CORRUPT && careful ? way_around(partition, want->offset) : -1;
     if (around >= 0) {
         result->error = KE_OFFSET_OUT_OF_RANGE;

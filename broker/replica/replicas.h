@@ -26,6 +26,8 @@ struct scrubber { /* Reads one log at a time. */
     struct list queue;      /* struct scrub_turn */
     struct scrubbing *busy; /* NULL: it waits for the next one to be due. */
     struct timer timer;
+    int64_t hurries_until_ms; /* See scrubbing_hurry(); 0: it never has... */
+    uint64_t found_before;    /* ...and so many places were found when it last began to. */
 };
 
 enum { PARTITION_NAME = 300 }; /* Room for TOPIC-NUMBER. */
@@ -181,6 +183,8 @@ void compaction_stop(struct replicas *replicas);
 void compaction_leave(struct partition *partition); /* Its log is about to be closed. */
 /* scrubbing.c */
 void scrubbing_init(struct replicas *replicas); /* Before there are partitions. */
+/* A reader waits for what is suspected: there are no pauses for a while. */
+void scrubbing_hurry(struct replicas *replicas);
 void scrubbing_start(struct replicas *replicas);
 /* So many bytes were read for it since then. Yields when to go on, for log.scrub.bytes.per.second. */
 int64_t scrubbing_go_on_ms(struct replicas *replicas, int64_t begun_ms, int64_t bytes);

@@ -91,8 +91,10 @@ static void done(struct job *job)
         return;
     }
     struct replicas *replicas = scrubbing->scrubber->replicas;
+    int64_t now = env_now(replicas->env);
+    int64_t next_ms = scrubbing_go_on_ms(replicas, scrubbing->piece_ms, scrubbing->scrub.moved);
     timer_set(replicas->timers, &scrubbing->scrubber->timer,
-              scrubbing_go_on_ms(replicas, scrubbing->piece_ms, scrubbing->scrub.moved));
+              now < scrubbing->scrubber->hurries_until_ms ? now : next_ms);
 }
 
 /* ---- all of them ---- */
@@ -165,6 +167,20 @@ void partition_suspect(struct partition *partition, int64_t from, int64_t to)
         timer_set(partition->replicas->timers, &scrubber->timer, env_now(partition->replicas->env));
 }
 
+void scrubbing_hurry(struct replicas *replicas)
+{
+    enum { HURRY_MS = 30000, CALM_MS = 10 * HURRY_MS };
+    struct scrubber *scrubber = &replicas->scrubbers[SCRUB_SUSPECT];
+    int64_t now = env_now(replicas->env);
+    bool in_vain = scrubber->hurries_until_ms && scrubber->found_before == replicas->rot_found;
+    if (in_vain && now < scrubber->hurries_until_ms + CALM_MS)
+        return;
+    scrubber->hurries_until_ms = now + HURRY_MS;
+    scrubber->found_before = replicas->rot_found;
+    if (timer_is_set(&scrubber->timer))
+        timer_set(replicas->timers, &scrubber->timer, now);
+}
+
 bool partition_is_worthless(const struct partition *partition)
 {
     for (size_t i = 0; partition->log && i < partition->log->rotten.count; i++)
@@ -211,8 +227,16 @@ void scrubbing_init(struct replicas *replicas)
     }
 }
 
+/* With any log. A way round can take days: a node that is started more often would never come to the last. */
 void scrubbing_start(struct replicas *replicas)
 {
+    struct list *queue = &replicas->scrubbers[SCRUB_ALL].queue;
+    size_t count = replicas->partitions.count;
+    for (size_t passed = count ? (uint64_t)env_wall(replicas->env) % count : 0; passed > 0; passed--) {
+        struct list *first = queue->next;
+        list_unlink(first);
+        list_push(queue, first);
+    }
     timer_set(replicas->timers, &replicas->scrubbers[SCRUB_ALL].timer, env_now(replicas->env));
 }
 

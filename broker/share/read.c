@@ -1,6 +1,10 @@
 /* read.c - from the log to a member of a share group; see leader.h. */
 #include "broker/share/leader.h"
 
+#include "storage/proof.h"
+
+enum { LOOK_BYTES = 2048 }; /* To read so many through counts as one look. */
+
 struct sight { /* What was read, batch by batch. */
     VEC(struct share_found) found;
     VEC(int32_t) ends;      /* In bytes, of each of them. */
@@ -94,6 +98,43 @@ static bool read_at(struct share_leader *leader, int64_t offset, int32_t max_byt
     return !read->error && read->slice.size > 0;
 }
 
+/*
+ * Keeps in sight what passes. Here and now, as the headers were: a record that is acquired and then withheld
+ * would use up its deliveries, and be given up unseen.
+ */
+static int16_t prove(struct partition *partition, int64_t from, struct plog_slice slice, int32_t *looks,
+                     struct sight *sight)
+{
+    struct proof proof;
+    int64_t bytes = (int64_t)*looks * LOOK_BYTES;
+    if (sight->ends.count)
+        slice.size = vec_last(&sight->ends);
+    proof_begin(&proof, partition->log, from, &slice);
+    proof_work(&proof, &bytes);
+    *looks = bytes > 0 ? (int32_t)(bytes / LOOK_BYTES) : 0;
+    while (sight->found.count && sight->ends.items[sight->found.count - 1] > proof.good - proof.first)
+        sight->found.count--;
+    int16_t error = proof.err ? partition_fail_proof(partition, &proof) : KE_NONE;
+    proof_free(&proof);
+    return sight->found.count && partition->log ? KE_NONE : error;
+}
+
+static int16_t survey(struct share_leader *leader, const struct share_want *want,
+                      const struct read_result *read, int32_t *looks, struct sight *sight)
+{
+    struct partition *partition = partition_of(leader);
+    int32_t before = *looks;
+    enum err err = look(read, share_reach(&leader->share, want->from, want->max_records), looks, sight);
+    int16_t error = err ? KE_CORRUPT_MESSAGE : KE_NONE;
+    if (read->unproved) { /* The larger of the two costs counts, or headers could leave nothing for this. */
+        error = prove(partition, want->from, read->slice, &before, sight);
+        *looks = before < *looks ? before : *looks;
+    }
+    if (!error && reads_committed(leader) && hide_aborted(partition, want->from, sight))
+        return KE_KAFKA_STORAGE_ERROR;
+    return error;
+}
+
 /* Drops what lies behind the last record that the member got. */
 static void shorten(struct share_taken *taken, const struct sight *sight)
 {
@@ -112,12 +153,8 @@ static bool take_some(struct share_leader *leader, const struct share_take *take
     struct sight sight = {0};
     struct read_result read;
     bool any = read_at(leader, want->from, take->max_bytes, take->whole_batch, &read);
-    taken->error = read.error;
-    if (any && look(&read, share_reach(&leader->share, want->from, want->max_records), take->looks, &sight))
-        taken->error = KE_CORRUPT_MESSAGE;
-    else if (any && reads_committed(leader) && hide_aborted(partition_of(leader), want->from, &sight))
-        taken->error = KE_KAFKA_STORAGE_ERROR;
-    else if (any)
+    taken->error = any ? survey(leader, want, &read, take->looks, &sight) : read.error;
+    if (any && !taken->error)
         taken->count =
             share_acquire(&leader->share, want, sight.found.items, sight.found.count, &taken->records);
     if (taken->count > 0) {

@@ -4,6 +4,7 @@
 #include "storage/cleaner.h"
 #include "storage/log_dir.h"
 #include "storage/plog.h"
+#include "storage/proof.h"
 #include "storage/scrub.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/disk.h"
@@ -59,6 +60,18 @@ void fuzz_producers(const uint8_t *data, size_t size)
 
 /* ---- a log after a crash ---- */
 
+/* No reader is denied what a start has examined. */
+static void prove_from(struct plog *log, int64_t offset)
+{
+    struct plog_slice slice;
+    struct proof proof;
+    verify(plog_read(log, &(struct plog_want){offset, INT64_MAX, 200, .whole_batch = true}, &slice) == OK);
+    proof_begin(&proof, log, offset, &slice);
+    verify(!proof_work(&proof, &(int64_t){INT32_MAX}) && !proof.err);
+    proof_free(&proof);
+    file_unref(slice.file);
+}
+
 /* Reads all of it, and yields a number that stands for what it read. */
 static uint32_t read_all(struct plog *log)
 {
@@ -71,6 +84,7 @@ static uint32_t read_all(struct plog *log)
                OK);
         verify(batch_view(bytes.data, bytes.size, &batch) == OK && batch_next_offset(&batch) > next);
         sum = crc32c(sum, bytes.data, bytes.size);
+        prove_from(log, next);
     }
     buf_free(&bytes);
     return sum;

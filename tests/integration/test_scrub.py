@@ -5,11 +5,13 @@ import os
 import re
 import shutil
 import signal
+import socket
+import struct
 
 import confluent_kafka
 import pytest
 
-from clients import Writer, check_complete, committed_offsets, lines_of, metric
+from clients import Writer, check_complete, committed_offsets, lines_of, metric, text
 from cluster import CONTROLLER_PORT, GUARD_S, PATIENT, Node, wait_for
 from test_log import wait_compacted
 
@@ -132,6 +134,83 @@ def test_nobody_gets_damaged_records_when_there_is_no_other_replica(clusters):
     assert error is None and len(rest) == len(written) - following
     assert all(written[offset] == value for offset, value in {**first, **rest}.items())
     consumer.close()
+
+
+def test_a_node_that_never_lives_for_a_whole_round_comes_to_all_logs_in_time(clusters):
+    cluster = clusters(nodes=1, log_scrub_bytes_per_second=1)
+    node, begun_with = cluster.nodes[1], set()
+    for size in (1, 2):
+        cluster.create("t%d" % size)
+        cluster.cairn("produce", "t%d" % size, text="x" * size * 200000 + "\n")
+    for _ in range(30):
+        node.stop()
+        node.start()
+        cluster.wait_ready()
+        begun_with.add(wait_for(lambda: metric(node, "cairn_log_scrubbed_bytes_total") // 200000, "it to read a log"))
+        if begun_with >= {1, 2}:
+            return
+    pytest.fail("it always begins with the same")
+
+
+def rot_unnoticed(cluster):
+    """In a value and in an offset, which this process has not written. Yields the writer and the node."""
+    cluster.create("t", segment_bytes=20000)
+    writer = fill(cluster, "t")
+    cluster.wait_in_sync("t")
+    for node in cluster.nodes.values():
+        node.stop()
+        node.start()
+        cluster.wait_ready()
+        cluster.wait_in_sync("t")
+    leader = cluster.leader("t")
+    first, second = sorted(glob.glob(os.path.join(leader.disks[0], "t-0", "*.log")))[1:3]
+    damage(first, len(read(first)) - 3)
+    damage(second, batches(second)[-1] + 7)
+    return writer, leader
+
+
+def test_no_consumer_gets_what_has_rotted_since_the_last_scrubbing(clusters):
+    cluster = clusters(log_scrub_interval_ms=-1, log_scrub_bytes_per_second=1, **PATIENT)
+    writer, leader = rot_unnoticed(cluster)
+    check_complete(cluster, "t", writer)
+    assert metric(leader, "cairn_log_damage_repaired_total") == 2
+
+
+def test_no_member_of_a_share_group_gets_it_either(clusters):
+    cluster = clusters(log_scrub_interval_ms=-1, share_coordinator_state_topic_num_partitions=1, **PATIENT)
+    cluster.cairn("config", "set", "share.auto.offset.reset=earliest", "--group", "g")
+    writer, leader = rot_unnoticed(cluster)
+    taken = cluster.cairn("kafka-console-share-consumer", "--topic", "t", "--group", "g", "--max-messages", len(writer.acknowledged))
+    assert taken.encode().splitlines() == [value for _, _, value in writer.acknowledged]
+    assert metric(leader, "cairn_log_damage_repaired_total") == 2
+
+
+def test_many_answers_that_are_checked_keep_their_order_and_need_not_be_waited_for(clusters):
+    cluster = clusters(nodes=1, log_scrub_on_read="all")
+    cluster.create("t")
+    cluster.cairn("produce", "t", text=("." * 1000 + "\n") * 2500)
+    node, most = cluster.nodes[1], 1 << 30
+    log = read(*glob.glob(node.disks[0] + "/t-0/*.log"))
+    body = struct.pack(">iiiibi", -1, 50, most, most, 0, 1) + text("t") + struct.pack(">iiqi", 1, 0, 0, most)
+    for taken in (1, 20, 1):
+        with socket.create_connection((node.host, node.port), GUARD_S) as peer, peer.makefile("rb") as answers:
+            peer.sendall(b"".join(struct.pack(">ihhih", len(body) + 10, 1, 4, number, -1) + body for number in range(20)))
+            for number in range(taken):
+                answer = answers.read(int.from_bytes(answers.read(4), "big"))
+                assert answer.startswith(struct.pack(">i", number)) and answer.endswith(log)
+    assert node.stop() == 0
+
+
+def test_what_is_checked_for_readers_can_be_chosen(clusters):
+    cluster = clusters(log_scrub_interval_ms=-1, log_scrub_on_read="none", **PATIENT)
+    writer, leader = rot_unnoticed(cluster)
+    assert not set(lines_of(cluster, "t", "%s")) <= {value.decode() for _, _, value in writer.acknowledged}
+    cluster.cairn("config", "set", "log.scrub.on.read=all", "--broker", leader.id)
+    writer.write("a fresh one")
+    writer.finish()
+    path = max(glob.glob(os.path.join(leader.disks[0], "t-0", "*.log")))
+    damage(path, len(read(path)) - 3)
+    check_complete(cluster, "t", writer)
 
 
 def test_a_replica_is_fetched_anew_where_compaction_has_made_other_batches(clusters):

@@ -101,6 +101,8 @@ static void put_settings(const struct machine *machine, struct buf *out)
                    plan->lock_ms);
     if (plan->scrub_ms)
         buf_printf(out, "log.scrub.interval.ms=%d\nlog.scrub.bytes.per.second=1000000000\n", plan->scrub_ms);
+    if (plan->proves_all)
+        buf_printf(out, "log.scrub.on.read=all\n");
     if (plan->shards > 1)
         buf_printf(out, "num.io.threads=%d\n", plan->shards);
     if (plan->flush)

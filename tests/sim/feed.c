@@ -9,6 +9,7 @@ enum { CALL_MS = 5000, WAIT_MS = 300, RETRY_MS = 50, LANE_MAX = 30 };
 struct asked {
     struct feed *feed;
     int32_t node;
+    int64_t at_us;
     const struct lane *lanes[LANE_MAX];
     int64_t next[LANE_MAX];
     size_t count;
@@ -106,6 +107,21 @@ static void take_partition(struct feed *feed, struct lane *lane,
     take_records(feed, lane, partition);
 }
 
+/* A bit that flips while an answer is under way may be in it. */
+static void check_proved(const struct asked *asked, const struct records *records)
+{
+    struct world *world = asked->feed->client->process.world;
+    struct record_batch batch;
+    if (!world->plan.proves_all || asked->at_us <= world->truth->rot.at_us)
+        return;
+    for (int32_t at = 0;
+         at < records->size && !batch_view(records->data + at, (size_t)(records->size - at), &batch);
+         at += batch.size)
+        if (!batch_crc_ok(&batch))
+            world_fail(world, "S8", "n%d has sent a batch that was damaged before it was asked for",
+                       asked->node);
+}
+
 static void on_fetched(void *context, enum err err, void *body, struct arena *arena)
 {
     struct asked *asked = context;
@@ -119,6 +135,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
             const struct fetch_response_partition *partition = &response->topics.items[t].partitions.items[p];
             struct lane *lane =
                 feed_find(client, response->topics.items[t].topic_id, partition->partition_index);
+            check_proved(asked, &partition->records);
             for (size_t i = 0; lane && i < asked->count; i++)
                 if (asked->lanes[i] == lane &&
                     asked->next[i] == lane->next) /* It has not started over since. */
@@ -172,6 +189,7 @@ static void fetch_from(struct feed *feed, int32_t node)
     struct fetch_request *request = wire_new(&arena, fetch_request);
     asked->feed = feed;
     asked->node = node;
+    asked->at_us = world->now_us;
     wire_array(&arena, &request->topics, fetch_request_topic, (int32_t)client->partitions.count);
     for (size_t i = 0; i < client->partitions.count && asked->count < LANE_MAX; i++) {
         struct lane *lane = client->partitions.items[i]->state;

@@ -487,7 +487,8 @@ static uint64_t run_first(struct pool *pool, uint64_t count, const char *hunted)
     uint64_t found = 0;
     for (;;) {
         if (next.seed <= count && !found && pool->busy < pool->cores) {
-            pool_start(pool, &next, false);
+            if (!hunted || plan_may_break(next.seed, hunted))
+                pool_start(pool, &next, false);
             next.seed++;
         } else if (!pool->busy) {
             return found;

@@ -1,6 +1,8 @@
 /* plan.c - see plan.h. */
 #include "tests/sim/plan.h"
 
+#include <string.h>
+
 static int64_t pick(struct prng *prng, const int64_t *from, size_t count)
 {
     return from[prng_below(prng, count)];
@@ -191,6 +193,12 @@ static void draw_shards(struct plan *plan, struct prng of)
     plan->round_bytes = PICK(300, 1 << 20, 1 << 30);
 }
 
+static void draw_proofs(struct plan *plan, struct prng of)
+{
+    of.state ^= 0x70726f6f66;
+    plan->proves_all = prng_below(&of, plan->faults[FAULT_ROT] ? 2 : 8) == 0;
+}
+
 void plan_draw(struct plan *plan, struct prng *prng)
 {
     *plan = (struct plan){0};
@@ -213,6 +221,7 @@ void plan_draw(struct plan *plan, struct prng *prng)
     draw_files(plan, *prng);
     draw_garbage(plan, *prng);
     draw_disks(plan, *prng);
+    draw_proofs(plan, *prng);
     draw_shards(plan, *prng);
 }
 
@@ -282,4 +291,11 @@ void plan_print(const struct plan *plan, struct buf *out)
     if (plan->copiers)
         buf_printf(out, "; %d copiers, timeout=%d last epoch=%d", plan->copiers, plan->txn_ms,
                    plan->last_epoch);
+}
+
+bool plan_may_break(uint64_t seed, const char *invariant)
+{
+    struct plan plan;
+    plan_draw(&plan, &(struct prng){seed});
+    return plan.faults[FAULT_ROT] || (strcmp(invariant, "S7") != 0 && strcmp(invariant, "S8") != 0);
 }

@@ -83,7 +83,8 @@ struct plan {
     int group_session_ms, rebalance_ms;
     int group_logs; /* Partitions of __consumer_offsets. */
 
-    int scrub_ms; /* How often brokers look for damage; 0: as seldom as in life. */
+    int scrub_ms;    /* How often brokers look for damage; 0: as seldom as in life. */
+    bool proves_all; /* Even fresh records are checked before they are sent. */
 
     int chaos_ms; /* How long things go wrong... */
     int fault_ms; /* ...and how often, on average; 0: never by chance. */
@@ -91,6 +92,8 @@ struct plan {
 };
 
 void plan_draw(struct plan *plan, struct prng *prng);
+/* false: this seed lacks the fault that the invariant is about, and a hunt can do without it. */
+bool plan_may_break(uint64_t seed, const char *invariant);
 void plan_print(const struct plan *plan, struct buf *out);
 const char *plan_topic(int i);
 bool plan_has_topic(const char *topic); /* Others are the brokers' business. */

@@ -16,10 +16,26 @@ struct reader {
     struct client client; /* First. */
     struct feed feed;
     struct timer restart, ask;
+    int64_t rot_us; /* Of the last damage that it went back to. */
 };
+
+/* By chance it would hardly be there before the scrubber. */
+static void go_back_to_rot(struct reader *reader)
+{
+    const struct world *world = reader->client.process.world;
+    const struct spot *rot = &world->truth->rot;
+    if (!world->plan.proves_all || !rot->file || rot->at_us == reader->rot_us)
+        return;
+    struct lane *lane = feed_find(&reader->client, rot->place.topic_id, rot->place.index);
+    int64_t offset = (int64_t)get_be64(rot->header);
+    reader->rot_us = rot->at_us;
+    if (lane && lane->next > offset)
+        lane->next = offset;
+}
 
 static void turn(struct client *client)
 {
+    go_back_to_rot((struct reader *)(void *)client);
     feed_turn(&((struct reader *)(void *)client)->feed);
 }
 

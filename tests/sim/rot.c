@@ -2,8 +2,8 @@
  * rot.c - bits that flip on a disk, in records that were flushed and committed; see truth.h.
  *
  * One place at a time, and only while every replica is in sync: so the others have what this one has lost,
- * and nobody dies before it is mended. Readers get such a batch until scrubbing has found it, and know it by
- * its checksum.
+ * and nobody dies before it is mended. Where fresh records are sent unproved, readers get such a batch until
+ * scrubbing has found it, and know it by its checksum.
  *
  * Metadata may also be hit while a node is down. It starts without it then, and the others may have to do
  * without its vote for a while.
@@ -171,7 +171,7 @@ static void strike(struct world *world, struct machine *machine, const struct pl
     int bit = (int)world_draw(world, 8);
     flip(&inode->cache, pos, bit);
     flip(&inode->platter, pos, bit);
-    world->truth->rot = (struct spot){.machine = machine->number, .place = place};
+    world->truth->rot = (struct spot){.machine = machine->number, .at_us = world->now_us, .place = place};
     if (!snapshot && log != broker_node(machine)->quorum.log)
         note_batch(&world->truth->rot, inode, (size_t)(walk.pos - walk.batch.size));
     vec_push(&world->truth->rotted, place);

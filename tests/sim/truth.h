@@ -65,6 +65,7 @@ struct promise { /* An acknowledgement from such a turn, to be looked for later.
 
 struct spot { /* Where a bit has flipped, and not been mended yet; machine 0: nowhere. */
     int machine;
+    int64_t at_us;
     struct place place;
     const struct inode *file; /* Of a partition's batch; NULL: it was something else, or is cut away. */
     size_t pos;

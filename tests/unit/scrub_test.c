@@ -1,6 +1,7 @@
 /* scrub_test.c - bits flip on disk: all are found, nobody gets to read them, and a twin's bytes mend them. */
 #include "broker/replica/partition.h"
 #include "storage/cleaner.h"
+#include "storage/proof.h"
 #include "storage/scrub.h"
 #include "tests/unit/log_world.h"
 
@@ -175,6 +176,120 @@ Test(scrub, no_flipped_offset_or_epoch_is_copied)
         buf_free(&bytes);
         end_world(&world);
     }
+}
+
+/* What passes from `offset` on, in pieces of any size; nothing: an error. */
+static void read_proved(struct world *world, int64_t offset, int32_t max_bytes, struct buf *out)
+{
+    struct plog_slice slice;
+    struct proof proof;
+    out->size = 0;
+    if (plog_read(world->log, &(struct plog_want){offset, INT64_MAX, max_bytes, .whole_batch = true},
+                  &slice) ||
+        !slice.size)
+        return;
+    proof_begin(&proof, world->log, offset, &slice);
+    while (proof_work(&proof, &(int64_t){draw(world, 300)}))
+        ;
+    cr_assert_eq(proof.good == proof.end, proof.err == OK);
+    buf_reserve(out, (size_t)slice.size);
+    cr_assert_eq(slice.file->ops->read(slice.file, slice.pos, out->data, (size_t)(proof.good - proof.first),
+                                       &out->size),
+                 OK);
+    proof_free(&proof);
+    file_unref(slice.file);
+}
+
+/* As a consumer does who believes anything, up to the first error. Each batch must be the twin's. */
+static int64_t consume(struct world *world, int64_t next, int32_t max_bytes)
+{
+    struct buf got = {0}, good = {0};
+    struct record_batch batch;
+    do {
+        read_proved(world, next, max_bytes, &got);
+        for (size_t at = 0; at < got.size && !batch_view(got.data + at, got.size - at, &batch);
+             at += (size_t)batch.size) {
+            good.size = 0;
+            if (plog_read_into(world->twin, &(struct plog_want){next, INT64_MAX, 1, .whole_batch = true},
+                               &good) ||
+                good.size != (size_t)batch.size || memcmp(good.data, batch.data, good.size) != 0)
+                cr_assert_fail("a wrong batch at %lld has passed for %lld", (long long)batch.base_offset,
+                               (long long)next);
+            next = batch_next_offset(&batch);
+        }
+    } while (got.size);
+    buf_free(&got);
+    buf_free(&good);
+    return next;
+}
+
+Test(scrub, no_flipped_bit_passes_a_proof)
+{
+    for (uint64_t seed = 0; seed < 3000; seed++) {
+        struct world world;
+        struct buf bytes = {0};
+        struct record_batch batch;
+        begin_world(&world, seed);
+        for (int i = 0; i < 3; i++, world.epoch += 1 + draw(&world, 3))
+            write_some(&world, 1 + draw(&world, 20));
+        int32_t max_bytes = draw(&world, 2) ? ALL_BYTES : draw(&world, 500);
+        cr_assert_eq(consume(&world, 0, max_bytes), world.log->end_offset);
+        struct segment *segment = any_segment(&world);
+        read_file(&world, segment->path, &bytes);
+        size_t pos = 0;
+        while (!batch_view(bytes.data + pos, bytes.size - pos, &batch) &&
+               pos + (size_t)batch.size < bytes.size && draw(&world, 6))
+            pos += (size_t)batch.size;
+        pos +=
+            (size_t)(int[]){7, 11, 26, draw(&world, BATCH_HEADER), draw(&world, batch.size)}[draw(&world, 5)];
+        write_byte(&world, segment->path, (int64_t)pos, (uint8_t)(bytes.data[pos] ^ (1 << draw(&world, 8))));
+        cr_assert_eq(consume(&world, 0, max_bytes), batch.base_offset, "seed %d", (int)seed);
+        for (int64_t from = batch.base_offset; from <= batch_next_offset(&batch) + 2; from++)
+            consume(&world, from, max_bytes);
+        buf_free(&bytes);
+        end_world(&world);
+    }
+}
+
+Test(scrub, a_length_that_has_grown_is_not_taken_for_the_end_of_a_compacted_segment)
+{
+    struct world world;
+    begin_world(&world, 1);
+    write_some(&world, 30);
+    settle(&world);
+    write_some(&world, 3);
+    world.log->clean_offset = plog_active(world.log)->base;
+    cr_assert_eq(consume(&world, 0, ALL_BYTES), world.log->end_offset);
+    write_byte(&world, world.log->segments.items[0]->path, 8, 1);
+    cr_expect_eq(consume(&world, 0, ALL_BYTES), 0);
+    end_world(&world);
+}
+
+Test(scrub, records_are_fresh_for_half_a_minute_at_least_and_a_whole_one_at_most)
+{
+    struct world world;
+    struct buf bytes = {0};
+    struct plog *log;
+    int64_t offsets[100], times[100], now = 0;
+    begin_world(&world, 1);
+    write_some(&world, 300);
+    cr_assert_eq(open_log(&world, "/third-0", 0, &log), OK);
+    for (size_t i = 0; i < countof(times); i++) {
+        bytes.size = 0;
+        offsets[i] = log->end_offset;
+        times[i] = now;
+        cr_assert_eq(plog_read_into(world.twin,
+                                    &(struct plog_want){offsets[i], INT64_MAX, 1, .whole_batch = true},
+                                    &bytes),
+                     OK);
+        cr_assert_eq(plog_append(log, bytes.data, bytes.size, now), OK);
+        now += draw(&world, draw(&world, 8) ? 9000 : 90000);
+        for (size_t k = 0; k <= i; k++)
+            cr_assert(plog_is_fresh(log, offsets[k], now) ? now - times[k] < 60000 : now - times[k] > 30000);
+    }
+    plog_close(log);
+    buf_free(&bytes);
+    end_world(&world);
 }
 
 /* No checksum covers it, and nobody would be given such a batch. */
