@@ -28,8 +28,8 @@ static struct str secret(const struct sasl_door *door)
     return STR("a secret");
 }
 
-/* The first byte picks the mechanism; the bytes 0xff stand between the tokens. Nobody gets in by chance. */
-void fuzz_sasl(const uint8_t *data, size_t size)
+/* Nobody gets in by chance. */
+static void hear_client(const uint8_t *data, size_t size)
 {
     struct sasl_door door = {
         .has = {true, true, true}, .find = find, .find_token = find_token, .secret = secret};
@@ -50,6 +50,33 @@ void fuzz_sasl(const uint8_t *data, size_t size)
     buf_free(&answer);
     sasl_free(sasl);
     map_free(&door.passwords);
+}
+
+/* Nor is anybody taken for a broker who knows the password. The usual salt is known: another takes its time.
+ */
+static void hear_broker(const uint8_t *data, size_t size)
+{
+    struct scram scram = {.digest = data[0] & 1 ? DIGEST_SHA512 : DIGEST_SHA256, .by_token = data[0] & 2};
+    struct scram_memory memory = {.salt = "salt", .salt_size = 4, .rounds = SCRAM_ROUNDS_MIN};
+    struct buf said = {0};
+    const char *first = (const char *)data + 1, *end = (const char *)data + size,
+               *last = memchr(first, 0xff, size - 1);
+    scram_say_first(&scram, STR("user"), STR("nonce"), &said);
+    if (scram_say_last(&scram, STR("password"), &memory,
+                       (struct str){first, (int32_t)((last ? last : end) - first)}, &said) &&
+        last)
+        verify(!scram_is_genuine(&scram, (struct str){last + 1, (int32_t)(end - last - 1)}));
+    verify(said.size <= size + 1024);
+    buf_free(&said);
+    scram_free(&scram);
+}
+
+/* The first byte picks the mechanism; the bytes 0xff stand between the tokens, which both sides hear. */
+void fuzz_sasl(const uint8_t *data, size_t size)
+{
+    hear_client(data, size);
+    if (size)
+        hear_broker(data, size);
 }
 
 void fuzz_jaas(const uint8_t *data, size_t size)
