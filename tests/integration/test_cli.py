@@ -236,7 +236,7 @@ def test_bash_completes_what_the_commands_take(cluster):
     assert complete("cairn topic create --p") == ["--partitions"]
     assert complete("cairn consume o") == ["orders"]
     assert complete("cairn consume orders --group ") == ["readers"]
-    assert complete("cairn config explain unclean") == ["unclean.leader.election.enable"] * 2
+    assert complete("cairn config explain unclean") == ["unclean.leader.election.enable"] * 2 + ["unclean.leader.election.interval.ms"]
     assert complete("cairn topic list -o j") == ["json"]
 
 
