@@ -266,7 +266,7 @@ const struct option broker_options[] = {
     {.name = "log.scrub.bytes.per.second", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "10485760", .min = 1, .max = INT64_MAX,
      .doc = "How much a broker may read for that in a second."},
     {.name = "log.scrub.on.read", .type = OPTION_STRING, .scope = OPTION_DYNAMIC, .value = "old", .choices = "all|old|none",
-     .doc = "Which records are checked before a reader gets them; old: all but those that this process has written within the last minute."},
+     .doc = "Which records are checked before a consumer gets them; old: all but those that this process has written within the last minute."},
     {.name = "message.max.bytes", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "1048588", .min = 0, .max = INT64_MAX,
      .doc = "The largest batch that is taken in."},
     {.name = "compression.type", .type = OPTION_STRING, .scope = OPTION_DYNAMIC, .value = "producer", .choices = "producer|gzip|snappy|lz4|zstd|uncompressed|none",

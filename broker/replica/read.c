@@ -171,8 +171,9 @@ void partition_read(struct partition *partition, const struct read_want *want, i
         if (!follower) /* A follower learns from it where to start over. */
             result->start_offset = -1;
     }
+    /* A follower checks for himself (follow.c), and all writers would wait with him. */
     result->unproved =
-        result->slice.size && !has_bug(BUG_SENT_UNPROVED) &&
+        !follower && result->slice.size && !has_bug(BUG_SENT_UNPROVED) &&
         (plog_is_fresh(log, want->offset, now_ms) ? partition->proves_fresh : partition->proves_old);
     int64_t around = err == ERR_CORRUPT && careful ? way_around(partition, want->offset) : -1;
     if (around >= 0) {
