@@ -49,6 +49,7 @@ static bool take_segment(struct scrub *scrub, struct plog *log)
     scrub->size = segment->size;
     scrub->cuts = log->cuts;
     scrub->swaps = log->swaps;
+    scrub->known = log->rotten.count;
     scrub->at = scrub->before =
         (struct rot){.base = segment->base, .pos = first_pos(log, segment), .offset = segment->base};
     scrub->rotten = false;
@@ -77,7 +78,7 @@ bool scrub_next(struct scrub *scrub, struct plog *log, const struct rot **found)
 {
     size_t number = plog_segment_at(log, scrub->at.base);
     bool changed = scrub->cuts != log->cuts || scrub->swaps != log->swaps ||
-                   log->segments.items[number]->base != scrub->at.base;
+                   scrub->known > log->rotten.count || log->segments.items[number]->base != scrub->at.base;
     *found = NULL;
     if (scrub->err)
         return false;

@@ -22,6 +22,7 @@ struct scrub {
     int64_t next, limit;  /* The segment to be taken up holds `next`; nothing from `limit` on. */
     struct file *file;    /* Of the one in hand; NULL: there is none. */
     uint32_t cuts, swaps; /* Of the log, when it was taken up. */
+    size_t known;         /* Its rotten places then: what was read may have been mended since. */
     struct epochs epochs; /* The log's, since no checksum covers those of the batches. */
     int64_t end;          /* Offset behind the segment. */
     int64_t size;         /* Bytes in it. */
