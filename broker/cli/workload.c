@@ -238,6 +238,8 @@ bool workload_end(struct workload *workload)
     bool good = workload_wait(workload, is_idle, workload) && !workload->writer->failure.size;
     if (workload->writer->failure.size)
         fprintf(stderr, "cairn: %.*s\n", (int)workload->writer->failure.size, workload->writer->failure.data);
+    /* One that has given up may still get answers, for records behind the ends up to which is read. */
+    writer_free(workload->writer);
     reader_free(&workload->reader);
     bool all = read_back(workload);
     if (all)
@@ -256,6 +258,5 @@ void workload_free(struct workload *workload)
         vec_free(&workload->tracks[i].final.seen);
         vec_free(&workload->tracks[i].live.seen);
     }
-    writer_free(workload->writer);
     routes_free(&workload->routes);
 }

@@ -60,6 +60,6 @@ bool workload_interrupted(void);
  * is well. false: that was not possible, or something is lost, doubled or out of order.
  */
 bool workload_end(struct workload *workload);
-void workload_free(struct workload *workload); /* Before the client is closed. */
+void workload_free(struct workload *workload); /* After that, and before the client is closed. */
 
 #endif
