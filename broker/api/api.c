@@ -179,6 +179,9 @@ void api_on_request(struct request *request)
     }
     if (tokens_refuse(request))
         return;
+    /* A node speaks for many clients over one connection, and its heartbeats must not wait for them. */
+    if (request->key == API_PRODUCE || (api->forward && !request->envelope && !request->conn->sender.id))
+        conn_begin_change(request->conn, request->key);
     if (!from_controller && api->forward) {
         bool answered = request->key == API_ALTER_CONFIGS ? local_configs_refuse(node, request)
                                                           : request->key == API_INCREMENTAL_ALTER_CONFIGS &&

@@ -15,8 +15,8 @@ void budget_init(struct server *server)
 void budget_count(struct conn *conn)
 {
     const struct stream *stream = &conn->stream;
-    size_t bytes = conn->in_flight_bytes + conn->ready_bytes + stream->out_memory + stream->rest.size +
-                   stream_partial_bytes(stream);
+    size_t bytes = conn->in_flight_bytes + conn->ready_bytes + stream->out_memory +
+                   stream_rest_bytes(stream) + stream_partial_bytes(stream);
     conn->server->budget.used += (int64_t)bytes - (int64_t)conn->counted_bytes;
     conn->counted_bytes = bytes;
 }
@@ -41,7 +41,7 @@ bool budget_refuses(struct conn *conn)
 /* It has a request in memory that was not read to its end, or not looked at since a pause. */
 static bool is_half_read(const struct conn *conn)
 {
-    return conn->stream.partial || conn->stream.rest.size;
+    return conn->stream.partial || stream_rest_bytes(&conn->stream);
 }
 
 /* Whoever has begun a request is the only one that can give memory back, once all others have. */
@@ -94,7 +94,8 @@ static bool holds_up_others(const struct conn *conn)
 {
     const struct server *server = conn->server;
     int64_t fair = server->budget.used / (server->admission.all.count + 1);
-    size_t held = conn->in_flight ? conn->in_flight_bytes + conn->ready_bytes + conn->stream.rest.size : 0;
+    size_t held =
+        conn->in_flight ? conn->in_flight_bytes + conn->ready_bytes + stream_rest_bytes(&conn->stream) : 0;
     bool is_greedy = (int64_t)held > (fair > MODEST ? fair : MODEST);
     bool could_move = conn->stream.out_memory || (conn->stream.partial && !conn->stream.paused) || is_greedy;
     return could_move && !conn_is_free(conn) && conn->stream.moved - conn->seen_moved < MOVED_MIN;

@@ -147,7 +147,8 @@ static void flush_replies(struct conn *conn)
             turns_answer(conn, now_ns);
         }
         note_time(request, now_ns);
-        conn->in_flight--;
+        if (--conn->in_flight == 0)
+            conn->changing = false;
         conn->ready_bytes -= request->reply.size;
         list_unlink(&request->link);
         if (request->reply.size)
@@ -439,7 +440,7 @@ static void on_frame(struct stream *stream, struct frame *frame)
 static void on_ready(struct socket *socket, int events)
 {
     struct conn *conn = socket->owner;
-    bool speaks = (events & SOCKET_READ) || conn->stream.rest.size;
+    bool speaks = (events & SOCKET_READ) || stream_rest_bytes(&conn->stream);
     if (speaks && (!turns_admit(conn) || ((events & SOCKET_READ) && budget_refuses(conn))))
         conn_update_pause(conn);
     stream_ready(&conn->stream, events);

@@ -3,7 +3,8 @@
  *
  * ORDER. Replies leave in the order of the requests, whatever the order in which they become ready. So
  * the next request is taken up while earlier ones wait for replicas, and a producer with five in flight
- * keeps the pipe full. What a connection may have in flight is bounded; beyond that it is not read.
+ * keeps the pipe full. One that would miss what they do is not (holds.c). What a connection may have in
+ * flight is bounded; beyond that it is not read.
  *
  * LIFE. A request belongs to whoever has to answer it and ends with exactly one of request_reply(),
  * request_done() and request_abort(). Its connection may be gone by then; that makes no difference.
@@ -108,8 +109,9 @@ struct conn {
     bool preferred;        /* See conn_prefer(). */
     bool closing;          /* Ends when all replies are sent. */
     int holds;             /* See conn_hold(). */
-    int unwritten;         /* Batches of it that wait for the shards, until conn_written()... */
-    bool put_back;         /* ...and another request waits for them. */
+    int unwritten;         /* Batches of it that wait for the shards, until conn_written(). */
+    bool changing;         /* See conn_begin_change()... */
+    int16_t change_key;    /* ...and by which kind of request. */
     struct timer pause;    /* It used more than it may: it is not read before this is over. */
     struct timer deadline; /* Of its login, or of a request that has begun: see deadlines.c. */
     uint64_t due_moved;    /* Of the stream, when that was set. */
@@ -226,6 +228,9 @@ void deadline_for_frame(struct conn *conn); /* It has said a part of a request. 
 void conn_hold(struct conn *conn);
 void conn_release(struct conn *conn);
 void conn_written(struct conn *conn); /* One of those that are `unwritten` waits no more. */
+/* What this request does shows only when it is answered. Those of other kinds wait until all before them are.
+ */
+void conn_begin_change(struct conn *conn, int16_t key);
 bool conn_is_held(const struct conn *conn);
 bool conn_puts_back(struct conn *conn, struct frame *frame); /* true: it comes again later. */
 /* At once if it waits for an answer that it does not take. */

@@ -17,7 +17,7 @@ void frame_free(struct frame *frame)
 static void update_wants(struct stream *stream)
 {
     /* What was read already brings no event of its own; that the peer takes answers is as good a time. */
-    bool write = (stream->out_bytes && !stream->held) || (stream->rest.size && !stream->paused);
+    bool write = (stream->out_bytes && !stream->held) || (stream_rest_bytes(stream) && !stream->paused);
     if (stream->socket)
         stream->socket->ops->want(stream->socket,
                                   (stream->paused ? 0 : SOCKET_READ) | (write ? SOCKET_WRITE : 0));
@@ -62,7 +62,8 @@ void stream_close(struct stream *stream)
     stream->held = false;
     stream->socket = NULL;
     frame_free(stream->partial);
-    stream->partial = NULL;
+    frame_free(stream->put_back);
+    stream->partial = stream->put_back = NULL;
     stream->head_size = stream->last_size = 0; /* The next connection begins with a frame of its own. */
     for (size_t i = stream->out_first; i < stream->out.count; i++)
         drop_part(&stream->out.items[i]);
@@ -138,10 +139,8 @@ static void finish_frame(struct stream *stream)
 
 void stream_put_back(struct stream *stream, struct frame *frame)
 {
-    verify(stream->paused && stream->rest.size == 0);
-    buf_put_u32(&stream->rest, (uint32_t)frame->size);
-    buf_put(&stream->rest, frame->data, frame->size);
-    frame_free(frame);
+    verify(stream->paused && !stream_rest_bytes(stream));
+    stream->put_back = frame;
 }
 
 static bool begin_frame(struct stream *stream)
@@ -202,10 +201,14 @@ static int64_t read_into_frame(struct stream *stream, size_t most)
 static void take_rest(struct stream *stream)
 {
     struct buf rest = stream->rest;
+    struct frame *frame = stream->put_back;
     stream->rest = (struct buf){0};
+    stream->put_back = NULL;
+    if (frame)
+        stream->on_frame(stream, frame);
     take_bytes(stream, rest.data, rest.size);
     buf_free(&rest);
-    if (!stream->rest.size)
+    if (!stream_rest_bytes(stream))
         update_wants(stream);
 }
 
@@ -372,7 +375,7 @@ void stream_ready(struct stream *stream, int events)
 {
     if ((events & SOCKET_WRITE) && stream->socket)
         write_all(stream);
-    if (stream->rest.size && stream->socket && !stream->paused)
+    if (stream_rest_bytes(stream) && stream->socket && !stream->paused)
         take_rest(stream);
     if ((events & SOCKET_READ) && stream->socket && !stream->paused)
         read_all(stream);

@@ -49,7 +49,8 @@ struct stream {
     size_t head_size;
     size_t last_size; /* Of the frame before. */
     struct frame *partial;
-    struct buf rest; /* Read before a pause, not looked at yet. */
+    struct frame *put_back; /* It comes first when the pause is over, */
+    struct buf rest;        /* and then what was read before the pause and not looked at yet. */
     VEC(struct out_part) out;
     size_t out_first;  /* Parts before it are sent. */
     size_t out_bytes;  /* That wait to be sent... */
@@ -71,6 +72,11 @@ void stream_ready(struct stream *stream, int events); /* For the socket's `ready
 void stream_send(struct stream *stream, struct buf *data, struct wire_splices *splices);
 /* For on_frame() of a stream that it has paused: the frame will come again. Takes the reference. */
 void stream_put_back(struct stream *stream, struct frame *frame);
+
+static inline size_t stream_rest_bytes(const struct stream *stream) /* Read, and kept over a pause. */
+{
+    return stream->rest.size + (stream->put_back ? stream->put_back->size : 0);
+}
 /* What the frame that is coming counts for. It takes twice that at most, or 64 KiB. */
 size_t stream_partial_bytes(const struct stream *stream);
 void stream_flush(struct stream *stream);
