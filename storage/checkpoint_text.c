@@ -61,13 +61,15 @@ static const char *read_line(const char *at, char name[300], long long *offset)
     return end + 1;
 }
 
-/* Up to the first that is none, as that of a checksum. */
-static void read_lines(const char *at, bool of_copy, struct map *offsets)
+/* Up to the first that is none, as that of a checksum. Yields how many. */
+static size_t read_lines(const char *at, bool of_copy, struct map *offsets)
 {
     char name[300];
     long long offset;
-    while (at && (*at == MARK) == of_copy && (at = read_line(at + of_copy, name, &offset)))
+    size_t count = 0;
+    for (; at && (*at == MARK) == of_copy && (at = read_line(at + of_copy, name, &offset)); count++)
         map_put_str(offsets, str_of(name), (void *)(intptr_t)(offset + 1));
+    return count;
 }
 
 /* NULL: there is no other. Not line by line: what is damaged may be the end of one, or a zero by now. */
@@ -97,8 +99,10 @@ enum checkpoint_health checkpoint_text_read(const char *text, size_t size, struc
             at = strchr(at, '\n');
             at = at ? at + 1 : NULL;
         }
-        read_lines(at, false, offsets);
-        return CHECKPOINT_GOOD;
+        size_t count = read_lines(at, false, offsets);
+        /* Kafka begins with an empty file. */
+        return !size || (at && count == strtoull(strchr(text, '\n'), NULL, 10)) ? CHECKPOINT_GOOD
+                                                                                : CHECKPOINT_CUT;
     }
     while (sum && !(at = vouched_for(text, sum)))
         sum = next_sum(sum + 1, end);

@@ -36,6 +36,7 @@ enum checkpoint_health {
     CHECKPOINT_GOOD,   /* For all that can be told. */
     CHECKPOINT_MENDED, /* The lines are damaged, and their copy was read. */
     CHECKPOINT_LOST,   /* Both are: nothing was read. */
+    CHECKPOINT_CUT,    /* It has no checksum, and not as many lines as it says. The whole ones were read. */
 };
 
 void checkpoint_text_put(const struct checkpoint_entry *entries, size_t count, struct buf *text);

@@ -202,6 +202,15 @@ static bool finish_group(struct cleaner *cleaner, struct plog *log)
     return !cleaner->err && begin_group(cleaner, log);
 }
 
+/* All of it is read. Records that are lost at its end would pass for compacted from now on. */
+static enum err check_source(const struct cleaner *cleaner, struct plog *log)
+{
+    struct segment *segment = log->segments.items[plog_segment_at(log, cleaner->next - 1)];
+    return cleaner->source_next < cleaner->next && cleaner->next > log->start_offset
+               ? segment_check_end(segment, cleaner->source_next, cleaner->index_interval)
+               : OK;
+}
+
 bool cleaner_next(struct cleaner *cleaner, struct plog *log)
 {
     if (!cleaner->err && (log->cuts != cleaner->cuts || !log->config.compact))
@@ -219,6 +228,8 @@ bool cleaner_next(struct cleaner *cleaner, struct plog *log)
     }
     if (cleaner->source && cleaner->source_pos < cleaner->source_size && !cleaner->full)
         return true;
+    if (cleaner->source && !cleaner->full && (cleaner->err = check_source(cleaner, log)))
+        return false;
     drop_source(cleaner);
     switch (cleaner->phase) {
     case CLEAN_NOTE:
@@ -247,7 +258,7 @@ int64_t cleaner_needs(const struct cleaner *cleaner)
     case CLEAN_COPY: return 2 * (pending + (left < WORK_BYTES ? left : WORK_BYTES));
     case CLEAN_SEAL: break;
     }
-    return pending + ENTRY * (int64_t)(cleaner->target->index.count + cleaner->target->aborted.count + 1);
+    return pending + ENTRY * (int64_t)(cleaner->target->index.count + cleaner->target->aborted.count + 2);
 }
 
 void cleaner_free(struct cleaner *cleaner, struct plog *log)
@@ -317,7 +328,7 @@ static enum err read_source(struct cleaner *cleaner)
 static enum err seal(struct cleaner *cleaner)
 {
     void (*const put[SEGMENT_FILES])(const struct segment *, struct buf *) = {
-        NULL, segment_put_index, segment_put_times, segment_put_aborted};
+        NULL, segment_put_index, segment_put_times, segment_put_digest, segment_put_aborted};
     enum err err = cleaner->pending.size ? write_pending(cleaner) : OK;
     for (int i = 0; i < SEGMENT_FILES && !err; i++) {
         struct file *file = cleaner->files[i];

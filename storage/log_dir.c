@@ -149,6 +149,8 @@ static enum err read_checkpoint(struct log_dir *dir, enum checkpoint which)
     if (health == CHECKPOINT_MENDED)
         log_event(dir->logger, LOG_WARN, "storage", "a checkpoint is damaged; the copy in it is good",
                   "file=%s", path);
+    if (health == CHECKPOINT_CUT)
+        log_event(dir->logger, LOG_ERROR, "storage", "a checkpoint lacks some of its lines", "file=%s", path);
     if (health == CHECKPOINT_LOST)
         log_event(dir->logger, LOG_ERROR, "storage", "a checkpoint is damaged, and counts as missing",
                   "file=%s", path);
@@ -378,27 +380,4 @@ enum err log_dir_mark_clean(struct log_dir *dir, int64_t broker_epoch)
     path_in(dir, ".kafka_cleanshutdown", path);
     int size = snprintf(text, sizeof text, "{\"version\":0,\"brokerEpoch\":%lld}", (long long)broker_epoch);
     return plog_write_safely(dir->disk, path, text, (size_t)size);
-}
-
-enum err partition_metadata_read(struct disk *disk, const char *dir, struct uuid *topic_id)
-{
-    char path[SEGMENT_PATH_MAX];
-    snprintf(path, sizeof path, "%s/partition.metadata", dir);
-    *topic_id = UUID_ZERO;
-    struct buf text = {0};
-    enum err err = plog_read_file(disk, path, &text);
-    buf_put_u8(&text, 0);
-    const char *id = err ? NULL : strstr((char *)text.data, "topic_id: ");
-    if (id && !uuid_parse((struct str){id + 10, UUID_TEXT - 1}, topic_id))
-        err = ERR_CORRUPT;
-    buf_free(&text);
-    return err == ERR_MISSING ? OK : err;
-}
-
-enum err partition_metadata_write(struct disk *disk, const char *dir, struct uuid topic_id)
-{
-    char path[SEGMENT_PATH_MAX], id[UUID_TEXT], text[64];
-    snprintf(path, sizeof path, "%s/partition.metadata", dir);
-    int size = snprintf(text, sizeof text, "version: 0\ntopic_id: %s", uuid_print(topic_id, id));
-    return plog_write_file(disk, path, text, (size_t)size, NULL);
 }

@@ -89,8 +89,4 @@ NODISCARD enum err log_dir_lend_room(struct log_dir *dir, int64_t size);
 /* The last thing a node does in good order. */
 NODISCARD enum err log_dir_mark_clean(struct log_dir *dir, int64_t broker_epoch);
 
-/* The topic id of a partition's directory; zero: there is none. */
-NODISCARD enum err partition_metadata_read(struct disk *disk, const char *dir, struct uuid *topic_id);
-NODISCARD enum err partition_metadata_write(struct disk *disk, const char *dir, struct uuid topic_id);
-
 #endif

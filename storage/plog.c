@@ -2,6 +2,7 @@
 #include "storage/plog.h"
 
 #include "common/bugs.h"
+#include "storage/epochs_text.h"
 
 #include <stdio.h>
 
@@ -32,12 +33,15 @@ size_t plog_segment_at(const struct plog *log, int64_t offset)
     return low;
 }
 
-bool plog_is_torn(const struct plog *log, size_t number, int64_t next)
+bool plog_is_torn(struct plog *log, size_t number, int64_t next)
 {
     if (number + 1 == log->segments.count)
         return false;
     int64_t base = log->segments.items[number + 1]->base;
-    return base < next || (base > next && base > log->clean_offset);
+    if (base <= next || base > log->clean_offset)
+        return base != next;
+    return segment_check_end(log->segments.items[number], next, log->config.index_interval_bytes) ==
+           ERR_CORRUPT;
 }
 
 int64_t plog_size(const struct plog *log)
@@ -114,10 +118,7 @@ void plog_save_epochs(struct plog *log)
     char path[SEGMENT_PATH_MAX];
     snprintf(path, sizeof path, "%s/leader-epoch-checkpoint", log->dir);
     struct buf text = {0};
-    buf_printf(&text, "0\n%zu\n", log->epochs.list.count);
-    for (size_t i = 0; i < log->epochs.list.count; i++)
-        buf_printf(&text, "%d %lld\n", log->epochs.list.items[i].epoch,
-                   (long long)log->epochs.list.items[i].offset);
+    epochs_text_put(&log->epochs, &text);
     enum err err = plog_write_file(log->disk, path, text.data, text.size, NULL);
     log->epochs_unsaved = err != OK;
     log->epochs_stale = false;

@@ -132,7 +132,8 @@ struct plog_want {
     bool careful;     /* One epoch only; it and the first offset, which no checksum covers, are checked. */
 };
 
-/* ERR_RANGE: the offset is below the start or above the end. ERR_CORRUPT: what stands there is damaged. */
+/* ERR_RANGE: the offset is below the start or above the end. ERR_CORRUPT: what stands there is damaged, in
+ * the segment of slice->base. */
 NODISCARD enum err plog_read(struct plog *log, const struct plog_want *want, struct plog_slice *slice);
 /* No record from here on stands in the slice that was read from `offset` on; `limit` as it was then. */
 int64_t plog_slice_end(const struct plog *log, int64_t offset, const struct plog_slice *slice, int64_t limit);
@@ -155,10 +156,11 @@ struct plog_time {
     int64_t offset, timestamp; /* -1, -1: no such record. */
     int32_t epoch;
 };
-/* The first record below `limit` with at least this timestamp. */
+/* The first record below `limit` with at least this timestamp. ERR_CORRUPT: the segment of found->offset is
+ * damaged. */
 NODISCARD enum err plog_find_time(struct plog *log, int64_t timestamp, int64_t limit,
                                   struct plog_time *found);
-/* The record with the largest timestamp of all. */
+/* The record with the largest timestamp of all, likewise. */
 NODISCARD enum err plog_find_latest(struct plog *log, int64_t limit, struct plog_time *found);
 
 /* Nothing was ever taken from the start of this log, and its first record is younger than that. */
@@ -203,8 +205,9 @@ void plog_check(const struct plog *log);
 struct segment *plog_active(const struct plog *log);
 /* The segment that holds `offset`, or would. */
 size_t plog_segment_at(const struct plog *log, int64_t offset);
-/* Does the next segment not follow on `next`, where this one ends? Only compaction may leave a hole. */
-bool plog_is_torn(const struct plog *log, size_t number, int64_t next);
+/* Does the next segment not follow on `next`, where this one ends? Only Kafka's compaction leaves a hole
+ * there. */
+bool plog_is_torn(struct plog *log, size_t number, int64_t next);
 /* Where the batch with `offset` stands, or the next one; ERR_RANGE: behind all batches of it. */
 NODISCARD enum err plog_locate(struct plog *log, struct segment *segment, int64_t offset, int64_t *pos,
                                int32_t *size);

@@ -243,13 +243,19 @@ static bool expired(struct plog *log, struct segment *segment, int64_t wall_ms)
            !segment_check_age(segment, interval) && is_old(log, segment, file, wall_ms);
 }
 
+/* Of an empty one. Other replicas still have its records, and would follow. */
+static bool has_lost_all(const struct plog *log, struct segment *segment)
+{
+    return segment_check_end(segment, segment->base, log->config.index_interval_bytes) != OK;
+}
+
 bool plog_retain(struct plog *log, int64_t wall_ms, int64_t limit)
 {
     int64_t before = log->start_offset, start = before, size = plog_size(log);
     for (size_t i = 0; log->config.remove && i < log->segments.count; i++) {
         struct segment *segment = log->segments.items[i];
         bool last = i + 1 == log->segments.count;
-        if (segment->size == 0) /* It goes with the next one. */
+        if (segment->size == 0 && (last || !has_lost_all(log, segment))) /* It goes with the next one. */
             continue;
         int64_t end = last ? log->end_offset : log->segments.items[i + 1]->base;
         bool too_large =

@@ -12,6 +12,7 @@
 #include "storage/plog.h"
 
 #include "common/bugs.h"
+#include "storage/epochs_text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -97,35 +98,19 @@ static enum err add_segments(struct plog *log, int64_t start, int64_t *bare)
     return err;
 }
 
-static bool take_number(char **at, char ending, int64_t *number)
-{
-    char *end;
-    *number = strtoll(*at, &end, 10);
-    bool good = end != *at && *end == ending;
-    *at = end + good;
-    return good;
-}
-
-/* A crash may have cut the file anywhere, and half a number is a number: only whole lines count, and all of
- * them. ERR_CORRUPT: there is no list. ERR_SCARCE: there may be one. */
+/* ERR_CORRUPT: there is no list. ERR_SCARCE: there may be one. */
 static enum err load_epochs(struct plog *log)
 {
     char path[SEGMENT_PATH_MAX];
     snprintf(path, sizeof path, "%s/leader-epoch-checkpoint", log->dir);
     struct buf text = {0};
     enum err err = plog_read_file(log->disk, path, &text);
-    bool good = !err;
     buf_put_u8(&text, 0);
-    char *at = (char *)text.data;
-    int64_t version, count, epoch, offset;
-    good = good && take_number(&at, '\n', &version) && version == 0 && take_number(&at, '\n', &count);
-    for (int64_t i = 0; good && i < count; i++)
-        good = take_number(&at, ' ', &epoch) && take_number(&at, '\n', &offset) && epoch >= 0 &&
-               epoch <= INT32_MAX && offset >= 0 && epochs_note(&log->epochs, (int32_t)epoch, offset) &&
-               log->epochs.list.count == (size_t)i + 1;
+    bool good = !err && epochs_text_read((char *)text.data, text.size - 1, &log->epochs);
+    if (!err && !good && text.size > 1)
+        log_event(log->logger, LOG_WARN, "storage",
+                  "a list of epochs is damaged, and is made anew from the records", "file=%s", path);
     buf_free(&text);
-    if (!good)
-        epochs_free(&log->epochs);
     return good || err_may_pass(err) ? err : ERR_CORRUPT;
 }
 
@@ -236,11 +221,13 @@ static enum err close_gap(struct plog *log, size_t number)
     if (err || next != end)
         return err == ERR_IO || err_may_pass(err) ? err
                                                   : OK; /* It is damaged. Whoever reads it will say so. */
-    if (pos < segment->size) {
+    if (pos < segment->size || (segment->next >= 0 && segment->next != end)) {
         err = segment->file->ops->truncate(segment->file, pos);
         segment->size = pos;
         if (!err)
             err = segment_rebuild_index(segment, log->config.index_interval_bytes);
+        if (!err) /* The old files agree with each other, and no later start looks at this segment. */
+            err = plog_save_index(log, segment);
     }
     if (!err)
         err = plog_cut_aborted(log, segment, end);
@@ -300,7 +287,9 @@ static enum err find_end(struct plog *log, int64_t recovery_point)
     if (err != ERR_RANGE)
         return err == ERR_IO || err_may_pass(err) ? err : ERR_CORRUPT;
     int32_t listed = epochs_at(&log->epochs, log->end_offset - 1);
-    if (log->end_offset < recovery_point || log->end_offset < segment->base ||
+    /* By a wrong offset in its last batch a follower would go on behind records that it has never got. */
+    bool grown = segment->next == recovery_point && log->end_offset > recovery_point;
+    if (log->end_offset < recovery_point || grown || log->end_offset < segment->base ||
         (epoch >= 0 && listed >= 0 && epoch != listed)) {
         log_event(log->logger, LOG_ERROR, "storage", "a log does not end as it did when it was closed",
                   "dir=%s offset=%lld recovery_point=%lld epoch=%d listed_epoch=%d", log->dir,

@@ -125,6 +125,7 @@ static enum err find_slice(struct plog *log, const struct plog_want *want, bool 
         if (want->offset >= want->limit || segment->base >= want->limit)
             return OK;
         struct located first;
+        slice->base = segment->base;
         enum err err = locate(log, segment, want->offset, &first);
         int64_t pos = first.pos, end;
         bool last = i + 1 == log->segments.count;
@@ -157,7 +158,6 @@ static enum err find_slice(struct plog *log, const struct plog_want *want, bool 
             return err;
         slice->size = (int32_t)(end - pos < size ? end - pos : size);
         slice->goes_on = !last && log->segments.items[i + 1]->base < want->limit;
-        slice->base = segment->base;
         slice->pos = pos;
         slice->file = file_ref(file);
         return OK;
@@ -214,15 +214,43 @@ static enum err find_in_batch(const struct plog *log, const struct record_batch 
     return err;
 }
 
+/* To pass over damage would be to name a later record than the first. No checksum covers an offset. */
+static enum err search(struct plog *log, size_t number, struct batch_scan *scan, int64_t timestamp,
+                       int64_t limit, struct plog_time *found)
+{
+    struct segment *segment = log->segments.items[number];
+    struct record_batch batch;
+    int64_t next = segment->base, first_pos = scan->pos;
+    int64_t end = number + 1 < log->segments.count ? log->segments.items[number + 1]->base : log->end_offset;
+    enum err err = OK;
+    scan->needed_from = log->start_offset > segment->base ? log->start_offset : 0;
+    for (int64_t pos = scan->pos; !err && found->offset < 0 && next < limit; pos = scan->pos) {
+        err = scan_next(scan, &batch);
+        if (err)
+            return err == ERR_RANGE && (pos < scan->end || plog_is_torn(log, number, next)) ? ERR_CORRUPT
+                                                                                            : err;
+        bool late = batch.max_timestamp >= timestamp, by_index = pos == first_pos && pos > 0;
+        if ((batch.base_offset < next || batch.base_offset >= end) && next >= log->start_offset)
+            return ERR_CORRUPT;
+        if (batch.base_offset > next && ((late && !by_index) || batch_next_offset(&batch) >= limit))
+            err = check_place(log, segment, batch.base_offset, pos);
+        next = batch_next_offset(&batch);
+        if (!err && late && next > log->start_offset)
+            err = find_in_batch(log, &batch, timestamp, found);
+    }
+    return err;
+}
+
 /*
  * Each time that the index gets an entry, the one for times does as well, if something later than ever has
  * come since the entry before. So what is looked for stands behind the last entry in front of the first late
  * one: no record from the future makes anybody read on until all others have caught up with it. One more is
  * gone back, as indexes of before 2026-12-23 name the first offset of a batch: the late one can be the entry.
  */
-static enum err find_in_segment(struct plog *log, struct segment *segment, int64_t timestamp, int64_t limit,
+static enum err find_in_segment(struct plog *log, size_t number, int64_t timestamp, int64_t limit,
                                 struct plog_time *found)
 {
+    struct segment *segment = log->segments.items[number];
     int64_t from = INT64_MAX;
     enum err err = segment_load_index(segment, log->config.index_interval_bytes);
     if (err)
@@ -238,13 +266,17 @@ static enum err find_in_segment(struct plog *log, struct segment *segment, int64
     if (from < log->start_offset)
         from = log->start_offset;
     struct batch_scan scan;
-    struct record_batch batch;
     err = segment_scan(segment, from, log->config.index_interval_bytes, true, &scan);
-    while (!err && found->offset < 0 && !(err = scan_next(&scan, &batch)) && batch.base_offset < limit)
-        if (batch.max_timestamp >= timestamp && batch_last_offset(&batch) >= log->start_offset)
-            err = find_in_batch(log, &batch, timestamp, found);
+    if (!err)
+        err = search(log, number, &scan, timestamp, limit, found);
     scan_free(&scan);
     return err == ERR_RANGE ? OK : err;
+}
+
+static enum err blame(const struct segment *segment, enum err err, struct plog_time *found)
+{
+    found->offset = segment->base;
+    return err == ERR_UNSUPPORTED ? ERR_CORRUPT : err;
 }
 
 enum err plog_find_time(struct plog *log, int64_t timestamp, int64_t limit, struct plog_time *found)
@@ -254,9 +286,9 @@ enum err plog_find_time(struct plog *log, int64_t timestamp, int64_t limit, stru
         struct segment *segment = log->segments.items[i];
         enum err err = segment_load_dates(segment, log->config.index_interval_bytes);
         if (!err && segment->max_timestamp >= timestamp && segment->base < limit)
-            err = find_in_segment(log, segment, timestamp, limit, found);
+            err = find_in_segment(log, i, timestamp, limit, found);
         if (err)
-            return err;
+            return blame(segment, err, found);
     }
     if (found->offset >= limit)
         *found = (struct plog_time){-1, -1, -1};
@@ -270,7 +302,7 @@ enum err plog_find_latest(struct plog *log, int64_t limit, struct plog_time *fou
     for (size_t i = 0; i < log->segments.count; i++) {
         enum err err = segment_load_dates(log->segments.items[i], log->config.index_interval_bytes);
         if (err)
-            return err;
+            return blame(log->segments.items[i], err, found);
         if (log->segments.items[i]->max_timestamp > latest)
             latest = log->segments.items[i]->max_timestamp;
     }

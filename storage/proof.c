@@ -7,7 +7,9 @@ enum { PLACE_BYTES = 64 * 1024 }; /* To look at the neighbours costs as much as 
 static int64_t look_behind(const struct plog *log, const struct segment *segment, int64_t offset, int64_t pos)
 {
     int64_t behind = segment_behind(segment, pos);
-    int64_t least = log->start_offset > segment->base ? segment_floor(segment, log->start_offset) : 0;
+    if (log->start_offset <= segment->base)
+        return behind;
+    int64_t least = segment_floor(segment, log->start_offset);
     return offset <= log->start_offset ? pos : behind > least ? behind : least;
 }
 

@@ -4,7 +4,7 @@
 #include "common/crc32c.h"
 #include "common/cursor.h"
 
-enum { SCAN_WINDOW = 64 * 1024 };
+enum { SCAN_WINDOW = 64 * 1024, LARGE_BATCH = 4 * 1024 * 1024 };
 
 void scan_init(struct batch_scan *scan, struct file *file, int64_t pos, int64_t end, bool whole)
 {
@@ -35,6 +35,26 @@ static enum err fill(struct batch_scan *scan, size_t size, size_t *have)
     return OK;
 }
 
+typedef uint32_t checksum(uint32_t crc, const void *data, size_t size);
+
+/* Of bytes `from` to `size` of what stands at scan->pos, a window at a time. */
+static enum err check_in_pieces(struct batch_scan *scan, int64_t from, int64_t size, checksum *sum,
+                                uint32_t wanted)
+{
+    int64_t start = scan->pos, end = start + size;
+    uint32_t crc = 0;
+    size_t have;
+    enum err err = OK;
+    for (scan->pos += from; scan->pos < end && !(err = fill(scan, 1, &have)) && have;
+         scan->pos += (int64_t)have) {
+        have = (int64_t)have < end - scan->pos ? have : (size_t)(end - scan->pos);
+        crc = sum(crc, scan->window.data + (scan->pos - scan->window_pos), have);
+    }
+    bool good = scan->pos == end && crc == wanted;
+    scan->pos = start;
+    return err || good ? err : ERR_CORRUPT;
+}
+
 enum err scan_next(struct batch_scan *scan, struct record_batch *batch)
 {
     size_t have;
@@ -49,13 +69,19 @@ enum err scan_next(struct batch_scan *scan, struct record_batch *batch)
     if (batch->size > scan->end - scan->pos)
         return ERR_RANGE;
     if (scan->whole || (batch->attributes & BATCH_CONTROL)) {
-        err = fill(scan, (size_t)batch->size, &have);
+        bool needed = batch_next_offset(batch) > scan->needed_from;
+        /* With one wrong bit a length can claim half a gigabyte. */
+        err = needed && batch->size > LARGE_BATCH
+                  ? check_in_pieces(scan, BATCH_ATTRIBUTES_AT, batch->size, crc32c, batch->crc)
+                  : OK;
+        if (!err)
+            err = fill(scan, (size_t)batch->size, &have);
         if (err)
             return err;
         err = batch_view(scan->window.data + (scan->pos - scan->window_pos), have, batch);
         if (err)
             return err;
-        if (scan->whole && batch_next_offset(batch) > scan->needed_from && !batch_crc_ok(batch))
+        if (scan->whole && needed && !batch_crc_ok(batch))
             return ERR_CORRUPT;
     }
     scan->pos += batch->size;
@@ -71,18 +97,9 @@ bool scan_is_legacy(struct batch_scan *scan)
     if (scan->end - start < LEAST || scan->file->ops->read(scan->file, start, head, LEAST, &have) ||
         have < LEAST)
         return false;
-    int64_t end = start + BATCH_PREFIX + get_be32(head + 8);
-    uint32_t crc = 0;
-    if (head[MAGIC_AT] > 1 || end < start + LEAST || end > scan->end)
-        return false;
-    for (scan->pos += MAGIC_AT; scan->pos < end && !fill(scan, 1, &have) && have;
-         scan->pos += (int64_t)have) {
-        have = (int64_t)have < end - scan->pos ? have : (size_t)(end - scan->pos);
-        crc = crc32_legacy(crc, scan->window.data + (scan->pos - scan->window_pos), have);
-    }
-    bool whole = scan->pos == end;
-    scan->pos = start;
-    return whole && crc == get_be32(head + CRC_AT);
+    int64_t size = BATCH_PREFIX + (int64_t)get_be32(head + 8);
+    return head[MAGIC_AT] <= 1 && size >= LEAST && size <= scan->end - start &&
+           !check_in_pieces(scan, MAGIC_AT, size, crc32_legacy, get_be32(head + CRC_AT));
 }
 
 void scan_free(struct batch_scan *scan)

@@ -84,8 +84,9 @@ bool scrub_next(struct scrub *scrub, struct plog *log, const struct rot **found)
         return false;
     if (scrub->file && !scrub->rotten && scrub->at.pos < scrub->size)
         return true;
-    if (scrub->file && !changed) /* Whole batches may be missing at its end: see plog_is_torn(). */
-        scrub->rotten |= scrub->at.offset < scrub->end && scrub->end > log->clean_offset;
+    /* Whole batches may be missing at its end. */
+    if (scrub->file && !changed && !scrub->rotten && scrub->at.offset < scrub->end)
+        scrub->rotten = scrub->end > log->clean_offset || plog_is_torn(log, number, scrub->at.offset);
     if (scrub->file && scrub->rotten && changed)
         scrub->next = scrub->at.base > log->start_offset ? scrub->at.base : log->start_offset;
     else if (scrub->file && scrub->rotten)
@@ -238,5 +239,9 @@ enum err plog_mend(struct plog *log, const struct rot *rot, const uint8_t *data,
     if (!patch.closes) /* At once, or readers would get it until it is found again. */
         note_rot(log, &rest);
     *all = patch.closes;
-    return OK;
+    if (patch.closes && segment->flawed) {
+        segment->flawed = false;
+        err = segment_repair_index(segment, log->config.index_interval_bytes);
+    }
+    return err == ERR_IO ? err : OK; /* More damage is for scrubbing to find. */
 }

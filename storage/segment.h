@@ -4,6 +4,7 @@
  * NNNNNNNNNNNNNNNNNNNN.log        batches, as they travelled; N is the first offset
  *                     .index      every few KiB: a batch's last offset - N (int32), its position (int32)
  *                     .timeindex  timestamp (int64), offset - N (int32)
+ *                     .digest     tells whether these three are what they were: see digest.h
  *                     .txnindex   aborted transactions: int16 0 and the four numbers of aborted_txn
  *
  * The index of the segment that is written stands in memory and reaches its files when the segment
@@ -39,6 +40,7 @@ struct segment {
     char *path; /* Of the .log file; the others differ in their ending. */
     int64_t base;
     int64_t size;
+    int64_t next; /* The offset behind the last batch that it was given, once it is indexed; -1: not known. */
     int64_t reserved;          /* So far this process has asked for room on the disk. */
     struct file *file;         /* NULL: not open. */
     struct file *aborted_file; /* Its .txnindex, while that is added to. */
@@ -50,6 +52,7 @@ struct segment {
     bool indexed;            /* The two lists below are loaded... */
     bool index_saved;        /* ...and the files have the same. */
     bool dated;              /* Without them the three times above are known all the same. */
+    bool flawed;             /* Records were found damaged when they were to be made anew. */
     VEC(struct index_entry) index;
     VEC(struct time_entry) times;
     int64_t unindexed; /* Bytes since the last entry. */
@@ -67,7 +70,7 @@ void segment_free(struct segment *segment);
 NODISCARD enum err segment_file(struct segment *segment, bool create, struct file **file);
 
 /* The files of a segment: .log first, then those that can be made anew. */
-enum { SEGMENT_FILES = 4 };
+enum { SEGMENT_FILES = 5 };
 extern const char *const segment_endings[SEGMENT_FILES];
 
 /* Creates the files of a new one. Other files with its name are of an earlier one, and go. */
@@ -76,6 +79,10 @@ NODISCARD enum err segment_begin(struct segment *segment);
 /* "<path without .log><ending>" into `out`. */
 enum { SEGMENT_PATH_MAX = 1024 };
 void segment_path(const struct segment *segment, const char *ending, char out[SEGMENT_PATH_MAX]);
+/* All of one of its other files. The caller owns *file, which is not synced yet. */
+NODISCARD enum err segment_read_beside(struct segment *segment, const char *ending, struct buf *out);
+NODISCARD enum err segment_write_beside(struct segment *segment, const char *ending, const struct buf *bytes,
+                                        struct file **file);
 
 /* Takes note of a batch that now stands at `pos`. */
 void segment_note(struct segment *segment, const struct record_batch *batch, int64_t pos,
@@ -93,12 +100,16 @@ void segment_forget_index(struct segment *segment);
  * about to delete it for its age: an index may cost time, but no records.
  */
 NODISCARD enum err segment_check_age(struct segment *segment, int64_t index_interval);
-/* Makes it anew from the log in any case. */
+/* Makes them anew from records that are known to be good. */
 NODISCARD enum err segment_rebuild_index(struct segment *segment, int64_t index_interval);
+/* The same where it may be the records that are damaged: if they are, indexes of better days stay. */
+NODISCARD enum err segment_repair_index(struct segment *segment, int64_t index_interval);
+/* Its good batches end at offset `next`. ERR_CORRUPT: it is known to have had more, or others. */
+NODISCARD enum err segment_check_end(struct segment *segment, int64_t next, int64_t index_interval);
 /* The segment has become shorter, and ends at offset `end`: only what stands behind the last entry is read.
  */
 NODISCARD enum err segment_cut_index(struct segment *segment, int64_t end, int64_t index_interval);
-/* Writes both index files; their handles join `dirty`, to be synced and let go. */
+/* Writes the digest and both index files, whose handles join `dirty`, to be synced and let go. */
 NODISCARD enum err segment_save_index(struct segment *segment, struct file **index, struct file **times);
 
 NODISCARD enum err segment_load_aborted(struct segment *segment);
@@ -107,9 +118,10 @@ NODISCARD enum err segment_save_aborted(struct segment *segment, struct file **f
 NODISCARD enum err segment_append_aborted(struct segment *segment);
 void segment_close_files(struct segment *segment); /* They are opened again when they are needed. */
 
-/* What the three files consist of. */
+/* What the other files consist of. */
 void segment_put_index(const struct segment *segment, struct buf *out);
 void segment_put_times(const struct segment *segment, struct buf *out);
+void segment_put_digest(const struct segment *segment, struct buf *out);
 void segment_put_aborted(const struct segment *segment, struct buf *out);
 
 /* A position at or before the batch that holds `offset`. */

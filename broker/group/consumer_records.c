@@ -3,6 +3,7 @@
 #include "broker/group/consumer.h"
 
 #include "broker/group/group.h"
+#include "storage/partition_metadata.h"
 
 #define PUT(group, kind, key, value) \
     coordinator_put((group)->groups->shard, &kind##_key_message, key, &kind##_value_message, 0, value)

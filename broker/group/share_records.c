@@ -1,6 +1,8 @@
 /* share_records.c - a share group in __consumer_offsets, kinds 10 to 15 of its records; see share_group.h. */
 #include "broker/group/group.h"
 
+#include "storage/partition_metadata.h"
+
 #define PUT(group, kind, key, value) \
     coordinator_put((group)->groups->shard, &kind##_key_message, key, &kind##_value_message, 0, value)
 

@@ -172,11 +172,22 @@ static struct uuid read_id(const char *at)
     return at && uuid_parse((struct str){at, (int32_t)strnlen(at, UUID_TEXT - 1)}, &id) ? id : UUID_ZERO;
 }
 
+/* One that is cut short has lost its checksum, and perhaps that this node must not vote. */
+static bool is_whole(const char *text)
+{
+    int64_t depth = 0;
+    for (; *text; text++)
+        depth += (*text == '{') - (*text == '}');
+    return depth == 0;
+}
+
 /* Kafka's own file lacks the last ones. */
 static enum err read_state(struct quorum *quorum, const char *text, struct raft_durable *durable)
 {
     int64_t leader, epoch, voted, lost, flushed, sum;
     const char *end = strstr(text, CHECKSUM);
+    if (!is_whole(text))
+        return ERR_CORRUPT;
     if (end && (!read_number(field(end, CHECKSUM), 0, UINT32_MAX, &sum) ||
                 sum != crc32c(0, text, (size_t)(end - text))))
         return ERR_CORRUPT;

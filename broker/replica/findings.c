@@ -7,6 +7,8 @@
  */
 #include "broker/replica/replicas.h"
 
+#include "storage/partition_metadata.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -123,7 +125,7 @@ static bool open_found(const struct log_dir *dir, const struct logger *logger, s
 {
     char path[SEGMENT_PATH_MAX];
     snprintf(path, sizeof path, "%s/%s", dir->path, found->name);
-    enum err err = partition_metadata_read(dir->disk, path, &found->topic_id);
+    enum err err = partition_metadata_read(dir->disk, path, logger, &found->topic_id);
     if (err)
         found->topic_id = UUID_ZERO;
     found->unseen = err == ERR_CORRUPT ? OK : err;
@@ -282,10 +284,7 @@ void replicas_drop_strays(struct replicas *replicas)
         if (topic && partition->index < topic->partition_count &&
             ids_has(&topic->partitions[partition->index].replicas, replicas->node_id))
             continue;
-        /* Topics that this cluster has deleted had earlier epochs. Its metadata may have been lost and begun
-         * anew. */
-        if (!topic && partition->log &&
-            epochs_last(&partition->log->epochs) >= replicas->settings->image->fresh_epoch) {
+        if (partition_is_unheard_of(partition)) {
             partition_disown(partition);
             continue;
         }

@@ -3,6 +3,7 @@
 #include "broker/replica/replicas.h"
 
 #include "common/bugs.h"
+#include "storage/partition_metadata.h"
 
 #include <stdio.h>
 
@@ -131,7 +132,7 @@ static enum err make_way(struct partition *partition, const char *name)
         enum err err = dir->failed ? ERR_MISSING : dir->disk->ops->list(dir->disk, path, skip_name, NULL);
         bool there = !err;
         if (there)
-            err = partition_metadata_read(dir->disk, path, &old);
+            err = partition_metadata_read(dir->disk, path, NULL, &old);
         if (err_may_pass(err))
             return err;
         struct partition *left = there && !err ? replicas_find(replicas, old, partition->index) : NULL;
@@ -141,7 +142,9 @@ static enum err make_way(struct partition *partition, const char *name)
             partition_close(left);
             continue;
         }
-        if (left)
+        if (left && partition_is_unheard_of(left))
+            partition_disown(left);
+        else if (left)
             partition_remove(left);
         bool gone = left && dir->disk->ops->list(dir->disk, path, skip_name, NULL) == ERR_MISSING;
         err = gone ? OK : replicas_set_aside(replicas, dir, name, err != OK);
@@ -169,7 +172,7 @@ void partition_begin_log(struct partition *partition, bool anew)
     if (!err)
         err = dir->disk->ops->make_dir(dir->disk, path);
     if (!err)
-        err = partition_metadata_read(dir->disk, path, &id);
+        err = partition_metadata_read(dir->disk, path, NULL, &id);
     if (!err && uuid_is_zero(id))
         err = partition_metadata_write(dir->disk, path, partition->topic_id);
     if (!err)
@@ -325,6 +328,14 @@ static void put_away(struct partition *partition, bool keep)
 void partition_remove(struct partition *partition)
 {
     put_away(partition, false);
+}
+
+/* Topics that this cluster has deleted had earlier epochs. */
+bool partition_is_unheard_of(const struct partition *partition)
+{
+    const struct image *image = partition->replicas->settings->image;
+    return !image_topic_by_id(image, partition->topic_id) && partition->log &&
+           epochs_last(&partition->log->epochs) >= image->fresh_epoch;
 }
 
 void partition_disown(struct partition *partition)

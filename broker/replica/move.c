@@ -12,6 +12,8 @@
  */
 #include "broker/replica/replicas.h"
 
+#include "storage/partition_metadata.h"
+
 #include <stdio.h>
 
 enum { PIECE_BYTES = 1024 * 1024, AGAIN_MS = 1000 };

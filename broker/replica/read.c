@@ -99,16 +99,24 @@ static bool has_rot_beside(const struct plog *log, int64_t offset)
     return false;
 }
 
+/* A reader has come upon damage in the segment of `offset`, and waits. */
+static void look_for_damage(struct partition *partition, int64_t offset)
+{
+    offset = offset > partition->log->start_offset ? offset : partition->log->start_offset;
+    if (has_rot_beside(partition->log, offset))
+        return;
+    partition_suspect(partition, offset, offset + 1);
+    scrubbing_hurry(partition->replicas);
+}
+
 int16_t partition_fail_proof(struct partition *partition, const struct proof *proof)
 {
     int64_t offset = proof->limit - 1; /* Any of that segment will do. */
     int16_t error = read_error(partition, offset, proof->err);
-    if (proof->err == ERR_IO) {
+    if (proof->err == ERR_IO)
         replicas_dir_failed(partition->replicas, partition->dir, proof->err);
-    } else if (!has_rot_beside(partition->log, offset)) {
-        partition_suspect(partition, offset, offset + 1);
-        scrubbing_hurry(partition->replicas);
-    }
+    else
+        look_for_damage(partition, offset);
     return error;
 }
 
@@ -160,8 +168,9 @@ void partition_read(struct partition *partition, const struct read_want *want, i
     if (!err && result->slice.size && want->committed_only && !want->bare)
         err = partition_aborted(partition, want->offset,
                                 plog_slice_end(log, want->offset, &result->slice, limit), &result->aborted);
-    if ((err == ERR_CORRUPT && !log->rotten.count) ||
-        (follower && result->slice.size && isr_on_given(&partition->isr, want->replica_id, want->offset)))
+    if (err == ERR_CORRUPT)
+        look_for_damage(partition, result->slice.base);
+    if (follower && result->slice.size && isr_on_given(&partition->isr, want->replica_id, want->offset))
         partition_suspect(partition, want->offset, want->offset + 1);
     if (err) {
         file_unref(result->slice.file);
@@ -229,6 +238,10 @@ int16_t partition_find_offset(struct partition *partition, const struct offset_w
         found->epoch = epochs_at(&log->epochs, found->offset);
     if (err == ERR_IO)
         replicas_dir_failed(partition->replicas, partition->dir, err);
+    if (err == ERR_CORRUPT)
+        look_for_damage(partition, found->offset);
+    if (err)
+        found->offset = -1;
     return err ? KE_KAFKA_STORAGE_ERROR : KE_NONE;
 }
 

@@ -211,6 +211,8 @@ enum err partition_open_log(struct partition *partition); /* Both of these. */
 void partition_begin_log(struct partition *partition, bool anew);
 void partition_remove(struct partition *partition); /* With its records. */
 void partition_disown(struct partition *partition); /* The same, but its files stay, under another name. */
+/* This cluster has never had its topic: the metadata was lost and begun anew, or the id has rotted. */
+bool partition_is_unheard_of(const struct partition *partition);
 /* Out of the way first, so that no restart finds it; the bytes go later, unless they are kept. */
 enum err replicas_set_aside(struct replicas *replicas, struct log_dir *dir, const char *name, bool keep);
 /* move.c: replicas change their directory. */

@@ -416,7 +416,7 @@ def rot(cluster, load):
     """a node is stopped, and a bit flips in each file beside its logs, and in each checkpoint"""
     node = some_node(cluster)
     assert node.stop() == 0
-    flip_bits(node, "*-checkpoint", *("*/" + name for name in ("*index", "*.snapshot", "*-checkpoint")))
+    flip_bits(node, "*-checkpoint", *("*/" + name for name in ("*index", "*.digest", "*.snapshot", "partition.metadata", "*-checkpoint")))
     return node.start
 
 

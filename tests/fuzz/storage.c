@@ -3,6 +3,7 @@
 #include "common/crc32c.h"
 #include "storage/cleaner.h"
 #include "storage/log_dir.h"
+#include "storage/partition_metadata.h"
 #include "storage/plog.h"
 #include "storage/proof.h"
 #include "storage/scrub.h"
@@ -189,6 +190,24 @@ static void fill(struct plog *log)
     }
 }
 
+/* No search gets past checksums. So indexes come without one, as Kafka's, and two numbers make a good digest.
+ */
+static void outwit_digest(struct segment *segment, const char *harmed, const uint8_t *data, size_t size)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct buf bytes = {0};
+    segment_path(segment, ".digest", path);
+    if (text_ends_with(harmed, "index"))
+        verify(segment->disk->ops->remove(segment->disk, path) == OK);
+    if (!text_ends_with(harmed, ".digest") || size != 16)
+        return;
+    segment->next = (int64_t)get_be64(data);
+    segment->max_timestamp = (int64_t)get_be64(data + 8);
+    segment_put_digest(segment, &bytes);
+    put_file(segment->disk, path, bytes.data, bytes.size);
+    buf_free(&bytes);
+}
+
 void fuzz_beside(const uint8_t *data, size_t size)
 {
     static const char *const names[] = {
@@ -200,6 +219,7 @@ void fuzz_beside(const uint8_t *data, size_t size)
         "00000000000000000060.snapshot",
         ".syncing",
         "aborted-txn-checkpoint",
+        "00000000000000000000.digest",
     };
     if (size == 0)
         return;
@@ -210,9 +230,10 @@ void fuzz_beside(const uint8_t *data, size_t size)
     fill(log);
     verify(plog_save(log) == OK);
     uint32_t sum = read_all(log);
-    plog_close(log);
     snprintf(path, sizeof path, "/t-0/%s", names[(data[0] >> 1) % countof(names)]);
     put_file(disk, path, data + 1, size - 1);
+    outwit_digest(log->segments.items[0], path, data + 1, size - 1);
+    plog_close(log);
     bool clean = data[0] & 1;
     enum err err = open_log(disk, clean, &log);
     /* After an orderly end, a list of other epochs shows that the records are not those that were left. */
@@ -262,7 +283,7 @@ void fuzz_directory(const uint8_t *data, size_t size)
             }
         log_dir_close(dir);
     }
-    err = partition_metadata_read(disk, "/d", &id);
+    err = partition_metadata_read(disk, "/d", &quiet, &id);
     verify(err == OK || err == ERR_CORRUPT);
     buf_free(&why);
     disk_end();

@@ -422,35 +422,6 @@ def test_a_controller_that_starts_with_damaged_metadata_fetches_it_anew(clusters
     wait_for(lambda: not metadata_files(victim, ".damaged"), "the damaged files to go")
 
 
-def list_wrong_epoch(replica):
-    with open(replica + "/leader-epoch-checkpoint", "w") as file:
-        file.write("0\n1\n9 0\n")
-
-
-BY_HAND = {"directory": shutil.rmtree,
-           "id": lambda replica: os.remove(replica + "/partition.metadata"),
-           "segment": lambda replica: [os.remove(path) for path in sorted(glob.glob(replica + "/*.log"))[-2:]],
-           "epoch": list_wrong_epoch}
-
-
-@pytest.mark.parametrize("harm", BY_HAND)
-def test_what_was_harmed_while_all_were_stopped_is_not_copied_to_the_others(cluster, harm):
-    cluster.create("t", segment_bytes=20000, min_insync_replicas=2)
-    writer = fill(cluster, "t")
-    first, second, last = cluster.nodes.values()
-    for node in first, second, last:
-        assert node.stop() == 0
-    BY_HAND[harm](last.disks[0] + "/t-0")
-    first.start()
-    last.start()
-    wait_for(lambda: last.log().count("in service: ") == 2, "the one who led to serve again")
-    second.start()
-    cluster.wait_ready()
-    cluster.wait_in_sync("t")
-    check_complete(cluster, "t", writer)
-    assert "fetching a damaged replica anew" in last.log() or harm == "id"
-
-
 def complaint(node):
     assert node.start().process.wait(GUARD_S) == 1
     return node.log().splitlines()[-1]

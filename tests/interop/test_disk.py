@@ -44,6 +44,10 @@ def test_a_partition_opens(clusters_of, writer, reader):
     for name in os.listdir(of):
         if name != "partition.metadata":
             shutil.copy(os.path.join(of, name), to)
+    with open(os.path.join(of, "partition.metadata")) as file:
+        more = file.read().split("\n")[2:]
+    with open(os.path.join(to, "partition.metadata"), "a") as file:  # Kafka has to pass over our copy of the id.
+        file.writelines("\n" + line for line in more)
     target.nodes[1].start()
     target.wait_ready()
     assert kcat(target, "-C", "-t", "t", "-e", "-q", "-o", "beginning").splitlines() == written

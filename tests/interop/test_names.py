@@ -465,7 +465,7 @@ def test_dump_log(jvm, cluster):
         same(jvm, cluster, "kafka-dump-log --files %s %s" % (",".join(name for name in names if re.search(r"\.(log|index|timeindex)$", name)), options),
              bootstrap=False)
     same(jvm, cluster, "kafka-dump-log --files %s" % ",".join(name for name in names if name.endswith((".snapshot", ".txnindex"))), bootstrap=False)
-    same(jvm, cluster, "kafka-dump-log --files %s --max-bytes 5000" % names[1], bootstrap=False)
+    same(jvm, cluster, "kafka-dump-log --files %s --max-bytes 5000" % next(name for name in names if name.endswith(".log")), bootstrap=False)
     cluster.nodes[1].start()
     cluster.wait_ready()
 

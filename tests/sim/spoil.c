@@ -16,18 +16,17 @@ static bool ends_with(struct str name, const char *ending)
 }
 
 /*
- * Kafka's text files have no checksum, so with one digit for another they are as good as any. Without the
- * checkpoint of aborted transactions their lists are believed, as Kafka's must be: so it stays, in some form.
+ * Without the checkpoint of aborted transactions their lists are believed, as Kafka's must be: so it stays,
+ * in some form.
  */
 static enum harm draw_harm(struct world *world, struct str name)
 {
     if (ends_with(name, ".index") || ends_with(name, ".timeindex") || ends_with(name, ".snapshot") ||
-        ends_with(name, ".txnindex"))
+        ends_with(name, ".txnindex") || ends_with(name, ".digest") ||
+        str_is(name, "leader-epoch-checkpoint") || str_is(name, "replication-offset-checkpoint"))
         return (enum harm)world_draw(world, HARM_COUNT);
     if (str_is(name, "aborted-txn-checkpoint") && world_draw(world, 4) == 0)
         return (enum harm)(HARM_CUT + world_draw(world, HARM_COUNT - HARM_CUT));
-    if (str_is(name, "leader-epoch-checkpoint") || str_is(name, "replication-offset-checkpoint"))
-        return (enum harm)world_draw(world, HARM_BIT);
     return HARM_NONE;
 }
 

@@ -1,5 +1,6 @@
 /* findings_test.c - a start that cannot see or open everything. */
 #include "broker/replica/replicas.h"
+#include "storage/partition_metadata.h"
 #include "tests/unit/disk.h"
 
 #include <criterion/criterion.h>

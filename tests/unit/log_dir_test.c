@@ -1,5 +1,6 @@
 /* log_dir_test.c - the small files of a data directory: whole ones are believed, halves are not. */
 #include "storage/log_dir.h"
+#include "storage/partition_metadata.h"
 #include "tests/unit/disk.h"
 
 #include <criterion/criterion.h>
@@ -97,6 +98,20 @@ Test(log_dir, no_wrong_bit_makes_it_another_one)
         buf_free(&why);
     }
     disk_end();
+}
+
+Test(log_dir, a_checkpoint_that_has_lost_a_line_with_its_end_is_not_called_good)
+{
+    struct buf text = {0};
+    checkpoint_text_put((struct checkpoint_entry[]){{"t", 0, 5}, {"u", 0, 17}}, 2, &text);
+    for (size_t size = text.size - 1; size > 0; size--) {
+        struct map offsets = {0};
+        text.data[size] = 0;
+        cr_expect(checkpoint_text_read((char *)text.data, size, &offsets) != CHECKPOINT_GOOD ||
+                  offsets.count == 2);
+        map_free(&offsets);
+    }
+    buf_free(&text);
 }
 
 Test(log_dir, half_a_line_of_a_checkpoint_is_none)
@@ -241,13 +256,22 @@ Test(log_dir, a_partitions_owner_is_known_or_damaged)
     struct disk *disk = disk_begin(1);
     struct uuid id;
     cr_assert_eq(disk->ops->make_dir(disk, "/t-0"), OK);
-    cr_assert_eq(partition_metadata_read(disk, "/t-0", &id), OK);
+    cr_assert_eq(partition_metadata_read(disk, "/t-0", NULL, &id), OK);
     cr_assert(uuid_is_zero(id));
     cr_assert_eq(partition_metadata_write(disk, "/t-0", fresh), OK);
-    cr_assert_eq(partition_metadata_read(disk, "/t-0", &id), OK);
+    cr_assert_eq(partition_metadata_read(disk, "/t-0", NULL, &id), OK);
     cr_assert(uuid_eq(id, fresh));
+    struct buf *text = disk_file("/t-0/partition.metadata");
+    for (size_t bit = 0; bit < 8 * text->size; bit++) {
+        text->data[bit / 8] ^= (uint8_t)(1 << bit % 8);
+        cr_assert(!partition_metadata_read(disk, "/t-0", NULL, &id) && uuid_eq(id, fresh), "bit %zu", bit);
+        text->data[bit / 8] ^= (uint8_t)(1 << bit % 8);
+    }
+    text->data[0] = 0;
+    cr_assert_eq(partition_metadata_read(disk, "/t-0", &(struct logger){0}, &id), OK);
+    cr_assert_eq(disk_file("/t-0/partition.metadata")->data[0], 'v', "Kafka cannot read it");
     put(disk, "/t-0/partition.metadata", "version: 0\ntopic_id: BwAAAAAAA");
-    cr_assert_eq(partition_metadata_read(disk, "/t-0", &id), ERR_CORRUPT);
+    cr_assert_eq(partition_metadata_read(disk, "/t-0", NULL, &id), ERR_CORRUPT);
     disk_end();
 }
 

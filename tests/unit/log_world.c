@@ -2,6 +2,9 @@
 #include "tests/unit/log_world.h"
 
 #include "protocol/record_iter.h"
+#include "storage/cleaner.h"
+#include "storage/proof.h"
+#include "storage/scrub.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -228,4 +231,91 @@ void read_committed(struct plog *log, int64_t from, seen_list *seen)
     vec_free(&aborted);
     map_free(&aborting);
     buf_free(&bytes);
+}
+
+/* What passes from `offset` on, in pieces of any size; nothing: an error. */
+static void read_proved(struct world *world, int64_t offset, int32_t max_bytes, struct buf *out)
+{
+    struct plog_slice slice;
+    struct proof proof;
+    out->size = 0;
+    if (plog_read(world->log, &(struct plog_want){offset, INT64_MAX, max_bytes, .whole_batch = true},
+                  &slice) ||
+        !slice.size)
+        return;
+    proof_begin(&proof, world->log, offset, &slice);
+    while (proof_work(&proof, &(int64_t){draw(world, 300)}))
+        ;
+    cr_assert_eq(proof.good == proof.end, proof.err == OK);
+    buf_reserve(out, (size_t)slice.size);
+    cr_assert_eq(slice.file->ops->read(slice.file, slice.pos, out->data, (size_t)(proof.good - proof.first),
+                                       &out->size),
+                 OK);
+    proof_free(&proof);
+    file_unref(slice.file);
+}
+
+int64_t consume(struct world *world, int64_t next, int32_t max_bytes)
+{
+    struct buf got = {0}, good = {0};
+    struct record_batch batch;
+    do {
+        read_proved(world, next, max_bytes, &got);
+        for (size_t at = 0; at < got.size && !batch_view(got.data + at, got.size - at, &batch);
+             at += (size_t)batch.size) {
+            good.size = 0;
+            if (plog_read_into(world->twin, &(struct plog_want){next, INT64_MAX, 1, .whole_batch = true},
+                               &good) ||
+                good.size != (size_t)batch.size || memcmp(good.data, batch.data, good.size) != 0)
+                cr_assert_fail("a wrong batch at %lld has passed for %lld", (long long)batch.base_offset,
+                               (long long)next);
+            next = batch_next_offset(&batch);
+        }
+    } while (got.size);
+    buf_free(&got);
+    buf_free(&good);
+    return next;
+}
+
+/* ---- what goes on in the background ---- */
+
+int scrub_all(struct world *world, void (*between)(struct world *world))
+{
+    struct scrub scrub;
+    const struct rot *found;
+    int count = 0;
+    scrub_begin(&scrub, world->log, 0, INT64_MAX);
+    for (bool more = true; more;) {
+        more = scrub_next(&scrub, world->log, &found);
+        count += found != NULL;
+        if (more)
+            scrub_work(&scrub);
+        if (more && between)
+            between(world);
+    }
+    cr_assert_eq(scrub.err, OK);
+    scrub_free(&scrub);
+    return count;
+}
+
+enum err try_compaction(struct world *world, struct plog *log)
+{
+    struct clean_need need;
+    struct clean_how how = {
+        .wall_ms = world->wall_ms, .map_bytes = 100000, .map_load = 1, .write_bytes = 1000, .secret = {1, 2}};
+    struct cleaner *cleaner;
+    cr_assert_eq(cleaner_look(log, stable_offset(log), world->wall_ms, &need), OK);
+    if (need.from >= need.to)
+        return OK;
+    cr_assert_eq(cleaner_begin(log, &need, &how, &cleaner), OK);
+    while (cleaner_next(cleaner, log))
+        cleaner_work(cleaner);
+    enum err err = cleaner->err;
+    cleaner_free(cleaner, log);
+    return err;
+}
+
+void compact_all(struct world *world, struct plog *log)
+{
+    cr_assert_eq(try_compaction(world, log), OK);
 }

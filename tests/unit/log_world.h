@@ -50,5 +50,13 @@ void settle(struct world *world);
 int64_t stable_offset(struct plog *log); /* Everything is replicated. */
 /* What a read_committed consumer gets from `from` on. */
 void read_committed(struct plog *log, int64_t from, seen_list *seen);
+/* As a consumer does who believes anything; yields where the first error came. Each batch must be the twin's.
+ */
+int64_t consume(struct world *world, int64_t next, int32_t max_bytes);
+
+/* How many places it finds; `between` may change the log. */
+int scrub_all(struct world *world, void (*between)(struct world *world));
+enum err try_compaction(struct world *world, struct plog *log);
+void compact_all(struct world *world, struct plog *log); /* It must succeed. */
 
 #endif

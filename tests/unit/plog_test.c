@@ -203,8 +203,11 @@ Test(plog, epochs_come_from_the_records_after_a_crash)
 static void check_epochs_file(const char *wanted)
 {
     const struct buf *file = disk_file("d/t-0/leader-epoch-checkpoint");
-    cr_assert(str_is((struct str){(const char *)file->data, (int32_t)file->size}, wanted), "%.*s, not %s",
-              (int)file->size, (const char *)file->data, wanted);
+    size_t size = strlen(wanted) - 1, blanks = strcmp(wanted, "0\n0\n") == 0 ? 0 : 32; /* Its checksum. */
+    cr_assert(file->size == size + blanks + 1 && memcmp(file->data, wanted, size) == 0 &&
+                  file->data[file->size - 1] == '\n' &&
+                  strspn((const char *)file->data + size, " \t") == blanks,
+              "%.*s, not %s", (int)file->size, (const char *)file->data, wanted);
 }
 
 /* One who has others in their place has to hear of it. */
@@ -374,6 +377,8 @@ Test(plog, indexes_are_made_anew_when_they_cannot_be_right)
         cr_assert_eq(plog_save(log), OK);
         struct segment *segment = log->segments.items[prng_below(&prng, log->segments.count)];
         char path[SEGMENT_PATH_MAX];
+        segment_path(segment, ".digest", path); /* As of Kafka, which has none. */
+        cr_assert(!disk_file(path) || !disk->ops->remove(disk, path));
         segment_path(segment, round % 2 ? ".index" : ".timeindex", path);
         plog_close(log);
         struct buf *index = disk_file(path);
@@ -413,6 +418,25 @@ Test(plog, a_cut_in_a_gap_leaves_no_hole)
     cr_assert_eq(log->end_offset, (64 << 16) + 25);
     cr_assert_eq(plog_cut_end(log, 90), OK);
     cr_assert_eq(log->end_offset, 20);
+    plog_close(log);
+    disk_end();
+}
+
+Test(plog, a_length_that_has_grown_takes_no_memory)
+{
+    struct disk *disk = disk_begin(1);
+    struct plog *log;
+    struct batch_scan scan;
+    struct record_batch batch;
+    config.segment_bytes = 16 << 20;
+    cr_assert_eq(open_log(disk, 0, false, &log), OK);
+    while (plog_size(log) < 9 << 20)
+        append(log, 1, 1);
+    disk_file(plog_active(log)->path)->data[9] ^= 0x80;
+    cr_assert_eq(segment_scan(plog_active(log), 0, config.index_interval_bytes, true, &scan), OK);
+    cr_expect_eq(scan_next(&scan, &batch), ERR_CORRUPT);
+    cr_expect_lt(scan.window.size, 1 << 20);
+    scan_free(&scan);
     plog_close(log);
     disk_end();
 }

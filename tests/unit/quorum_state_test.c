@@ -62,7 +62,7 @@ Test(quorum_state, comes_back_as_it_was_written)
     end(quorum);
 }
 
-Test(quorum_state, no_wrong_bit_makes_another_promise_of_it)
+Test(quorum_state, no_wrong_bit_and_no_cut_makes_another_promise_of_it)
 {
     struct quorum *quorum = begin();
     struct buf text = {0};
@@ -77,6 +77,11 @@ Test(quorum_state, no_wrong_bit_makes_another_promise_of_it)
                       (read.epoch == 7 && read.leader_id == 3 && read.voted_id == 2 && !read.lost_disk),
                   "%s", text.data);
         text.data[bit / 8] ^= (uint8_t)(1 << bit % 8);
+    }
+    for (size_t size = text.size - 1; size-- > 0;) {
+        text.data[size] = 0;
+        put((char *)text.data);
+        cr_assert_eq(quorum_load_state(quorum, &(struct raft_durable){0}), ERR_CORRUPT, "%s", text.data);
     }
     buf_free(&text);
     end(quorum);

@@ -176,6 +176,7 @@ Test(retention, looks_into_the_log_before_it_believes_an_index)
     struct plog_config config = world.log->config;
     cr_assert_eq(plog_save(world.log), OK);
     plog_close(world.log);
+    cr_assert_eq(world.disk.disk.ops->remove(&world.disk.disk, "t-0/00000000000000000000.digest"), OK);
     struct file *file;
     uint8_t time[8];
     size_t got;

@@ -1,7 +1,5 @@
 /* scrub_test.c - bits flip on disk: all are found, nobody gets to read them, and a twin's bytes mend them. */
 #include "broker/replica/partition.h"
-#include "storage/cleaner.h"
-#include "storage/proof.h"
 #include "storage/scrub.h"
 #include "tests/unit/log_world.h"
 
@@ -21,26 +19,6 @@ static void write_byte(struct world *world, const char *path, int64_t pos, uint8
     cr_assert_eq(world->disk.disk.ops->open(&world->disk.disk, path, 0, &file), OK);
     cr_assert_eq(file->ops->write(file, pos, &byte, 1), OK);
     file_unref(file);
-}
-
-/* How many places it finds; `between` may change the log. */
-static int scrub_all(struct world *world, void (*between)(struct world *world))
-{
-    struct scrub scrub;
-    const struct rot *found;
-    int count = 0;
-    scrub_begin(&scrub, world->log, 0, INT64_MAX);
-    for (bool more = true; more;) {
-        more = scrub_next(&scrub, world->log, &found);
-        count += found != NULL;
-        if (more)
-            scrub_work(&scrub);
-        if (more && between)
-            between(world);
-    }
-    cr_assert_eq(scrub.err, OK);
-    scrub_free(&scrub);
-    return count;
 }
 
 /* Goes through the log as far as it can be read; every batch that comes must be good. */
@@ -87,6 +65,16 @@ static struct segment *any_segment(struct world *world)
         segment = world->log->segments.items[draw(world, (int)world->log->segments.count)];
     while (segment->size == 0);
     return segment;
+}
+
+/* Yields its position. */
+static size_t any_batch(struct world *world, const struct buf *bytes, struct record_batch *batch)
+{
+    size_t pos = 0;
+    while (!batch_view(bytes->data + pos, bytes->size - pos, batch) &&
+           pos + (size_t)batch->size < bytes->size && draw(world, 6))
+        pos += (size_t)batch->size;
+    return pos;
 }
 
 Test(scrub, finds_each_flipped_bit_and_mends_it)
@@ -166,61 +154,13 @@ Test(scrub, no_flipped_offset_or_epoch_is_copied)
         cr_assert_eq(copy_carefully(&world, max_bytes), world.log->end_offset);
         struct segment *segment = any_segment(&world);
         read_file(&world, segment->path, &bytes);
-        size_t pos = 0;
-        while (!batch_view(bytes.data + pos, bytes.size - pos, &batch) &&
-               pos + (size_t)batch.size < bytes.size && draw(&world, 6))
-            pos += (size_t)batch.size;
+        size_t pos = any_batch(&world, &bytes, &batch);
         pos += (size_t[]){7, 7, 7, 6, 3, 0, 15}[draw(&world, 7)];
         write_byte(&world, segment->path, (int64_t)pos, (uint8_t)(bytes.data[pos] ^ (1 << draw(&world, 8))));
         copy_carefully(&world, max_bytes);
         buf_free(&bytes);
         end_world(&world);
     }
-}
-
-/* What passes from `offset` on, in pieces of any size; nothing: an error. */
-static void read_proved(struct world *world, int64_t offset, int32_t max_bytes, struct buf *out)
-{
-    struct plog_slice slice;
-    struct proof proof;
-    out->size = 0;
-    if (plog_read(world->log, &(struct plog_want){offset, INT64_MAX, max_bytes, .whole_batch = true},
-                  &slice) ||
-        !slice.size)
-        return;
-    proof_begin(&proof, world->log, offset, &slice);
-    while (proof_work(&proof, &(int64_t){draw(world, 300)}))
-        ;
-    cr_assert_eq(proof.good == proof.end, proof.err == OK);
-    buf_reserve(out, (size_t)slice.size);
-    cr_assert_eq(slice.file->ops->read(slice.file, slice.pos, out->data, (size_t)(proof.good - proof.first),
-                                       &out->size),
-                 OK);
-    proof_free(&proof);
-    file_unref(slice.file);
-}
-
-/* As a consumer does who believes anything, up to the first error. Each batch must be the twin's. */
-static int64_t consume(struct world *world, int64_t next, int32_t max_bytes)
-{
-    struct buf got = {0}, good = {0};
-    struct record_batch batch;
-    do {
-        read_proved(world, next, max_bytes, &got);
-        for (size_t at = 0; at < got.size && !batch_view(got.data + at, got.size - at, &batch);
-             at += (size_t)batch.size) {
-            good.size = 0;
-            if (plog_read_into(world->twin, &(struct plog_want){next, INT64_MAX, 1, .whole_batch = true},
-                               &good) ||
-                good.size != (size_t)batch.size || memcmp(good.data, batch.data, good.size) != 0)
-                cr_assert_fail("a wrong batch at %lld has passed for %lld", (long long)batch.base_offset,
-                               (long long)next);
-            next = batch_next_offset(&batch);
-        }
-    } while (got.size);
-    buf_free(&got);
-    buf_free(&good);
-    return next;
 }
 
 Test(scrub, no_flipped_bit_passes_a_proof)
@@ -236,10 +176,7 @@ Test(scrub, no_flipped_bit_passes_a_proof)
         cr_assert_eq(consume(&world, 0, max_bytes), world.log->end_offset);
         struct segment *segment = any_segment(&world);
         read_file(&world, segment->path, &bytes);
-        size_t pos = 0;
-        while (!batch_view(bytes.data + pos, bytes.size - pos, &batch) &&
-               pos + (size_t)batch.size < bytes.size && draw(&world, 6))
-            pos += (size_t)batch.size;
+        size_t pos = any_batch(&world, &bytes, &batch);
         pos +=
             (size_t)(int[]){7, 11, 26, draw(&world, BATCH_HEADER), draw(&world, batch.size)}[draw(&world, 5)];
         write_byte(&world, segment->path, (int64_t)pos, (uint8_t)(bytes.data[pos] ^ (1 << draw(&world, 8))));
@@ -412,22 +349,6 @@ Test(scrub, mends_what_reaches_across_the_segments_of_the_twin)
     }
 }
 
-static void compact(struct world *world, struct plog *log)
-{
-    struct clean_need need;
-    struct clean_how how = {
-        .wall_ms = world->wall_ms, .map_bytes = 100000, .map_load = 1, .write_bytes = 1000, .secret = {1, 2}};
-    struct cleaner *cleaner;
-    cr_assert_eq(cleaner_look(log, stable_offset(log), world->wall_ms, &need), OK);
-    if (need.from >= need.to)
-        return;
-    cr_assert_eq(cleaner_begin(log, &need, &how, &cleaner), OK);
-    while (cleaner_next(cleaner, log))
-        cleaner_work(cleaner);
-    cr_assert_eq(cleaner->err, OK);
-    cleaner_free(cleaner, log);
-}
-
 /* Of compacted logs each has batches of its own: what is put in must be what was there. */
 Test(scrub, mends_compacted_logs_with_the_same_batches_only)
 {
@@ -440,9 +361,9 @@ Test(scrub, mends_compacted_logs_with_the_same_batches_only)
             write_some(&world, 1 + draw(&world, 30));
             settle(&world);
             if (draw(&world, 2))
-                compact(&world, world.log);
+                compact_all(&world, world.log);
             if (draw(&world, 2))
-                compact(&world, world.twin);
+                compact_all(&world, world.twin);
         }
         cr_assert_eq(scrub_all(&world, NULL), 0);
         struct segment *segment = any_segment(&world);
@@ -474,7 +395,7 @@ static void change(struct world *world)
     int what = draw(world, 4);
     if (what == 0) {
         settle(world);
-        compact(world, world->log);
+        compact_all(world, world->log);
     } else if (what == 1 && world->log->end_offset > world->log->start_offset) {
         plog_cut_start(world->log, world->log->start_offset +
                                        draw(world, (int)(world->log->end_offset - world->log->start_offset)));

@@ -1,0 +1,104 @@
+"""Files of a replica are harmed while its node is stopped, and then it leads."""
+import glob
+import os
+import re
+import shutil
+
+import pytest
+
+from clients import Writer, check_complete
+from cluster import PATIENT, wait_for
+from test_scrub import batches, fill, read
+
+
+def list_wrong_epoch(replica):
+    with open(replica + "/leader-epoch-checkpoint", "w") as file:
+        file.write("0\n1\n9 0\n")
+
+
+def flip_topic_id(replica):
+    """To another one that could be."""
+    data = bytearray(read(replica + "/partition.metadata"))
+    at = data.index(b"topic_id: ") + 15
+    data[at] = ord("B" if data[at] == ord("C") else "C")
+    with open(replica + "/partition.metadata", "wb") as file:
+        file.write(data)
+
+
+BY_HAND = {"directory": shutil.rmtree,
+           "id": lambda replica: os.remove(replica + "/partition.metadata"),
+           "segment": lambda replica: [os.remove(path) for path in sorted(glob.glob(replica + "/*.log"))[-2:]],
+           "wrong id": flip_topic_id,
+           "epoch": list_wrong_epoch}
+
+
+@pytest.mark.parametrize("harm", BY_HAND)
+def test_what_was_harmed_while_all_were_stopped_is_not_copied_to_the_others(cluster, harm):
+    cluster.create("t", segment_bytes=20000, min_insync_replicas=2)
+    writer = fill(cluster, "t")
+    first, second, last = cluster.nodes.values()
+    for node in first, second, last:
+        assert node.stop() == 0
+    BY_HAND[harm](last.disks[0] + "/t-0")
+    first.start()
+    last.start()
+    wait_for(lambda: last.log().count("in service: ") == 2, "the one who led to serve again")
+    second.start()
+    cluster.wait_ready()
+    cluster.wait_in_sync("t")
+    check_complete(cluster, "t", writer)
+    told = "the id of a topic is damaged" if harm == "wrong id" else "fetching a damaged replica anew"
+    assert told in last.log() or harm == "id"
+
+
+def zero_sector(one, _):
+    with open(one, "r+b") as file:
+        file.seek(batches(one)[3] // 512 * 512)
+        file.write(bytes(512))
+
+
+def swap(one, other):
+    for source, target in (one, one + "~"), (other, one), (one + "~", other):
+        os.rename(source, target)
+
+
+TO_SEGMENTS = {"zeros": zero_sector, "cut": lambda one, _: os.truncate(one, batches(one)[3]), "emptied": lambda one, _: os.truncate(one, 0), "swap": swap}
+
+
+@pytest.mark.parametrize("policy", ["delete", "compact"])
+@pytest.mark.parametrize("harm", TO_SEGMENTS)
+def test_a_consumer_gets_all_though_old_segments_of_its_leader_were_harmed(clusters, harm, policy):
+    """Nobody scrubs before it comes."""
+    cluster = clusters(log_scrub_interval_ms=-1, log_cleaner_backoff_ms=100, **PATIENT)
+    cluster.create("t", segment_bytes=20000, cleanup_policy=policy, min_cleanable_dirty_ratio=0)
+    writer = Writer(cluster, "t", batch_size=2000)
+    for i in range(3000):
+        writer.write("%06d " % i * 5, key=str(i))
+    writer.finish()
+    victim = cluster.leader("t")
+    paths = sorted(glob.glob(victim.disks[0] + "/t-0/*.log"))
+    wait_for(lambda: policy == "delete" or not glob.glob(paths[3][:-3] + "snapshot"), "compaction to have been there")
+    assert victim.stop() == 0
+    TO_SEGMENTS[harm](*sorted(glob.glob(victim.disks[0] + "/t-0/*.log"))[1:3])
+    victim.start(log_cleaner_enable="false")
+    cluster.wait_ready()
+    cluster.wait_in_sync("t")
+    cluster.cairn("kafka-leader-election", "--election-type", "preferred", "--all-topic-partitions")
+    wait_for(lambda: cluster.leader("t") is victim, "it to lead again")
+    check_complete(cluster, "t", writer)
+    wait_for(lambda: re.search("repaired damaged records|fetching a damaged replica anew", victim.log()), "it to be mended")
+    cluster.wait_in_sync("t")
+
+
+def test_records_whose_id_has_rotted_without_a_copy_are_not_deleted(clusters):
+    cluster = clusters(nodes=1)
+    cluster.create("t")
+    fill(cluster, "t")
+    node = cluster.nodes[1]
+    assert node.stop() == 0
+    path = node.disks[0] + "/t-0/partition.metadata"
+    os.truncate(path, read(path).index(b"\ncopy"))  # As Kafka writes it.
+    flip_topic_id(os.path.dirname(path))
+    node.start()
+    cluster.wait_ready()
+    assert os.path.getsize(glob.glob(node.disks[0] + "/t-0.*-stray/*.log")[0]) > 100000
