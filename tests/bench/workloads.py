@@ -219,6 +219,17 @@ READ_MUCH = {"fetch_message_max_bytes": 10000000, "queued_max_messages_kbytes": 
 def c1(cluster):
     """reading 2 GB from the page cache"""
     fill(cluster, "t", 2000000)
+    return read_warm(cluster)
+
+
+def c1_old(cluster):
+    """the same after a restart: Cairn checks old records before it sends them"""
+    fill(cluster, "t", 2000000)
+    restarted_ms(cluster, lambda node: node.stop())
+    return read_warm(cluster)
+
+
+def read_warm(cluster):
     load("consume", cluster, "t", 2000000, **READ_MUCH)
     meter = Meter(cluster)
     result = load("consume", cluster, "t", 2000000, **READ_MUCH)
@@ -560,6 +571,7 @@ WORKLOADS = {
     "J1": Workload(j1, prepare=with_groups),
     "E1": Workload(e1, 3),
     "C1": Workload(c1),
+    "C1o": Workload(c1_old),
     "C2": Workload(c2),
     "L1": Workload(l1_one),
     "L1r": Workload(l1_all, 3),
