@@ -104,6 +104,7 @@ static void tell_of_lost_disk(struct quorum *quorum, const struct raft_voter *kn
 
 void voters_ask(struct quorum *quorum)
 {
+    enum { LOOK_MS = 100 };
     struct node *node = quorum->node;
     struct raft *raft = &quorum->raft;
     /* Not before it has all of the log: its removal may be in what is still to come. */
@@ -123,6 +124,8 @@ void voters_ask(struct quorum *quorum)
         if (index >= 0 && uuid_eq(set->voters[index].directory, raft->config.directory) &&
             quorum->place_known && !quorum_same_place(own, &set->places[index]))
             ask_to_note_place(quorum, own, &arena);
+        else if (quorum->has_voted) /* All is well, which need not be seen again with each request. */
+            quorum->ask_ms = env_now(node->env) + LOOK_MS;
     } else if (!raft->durable.lost_records && !raft->durable.lost_vote &&
                config_bool(node->config, "controller.quorum.auto.join.enable")) {
         const struct raft_voter *before = raft_voter_of(raft, node->id);
