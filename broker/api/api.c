@@ -151,6 +151,26 @@ static bool is_of_node(const struct request *request)
            may_quietly(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
 }
 
+static bool is_for_controller(int16_t key)
+{
+    const struct api *api = find_api(key);
+    return api && api->forward;
+}
+
+/*
+ * What coordinators are told they do at once, but records and metadata show only when they are committed.
+ * What is passed on may have to be sent again, and would be overtaken. A fetch that waits may bring records
+ * behind the end of now. Yet a node speaks for many clients over one connection, and its heartbeats must not
+ * wait for them.
+ */
+bool api_must_wait(const struct request *last, int16_t key)
+{
+    if (last->key == API_PRODUCE)
+        return key != API_PRODUCE;
+    return !last->conn->sender.id &&
+           (key == API_LIST_OFFSETS || is_for_controller(key) || is_for_controller(last->key));
+}
+
 void api_on_request(struct request *request)
 {
     struct node *node = request->server->owner;
@@ -179,9 +199,6 @@ void api_on_request(struct request *request)
     }
     if (tokens_refuse(request))
         return;
-    /* A node speaks for many clients over one connection, and its heartbeats must not wait for them. */
-    if (request->key == API_PRODUCE || (api->forward && !request->envelope && !request->conn->sender.id))
-        conn_begin_change(request->conn, request->key);
     if (!from_controller && api->forward) {
         bool answered = request->key == API_ALTER_CONFIGS ? local_configs_refuse(node, request)
                                                           : request->key == API_INCREMENTAL_ALTER_CONFIGS &&

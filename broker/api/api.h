@@ -12,7 +12,8 @@
 
 void api_init(struct node *node);
 void api_free(struct node *node);
-void api_on_request(struct request *request); /* The server's callback. */
+bool api_must_wait(const struct request *last, int16_t key); /* The server's callbacks. */
+void api_on_request(struct request *request);
 void api_settle(struct node *node);
 void api_on_metadata(struct node *node, const struct meta_record *record);
 

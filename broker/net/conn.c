@@ -48,8 +48,11 @@ void conn_update_pause(struct conn *conn)
     /* One thing after the other, then: what it asked for will give the memory back. */
     full |= conn->in_flight && budget_is_short(&conn->server->budget) && !conn_is_free(conn);
     full |= conn->closing || conn->waiting.next || conn_is_held(conn) || timer_is_set(&conn->pause);
-    conn->was_paused |= full; /* The line moves too fast to be an excuse. */
-    stream_pause(&conn->stream, full || conn->line.next);
+    bool waits = conn->stream.put_back && conn->in_flight;
+    conn->was_paused |= full || waits; /* The line moves too fast to be an excuse. */
+    stream_pause(&conn->stream, full || waits || conn->line.next);
+    if (waits || conn->stream.vigilant) /* See holds.c. */
+        stream_keep_vigil(&conn->stream, waits && !full && !conn->unwritten);
 }
 
 /* One look at the clock is enough for the caller too. */
@@ -147,8 +150,7 @@ static void flush_replies(struct conn *conn)
             turns_answer(conn, now_ns);
         }
         note_time(request, now_ns);
-        if (--conn->in_flight == 0)
-            conn->changing = false;
+        conn->in_flight--;
         conn->ready_bytes -= request->reply.size;
         list_unlink(&request->link);
         if (request->reply.size)
@@ -397,7 +399,7 @@ bool request_unwrap(struct request *request, struct bytes inner, struct str user
 static void on_frame(struct stream *stream, struct frame *frame)
 {
     struct conn *conn = conn_of(stream);
-    if (conn_puts_back(conn, frame))
+    if (conn->in_flight && conn_puts_back(conn, frame))
         return;
     struct request *request = mem_zalloc(sizeof *request);
     request->server = conn->server;
@@ -440,7 +442,7 @@ static void on_frame(struct stream *stream, struct frame *frame)
 static void on_ready(struct socket *socket, int events)
 {
     struct conn *conn = socket->owner;
-    bool speaks = (events & SOCKET_READ) || stream_rest_bytes(&conn->stream);
+    bool speaks = ((events & SOCKET_READ) || stream_rest_bytes(&conn->stream)) && !conn->stream.vigilant;
     if (speaks && (!turns_admit(conn) || ((events & SOCKET_READ) && budget_refuses(conn))))
         conn_update_pause(conn);
     stream_ready(&conn->stream, events);

@@ -54,6 +54,8 @@ struct server {
     struct conn_limits limits;
     struct scratch scratch;
     void *owner;
+    /* Must a request of this kind wait until `last` and all before it are answered? NULL: none must. */
+    bool (*must_wait)(const struct request *last, int16_t key);
     void (*on_request)(struct request *request); /* Header read; the body is still in the frame. */
     void (*on_reply)(struct request *request, void *response); /* May still change it. */
     void (*on_open)(struct conn *conn);
@@ -110,8 +112,6 @@ struct conn {
     bool closing;          /* Ends when all replies are sent. */
     int holds;             /* See conn_hold(). */
     int unwritten;         /* Batches of it that wait for the shards, until conn_written(). */
-    bool changing;         /* See conn_begin_change()... */
-    int16_t change_key;    /* ...and by which kind of request. */
     struct timer pause;    /* It used more than it may: it is not read before this is over. */
     struct timer deadline; /* Of its login, or of a request that has begun: see deadlines.c. */
     uint64_t due_moved;    /* Of the stream, when that was set. */
@@ -228,11 +228,8 @@ void deadline_for_frame(struct conn *conn); /* It has said a part of a request. 
 void conn_hold(struct conn *conn);
 void conn_release(struct conn *conn);
 void conn_written(struct conn *conn); /* One of those that are `unwritten` waits no more. */
-/* What this request does shows only when it is answered. Those of other kinds wait until all before them are.
- */
-void conn_begin_change(struct conn *conn, int16_t key);
 bool conn_is_held(const struct conn *conn);
-bool conn_puts_back(struct conn *conn, struct frame *frame); /* true: it comes again later. */
+bool conn_puts_back(struct conn *conn, struct frame *frame); /* Behind others. true: it comes again later. */
 /* At once if it waits for an answer that it does not take. */
 void conn_close_behind_writes(struct conn *conn);
 

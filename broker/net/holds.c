@@ -1,10 +1,11 @@
 /*
- * holds.c - a connection whose writes are not done yet; see conn.h.
+ * holds.c - a connection whose next request has to wait for earlier ones; see conn.h.
  *
- * Kafka does one thing after the other, and clients count on it: no answer is older than the one before it.
- * Here batches wait for the shards, a helper or other replicas, and a change of metadata for the controller.
- * So only more of their kind may join them; any other request waits, as it may be about what they do. The end
- * of the connection waits until batches are written, as who wants no answer need not stay for one.
+ * Kafka does one thing after the other, and clients count on it. Here batches wait for the shards, a helper
+ * or other replicas, and a change of metadata for the controller: a request that may be about them is put
+ * back until they are answered. If its client hangs up meanwhile it is not done, as he may have gone on
+ * elsewhere. But the end of a connection waits until its batches are written: who wants no answer need not
+ * stay for one.
  */
 #include "broker/net/conn.h"
 
@@ -39,24 +40,20 @@ void conn_release(struct conn *conn)
 void conn_written(struct conn *conn)
 {
     verify(conn->unwritten > 0);
-    if (--conn->unwritten == 0 && conn->closing)
+    if (--conn->unwritten == 0 && (conn->stream.put_back || conn->closing))
         look_again(conn);
-}
-
-void conn_begin_change(struct conn *conn, int16_t key)
-{
-    conn->changing = true;
-    conn->change_key = key;
 }
 
 bool conn_is_held(const struct conn *conn)
 {
-    return (conn->changing && conn->stream.put_back) || (conn->holds && !has_bug(BUG_HOLD_IGNORED));
+    return conn->holds && !has_bug(BUG_HOLD_IGNORED);
 }
 
 bool conn_puts_back(struct conn *conn, struct frame *frame)
 {
-    if (!conn->changing || (frame->size >= 2 && get_be16(frame->data) == conn->change_key))
+    const struct server *server = conn->server;
+    const struct request *last = container_of(conn->requests.prev, struct request, link);
+    if (!server->must_wait || (frame->size >= 2 && !server->must_wait(last, (int16_t)get_be16(frame->data))))
         return false;
     stream_pause(&conn->stream, true);
     stream_put_back(&conn->stream, frame);

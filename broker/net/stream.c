@@ -14,13 +14,19 @@ void frame_free(struct frame *frame)
     mem_free(frame);
 }
 
+static size_t room_ahead(const struct stream *stream)
+{
+    size_t most = stream->vigilant ? sizeof stream->scratch->data : 0;
+    return stream->rest.size < most ? most - stream->rest.size : 0;
+}
+
 static void update_wants(struct stream *stream)
 {
     /* What was read already brings no event of its own; that the peer takes answers is as good a time. */
     bool write = (stream->out_bytes && !stream->held) || (stream_rest_bytes(stream) && !stream->paused);
     if (stream->socket)
-        stream->socket->ops->want(stream->socket,
-                                  (stream->paused ? 0 : SOCKET_READ) | (write ? SOCKET_WRITE : 0));
+        stream->socket->ops->want(stream->socket, (stream->paused && !room_ahead(stream) ? 0 : SOCKET_READ) |
+                                                      (write ? SOCKET_WRITE : 0));
 }
 
 void stream_open(struct stream *stream, struct socket *socket, struct scratch *scratch, size_t frame_max)
@@ -77,6 +83,12 @@ void stream_pause(struct stream *stream, bool paused)
     if (stream->paused == paused)
         return;
     stream->paused = paused;
+    update_wants(stream);
+}
+
+void stream_keep_vigil(struct stream *stream, bool vigilant)
+{
+    stream->vigilant = vigilant;
     update_wants(stream);
 }
 
@@ -243,6 +255,17 @@ static void read_all(struct stream *stream)
     }
 }
 
+static void read_ahead(struct stream *stream)
+{
+    int64_t got = stream->socket->ops->read(stream->socket, stream->scratch->data, room_ahead(stream));
+    if (got > 0) {
+        buf_put(&stream->rest, stream->scratch->data, (size_t)got);
+        update_wants(stream);
+    } else if (got != SOCKET_AGAIN) {
+        end(stream, ERR_CLOSED, 0);
+    }
+}
+
 /* ---- writing ---- */
 
 static void write_all(struct stream *stream)
@@ -379,4 +402,6 @@ void stream_ready(struct stream *stream, int events)
         take_rest(stream);
     if ((events & SOCKET_READ) && stream->socket && !stream->paused)
         read_all(stream);
+    else if ((events & SOCKET_READ) && stream->socket && room_ahead(stream))
+        read_ahead(stream);
 }

@@ -55,7 +55,7 @@ struct stream {
     size_t out_first;  /* Parts before it are sent. */
     size_t out_bytes;  /* That wait to be sent... */
     size_t out_memory; /* ...and how many of them are no pieces of files. */
-    bool paused;
+    bool paused, vigilant;
     bool gathers;   /* Set by the owner, who calls stream_flush() soon after what he sends... */
     bool held;      /* ...if this says that something waits for it. */
     uint64_t moved; /* Bytes in both directions since it was opened. */
@@ -81,5 +81,7 @@ static inline size_t stream_rest_bytes(const struct stream *stream) /* Read, and
 size_t stream_partial_bytes(const struct stream *stream);
 void stream_flush(struct stream *stream);
 void stream_pause(struct stream *stream, bool paused); /* Stops reading: back-pressure. */
+/* For one that is paused: it reads some way ahead all the same, to notice when the other side hangs up. */
+void stream_keep_vigil(struct stream *stream, bool vigilant);
 
 #endif

@@ -323,6 +323,7 @@ static void init_basics(struct node *node, struct env *env, const struct config 
         node->server.budget.most = config_int(config, "queued.max.request.bytes");
     quotas_init(&node->quotas, config);
     node->server.owner = node;
+    node->server.must_wait = api_must_wait;
     node->server.on_request = api_on_request;
     node->server.on_reply = throttle_reply;
     node->server.on_open = greet;

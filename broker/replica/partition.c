@@ -202,6 +202,12 @@ static void look_at_awaited(struct partition *partition)
                                     replicas->broker_epoch, &able});
 }
 
+void partition_advance(struct partition *partition)
+{
+    if (isr_advance(&partition->isr, partition_own_end(partition)))
+        partition->stuck = false;
+}
+
 void partition_settle(struct partition *partition)
 {
     if (partition->dir->failed && partition->log) {
@@ -216,8 +222,7 @@ void partition_settle(struct partition *partition)
     if (partition->role == PARTITION_LEADER) {
         if (partition->isr.awaits)
             look_at_awaited(partition);
-        if (isr_advance(&partition->isr, partition_own_end(partition)))
-            partition->stuck = false;
+        partition_advance(partition);
         partition_look_for_joiners(partition);
     }
     producers_replicated(&partition->log->producers, partition->isr.high_watermark);

@@ -206,6 +206,8 @@ int16_t partition_find_offset(struct partition *partition, const struct offset_w
         error = KE_NONE;
     if (error)
         return error;
+    if (partition->touched.next && partition->role == PARTITION_LEADER)
+        partition_advance(partition); /* Who has no followers has committed what was written in this turn. */
     int64_t watermark = partition->isr.high_watermark;
     int64_t limit = want->replica_id >= 0  ? log->end_offset
                     : want->committed_only ? partition_stable_offset(partition)

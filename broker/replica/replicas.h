@@ -237,6 +237,7 @@ void partition_able_replicas(const struct partition *partition, struct id_list *
 void partition_look_for_joiners(struct partition *partition);
 /* It leads, and has waited for its disk longer than a follower may lag (replica.lag.time.max.ms). */
 bool partition_waits_in_vain(const struct partition *partition);
+void partition_advance(struct partition *partition); /* A leader's watermark. Nobody is told before this: */
 void partition_settle(struct partition *partition);
 void partition_fail_waits(struct partition *partition, int16_t error);
 void partition_configure(struct partition *partition);
