@@ -115,7 +115,8 @@ void quorum_add_control(struct quorum *quorum, struct batch_writer *writer, enum
 {
     uint8_t key[4] = {0, 0, 0, (uint8_t)type};
     struct buf value = {0};
-    wire_encode(message, message->max_version, body, &value, NULL);
+    /* Kafka reads each as version 0, whatever it says of itself. */
+    wire_encode(message, 0, body, &value, NULL);
     batch_add(writer, &(struct record_data){.timestamp = env_wall(quorum->node->env),
                                             .key = {key, sizeof key},
                                             .value = {value.data, (int32_t)value.size}});
@@ -130,12 +131,10 @@ static void append_leader_change(struct quorum *quorum)
     const struct raft *raft = &quorum->raft;
     int32_t count = (int32_t)raft->voters.count;
     struct leader_change_message *change = wire_new(&arena, leader_change_message);
-    change->version = 1;
     change->leader_id = quorum->node->id;
     wire_array(&arena, &change->voters, leader_change_message_voter, count);
     for (int32_t i = 0; i < count; i++)
-        change->voters.items[i] =
-            (struct leader_change_message_voter){raft->voters.items[i].id, raft->voters.items[i].directory};
+        change->voters.items[i].voter_id = raft->voters.items[i].id;
     quorum_add_control(quorum, &writer, CONTROL_LEADER, &leader_change_message_message, change);
     if (quorum->log->end_offset == 0) { /* A new quorum begins with who is in it. */
         struct kraft_version_record *version = wire_new(&arena, kraft_version_record);
