@@ -75,12 +75,15 @@ static void print_field(const struct wire_field *field, struct style style, cons
     }
 }
 
-/* commit_timestamp -> commitTimestamp */
+/* commit_timestamp -> commitTimestamp, and kraft_version -> kRaftVersion */
 static void print_name(const char *name, struct buf *out)
 {
+    const char *capital = strncmp(name, "kraft", 5) == 0 ? name + 1 : NULL;
     for (const char *at = name; *at; at++)
         if (*at != '_')
-            buf_put_u8(out, at > name && at[-1] == '_' ? (uint8_t)toupper((unsigned char)*at) : (uint8_t)*at);
+            buf_put_u8(out, at == capital || (at > name && at[-1] == '_')
+                                ? (uint8_t)toupper((unsigned char)*at)
+                                : (uint8_t)*at);
 }
 
 static void print_struct(const struct wire_struct *schema, struct style style, const void *in,

@@ -1,6 +1,7 @@
 /* meta_codec.c - metadata records as protobuf, the only file that sees the generated code. */
 #include "broker/metadata/meta_record.h"
 
+#include "broker/metadata/meta_print.h"
 #include "metadata.pb-c.h"
 
 /* protobuf-c wants a NUL, which a piece of a request does not have. */
@@ -408,4 +409,15 @@ enum err meta_decode(const void *data, size_t size, struct arena *arena, struct 
     enum err err = decode(from, arena, record);
     cairn__record__free_unpacked(from, &allocator);
     return err;
+}
+
+bool meta_print(const void *data, size_t size, struct buf *out)
+{
+    ProtobufCAllocator allocator = {take, give_back, NULL};
+    Cairn__Record *record = cairn__record__unpack(&allocator, size, data);
+    bool known = record && record->base.n_unknown_fields == 0;
+    if (known)
+        meta_print_message(&record->base, out);
+    cairn__record__free_unpacked(record, &allocator);
+    return known;
 }

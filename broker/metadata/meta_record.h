@@ -172,5 +172,7 @@ void meta_encode(const struct meta_record *record, struct buf *out);
 /* ERR_CORRUPT; ERR_UNSUPPORTED: a kind of record that this version does not know. */
 NODISCARD enum err meta_decode(const void *data, size_t size, struct arena *arena,
                                struct meta_record *record);
+/* The same as JSON, with the names of proto/metadata.proto. false: it is no record that is known here. */
+bool meta_print(const void *data, size_t size, struct buf *out);
 
 #endif

@@ -303,7 +303,8 @@ void fuzz_dump(const uint8_t *data, size_t size)
         return;
     const char *path = paths[data[0] % 8 % countof(paths)];
     struct dump dump = {.disk = disk_begin(1),
-                        .decoder = system_kind(decoders[data[0] / 8 % countof(decoders)]),
+                        .decoder = system_kind(data[0] >= 248 ? "cluster-metadata-decoder"
+                                                              : decoders[data[0] / 8 % countof(decoders)]),
                         .deep = data[1] & 1,
                         .data = data[1] & 2,
                         .bare = data[1] & 4,

@@ -213,6 +213,18 @@ def test_dump_log(on):
     assert [line.split()[-1] for line in lines[3:]] == ["a", "b"]
 
 
+def test_dump_log_shows_the_metadata(on):
+    on.cairn("kafka-topics", "--create", "--topic", "decoded", "--replica-assignment", "1")
+    topic_id = re.search(r"TopicId: (\S+)", on.cairn("kafka-topics", "--describe", "--topic", "decoded"))[1]
+    path = on.controller().disks[0] + "/__cluster_metadata-0/00000000000000000000.log"
+    said = subprocess.run([CAIRN, "kafka-dump-log", "--cluster-metadata-decoder", "--files", path], capture_output=True, text=True, check=True).stdout
+    records = [json.loads(text) for text in re.findall(" payload: (.*)", said)]
+    assert {"topic": {"id": topic_id, "name": "decoded"}} in records
+    assert next(each["partition"] for each in records if each.get("partition", {}).get("topic_id") == topic_id)["replicas"] == [1]
+    assert {each["broker"]["endpoints"][0]["host"] for each in records if "broker" in each} == {node.host for node in on.nodes.values()}
+    assert ' LeaderChange: {"version":' in said
+
+
 def test_storage(tmp_path):
     """A cluster begins as its directory was formatted."""
     from cluster import Cluster

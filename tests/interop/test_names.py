@@ -599,3 +599,17 @@ def test_acls(jvm, guarded, line):
         status, out, complaint = said(run("--bootstrap-server", cluster.bootstrap, *line.split()), True)
         results.append((status, sorted(part.strip() for part in "".join(out).splitlines()), complaint))
     assert results[1] == results[0], line
+
+
+def test_dump_of_the_quorum(jvm, clusters):
+    """Its control records are Kafka's, in the log and in snapshots."""
+    cluster = clusters(nodes=1, metadata_log_max_record_bytes_between_snapshots=1000)
+    cluster.create("t", partitions=50)
+    folder = cluster.nodes[1].disks[0] + "/__cluster_metadata-0/"
+    wait_for(lambda: any(name.endswith(".checkpoint") for name in os.listdir(folder)), "a snapshot")
+    cluster.nodes[1].stop()
+    cluster.nodes[1].start(metadata_log_max_record_bytes_between_snapshots=1 << 30)  # So that a change of leader stays in the log.
+    cluster.wait_ready()
+    cluster.nodes[1].stop()
+    names = [folder + name for name in sorted(os.listdir(folder)) if name.endswith((".log", ".checkpoint"))]
+    same(jvm, cluster, "kafka-dump-log --deep-iteration --files " + ",".join(names), bootstrap=False)

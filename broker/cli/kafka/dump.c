@@ -66,11 +66,15 @@ static void print_batch(const struct record_batch *batch, int64_t pos)
 static void print_marker(const struct record *record)
 {
     int type = record->key.size >= 4 ? get_be16(record->key.data + 2) : -1;
+    struct buf text = {0};
     if ((type == 0 || type == 1) && record->value.size >= 6)
         printf(" endTxnMarker: %s coordinatorEpoch: %d", type ? "COMMIT" : "ABORT",
                (int32_t)get_be32(record->value.data + 2));
+    else if (system_control_dump(type, record->value, &text))
+        fwrite(text.data, 1, text.size, stdout);
     else
         printf(" controlType: %d", type);
+    buf_free(&text);
 }
 
 static void print_bytes(const char *name, struct bytes bytes)
@@ -140,6 +144,17 @@ static void print_records(struct dump *dump, const char *path, const struct reco
     record_iter_free(&iter);
 }
 
+static void print_title(const char *path, int64_t base)
+{
+    const char *dash = strrchr(path, '-');
+    if (text_ends_with(path, ".log"))
+        printf("Log starting offset: %lld\n", (long long)base);
+    else if (!dash || strchr(dash, '/'))
+        printf("KRaft bootstrap snapshot\n");
+    else
+        printf("Snapshot end offset: %lld, epoch: %lld\n", (long long)base, atoll(dash + 1));
+}
+
 static void dump_log(struct dump *dump, const char *path, struct file *file, int64_t base)
 {
     struct buf data = {0};
@@ -147,7 +162,7 @@ static void dump_log(struct dump *dump, const char *path, struct file *file, int
     int64_t pos = 0, last = -1, size = file->ops->size(file), most = dump->max_bytes;
     int64_t end = size < most ? size : most;
     size_t before = dump->gaps.size;
-    printf("Log starting offset: %lld\n", (long long)base);
+    print_title(path, base);
     while (pos < end && dump_batch(file, pos, &data, &batch) && pos + batch.size <= end) {
         print_batch(&batch, pos);
         if (dump->deep || dump->data || dump->decoder)
@@ -170,6 +185,7 @@ void dump_file(struct dump *dump, const char *path)
         const char *ending;
         void (*run)(struct dump *dump, const char *path, struct file *file, int64_t base);
     } kinds[] = {{".log", dump_log},
+                 {".checkpoint", dump_log},
                  {".index", dump_offset_index},
                  {".timeindex", dump_time_index},
                  {".txnindex", dump_txn_index},

@@ -6,10 +6,8 @@
 #include "broker/shell/shell.h"
 #include "common/arena.h"
 
-#define NOT_KAFKAS "!the metadata log has a format of its own here; `cairn quorum describe` looks into it"
-
 static const struct flag flags[] = {
-    {"files", "FILE,...", "Which files: .log, .index, .timeindex, .txnindex or .snapshot"},
+    {"files", "FILE,...", "Which files: .log, .index, .timeindex, .txnindex, .snapshot or .checkpoint"},
     {"print-data-log", NULL, "Print keys and values"},
     {"deep-iteration", NULL, "Print each record, not only batches"},
     {"skip-record-metadata", NULL, "Print only keys and values"},
@@ -21,7 +19,7 @@ static const struct flag flags[] = {
     {"key-decoder-class", "[CLASS]", "!there is no JVM here to load a class"},
     {"offsets-decoder", NULL, "Print them as records of __consumer_offsets"},
     {"transaction-log-decoder", NULL, "Print them as records of __transaction_state"},
-    {"cluster-metadata-decoder", NULL, NOT_KAFKAS},
+    {"cluster-metadata-decoder", NULL, "Print them as records of __cluster_metadata, which are Cairn's own"},
     {"remote-log-metadata-decoder", NULL, "!there is no remote storage here"},
     {"share-group-state-decoder", NULL, "Print them as records of __share_group_state"},
     {0}};

@@ -1,14 +1,15 @@
 /* system_records.c - see system_records.h. */
 #include "broker/cli/kafka/system_records.h"
 
+#include "broker/metadata/meta_record.h"
 #include "messages.h"
 
 #define PACKAGE "org.apache.kafka.tools.consumer."
 
 struct system_kind {
     const char *class;
-    const struct system_record *records;
-    int16_t first, last; /* Types that are printed. */
+    const struct system_record *records; /* NULL: those of the metadata log. */
+    int16_t first, last;                 /* Types that are printed. */
 };
 
 struct system_record { /* A key begins with its type, which is its version as well. */
@@ -54,6 +55,7 @@ static const struct system_kind kinds[] = {
     {"offsets-decoder", groups, 0, INT16_MAX},
     {"transaction-log-decoder", transactions, 0, INT16_MAX},
     {"share-group-state-decoder", shares, 0, INT16_MAX},
+    {"cluster-metadata-decoder", NULL, 0, 0},
 };
 
 const struct system_kind *system_kind(const char *class)
@@ -113,6 +115,8 @@ static bool print_part(const char *what, const struct wire_message *message, str
 static const struct system_record *find(const struct system_kind *kind, int16_t type)
 {
     const struct system_record *found = kind->records;
+    if (!found)
+        return NULL;
     while (found->key && (type < found->first || type > found->last))
         found++;
     return found->key && type >= kind->first && type <= kind->last ? found : NULL;
@@ -136,8 +140,47 @@ bool system_record_print(const struct system_kind *kind, const struct record *re
     return good;
 }
 
+bool system_control_dump(int type, struct bytes value, struct buf *out)
+{
+    static const struct {
+        const char *label;
+        const struct wire_message *message;
+    } controls[] = {[2] = {"LeaderChange:", &leader_change_message_message},
+                    {"SnapshotHeader", &snapshot_header_record_message},
+                    {"SnapshotFooter", &snapshot_footer_record_message},
+                    {"KRaftVersion", &kraft_version_record_message},
+                    {"KRaftVoters", &voters_record_message}};
+    const struct wire_message *message = (size_t)type < countof(controls) ? controls[type].message : NULL;
+    if (!message || value.size < 2)
+        return false;
+    struct arena arena = {0};
+    struct cursor in = cursor_of(value.data, (size_t)value.size);
+    int16_t version = (int16_t)get_be16(value.data); /* It is their first field. */
+    void *body;
+    bool good = version >= message->min_version && version <= message->max_version &&
+                !wire_decode_part(message, version, &in, &arena, &body);
+    if (good) {
+        buf_printf(out, " %s ", controls[type].label);
+        wire_print(message, version, body, NULL, out);
+    }
+    arena_free(&arena);
+    return good;
+}
+
+static void dump_metadata(const struct record *record, struct buf *out)
+{
+    buf_printf(out, " payload: ");
+    if (record->value.size <= 0 || !meta_print(record->value.data, (size_t)record->value.size, out))
+        buf_printf(out, "Error at %lld, skipping. It is no record of Cairn's metadata.",
+                   (long long)record->offset);
+}
+
 void system_record_dump(const struct system_kind *kind, const struct record *record, struct buf *out)
 {
+    if (!kind->records) {
+        dump_metadata(record, out);
+        return;
+    }
     int16_t type = record->key.size >= 2 ? (int16_t)get_be16(record->key.data) : -1;
     const struct system_record *found = find(kind, type);
     buf_printf(out, " key: ");

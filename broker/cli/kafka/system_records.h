@@ -1,6 +1,6 @@
 /*
  * system_records.h - records in which coordinators keep what they know, as JSON: __consumer_offsets,
- * __transaction_state and __share_group_state.
+ * __transaction_state and __share_group_state; and those of the quorum.
  */
 #ifndef BROKER_CLI_KAFKA_SYSTEM_RECORDS_H
 #define BROKER_CLI_KAFKA_SYSTEM_RECORDS_H
@@ -17,5 +17,7 @@ const struct system_kind *system_kind(const char *class);
 bool system_record_print(const struct system_kind *kind, const struct record *record, struct buf *out);
 /* " key: ... payload: ...", or why there is none. */
 void system_record_dump(const struct system_kind *kind, const struct record *record, struct buf *out);
+/* A control record of the quorum (KIP-595, KIP-630, KIP-853). false: it is none. */
+bool system_control_dump(int type, struct bytes value, struct buf *out);
 
 #endif
