@@ -32,6 +32,14 @@ static inline struct str str_of(const char *text)
     return text ? (struct str){text, (int32_t)strlen(text)} : STR_NULL;
 }
 
+/* As strcmp() has it. Null is in front of the empty one. */
+static inline int str_cmp(struct str a, struct str b)
+{
+    int32_t shorter = a.size < b.size ? a.size : b.size;
+    int order = shorter > 0 ? memcmp(a.data, b.data, (size_t)shorter) : 0;
+    return order ? order : (a.size > b.size) - (a.size < b.size);
+}
+
 static inline bool str_eq(struct str a, struct str b)
 {
     return a.size == b.size && (a.size <= 0 || memcmp(a.data, b.data, (size_t)a.size) == 0);

@@ -242,6 +242,12 @@ static void on_reply(void *context, enum err err, void *response, struct arena *
     waiter->err = wire_decode(message, waiter->version, &in, waiter->arena, &waiter->response);
 }
 
+static bool is_weary(struct client *client)
+{
+    return client->patience &&
+           (*client->patience->stopped || client_now(client) >= client->patience->until_ms);
+}
+
 static enum err ask_peer(struct client *client, struct peer *peer, const struct waiter *how,
                          const void *request, void **response)
 {
@@ -252,7 +258,8 @@ static enum err ask_peer(struct client *client, struct peer *peer, const struct 
     peer_call(peer, &call, request);
     while (!waiter.done) {
         client_turn(client, peer->connected || late ? INT64_MAX : until);
-        if (!waiter.done && !peer->connected && !late && client_now(client) >= until) {
+        if (!waiter.done && !late &&
+            ((!peer->connected && client_now(client) >= until) || is_weary(client))) {
             late = true;
             peer_give_up(peer);
         }

@@ -14,6 +14,12 @@
 #include "messages.h"
 #include "protocol/kafka_error.h"
 
+/* When an answer is no longer waited for. */
+struct patience {
+    const bool *stopped;
+    int64_t until_ms;
+};
+
 struct client {
     struct shell shell;
     const char *name; /* The client id that brokers see; borrowed. */
@@ -21,11 +27,12 @@ struct client {
     struct scratch scratch;
     VEC(struct peer *) peers; /* The bootstrap servers, then the brokers that were learnt. */
     size_t next_peer;
-    bool begun;          /* Some broker was asked. */
-    struct map brokers;  /* Id -> struct peer. */
-    struct map pollers;  /* The same for long polls. */
-    struct login *login; /* See secure.h. NULL: nobody asks who this is. */
-    bool complained;     /* That TLS does not work. */
+    bool begun;                      /* Some broker was asked. */
+    struct map brokers;              /* Id -> struct peer. */
+    struct map pollers;              /* The same for long polls. */
+    struct login *login;             /* See secure.h. NULL: nobody asks who this is. */
+    bool complained;                 /* That TLS does not work. */
+    const struct patience *patience; /* Of client_ask(), while somebody sets it. */
     /* The last call without an answer: who owes it, and how it ended; OK: not yet. */
     const struct peer *silent;
     enum err silence;

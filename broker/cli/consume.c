@@ -222,7 +222,10 @@ static bool read_alone(const struct args *args, struct output *output, struct wh
             add_topic(args, output->sink.reader, name, when, &whole);
     map_free(&named);
     reader_start(output->sink.reader);
+    bool follows = !arg_flag(args, "--until-end") && !arg_text(args, "--partition", NULL);
     while (!reader_done(output->sink.reader)) {
+        if (follows)
+            reader_follow(output->sink.reader);
         client_turn(output->sink.reader->routes->client, INT64_MAX);
         sink_flush(&output->sink);
     }
@@ -239,7 +242,8 @@ static bool read_as_member(const struct args *args, struct output *output, struc
     member_init(&member, output->sink.reader, arg_text(args, "--group", NULL), when);
     member.flush = sink_flush;
     for (int at = 0; (name = arg_operand(args, &at));)
-        member_subscribe(&member, name, arg_flag(args, "--until-end"));
+        member_subscribe(&member, routes_find(member.reader->routes, name, false),
+                         arg_flag(args, "--until-end"));
     sink_catch_signals(&output->sink);
     while (!output->sink.reader->stopped && !output->sink.reader->failure.size && !member.finished) {
         member_turn(&member);

@@ -3,6 +3,7 @@
 
 #include "broker/cli/cluster.h"
 #include "broker/cli/routes.h"
+#include "protocol/consumer_protocol.h"
 
 #include <stdlib.h>
 
@@ -86,18 +87,11 @@ static int16_t look_at_consumer_group(struct group_view *view)
 
 static struct group_places read_assignment(struct arena *arena, struct bytes bytes)
 {
-    struct cursor in = cursor_of(bytes.data, bytes.size > 0 ? (size_t)bytes.size : 0);
-    int16_t version = (int16_t)cursor_u16(&in);
-    void *decoded;
+    const struct consumer_protocol_assignment *assignment = consumer_assignment_read(bytes, arena);
     struct group_places places = {0};
     enum { NAME_MOST = 249 }; /* Of any topic. A member has written this. */
-    version = version > consumer_protocol_assignment_message.max_version
-                  ? consumer_protocol_assignment_message.max_version
-                  : version;
-    if (in.bad || version < 0 ||
-        wire_decode_part(&consumer_protocol_assignment_message, version, &in, arena, &decoded))
+    if (!assignment)
         return places;
-    const struct consumer_protocol_assignment *assignment = decoded;
     int32_t all = 0;
     for (int32_t t = 0; t < assignment->assigned_partitions.count; t++)
         all += assignment->assigned_partitions.items[t].partitions.count;

@@ -16,18 +16,20 @@ static struct client *client_of_member(const struct member *member)
 void member_init(struct member *member, struct reader *reader, const char *group, struct when from)
 {
     uint8_t random[16];
-    *member = (struct member){.reader = reader, .group = group, .from = from, .coordinator = -1};
+    *member = (struct member){
+        .reader = reader, .group = group, .from = from, .until_ms = INT64_MAX, .coordinator = -1};
     reader->shared = true;
     struct env *env = &client_of_member(member)->shell.env;
     env->ops->random(env, random, sizeof random);
     uuid_print(uuid_make(random), member->id);
 }
 
-void member_subscribe(struct member *member, const char *name, bool until_end)
+void member_subscribe(struct member *member, struct routed_topic *routed, bool until_end)
 {
     struct member_topic *topic = vec_add(&member->topics);
-    topic->topic = routes_find(member->reader->routes, name, false);
-    topic->count = topic->topic->count;
+    topic->topic = routed;
+    topic->count = routed->count;
+    member->told = false;
     if (until_end) {
         topic->ends = mem_alloc((size_t)topic->count * sizeof *topic->ends);
         routes_offsets(member->reader->routes, topic->topic, OFFSET_LATEST, topic->ends);
@@ -68,9 +70,11 @@ bool member_is_fine(struct member *member, int16_t error, struct str message)
     switch (error) {
     case KE_NONE: return true;
     case KE_UNKNOWN_MEMBER_ID:
+    case KE_ILLEGAL_GENERATION:
     case KE_FENCED_MEMBER_EPOCH: start_anew(member); return false;
     case KE_STALE_MEMBER_EPOCH: member->beat_ms = now; return false; /* The answer that told it got lost. */
     case KE_NOT_COORDINATOR: member->coordinator = -1; break;
+    case KE_REBALANCE_IN_PROGRESS:
     case KE_UNSTABLE_OFFSET_COMMIT: break;
     default:
         if (routes_heal(error))
@@ -89,6 +93,22 @@ struct routed_topic *member_topic(const struct member *member, struct uuid id)
 {
     for (size_t i = 0; i < member->topics.count; i++)
         if (uuid_eq(member->topics.items[i].topic->id, id))
+            return member->topics.items[i].topic;
+    return NULL;
+}
+
+struct str *member_topic_names(const struct member *member, struct arena *arena)
+{
+    struct str *names = arena_alloc(arena, member->topics.count * sizeof *names);
+    for (size_t i = 0; i < member->topics.count; i++)
+        names[i] = str_of(member->topics.items[i].topic->name);
+    return names;
+}
+
+struct routed_topic *member_topic_named(const struct member *member, struct str name)
+{
+    for (size_t i = 0; i < member->topics.count; i++)
+        if (str_eq(str_of(member->topics.items[i].topic->name), name))
             return member->topics.items[i].topic;
     return NULL;
 }
@@ -150,20 +170,21 @@ static struct consumer_group_heartbeat_request *make_report(const struct member 
         return request;
     request->rebalance_timeout_ms = REBALANCE_MS;
     request->subscribed_topic_names.count = (int32_t)member->topics.count;
-    request->subscribed_topic_names.items = arena_alloc(arena, member->topics.count * sizeof(struct str));
-    for (size_t i = 0; i < member->topics.count; i++)
-        request->subscribed_topic_names.items[i] = str_of(member->topics.items[i].topic->name);
+    request->subscribed_topic_names.items = member_topic_names(member, arena);
     put_owned(member, arena, request);
     return request;
 }
 
-static void report(struct member *member)
+static void heartbeat(struct member *member)
 {
     struct arena arena = {0};
     const struct consumer_group_heartbeat_response *response =
         member_ask(member, API_CONSUMER_GROUP_HEARTBEAT, 1, make_report(member, &arena), &arena);
     member->told = false;
-    if (response && member_is_fine(member, response->error_code, response->error_message)) {
+    if (response && response->error_code == KE_UNSUPPORTED_VERSION && member->protocol == MEMBER_ANY &&
+        member->epoch == 0) {
+        member->protocol = MEMBER_CLASSIC;
+    } else if (response && member_is_fine(member, response->error_code, response->error_message)) {
         member->told = true;
         member->epoch = response->member_epoch;
         member->beat_ms = client_now(client_of_member(member)) + response->heartbeat_interval_ms;
@@ -178,6 +199,14 @@ static void report(struct member *member)
                                      response->assignment->topic_partitions.items[t].partitions.items[p]}));
     }
     arena_free(&arena);
+}
+
+static void report(struct member *member)
+{
+    if (member->protocol == MEMBER_CLASSIC)
+        member_classic_report(member);
+    else
+        heartbeat(member);
 }
 
 /* ---- how far we are ---- */
@@ -199,7 +228,7 @@ static struct offset_commit_request *make_commit(const struct member *member, st
 {
     struct offset_commit_request *request = wire_new(arena, offset_commit_request);
     request->group_id = str_of(member->group);
-    request->member_id = str_of(member->id);
+    request->member_id = str_of(member->classic.id ? member->classic.id : member->id);
     request->generation_id_or_member_epoch = member->epoch;
     wire_array(arena, &request->topics, offset_commit_request_topic, (int32_t)member->claims.count);
     request->topics.count = 0;
@@ -236,7 +265,7 @@ static bool commit(struct member *member)
     struct arena arena = {0};
     bool done = member->flush(member->reader->context);
     const struct offset_commit_request *request = make_commit(member, &arena);
-    if (done && request->topics.count) {
+    if (done && request->topics.count && !member->peeks) {
         const struct offset_commit_response *response =
             member_ask(member, API_OFFSET_COMMIT, 10, request, &arena);
         done = response != NULL;
@@ -267,8 +296,10 @@ static const struct offset_fetch_response_group *fetch_committed(struct member *
     wire_array(arena, &request->groups, offset_fetch_request_group, 1);
     request->require_stable = true;
     request->groups.items[0].group_id = str_of(member->group);
-    request->groups.items[0].member_id = str_of(member->id);
-    request->groups.items[0].member_epoch = member->epoch;
+    if (member->protocol != MEMBER_CLASSIC) {
+        request->groups.items[0].member_id = str_of(member->id);
+        request->groups.items[0].member_epoch = member->epoch;
+    }
     request->groups.items[0].topics.count = -1;
     const struct offset_fetch_response *response = member_ask(member, API_OFFSET_FETCH, 9, request, arena);
     if (!response || response->groups.count != 1 ||
@@ -282,10 +313,9 @@ static const struct offset_fetch_response_group *fetch_committed(struct member *
     return group;
 }
 
-static void begin(struct member *member, const struct wanted *wanted,
+static void begin(struct member *member, struct routed_topic *topic, const struct wanted *wanted,
                   const struct offset_fetch_response_group *group)
 {
-    struct routed_topic *topic = member_topic(member, wanted->topic);
     int64_t committed = cluster_committed(group, str_of(topic->name), wanted->partition), start = committed,
             until = INT64_MAX;
     if (committed < 0) {
@@ -314,15 +344,17 @@ static bool take_on(struct member *member)
     bool complete = true;
     for (size_t i = 0; i < member->wanted.count && complete; i++) {
         const struct wanted wanted = member->wanted.items[i];
-        const struct routed_topic *topic = member_topic(member, wanted.topic);
+        struct routed_topic *topic = member_topic(member, wanted.topic);
         if (find_claim(member, &wanted))
             continue;
-        if (!topic || wanted.partition >= topic->count) { /* Newer than what we know of the cluster. */
+        if (topic)
+            routes_grow(topic);
+        if (!topic || wanted.partition >= topic->known) { /* Newer than what we know of the cluster. */
             routes_doubt(member->reader->routes);
             member->retry_ms = client_now(client_of_member(member)) + RETRY_MS;
             complete = false;
         } else if (group || (group = fetch_committed(member, &arena))) {
-            begin(member, &wanted, group);
+            begin(member, topic, &wanted, group);
         } else {
             complete = false;
         }
@@ -413,7 +445,9 @@ bool member_leave(struct member *member)
         if (!done && !member->flush(member->reader->context))
             break;
     }
-    if (member->epoch > 0 && member->coordinator >= 0) {
+    if (member->protocol == MEMBER_CLASSIC) {
+        member_classic_leave(member);
+    } else if (member->epoch > 0 && member->coordinator >= 0) {
         struct arena arena = {0};
         member->epoch = -1;
         member_ask(member, API_CONSUMER_GROUP_HEARTBEAT, 1, make_report(member, &arena), &arena);

@@ -410,3 +410,19 @@ void reader_start(struct reader *reader)
 {
     pump(reader);
 }
+
+void reader_follow(struct reader *reader)
+{
+    struct routed_topic *topic;
+    routes_refresh(reader->routes);
+    if (reader->reshapings == reader->routes->reshapings)
+        return;
+    reader->reshapings = reader->routes->reshapings;
+    for (size_t at = 0; map_next(&reader->routes->topics, &at, &topic);) {
+        int32_t before = topic->count;
+        routes_grow(topic);
+        for (int32_t i = before; i < topic->count; i++)
+            reader_add(reader, topic, i, 0, INT64_MAX);
+    }
+    pump(reader);
+}

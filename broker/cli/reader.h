@@ -35,6 +35,7 @@ struct reader {
     struct map questions; /* Broker id -> the poll that is under way. */
     size_t turn;          /* Where the next question begins, so that all partitions get their share. */
     size_t left;          /* Partitions that are not done. */
+    int64_t reshapings;   /* Of the routes, which reader_follow() has seen. */
     bool stopped;         /* Set by on_record when it has enough. */
     bool closing;
     bool shared;        /* A group decides what is read: topics may go. */
@@ -51,6 +52,8 @@ struct reading *reader_add(struct reader *reader, const struct routed_topic *top
                            int64_t from, int64_t until);
 void reader_remove(struct reader *reader, struct reading *reading); /* Not from on_record. */
 void reader_start(struct reader *reader);                           /* After something was added. */
+/* For who reads all of his topics for ever, in each turn: adds partitions that are new, from their start. */
+void reader_follow(struct reader *reader);
 
 static inline bool reader_done(const struct reader *reader)
 {

@@ -6,13 +6,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { ASK_MS = 2000, PAUSE_MAX_MS = 200, CREATED_MS = 300, NOTICE_MS = 1500, ELECTION_MS = 3000 };
+enum {
+    ASK_MS = 2000,
+    PAUSE_MAX_MS = 200,
+    CREATED_MS = 300,
+    NOTICE_MS = 1500,
+    ELECTION_MS = 3000,
+    AGE_MS = 5000
+};
 
 static void ask(struct timer *timer);
 
 void routes_init(struct routes *routes, struct client *client)
 {
-    *routes = (struct routes){.client = client, .timer = {.fire = ask}, .find_ms = CALL_MS};
+    *routes = (struct routes){.client = client, .timer = {.fire = ask}, .age_ms = AGE_MS, .find_ms = CALL_MS};
     list_init(&routes->watches);
 }
 
@@ -48,25 +55,32 @@ static bool take_partition(struct routed_topic *topic, const struct metadata_res
     return true;
 }
 
-static bool take_topic(struct routed_topic *topic, const struct metadata_response_topic *from)
+static void reshape(struct routed_topic *topic, struct uuid id, int32_t known)
 {
-    bool news = topic->error != from->error_code || !uuid_eq(topic->id, from->topic_id);
+    int32_t room = known > topic->count ? known : topic->count;
+    topic->partitions = mem_realloc(topic->partitions, ((size_t)room + 1) * sizeof *topic->partitions);
+    /* Of one that was deleted and made again nothing holds. */
+    for (int32_t i = uuid_eq(topic->id, id) ? topic->known : 0; i < room; i++)
+        topic->partitions[i] = (struct route){-1, -1};
+    topic->id = id;
+    topic->known = known;
+}
+
+static bool take_topic(struct routes *routes, struct routed_topic *topic,
+                       const struct metadata_response_topic *from)
+{
+    bool news = topic->error != from->error_code;
     topic->error = from->error_code;
     if (from->error_code)
         return news;
-    for (int32_t i = 0; i < topic->count && !uuid_eq(topic->id, from->topic_id); i++)
-        topic->partitions[i] = (struct route){-1, -1}; /* Deleted and made again. */
-    topic->id = from->topic_id;
-    if (from->partitions.count > topic->count) {
-        topic->partitions =
-            mem_realloc(topic->partitions, (size_t)from->partitions.count * sizeof *topic->partitions);
-        while (topic->count < from->partitions.count)
-            topic->partitions[topic->count++] = (struct route){-1, -1};
+    if (!uuid_eq(topic->id, from->topic_id) || from->partitions.count > topic->known) {
+        reshape(topic, from->topic_id, from->partitions.count);
+        routes->reshapings++;
         news = true;
     }
     for (int32_t i = 0; i < from->partitions.count; i++)
         if (from->partitions.items[i].partition_index >= 0 &&
-            from->partitions.items[i].partition_index < topic->count)
+            from->partitions.items[i].partition_index < topic->known)
             news |= take_partition(topic, &from->partitions.items[i]);
     return news;
 }
@@ -96,7 +110,7 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
                      response->brokers.items[i].port);
     for (int32_t i = 0; i < response->topics.count; i++) {
         struct routed_topic *topic = map_get_str(&routes->topics, response->topics.items[i].name);
-        news |= topic && take_topic(topic, &response->topics.items[i]);
+        news |= topic && take_topic(routes, topic, &response->topics.items[i]);
     }
     int64_t now = client_now(client);
     if (!news)
@@ -147,6 +161,12 @@ void routes_doubt(struct routes *routes)
         timer_set(&routes->client->timers, &routes->timer, client_now(routes->client) + routes->pause_ms);
 }
 
+void routes_refresh(struct routes *routes)
+{
+    if (client_now(routes->client) - routes->answered_ms > routes->age_ms)
+        routes_doubt(routes);
+}
+
 /* ---- what others ask ---- */
 
 static struct peer *if_callable(struct routes *routes, struct peer *peer)
@@ -189,8 +209,7 @@ bool routes_heal(int16_t error)
     }
 }
 
-/* Lets the cluster say once more how things are. */
-static void wait_for_answer(struct routes *routes, int64_t until_ms)
+void routes_await(struct routes *routes, int64_t until_ms)
 {
     int64_t before = routes->answers;
     routes_doubt(routes);
@@ -207,12 +226,12 @@ static bool is_led(const struct routes *routes, const struct routed_topic *topic
 {
     int32_t lacking = 0;
     bool any = false;
-    for (int32_t i = 0; i < topic->count; i++)
+    for (int32_t i = 0; i < topic->known; i++)
         any |= topic->partitions[i].leader >= 0;
-    while (lacking < topic->count && topic->partitions[lacking].leader >= 0)
+    while (lacking < topic->known && topic->partitions[lacking].leader >= 0)
         lacking++;
-    if (topic->error || topic->count == 0 || lacking == topic->count || (any && routes->writing))
-        return !topic->error && topic->count > 0;
+    if (topic->error || topic->known == 0 || lacking == topic->known || (any && routes->writing))
+        return !topic->error && topic->known > 0;
     if (client_now(routes->client) - since_ms < ELECTION_MS)
         return false;
     if (!*said)
@@ -227,14 +246,14 @@ static bool is_led(const struct routes *routes, const struct routed_topic *topic
 static void wait_for_anybody(struct routes *routes, int64_t until_ms)
 {
     struct client *client = routes->client;
-    wait_for_answer(routes, client_now(client) + NOTICE_MS);
+    routes_await(routes, client_now(client) + NOTICE_MS);
     if (routes->answers > 0)
         return;
     if (!client->silent)
         client->silent = client->peers.items[0];
     if (!client->complained) {
         fprintf(stderr, "cairn: no answer yet from %s\n", client_silence(client));
-        wait_for_answer(routes, until_ms);
+        routes_await(routes, until_ms);
     }
     if (routes->answers > 0)
         return;
@@ -243,29 +262,47 @@ static void wait_for_anybody(struct routes *routes, int64_t until_ms)
     exit(1);
 }
 
-struct routed_topic *routes_find(struct routes *routes, const char *name, bool create)
+struct routed_topic *routes_add(struct routes *routes, struct str name)
 {
-    struct routed_topic *topic = map_get_str(&routes->topics, str_of(name));
+    struct routed_topic *topic = map_get_str(&routes->topics, name);
     if (!topic) {
         topic = mem_zalloc(sizeof *topic);
-        topic->name = mem_copy_text(name, strlen(name));
-        topic->create = create;
-        map_put_str(&routes->topics, str_of(name), topic);
+        topic->name = mem_copy_text(name.data, (size_t)name.size);
+        map_put_str(&routes->topics, name, topic);
+        routes_doubt(routes);
     }
+    return topic;
+}
+
+bool routes_grow(struct routed_topic *topic)
+{
+    if (topic->known <= topic->count)
+        return false;
+    topic->count = topic->known;
+    return true;
+}
+
+struct routed_topic *routes_find(struct routes *routes, const char *name, bool create)
+{
+    struct routed_topic *topic = routes_add(routes, str_of(name));
+    topic->create |= create;
     int64_t start = client_now(routes->client), until = start + routes->find_ms;
     bool said = false;
     if (routes->answers == 0)
         wait_for_anybody(routes, until);
     else
-        wait_for_answer(routes, until);
-    for (; client_now(routes->client) < until; wait_for_answer(routes, until)) {
+        routes_await(routes, until);
+    for (; client_now(routes->client) < until; routes_await(routes, until)) {
         /* A topic that was made a moment ago may not have come round yet. */
         bool missing = topic->error == KE_UNKNOWN_TOPIC_OR_PARTITION && !create;
         if ((topic->error && !routes_heal(topic->error)) ||
             (missing && client_now(routes->client) - start > CREATED_MS))
             break;
-        if (is_led(routes, topic, start, &said))
-            return topic;
+        if (!is_led(routes, topic, start, &said))
+            continue;
+        if (!topic->count)
+            routes_grow(topic);
+        return topic;
     }
     client_complain("topic", str_of(name), topic->error ? topic->error : KE_LEADER_NOT_AVAILABLE, STR_NULL);
     exit(1);
@@ -338,7 +375,7 @@ void routes_offsets(struct routes *routes, struct routed_topic *topic, int64_t t
     struct search search = {routes, topic, topic->count, timestamp, offsets, mem_alloc((size_t)topic->count)};
     int64_t until = client_now(routes->client) + CALL_MS;
     for (int32_t i = 0; i < search.count; i++) {
-        search.open[i] = !routes->partial || topic->partitions[i].leader >= 0;
+        search.open[i] = i < topic->known && (!routes->partial || topic->partitions[i].leader >= 0);
         offsets[i] = -1;
     }
     while (ask_offsets(&search)) {
@@ -346,7 +383,7 @@ void routes_offsets(struct routes *routes, struct routed_topic *topic, int64_t t
             client_complain("offsets of", str_of(topic->name), KE_LEADER_NOT_AVAILABLE, STR_NULL);
             exit(1);
         }
-        wait_for_answer(routes, until);
+        routes_await(routes, until);
     }
     mem_free(search.open);
 }

@@ -20,7 +20,9 @@ struct routed_topic {
     char *name;
     struct uuid id;
     int16_t error; /* Why nothing is known about it, in Kafka's numbers. */
+    /* Partitions that the command works with. Answers come in any turn, so only routes_grow() changes it. */
     int32_t count;
+    int32_t known;            /* Partitions that the cluster has told of. */
     struct route *partitions; /* Moves when partitions are added. */
     bool create;              /* When it is missing. */
 };
@@ -37,9 +39,11 @@ struct routes {
     struct timer timer; /* The next question. */
     bool asking; /* The last question has no answer yet. If that takes long, the next broker is asked. */
     int64_t pause_ms, answered_ms, answers;
-    int64_t find_ms; /* So long routes_find() waits. */
-    bool partial;    /* Do without partitions that have no leader and get none: their offsets are -1. */
-    bool writing;    /* One partition with a leader is enough to begin: the writer waits for the others. */
+    int64_t reshapings; /* How often a topic has come or grown. */
+    int64_t age_ms;     /* See routes_refresh(). */
+    int64_t find_ms;    /* So long routes_find() waits. */
+    bool partial;       /* Do without partitions that have no leader and get none: their offsets are -1. */
+    bool writing;       /* One partition with a leader is enough to begin: the writer waits for the others. */
 };
 
 void routes_init(struct routes *routes, struct client *client);
@@ -47,10 +51,17 @@ void routes_free(struct routes *routes); /* Before the client is closed. */
 
 /* Waits until its partitions have leaders. Ends the command with a message when that does not happen. */
 struct routed_topic *routes_find(struct routes *routes, const char *name, bool create);
+/* Does not wait: it has no partitions before routes_grow(). */
+struct routed_topic *routes_add(struct routes *routes, struct str name);
+bool routes_grow(struct routed_topic *topic); /* Takes up partitions that were added. false: none were. */
 
 void routes_watch(struct routes *routes, struct routes_watch *watch,
                   void (*changed)(struct routes_watch *watch));
 void routes_doubt(struct routes *routes);
+/* Doubts an answer older than `age_ms`: nobody is turned away because a topic has grown. */
+void routes_refresh(struct routes *routes);
+/* Lets the cluster say once more how things are, and waits for it. */
+void routes_await(struct routes *routes, int64_t until_ms);
 
 /* Who leads it, if it can be asked now; otherwise NULL, and the routes are doubted. */
 struct peer *routes_leader(struct routes *routes, const struct routed_topic *topic, int32_t partition);

@@ -33,7 +33,7 @@ void taker_init(struct taker *taker, struct reader *reader, const char *group)
 
 void taker_subscribe(struct taker *taker, const char *topic)
 {
-    member_subscribe(&taker->member, topic, false);
+    member_subscribe(&taker->member, routes_find(taker->member.reader->routes, topic, false), false);
 }
 
 /* ---- the group ---- */
@@ -57,10 +57,7 @@ static void beat(struct taker *taker, int32_t epoch)
     request->member_epoch = epoch;
     if (epoch == 0) {
         request->subscribed_topic_names.count = (int32_t)member->topics.count;
-        request->subscribed_topic_names.items =
-            arena_alloc(&arena, member->topics.count * sizeof(struct str));
-        for (size_t i = 0; i < member->topics.count; i++)
-            request->subscribed_topic_names.items[i] = str_of(member->topics.items[i].topic->name);
+        request->subscribed_topic_names.items = member_topic_names(member, &arena);
     }
     const struct share_group_heartbeat_response *response =
         member_ask(member, API_SHARE_GROUP_HEARTBEAT, 1, request, &arena);
@@ -89,10 +86,11 @@ static void choose(struct taker *taker)
         const struct wanted *wanted = &member->wanted.items[i];
         struct routed_topic *topic = member_topic(member, wanted->topic);
         struct stand *stand = find_stand(taker, wanted->topic, wanted->partition);
-        if (!topic || wanted->partition >= topic->count) { /* Newer than what we know of the cluster. */
+        if (!topic || wanted->partition >= topic->known) { /* Newer than what we know of the cluster. */
             routes_doubt(member->reader->routes);
             continue;
         }
+        routes_grow(topic);
         if (!stand) {
             stand = mem_zalloc(sizeof *stand);
             stand->reading.topic = topic;

@@ -266,7 +266,6 @@ static void on_routes(struct routes_watch *watch)
 {
     struct writer *writer = (struct writer *)(void *)watch;
     struct client *client = writer->routes->client;
-    add_lanes(writer);
     for (size_t i = 0; i < writer->lanes.count; i++) {
         struct lane *lane = writer->lanes.items[i];
         const struct route *route = &writer->topic->partitions[i];
@@ -354,9 +353,11 @@ static uint32_t murmur2(const uint8_t *data, uint32_t size)
 
 static struct lane *choose(struct writer *writer, int32_t partition, struct bytes key)
 {
-    size_t count = writer->lanes.count;
     if (partition != ANY_PARTITION)
         return writer->lanes.items[partition];
+    if (routes_grow(writer->topic))
+        add_lanes(writer);
+    size_t count = writer->lanes.count;
     if (key.size >= 0)
         return writer->lanes.items[(murmur2(key.data, (uint32_t)key.size) & INT32_MAX) % count];
     for (size_t i = 0; i < count; i++) {
@@ -390,6 +391,8 @@ bool writer_put(struct writer *writer, int32_t partition, const struct record_da
         seal(lane);
         pump(lane);
     }
+    if (partition == ANY_PARTITION && !lane->open.count)
+        routes_refresh(writer->routes);
     writer->flushing = false;
     writer->open += lane->sealed_count == 0 && lane->open.count == 0;
     size_t before = lane->open.records.size;

@@ -90,8 +90,6 @@ void classic_heard(struct classic_member *member);
 /* The metadata of the chosen protocol; {NULL, 0}: none. */
 struct bytes classic_metadata(const struct group *group, const struct classic_member *member);
 void classic_add_topics(const struct group *group, struct read_topics *topics);
-/* What a consumer of the classic protocol subscribes to; NULL: that cannot be read. */
-const struct consumer_protocol_subscription *classic_subscription(struct bytes metadata, struct arena *arena);
 
 void classic_record(struct group *group); /* Puts the record of the group as it is. */
 void classic_replay(struct group *group, const struct group_metadata_value *value);

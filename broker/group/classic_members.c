@@ -1,6 +1,8 @@
 /* classic_members.c - members of a classic group, their wishes, and what they are told; see classic.h. */
 #include "broker/group/classic_parts.h"
 
+#include "protocol/consumer_protocol.h"
+
 #include <stdio.h>
 
 void classic_enter(struct group *group, enum classic_state state)
@@ -259,7 +261,7 @@ read_wish(const struct group *group, const struct join_group_request *request, s
 {
     for (int32_t i = 0; group->classic.protocol && i < request->protocols.count; i++)
         if (str_is(request->protocols.items[i].name, group->classic.protocol))
-            return classic_subscription(request->protocols.items[i].metadata, arena);
+            return consumer_subscription_read(request->protocols.items[i].metadata, arena);
     return NULL;
 }
 
@@ -270,7 +272,7 @@ bool classic_same_topics(const struct classic_member *member, const struct join_
     struct map topics = {0};
     if (!str_is(request->protocol_type, "consumer"))
         return true; /* Only its own kind knows what it wants. */
-    const struct consumer_protocol_subscription *old = classic_subscription(metadata, &arena);
+    const struct consumer_protocol_subscription *old = consumer_subscription_read(metadata, &arena);
     const struct consumer_protocol_subscription *now = read_wish(member->group, request, &arena);
     bool same = old && now && old->topics.count == now->topics.count;
     for (int32_t i = 0; same && i < old->topics.count; i++)
@@ -291,24 +293,6 @@ struct bytes classic_metadata(const struct group *group, const struct classic_me
     return (struct bytes){NULL, 0};
 }
 
-const struct consumer_protocol_subscription *classic_subscription(struct bytes metadata, struct arena *arena)
-{
-    const struct wire_message *type = &consumer_protocol_subscription_message;
-    struct cursor in = cursor_of(metadata.data, metadata.size > 0 ? (size_t)metadata.size : 0);
-    int16_t version = (int16_t)cursor_u16(&in);
-    void *subscription = NULL;
-    /* A version from the future begins like the last one that we know. */
-    version = version > type->max_version ? type->max_version : version;
-    struct cursor again = in;
-    if (in.bad || version < 0)
-        return NULL;
-    /* kafka-go says 1, and writes what 0 has. */
-    return !wire_decode_part(type, version, &in, arena, &subscription) ||
-                   !wire_decode_part(type, 0, &again, arena, &subscription)
-               ? subscription
-               : NULL;
-}
-
 void classic_add_topics(const struct group *group, struct read_topics *topics)
 {
     struct classic_member *member;
@@ -321,7 +305,8 @@ void classic_add_topics(const struct group *group, struct read_topics *topics)
             (metadata.size == last.size && memcmp(metadata.data, last.data, (size_t)last.size) == 0))
             continue; /* As a rule all say the same. */
         struct arena arena = {.limit = 64 * 1024 + (size_t)metadata.size * 16};
-        const struct consumer_protocol_subscription *subscription = classic_subscription(metadata, &arena);
+        const struct consumer_protocol_subscription *subscription =
+            consumer_subscription_read(metadata, &arena);
         topics->all |= !subscription; /* Nobody knows what it reads, so its offsets stay. */
         for (int32_t i = 0; subscription && i < subscription->topics.count; i++)
             map_put_str(&topics->names, subscription->topics.items[i], member);

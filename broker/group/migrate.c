@@ -7,6 +7,8 @@
  */
 #include "broker/group/classic_parts.h"
 
+#include "protocol/consumer_protocol.h"
+
 static bool allows(const struct group *group, const char *direction)
 {
     const char *policy =
@@ -81,18 +83,13 @@ static bool is_stock(const char *protocol)
 
 static bool take_over(struct group *group, const struct classic_member *from, struct arena *arena)
 {
-    const struct wire_message *type = &consumer_protocol_assignment_message;
     const struct buf *metadata = &from->protocols.items[0].metadata; /* They all name the same topics. */
     const struct consumer_protocol_subscription *subscription =
-        classic_subscription((struct bytes){metadata->data, (int32_t)metadata->size}, arena);
-    struct cursor in = cursor_of(from->assignment.data, from->assignment.size);
-    int16_t version = from->assignment.size ? (int16_t)cursor_u16(&in) : 0;
-    void *decoded = NULL;
-    version = version > type->max_version ? type->max_version : version;
-    if (!subscription || version < 0 ||
-        (from->assignment.size && wire_decode_part(type, version, &in, arena, &decoded)))
+        consumer_subscription_read((struct bytes){metadata->data, (int32_t)metadata->size}, arena);
+    const struct consumer_protocol_assignment *assignment = consumer_assignment_read(
+        (struct bytes){from->assignment.data, (int32_t)from->assignment.size}, arena);
+    if (!subscription || (from->assignment.size && !assignment))
         return false;
-    const struct consumer_protocol_assignment *assignment = decoded;
     if (assignment && assignment->user_data.size > 0 && !is_stock(group->classic.protocol))
         return false; /* An assignor of its own, as Streams has. Ours could not tell it what it needs. */
     struct consumer_member *member = consumer_add_as(group, str_of(from->id), str_of(from->instance_id));
@@ -309,8 +306,9 @@ void migrate_join(struct group *group, struct request *request)
 {
     const struct join_group_request *body = request->body;
     const struct consumer_protocol_subscription *subscription =
-        body->protocols.count > 0 ? classic_subscription(body->protocols.items[0].metadata, &request->arena)
-                                  : NULL;
+        body->protocols.count > 0
+            ? consumer_subscription_read(body->protocols.items[0].metadata, &request->arena)
+            : NULL;
     if (!str_is(body->protocol_type, "consumer") || !subscription || !is_understood(group, body)) {
         classic_refuse_join(request, KE_INCONSISTENT_GROUP_PROTOCOL, body->member_id);
         return;

@@ -15,9 +15,7 @@ _Static_assert(sizeof(struct streams_group_topology_value_state_changelog_topic)
 
 static int by_id(const void *a, const void *b)
 {
-    struct str x = ((const subtopology *)a)->subtopology_id, y = ((const subtopology *)b)->subtopology_id;
-    int order = memcmp(x.data, y.data, (size_t)(x.size < y.size ? x.size : y.size));
-    return order ? order : (x.size > y.size) - (x.size < y.size);
+    return str_cmp(((const subtopology *)a)->subtopology_id, ((const subtopology *)b)->subtopology_id);
 }
 
 int32_t topology_find(const topology_value *topology, struct str subtopology_id)

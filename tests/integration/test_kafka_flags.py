@@ -174,3 +174,8 @@ def test_directories_are_formatted_once(tmp_path, file):
     statuses = [subprocess.run(command + more, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode for more in ([], [], ["--ignore-formatted"])]
     assert statuses == [0, 1, 0]
     assert "directory.id=JEXY6aqzQY-32P5TStzaFg" in (tmp_path / "data" / "meta.properties").read_text()
+
+
+def test_events_for_kafkas_system_tests(on):
+    for tool in "kafka-console-consumer", "kafka-console-share-consumer":
+        assert on.cairn(tool, "--topic", "any", "--max-messages", 0, "--enable-systest-events") == "shutdown_complete\n"

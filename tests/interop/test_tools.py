@@ -2,13 +2,14 @@
 import json
 import os
 import re
+import struct
 import subprocess
 import threading
 import time
 
 import pytest
 
-from clients import kcat, read_all
+from clients import Writer, kcat, read_all
 from cluster import CAIRN, GUARD_S, wait_for
 from jvm import java
 from transcript import RECORD, TOOLS, Transcript
@@ -92,6 +93,24 @@ def test_console(on):
         on.tool("kafka-get-offsets", "--topic", "console", "--time", time)
     on.tool("kafka-get-offsets", "--topic-partitions", "console:1,none:0")
     on.check("console")
+
+
+def test_console_settings(on):
+    create(on, "fractions")
+    writer = Writer(on.cluster, "fractions")
+    for number in 0.1, -2, 1e7, 1.5e-5, float("nan"):
+        writer.write(struct.pack(">d", number), key=struct.pack(">f", number))
+    writer.finish()
+    read = ["kafka-console-consumer", "--topic", "fractions", "--from-beginning", "--formatter-property", "print.key=true",
+            "--key-deserializer", "org.apache.kafka.common.serialization.FloatDeserializer",
+            "--value-deserializer", "org.apache.kafka.common.serialization.DoubleDeserializer"]
+    for protocol in "classic", "consumer":
+        for count, commits in (2, "true"), (1, "false"), (3, "true"):
+            on.tool(*read, "--group", "fractions", "--max-messages", count, "--command-property", "group.protocol=" + protocol,
+                    "--command-property", "enable.auto.commit=" + commits)
+        assert ["fractions", protocol.title(), "consumer"] in map(str.split, on.ask("kafka-groups", "--list").splitlines())
+        on.ask("kafka-consumer-groups", "--delete", "--group", "fractions")
+    on.check("console-settings")
 
 
 def test_client_metrics(on):
@@ -423,6 +442,23 @@ def test_load_generators(on):
     assert int(said.split(", ")[4]) == 22000, said
     said = on.ask("kafka-e2e-latency", "--topic", "load", "--num-records", 200, "--producer-acks", "all", "--record-size", 100)
     assert [line.split(" ")[0] for line in said.splitlines()[1:]] == ["Avg", "Percentiles:"], said
+
+
+def test_what_load_generators_print(on):
+    """All but times and rates."""
+    create(on, "measured")
+    write = ["kafka-producer-perf-test", "--topic", "measured", "--num-records", 100, "--throughput", 1000, "--reporting-interval", 1000000]
+    for how in (["--record-size", 1000], ["--payload-monotonic", "--warmup-records", 40],
+                ["--payload-file", file_of(on, "payloads", "ab;cd;ef"), "--payload-delimiter", ";"]):
+        on.tool(*write, *how, hide=[r"[\d.]+(?= records/sec| MB/sec| ms)"])
+    read = ["kafka-consumer-perf-test", "--topic", "measured", "--timeout", GUARD_S * 1000]
+    measured = [r"\d{4}-\d\d-\d\d( \d\d:\d\d:\d\d:\d{3})?", r"[^ ]+(?=, 300,)", r"(?<=, 300, )([^ ]+, ){4}[^ ]+$"]
+    on.tool(*read, "--num-records", 300, hide=measured)
+    on.tool(*read, "--messages", 300, "--hide-header", "--date-format", "yyyy-MM-dd", hide=measured)
+    on.tool(*read, "--num-records", 300, "--show-detailed-stats", "--reporting-interval", 1000000)
+    on.tool("kafka-e2e-latency", "--topic", "measured", "--num-records", 20, "--producer-acks", "all", "--record-size", 100,
+            hide=[r"(?<=^0 )[\d.]+$", r"\d+\.\d{4}(?= ms)", r"(?<== )\d+"])
+    on.check("load-generators")
 
 
 def test_replica_verification(on):

@@ -5,6 +5,8 @@
  */
 #include "tests/unit/group_client.h"
 
+#include "protocol/consumer_protocol.h"
+
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -129,8 +131,9 @@ static void lead(struct client *client, const struct join_group_response *respon
         struct bytes metadata = response->members.items[i].metadata;
         uint8_t *copy = arena_alloc(&client->arena, (size_t)metadata.size);
         memcpy(copy, metadata.data, (size_t)metadata.size);
-        vec_push(&client->wishes, ((struct wish){id, classic_subscription((struct bytes){copy, metadata.size},
-                                                                          &client->arena)}));
+        vec_push(&client->wishes,
+                 ((struct wish){
+                     id, consumer_subscription_read((struct bytes){copy, metadata.size}, &client->arena)}));
     }
 }
 

@@ -1,6 +1,7 @@
 /* members_test.c - single steps of members of consumer groups, which the crowds of group_test.c seldom take.
  */
 #include "broker/group/classic_parts.h"
+#include "protocol/consumer_protocol.h"
 #include "tests/unit/group_world.h"
 
 #include <criterion/criterion.h>
@@ -85,7 +86,7 @@ Test(members, of_kafka_go_are_understood)
     static const uint8_t said[] = {0, 1, 0, 0, 0, 1, 0, 1, 't', 0xff, 0xff, 0xff, 0xff};
     struct arena arena = {0};
     const struct consumer_protocol_subscription *read =
-        classic_subscription((struct bytes){said, sizeof said}, &arena);
+        consumer_subscription_read((struct bytes){said, sizeof said}, &arena);
     cr_expect(read && read->topics.count == 1);
     arena_free(&arena);
 }

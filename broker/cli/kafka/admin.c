@@ -164,9 +164,7 @@ struct names admin_groups(struct admin *admin)
 static int compare_topics(const void *a, const void *b)
 {
     const struct metadata_response_topic *first = a, *second = b;
-    int32_t shorter = first->name.size < second->name.size ? first->name.size : second->name.size;
-    int order = memcmp(first->name.data, second->name.data, shorter > 0 ? (size_t)shorter : 0);
-    return order ? order : first->name.size - second->name.size;
+    return str_cmp(first->name, second->name);
 }
 
 const struct metadata_response *admin_topics(struct admin *admin)

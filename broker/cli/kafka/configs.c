@@ -253,9 +253,7 @@ static void alter(struct config_command *command, int8_t type)
 static int by_name(const void *a, const void *b)
 {
     const struct describe_configs_response_config *first = a, *second = b;
-    int32_t shorter = first->name.size < second->name.size ? first->name.size : second->name.size;
-    int order = memcmp(first->name.data, second->name.data, (size_t)shorter);
-    return order ? order : first->name.size - second->name.size;
+    return str_cmp(first->name, second->name);
 }
 
 static struct str or_null(struct str value)

@@ -11,7 +11,8 @@ static const struct flag flags[] = {
     FLAG_BOOTSTRAP,
     {"topic", "NAME", "Which topic to read"},
     {"include", "REGEX", "Or all topics whose names match"},
-    {"group", "GROUP", "Read as a member of it (with the protocol of KIP-848): what it has not read yet"},
+    {"group", "GROUP",
+     "Read as a member of it (by KIP-848, or group.protocol=classic): what it has not read yet"},
     {"from-beginning", NULL, "Start with the first record, unless the group is further"},
     {"partition", "N", "Only this one, without a group"},
     {"offset", "WHERE", "Where to start in --partition: earliest, latest or a number"},
@@ -22,12 +23,12 @@ static const struct flag flags[] = {
     {"key-deserializer", "CLASS", "The same as --formatter-property key.deserializer=CLASS"},
     {"value-deserializer", "CLASS", "The same as --formatter-property value.deserializer=CLASS"},
     {"command-property", "NAME=VALUE",
-     "A setting of the consumer: group.id, auto.offset.reset, isolation.level, client.id"},
+     "A setting of the consumer: group.id auto.offset.reset isolation.level client.id " INTAKE_SETTINGS},
     FLAG_CONFIG("command-config"),
     {"consumer-property", "NAME=VALUE", "The old name of --command-property"},
     {"consumer.config", "FILE", "The old name of --command-config"},
     {"skip-message-on-error", NULL, "Go on after a record that cannot be printed"},
-    {"enable-systest-events", NULL, "!it is for the tests of Kafka itself"},
+    {"enable-systest-events", NULL, "Print shutdown_complete in the end"},
     {0}};
 
 struct console {
@@ -103,9 +104,8 @@ static void read_settings(struct console *console, struct props *props, struct a
     const char *file = opts_renamed(opts, "command-config", "consumer.config", "Option"),
                *single = opts_renamed(opts, "command-property", "consumer-property", "Option");
     props_read(props, opts, file, single, arena);
-    props_check(props, opts, "group.id group.protocol auto.offset.reset isolation.level client.id");
-    if (strcasecmp(props_get(props, "group.protocol", "consumer"), "consumer") != 0)
-        opts_fail(opts, "group.protocol=%s is not served here", props_get(props, "group.protocol", ""));
+    props_check(props, opts, "group.id auto.offset.reset isolation.level client.id " INTAKE_SETTINGS);
+    intake_configure(&console->intake, opts, props);
     console->intake.group = intake_group(opts, props, "consumer.config");
     if (console->intake.group && opts_has(opts, "partition"))
         opts_usage(opts, "Options group and partition cannot be specified together.");

@@ -23,7 +23,7 @@ static const struct flag flags[] = {
     FLAG_CONFIG("command-config"),
     {"consumer-property", "NAME=VALUE", "The old name of --command-property"},
     {"consumer-config", "FILE", "The old name of --command-config"},
-    {"enable-systest-events", NULL, "!it is for the tests of Kafka itself"},
+    {"enable-systest-events", NULL, "Print shutdown_complete in the end"},
     {0}};
 
 struct console {

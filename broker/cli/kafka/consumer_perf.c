@@ -18,7 +18,7 @@ static const struct flag flags[] = {
     {"reporting-interval", "MS", "How often; 5000"},
     {"date-format", "PATTERN", "How to write times: yyyy-MM-dd HH:mm:ss:SSS"},
     {"hide-header", NULL, "Without names of the columns"},
-    {"command-property", "NAME=VALUE", "A setting of the consumer: client.id"},
+    {"command-property", "NAME=VALUE", "A setting of the consumer: client.id " INTAKE_SETTINGS},
     FLAG_CONFIG("command-config"),
     {"consumer.config", "FILE", "The old name of --command-config"},
     {"fetch-size", "BYTES", "~the consumer tunes itself"},
@@ -148,7 +148,8 @@ static int run(struct opts *opts)
     intake->timeout_ms = opts_int(opts, "timeout", 10000);
     props_read(&props, opts, opts_renamed(opts, "command-config", "consumer.config", "Option"),
                "command-property", &admin.arena);
-    props_check(&props, opts, "client.id");
+    props_check(&props, opts, "client.id " INTAKE_SETTINGS);
+    intake_configure(intake, opts, &props);
     if (!opts_has(opts, "hide-header"))
         printf("%s, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, "
                "fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec\n",

@@ -41,9 +41,7 @@ static const char *level_text(struct admin *admin, struct str feature, int16_t l
 static int by_name(const void *a, const void *b)
 {
     const struct api_versions_response_supported_feature *first = a, *second = b;
-    int32_t shorter = first->name.size < second->name.size ? first->name.size : second->name.size;
-    int order = memcmp(first->name.data, second->name.data, (size_t)shorter);
-    return order ? order : first->name.size - second->name.size;
+    return str_cmp(first->name, second->name);
 }
 
 static void describe(struct admin *admin)

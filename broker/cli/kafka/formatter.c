@@ -1,12 +1,22 @@
 /* formatter.c - see formatter.h. */
 #include "broker/cli/kafka/formatter.h"
 
+#include "broker/cli/kafka/numbers.h"
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/kafka/system_records.h"
 
 #define PACKAGE "org.apache.kafka.common.serialization."
 
-enum kind { KIND_BYTES, KIND_LONG, KIND_INTEGER, KIND_SHORT, KIND_BOOLEAN, KIND_UUID };
+enum kind {
+    KIND_BYTES,
+    KIND_LONG,
+    KIND_INTEGER,
+    KIND_SHORT,
+    KIND_BOOLEAN,
+    KIND_UUID,
+    KIND_DOUBLE,
+    KIND_FLOAT
+};
 
 struct formatter {
     struct arena arena;
@@ -20,7 +30,8 @@ struct formatter {
 
 static enum kind read_kind(const struct opts *opts, const char *name)
 {
-    static const char *const kinds[] = {"ByteArray", "Long", "Integer", "Short", "Boolean", "UUID"};
+    static const char *const kinds[] = {"ByteArray", "Long", "Integer", "Short",
+                                        "Boolean",   "UUID", "Double",  "Float"};
     if (!name || strcmp(name, PACKAGE "StringDeserializer") == 0)
         return KIND_BYTES;
     const char *class = strncmp(name, PACKAGE, sizeof PACKAGE - 1) == 0 ? name + sizeof PACKAGE - 1 : "";
@@ -30,7 +41,7 @@ static enum kind read_kind(const struct opts *opts, const char *name)
             return (enum kind)i;
     opts_fail(opts,
               "The deserializer %s is not served here; there are " PACKAGE
-              "(String, ByteArray, Long, Integer, Short, Boolean, UUID)Deserializer",
+              "(String, ByteArray, Long, Integer, Short, Boolean, UUID, Double, Float)Deserializer",
               name);
 }
 
@@ -78,9 +89,24 @@ void formatter_free(struct formatter *formatter)
     mem_free(formatter);
 }
 
+static void put_fraction(struct bytes value, struct buf *out)
+{
+    char text[JAVA_DOUBLE];
+    if (value.size == sizeof(double)) {
+        double number;
+        memcpy(&number, &(uint64_t){get_be64(value.data)}, sizeof number);
+        java_double(number, text);
+    } else {
+        float number;
+        memcpy(&number, &(uint32_t){get_be32(value.data)}, sizeof number);
+        java_float(number, text);
+    }
+    buf_printf(out, "%s", text);
+}
+
 static bool put_value(const struct formatter *formatter, enum kind kind, struct bytes value, struct buf *out)
 {
-    static const int32_t sizes[] = {-1, 8, 4, 2, 1, 36};
+    static const int32_t sizes[] = {-1, 8, 4, 2, 1, 36, 8, 4};
     if (value.size < 0) {
         buf_put(out, formatter->null, strlen(formatter->null));
         return true;
@@ -92,6 +118,8 @@ static bool put_value(const struct formatter *formatter, enum kind kind, struct 
     case KIND_INTEGER: buf_printf(out, "%d", (int32_t)get_be32(value.data)); break;
     case KIND_SHORT: buf_printf(out, "%d", (int16_t)get_be16(value.data)); break;
     case KIND_BOOLEAN: buf_printf(out, "%s", value.data[0] ? "true" : "false"); break;
+    case KIND_DOUBLE:
+    case KIND_FLOAT: put_fraction(value, out); break;
     case KIND_BYTES:
     case KIND_UUID: buf_put(out, value.data, (size_t)value.size); break;
     }

@@ -3,6 +3,9 @@
 
 #include "broker/cli/member.h"
 
+#include <stdlib.h>
+#include <strings.h>
+
 /* As a consumer asks for it: the brokers may create it. */
 static bool is_there(struct admin *admin, const char *topic)
 {
@@ -27,7 +30,7 @@ static struct names find_topics(struct intake *intake)
     for (bool said = false; !intake->sink.reader->stopped; cluster_pause(admin->client, 200)) {
         struct names found = {name, topic && is_there(admin, topic)};
         if (include)
-            found = admin_select(admin, admin_topics(admin), include, true);
+            found = admin_select(admin, admin_topics(admin), include, intake->internal);
         if (found.count)
             return found;
         if (!said)
@@ -53,13 +56,40 @@ static void add_alone(struct intake *intake, struct routed_topic *topic)
     mem_free(starts);
 }
 
+/* Topics that have come to match --include since. `member` is NULL without a group. */
+static void look_for_more(struct intake *intake, struct member *member)
+{
+    struct admin brief = {.opts = intake->admin->opts, .client = intake->admin->client}; /* For its arena. */
+    const char *include = opts_text(brief.opts, "include");
+    if (!include || client_now(brief.client) - intake->looked_ms <= intake->routes.age_ms)
+        return;
+    struct metadata_request *request = wire_new(&brief.arena, metadata_request);
+    struct names names = {0};
+    void *answer;
+    request->topics.count = -1;
+    if (!client_ask(brief.client, ANY_BROKER, API_METADATA, 12, request, &brief.arena, &answer))
+        names = admin_select(&brief, answer, include, intake->internal);
+    for (int32_t i = 0; i < names.count; i++) {
+        struct routed_topic *topic = routes_add(&intake->routes, names.items[i]);
+        if (member && !member_topic_named(member, names.items[i]))
+            member_subscribe(member, topic, false);
+    }
+    intake->looked_ms = client_now(brief.client);
+    arena_free(&brief.arena);
+}
+
 /* ---- reading ---- */
+
+static int64_t starves_at(const struct intake *intake)
+{
+    return intake->timeout_ms < 0 ? INT64_MAX : intake->heard_ms + intake->timeout_ms;
+}
 
 /* false: nothing came for too long. */
 static bool wait_more(struct intake *intake, int64_t due_ms)
 {
     struct client *client = intake->admin->client;
-    int64_t until = intake->timeout_ms < 0 ? INT64_MAX : intake->heard_ms + intake->timeout_ms;
+    int64_t until = starves_at(intake);
     client_turn(client, due_ms < until ? due_ms : until);
     sink_flush(&intake->sink);
     intake->starved = client_now(client) >= until && !intake->sink.reader->stopped;
@@ -84,30 +114,68 @@ static bool take_all(struct intake *intake, const struct names *topics)
     return true;
 }
 
-static bool read_all(struct intake *intake, const struct names *topics)
+static struct routed_topic *find_topic(struct intake *intake, struct str name)
 {
-    struct reader *reader = &intake->reader;
+    return routes_find(&intake->routes, arena_str(&intake->admin->arena, name).data, false);
+}
+
+static bool read_as_member(struct intake *intake, const struct names *topics)
+{
     struct member member;
-    if (intake->group) {
-        member_init(&member, reader, intake->group, intake->from);
-        member.flush = sink_flush;
-    }
-    for (int32_t i = 0; i < topics->count; i++) {
-        const char *name = arena_str(&intake->admin->arena, topics->items[i]).data;
-        if (intake->group)
-            member_subscribe(&member, name, false);
-        else
-            add_alone(intake, routes_find(&intake->routes, name, false));
-    }
-    if (!intake->group)
-        reader_start(reader);
+    member_init(&member, &intake->reader, intake->group, intake->from);
+    member.flush = sink_flush;
+    member.protocol = intake->protocol;
+    member.peeks = intake->peeks;
+    for (int32_t i = 0; i < topics->count; i++)
+        member_subscribe(&member, find_topic(intake, topics->items[i]), false);
     do {
-        if (intake->group)
-            member_turn(&member);
-        if (intake->joined_ms < 0 && reader->readings.count)
+        look_for_more(intake, &member);
+        member.until_ms = starves_at(intake);
+        member_turn(&member);
+        if (intake->joined_ms < 0 && intake->reader.readings.count)
             intake->joined_ms = client_now(intake->admin->client);
-    } while (!is_over(intake) && wait_more(intake, intake->group ? member_due_ms(&member) : INT64_MAX));
-    return !intake->group || member_leave(&member);
+    } while (!is_over(intake) && wait_more(intake, member_due_ms(&member)));
+    return member_leave(&member);
+}
+
+static bool read_alone(struct intake *intake, const struct names *topics)
+{
+    for (int32_t i = 0; i < topics->count; i++)
+        add_alone(intake, find_topic(intake, topics->items[i]));
+    reader_start(&intake->reader);
+    intake->joined_ms = client_now(intake->admin->client);
+    while (!is_over(intake) && wait_more(intake, INT64_MAX)) {
+        look_for_more(intake, NULL);
+        if (intake->partition < 0)
+            reader_follow(&intake->reader);
+    }
+    sink_flush(&intake->sink); /* The last ones may have come while topics were looked up. */
+    return true;
+}
+
+void intake_configure(struct intake *intake, const struct opts *opts, const struct props *props)
+{
+    const char *protocol = props_get(props, "group.protocol", NULL),
+               *age = props_get(props, "metadata.max.age.ms", NULL);
+    intake->peeks = !props_is_true(props, "enable.auto.commit", true);
+    intake->internal = !props_is_true(props, "exclude.internal.topics", true);
+    if (protocol && strcasecmp(protocol, "classic") == 0)
+        intake->protocol = MEMBER_CLASSIC;
+    else if (protocol && strcasecmp(protocol, "consumer") == 0)
+        intake->protocol = MEMBER_CONSUMER;
+    else if (protocol)
+        opts_fail(opts,
+                  "Invalid value %s for configuration group.protocol: String must be one of (case "
+                  "insensitive): CLASSIC, CONSUMER",
+                  protocol);
+    if (!age)
+        return;
+    char *end;
+    int64_t age_ms = strtoll(age, &end, 10);
+    if (end == age || *end || age_ms < 0)
+        opts_fail(opts, "Invalid value %s for configuration metadata.max.age.ms: Not a number of at least 0",
+                  age);
+    intake->age_ms = age_ms < LOOK_MS ? LOOK_MS : age_ms;
 }
 
 void intake_init(struct intake *intake, struct admin *admin)
@@ -115,6 +183,8 @@ void intake_init(struct intake *intake, struct admin *admin)
     intake->admin = admin;
     intake->joined_ms = -1;
     routes_init(&intake->routes, admin->client);
+    if (intake->age_ms)
+        intake->routes.age_ms = intake->age_ms;
     reader_init(&intake->reader, &intake->routes);
     if (intake->shared) {
         taker_init(&intake->taker, &intake->reader, intake->group);
@@ -127,10 +197,12 @@ void intake_init(struct intake *intake, struct admin *admin)
 
 bool intake_run(struct intake *intake)
 {
-    intake->heard_ms = client_now(intake->admin->client);
+    intake->heard_ms = intake->looked_ms = client_now(intake->admin->client);
     struct names topics = find_topics(intake);
     intake->starved = !topics.count && !intake->sink.reader->stopped;
-    bool fine = !topics.count || (intake->shared ? take_all : read_all)(intake, &topics);
+    bool fine = !topics.count || (intake->shared  ? take_all
+                                  : intake->group ? read_as_member
+                                                  : read_alone)(intake, &topics);
     if (intake->reader.failure.size)
         fprintf(stderr, "%.*s\n", (int)intake->reader.failure.size, (char *)intake->reader.failure.data);
     return fine && !intake->reader.failure.size;
@@ -158,6 +230,8 @@ int intake_status(const struct intake *intake, int64_t count, bool fine)
     if (intake->sink.closed)
         fprintf(stderr, "Unable to write to standard out, closing consumer.\n");
     fprintf(stderr, "Processed a total of %lld messages\n", (long long)count);
+    if (opts_has(intake->admin->opts, "enable-systest-events"))
+        puts("shutdown_complete");
     return intake->sink.signal ? 128 + intake->sink.signal : !fine;
 }
 

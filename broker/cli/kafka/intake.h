@@ -15,17 +15,25 @@ struct intake {
     struct routes routes;
     struct reader reader; /* Set on_record, which gets the intake as its context, and keeps heard_ms. */
     const char *group;    /* NULL: none. */
-    bool shared;          /* It is a share group. `taker` says what becomes of records. */
+    enum member_protocol protocol;
+    bool peeks;    /* The group stays where it is. */
+    bool internal; /* --include may mean topics of the cluster itself. */
+    bool shared;   /* It is a share group. `taker` says what becomes of records. */
     struct taker taker;
     struct when from;   /* Where to begin when the group has not been there. */
     int64_t partition;  /* Only this one; -1: all. */
     int64_t timeout_ms; /* Ends when nothing has come for so long; -1: never. */
-    int64_t heard_ms;   /* When the last record came, or it began. */
-    int64_t joined_ms;  /* When there was something to read first; -1: never. */
-    bool starved;       /* Nothing came for too long. */
+    int64_t age_ms;     /* So often it looks for new topics and partitions; 0: as routes do. */
+    int64_t looked_ms;
+    int64_t heard_ms;  /* When the last record came, or it began. */
+    int64_t joined_ms; /* When there was something to read first; -1: never. */
+    bool starved;      /* Nothing came for too long. */
 };
 
-/* `group`, `shared`, `from`, `partition` and `timeout_ms` are set already; the rest is zero. */
+#define INTAKE_SETTINGS "group.protocol enable.auto.commit exclude.internal.topics metadata.max.age.ms"
+/* Takes those. Ends the command for a wrong value. */
+void intake_configure(struct intake *intake, const struct opts *opts, const struct props *props);
+/* `group`, `shared`, `from`, `partition` and `timeout_ms` are set already. */
 void intake_init(struct intake *intake, struct admin *admin);
 /* Until the reader is stopped, or nothing comes. false: it failed, or the group does not know how far it is.
  */

@@ -28,3 +28,12 @@ const char *java_double(double value, char text[JAVA_DOUBLE])
     }
     return text;
 }
+
+const char *java_float(float value, char text[JAVA_DOUBLE])
+{
+    int digits = 1;
+    do
+        snprintf(text, JAVA_DOUBLE, "%.*e", digits, (double)value);
+    while (strtof(text, NULL) != value && ++digits < 9);
+    return java_double(strtod(text, NULL), text);
+}

@@ -8,5 +8,6 @@ enum { JAVA_DOUBLE = 32 };
 
 /* "1.0", "0.5", "1.024E7": as few digits as tell it from its neighbours. */
 const char *java_double(double value, char text[JAVA_DOUBLE]);
+const char *java_float(float value, char text[JAVA_DOUBLE]);
 
 #endif

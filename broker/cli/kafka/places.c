@@ -38,9 +38,7 @@ void places_add_topic(struct places *places, const struct metadata_response_topi
 static int compare(const void *a, const void *b)
 {
     const struct place *first = a, *second = b;
-    int32_t shorter = first->topic.size < second->topic.size ? first->topic.size : second->topic.size;
-    int order = memcmp(first->topic.data, second->topic.data, shorter > 0 ? (size_t)shorter : 0);
-    order = order ? order : first->topic.size - second->topic.size;
+    int order = str_cmp(first->topic, second->topic);
     return order ? order : (first->partition > second->partition) - (first->partition < second->partition);
 }
 

@@ -277,6 +277,8 @@ static struct writer_how read_how(const struct opts *opts, const struct props *p
     if ((!how.all && strcmp(acks, "1") != 0 && strcmp(acks, "0") != 0) ||
         !codec_parse(str_of(codec), &how.codec))
         opts_fail(opts, "acks=%s compression.type=%s: no such value", acks, codec);
+    if (strcmp(acks, "0") == 0)
+        fprintf(stderr, "%s: acks=0 is taken as 1 here\n", opts->tool->name);
     return how;
 }
 
@@ -320,7 +322,6 @@ static int run(struct opts *opts)
     routes.writing = true;
     struct routed_topic *topic = routes_find(&routes, opts_text(opts, "topic"), true);
     load.queues = mem_zalloc((size_t)topic->count * sizeof *load.queues);
-    int32_t partitions = topic->count;
     if (txn_id) {
         client_txn_init(&txn, admin.client, txn_id, topic->name);
         how.txn = load.txn = &txn;
@@ -340,7 +341,7 @@ static int run(struct opts *opts)
         stats_print(&load.steady, now_of(&load));
     writer_free(load.writer);
     client_txn_free(&txn);
-    for (int32_t i = 0; i < partitions; i++)
+    for (int32_t i = 0; i < topic->count; i++)
         vec_free(&load.queues[i].items);
     mem_free(load.queues);
     vec_free(&load.parts);

@@ -37,9 +37,7 @@ static const struct flag flags[] = {
 static int by_place(const void *a, const void *b)
 {
     const struct move *first = a, *second = b;
-    int32_t shorter = first->topic.size < second->topic.size ? first->topic.size : second->topic.size;
-    int order = memcmp(first->topic.data, second->topic.data, shorter > 0 ? (size_t)shorter : 0);
-    order = order ? order : first->topic.size - second->topic.size;
+    int order = str_cmp(first->topic, second->topic);
     return order ? order : first->partition - second->partition;
 }
 
