@@ -20,7 +20,7 @@
 struct listing {
     struct plog *log;
     VEC(int64_t) bases;
-    VEC(int64_t) indexed; /* Those of them that have an .index. */
+    VEC(int64_t) indexed; /* Of the .index files. */
     enum err err;
 };
 
@@ -57,8 +57,33 @@ static enum err refuse_legacy(const struct plog *log, const struct segment *segm
     return legacy ? ERR_UNSUPPORTED : OK;
 }
 
+/*
+ * Of this segment the indexes are there and the records are not: whatever clears `*.log` away has been here.
+ * That would pass for retention or compaction, and other replicas would follow. An empty file in its place is
+ * damage like any other. Indexes that a crash has left behind are of offsets that are deleted, or elsewhere.
+ */
+static enum err add_missing(struct plog *log, int64_t base, int64_t start, int64_t following)
+{
+    struct segment *segment = segment_new(log->disk, log->dir, base);
+    int64_t end = segment_digested_end(segment);
+    bool fits = !log->segments.count || segment_digested_end(vec_last(&log->segments)) == base;
+    if (!fits || end <= start || end <= base || end > following) {
+        segment_free(segment);
+        return OK;
+    }
+    log_event(log->logger, LOG_ERROR, "storage",
+              "a segment is missing and counts as damaged. If no replica has it, kafka-delete-records lets "
+              "readers go on behind it",
+              "file=%s end=%lld", segment->path, (long long)end);
+    struct file *file;
+    enum err err = segment_file(segment, true, &file);
+    segment_close_files(segment);
+    vec_push(&log->segments, segment);
+    return err;
+}
+
 /* *bare: the base of the first one with records and without an index; INT64_MAX: there is none. */
-static enum err add_segments(struct plog *log, int64_t start, int64_t *bare)
+static enum err add_segments(struct plog *log, const struct plog_how *how, int64_t *bare)
 {
     struct listing listing = {.log = log};
     enum err err = plog_finish_swap(log);
@@ -69,17 +94,20 @@ static enum err add_segments(struct plog *log, int64_t start, int64_t *bare)
     *bare = INT64_MAX;
     for (size_t i = 0, at = 0; !err && i < listing.bases.count; i++) {
         struct segment *segment = segment_new(log->disk, log->dir, listing.bases.items[i]);
+        for (; !err && at < listing.indexed.count && listing.indexed.items[at] < segment->base; at++)
+            if (how->clean) /* After a crash the start may be out of date. */
+                err = add_missing(log, listing.indexed.items[at], how->start_offset, segment->base);
         vec_push(&log->segments, segment);
-        struct file *file;
-        err = segment_file(segment, false, &file);
+        struct file *file = NULL;
+        if (!err)
+            err = segment_file(segment, false, &file);
         if (!err)
             segment->size = file->ops->size(file);
         if (!err && !any && segment->size > 0) /* Kafka's cleaner leaves empty ones in front. */
             err = refuse_legacy(log, segment);
         any |= segment->size > 0;
-        while (at < listing.indexed.count && listing.indexed.items[at] < segment->base)
-            at++;
         bool indexed = at < listing.indexed.count && listing.indexed.items[at] == segment->base;
+        at += indexed;
         if (!indexed && segment->size > 0 && *bare == INT64_MAX)
             *bare = segment->base;
         if (i + 1 < listing.bases.count) {
@@ -90,7 +118,7 @@ static enum err add_segments(struct plog *log, int64_t start, int64_t *bare)
     vec_free(&listing.bases);
     vec_free(&listing.indexed);
     if (!err && log->segments.count == 0) {
-        struct segment *segment = segment_new(log->disk, log->dir, start);
+        struct segment *segment = segment_new(log->disk, log->dir, how->start_offset);
         vec_push(&log->segments, segment);
         err = segment_begin(segment);
         log->is_new = true;
@@ -423,7 +451,7 @@ static enum err load(struct plog *log, const struct plog_how *how)
     int64_t index_from = INT64_MAX, bare = INT64_MAX;
     enum err err = how->clean || has_bug(BUG_FAILURE_FORGOTTEN) ? OK : plog_doubt_read(log);
     if (!err)
-        err = add_segments(log, how->start_offset, &bare);
+        err = add_segments(log, how, &bare);
     log->start_offset = how->start_offset;
     if (!err)
         err = find_records(log, how, recovery_point, &index_from);

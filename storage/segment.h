@@ -104,6 +104,7 @@ NODISCARD enum err segment_check_age(struct segment *segment, int64_t index_inte
 NODISCARD enum err segment_rebuild_index(struct segment *segment, int64_t index_interval);
 /* The same where it may be the records that are damaged: if they are, indexes of better days stay. */
 NODISCARD enum err segment_repair_index(struct segment *segment, int64_t index_interval);
+int64_t segment_digested_end(struct segment *segment); /* By its digest alone; -1: it has none. */
 /* Its good batches end at offset `next`. ERR_CORRUPT: it is known to have had more, or others. */
 NODISCARD enum err segment_check_end(struct segment *segment, int64_t next, int64_t index_interval);
 /* The segment has become shorter, and ends at offset `end`: only what stands behind the last entry is read.

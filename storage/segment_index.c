@@ -75,6 +75,12 @@ static bool read_digest(struct segment *segment, struct digest *digest)
     return good;
 }
 
+int64_t segment_digested_end(struct segment *segment)
+{
+    struct digest digest;
+    return read_digest(segment, &digest) ? digest.next : -1;
+}
+
 /* Kafka preallocates its indexes, so one that was not closed ends in zeros: they stop the reading. */
 static bool parse_index(struct segment *segment, const struct buf *bytes)
 {

@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from clients import Writer, check_complete
+from clients import Writer, check_complete, delete_records, read_all
 from cluster import PATIENT, wait_for
 from test_scrub import batches, fill, read
 
@@ -62,7 +62,9 @@ def swap(one, other):
         os.rename(source, target)
 
 
-TO_SEGMENTS = {"zeros": zero_sector, "cut": lambda one, _: os.truncate(one, batches(one)[3]), "emptied": lambda one, _: os.truncate(one, 0), "swap": swap}
+TO_SEGMENTS = {"zeros": zero_sector, "cut": lambda one, _: os.truncate(one, batches(one)[3]), "emptied": lambda one, _: os.truncate(one, 0), "swap": swap,
+               "missing": lambda one, other: (os.remove(one), os.remove(other)),
+               "first missing": lambda one, _: os.remove(os.path.dirname(one) + "/%020d.log" % 0)}
 
 
 @pytest.mark.parametrize("policy", ["delete", "compact"])
@@ -102,3 +104,22 @@ def test_records_whose_id_has_rotted_without_a_copy_are_not_deleted(clusters):
     node.start()
     cluster.wait_ready()
     assert os.path.getsize(glob.glob(node.disks[0] + "/t-0.*-stray/*.log")[0]) > 100000
+
+
+@pytest.mark.parametrize("ending", ["log", "*"])
+def test_the_only_replica_goes_on_without_its_first_segment(clusters, ending):
+    cluster = clusters(nodes=1)
+    cluster.create("t", segment_bytes=20000)
+    writer = fill(cluster, "t")
+    node = cluster.nodes[1]
+    assert node.stop() == 0
+    first, second = sorted(glob.glob(node.disks[0] + "/t-0/*.log"))[:2]
+    start = int(os.path.basename(second)[:20])
+    for path in glob.glob(first[:-3] + ending):
+        os.remove(path)
+    cluster.start()
+    assert ("kafka-delete-records" in node.log()) == (ending == "log")
+    if ending == "log":
+        cluster.cairn("topic", "offsets", "t")
+        delete_records(node, "t", start)
+    assert read_all(cluster, "t")[0] == [(offset, value) for _, offset, value in writer.finish()[start:]]
