@@ -473,7 +473,7 @@ const struct topic_option topic_options[] = {
     {.name = "delete.retention.ms",
      .broker_name = "log.cleaner.delete.retention.ms",
      .option = {.name = "delete.retention.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .min = 0, .max = INT64_MAX,
-                .doc = "How long a deletion mark stays readable."}},
+                .doc = "How long a deletion mark stays readable; and longer while a replica is out of sync."}},
     {.name = "file.delete.delay.ms",
      .broker_name = "log.segment.delete.delay.ms",
      .option = {.name = "file.delete.delay.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .min = 0, .max = INT64_MAX,

@@ -152,7 +152,8 @@ static bool is_last_word(const struct clean_filter *filter, const struct record_
 
 static bool horizon_passed(const struct clean_filter *filter, const struct record_batch *batch)
 {
-    return (batch->attributes & BATCH_DELETE_HORIZON) && batch->base_timestamp <= filter->wall_ms;
+    return !filter->awaited && (batch->attributes & BATCH_DELETE_HORIZON) &&
+           batch->base_timestamp <= filter->wall_ms;
 }
 
 static bool stays(const struct clean_filter *filter, const struct record_batch *batch,

@@ -8,6 +8,9 @@
  * OF AN ABORTED TRANSACTION nothing stays. The end marker of any transaction goes like a tombstone, and its
  * horizon is set only when no batch of the transaction is left.
  *
+ * FOR A REPLICA THAT IS BEHIND tombstones and markers stay beyond their horizon. It may have the records that
+ * they end, and would keep a deleted key or an open transaction for ever. Kafka goes by the clock alone.
+ *
  * OF A PRODUCER THAT IS ALIVE the batches that it may send again stay, without records if need be, as their
  * sequence numbers must survive (KIP-98). Kafka keeps the last one only: see producers.h for why that is too
  * few.
@@ -43,6 +46,7 @@ struct clean_filter {
     int64_t keys_end; /* Records from here on are in no map yet, and so all of them stay. */
     int64_t wall_ms, delete_retention_ms;
     bool wall_doubted;                /* No horizon is set by it. */
+    bool awaited;                     /* Some replica may be behind. */
     VEC(struct last_word) last_words; /* By producer and offset. */
     VEC(struct clean_txn) aborted;    /* By first offset. */
     size_t aborted_next;              /* The first that has not begun where we are. */

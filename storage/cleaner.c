@@ -73,6 +73,7 @@ enum err cleaner_begin(struct plog *log, const struct clean_need *need, const st
         cleaner->filter.keys_end = need->to;
         cleaner->filter.wall_ms = how->wall_ms;
         cleaner->filter.wall_doubted = how->wall_doubted;
+        cleaner->filter.awaited = how->awaited;
         cleaner->filter.delete_retention_ms = log->config.delete_retention_ms;
         cleaner->need = *need;
         cleaner->cuts = log->cuts;

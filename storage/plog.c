@@ -367,6 +367,8 @@ static void note_batches(struct plog *log, struct segment *segment, const uint8_
         note_tail(log, &batch, segment->size);
         segment_note(segment, &batch, segment->size, log->config.index_interval_bytes);
         new_epoch |= epochs_note(&log->epochs, batch.leader_epoch, batch.base_offset);
+        if (batch.base_offset > log->end_offset)
+            log->producers.gap_end = batch.base_offset;
         struct ended_txn ended;
         if (producers_note(&log->producers, &batch, now_ms, &ended) && ended.aborted)
             plog_note_aborted(log, segment, &ended);

@@ -42,11 +42,24 @@ int16_t producers_check(const struct producers *producers, const struct record_b
     return follows(before, batch->base_sequence) ? KE_NONE : KE_OUT_OF_ORDER_SEQUENCE_NUMBER;
 }
 
+void producers_doubt(struct producers *producers, int64_t id, int64_t expired_ms)
+{
+    struct producer *producer = producers_find(producers, id);
+    if (producer && producer->batch_count && producer->txn_first_offset < 0)
+        producer->outdated = producer->last_ms < expired_ms &&
+                             producer->batches[producer->batch_count - 1].last_offset < producers->gap_end;
+}
+
 bool producers_lack(const struct producers *producers, const struct record_batch *batch)
 {
     const struct producer *producer = producers_find(producers, batch->producer_id);
-    return !producer || producer->epoch < 0 ||
-           (producer->epoch == batch->producer_epoch && producer->batch_count == 0);
+    if (!producer || producer->epoch < 0)
+        return true;
+    if (producer->epoch != batch->producer_epoch)
+        return false;
+    return producer->batch_count == 0 ||
+           (producer->outdated &&
+            batch->base_sequence > producer->batches[producer->batch_count - 1].last_sequence);
 }
 
 int16_t producers_check_marker(const struct producers *producers, int64_t id, int16_t epoch, bool raised,
@@ -126,6 +139,7 @@ bool producers_note(struct producers *producers, const struct record_batch *batc
     struct producer *producer = find_or_add(producers, batch->producer_id);
     producer->last_ms = batch->max_timestamp;
     producer->heard_ms = heard_ms;
+    producer->outdated = false;
     if (!is_control) {
         if (batch->base_sequence >= 0) {
             note_data(producers, producer, batch);
@@ -202,7 +216,7 @@ void producers_clear(struct producers *producers)
     map_free(&producers->by_id);
     vec_free(&producers->open);
     vec_free(&producers->unreplicated);
-    producers->forgotten_end = 0;
+    producers->forgotten_end = producers->gap_end = 0;
 }
 
 /* ---- end markers: key {int16 0, int16 type}, value {int16 0, int32 coordinator epoch} ---- */

@@ -37,6 +37,7 @@ struct producer {
     int64_t txn_first_offset;  /* -1: no open transaction. */
     int64_t last_ms;           /* Timestamp of the last batch or marker. */
     int64_t heard_ms;          /* When it was appended, by the monotonic clock; 0: before this process. */
+    bool outdated;             /* See producers_doubt(). */
     int32_t batch_count;
     struct producer_batch batches[PRODUCER_WINDOW]; /* Oldest first. */
 };
@@ -56,6 +57,7 @@ struct producers {
     struct map by_id;
     int64_t from;              /* Made from a snapshot of this offset: what ended before is not listed. */
     int64_t forgotten_end;     /* Below it are ids that were forgotten before their time; 0: none was. */
+    int64_t gap_end;           /* Of the last gap in what this process has copied from a compacted log. */
     VEC(struct open_txn) open; /* By first_offset. */
     VEC(struct ended_txn) unreplicated; /* Ended above the high watermark, by last_offset. */
 };
@@ -68,7 +70,13 @@ struct producer *producers_find(const struct producers *producers, int64_t id);
  */
 int16_t producers_check(const struct producers *producers, const struct record_batch *batch,
                         const struct producer_batch **duplicate);
-/* Nothing is known of what the batch's producer wrote in its epoch. */
+/*
+ * Compaction takes the last batches of a producer that has expired, and may leave earlier ones. Who copies
+ * that log knows him again, by too low a sequence. So of one who is silent since before `expired_ms`, by his
+ * timestamps, and since before a gap, later batches may be lacking.
+ */
+void producers_doubt(struct producers *producers, int64_t id, int64_t expired_ms);
+/* Nothing is known of what the batch's producer wrote last before it in its epoch. */
 bool producers_lack(const struct producers *producers, const struct record_batch *batch);
 
 /*

@@ -92,6 +92,11 @@ static int16_t take_client_batch(struct partition *partition, const struct appen
     return error;
 }
 
+static int64_t expired_ms(const struct partition *partition, int64_t wall_ms)
+{
+    return wall_ms - broker_setting_int(partition->replicas->settings, "producer.id.expiration.ms");
+}
+
 /*
  * An unknown producer may begin with any sequence, since what it wrote can have expired here. Where nothing
  * can have expired, a batch with a later sequence has overtaken the first one, which a leader that is gone
@@ -106,8 +111,7 @@ static bool overtakes(struct partition *partition, const struct record_batch *ba
         return false;
     return (batch->producer_id >= replicas->young_producer_id &&
             batch->producer_id >= partition->young_producer_id) ||
-           plog_began_after(partition->log,
-                            wall_ms - broker_setting_int(replicas->settings, "producer.id.expiration.ms"));
+           plog_began_after(partition->log, expired_ms(partition, wall_ms));
 }
 
 int16_t partition_write(struct partition *partition, const struct append_how *how, uint8_t *data, size_t size,
@@ -141,6 +145,9 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
         error = overtakes(partition, &batch, how->wall_ms)
                     ? KE_OUT_OF_ORDER_SEQUENCE_NUMBER
                     : producers_check(&partition->log->producers, &batch, &duplicate);
+        if (error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER)
+            producers_doubt(&partition->log->producers, batch.producer_id,
+                            expired_ms(partition, how->wall_ms));
         if (error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER && how->in_turn &&
             producers_lack(&partition->log->producers, &batch))
             error = KE_NONE;

@@ -58,11 +58,12 @@ static void tell(const struct compaction *compaction)
     const struct partition *partition = compaction->partition;
     const struct cleaner *cleaner = compaction->cleaner;
     log_event(compaction->replicas->logger, LOG_INFO, "compaction", "compacted a log",
-              "topic=%s partition=%d from=%lld to=%lld bytes_before=%lld bytes_after=%lld ms=%lld",
+              "topic=%s partition=%d from=%lld to=%lld bytes_before=%lld bytes_after=%lld ms=%lld%s",
               partition->topic, partition->index, (long long)cleaner->need.from,
               (long long)cleaner->filter.keys_end, (long long)cleaner->size_before,
               (long long)cleaner->size_after,
-              (long long)(env_now(compaction->replicas->env) - compaction->begun_ms));
+              (long long)(env_now(compaction->replicas->env) - compaction->begun_ms),
+              cleaner->filter.awaited ? " tombstones=\"kept until all replicas are in sync\"" : "");
 }
 
 static void finish(struct compaction *compaction)
@@ -134,6 +135,14 @@ static void done(struct job *job)
         finish(compaction);
 }
 
+/* Who has not heard from the controller lately does not know who has fallen behind. */
+static bool is_awaited(const struct partition *partition)
+{
+    const struct replicas *replicas = partition->replicas;
+    return partition->state.isr.count < partition->state.replicas.count || !replicas->settled ||
+           replicas_are_cut_off(replicas);
+}
+
 static void begin(struct replicas *replicas, struct partition *partition, const struct clean_need *need)
 {
     int64_t threads = thread_count(replicas);
@@ -141,6 +150,7 @@ static void begin(struct replicas *replicas, struct partition *partition, const 
     struct clean_how how = {
         .wall_ms = replicas_wall(replicas),
         .wall_doubted = replicas_doubt_wall(replicas),
+        .awaited = is_awaited(partition),
         .map_bytes = (size_t)(map_bytes < MAP_BYTES_MIN ? MAP_BYTES_MIN
                               : map_bytes < INT32_MAX   ? map_bytes
                                                         : INT32_MAX),

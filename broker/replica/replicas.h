@@ -115,6 +115,7 @@ void replicas_topic_gone(struct replicas *replicas, const struct topic *topic);
 void replicas_configure(struct replicas *replicas, struct str topic); /* Null: all topics. */
 /* A broker is in service again: it may be in sync already, and would not say so twice. */
 void replicas_broker_back(struct replicas *replicas, int32_t id);
+bool replicas_are_cut_off(const struct replicas *replicas); /* No controller has answered for a session. */
 /*
  * The wall clock, for whoever deletes what is old. One that leaps ahead would make all too old at once: so it
  * is not believed for a day, and this goes on from what it showed before.

@@ -384,14 +384,19 @@ static void look_for_slow_disk(const struct partition *partition, int64_t now)
               partition->index, (long long)(now - partition->flushed_ms));
 }
 
+bool replicas_are_cut_off(const struct replicas *replicas)
+{
+    return env_now(replicas->env) - replicas->answered_ms >
+           config_int(replicas->settings->config, "broker.session.timeout.ms");
+}
+
 static void each_second(struct timer *timer)
 {
     struct replicas *replicas = container_of(timer, struct replicas, regular);
     int64_t now = env_now(replicas->env);
     /* Who was halted himself waits until the next time: whom he misses may have spoken long ago. */
     bool slept = now - timer->at_ms > REGULAR_MS;
-    bool cut_off = !slept && now - replicas->answered_ms >
-                                 config_int(replicas->settings->config, "broker.session.timeout.ms");
+    bool cut_off = !slept && replicas_are_cut_off(replicas);
     struct partition *partition;
     size_t producers = 0;
     for (size_t i = 0; i < replicas->dirs.count; i++) {
