@@ -575,3 +575,14 @@ const char *config_topic_default(const struct config *config, const struct topic
     const char *value = config_text(config, option->broker_name);
     return value ? value : own;
 }
+
+bool retention_check(struct str ms, struct buf *why)
+{
+    for (int32_t i = 0; i < ms.size; i++)
+        if (ms.data[i] >= '1' && ms.data[i] <= '9')
+            return true;
+    buf_printf(
+        why,
+        "log.retention.ms, .minutes or .hours: 0 would delete all records at once; -1 keeps them for ever");
+    return false;
+}

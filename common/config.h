@@ -147,6 +147,9 @@ enum { NUMBER_TEXT = 24 };
 const char *config_topic_default(const struct config *config, const struct topic_option *option,
                                  char number[NUMBER_TEXT]);
 
+/* Of log.retention.ms. Who takes 0 for "no limit" would lose all topics; Kafka refuses it too. */
+bool retention_check(struct str ms, struct buf *why);
+
 /* Steps through a list: "a, b" */
 bool list_next(const char **at, struct str *item);
 /* "NAME:NUMBER", cut at the last colon. false: it is something else. */

@@ -324,7 +324,7 @@ static void describe_internal(const struct node *node, const struct internal_top
     bool adapts = !config_given(node->config, own->replicas) && replicas > open;
     topic->replication_factor = (int16_t)(adapts ? open : replicas);
     topic->num_partitions = (int32_t)config_int(node->config, own->partitions);
-    wire_array(arena, &topic->configs, create_topics_request_config, 4);
+    wire_array(arena, &topic->configs, create_topics_request_config, 5);
     struct create_topics_request_config *configs = topic->configs.items;
     int32_t count = 0;
     configs[count++] = (struct create_topics_request_config){STR("cleanup.policy"), str_of(own->cleanup)};
@@ -333,8 +333,10 @@ static void describe_internal(const struct node *node, const struct internal_top
     if (own->min_isr) /* As a setting of the topic, so that leaders and controller go by the same number. */
         configs[count++] = (struct create_topics_request_config){
             STR("min.insync.replicas"), str_of(config_text(node->config, own->min_isr))};
-    if (strcmp(own->cleanup, "delete") == 0)
+    if (strcmp(own->cleanup, "delete") == 0) { /* Its coordinator alone knows what may go. */
         configs[count++] = (struct create_topics_request_config){STR("retention.ms"), STR("-1")};
+        configs[count++] = (struct create_topics_request_config){STR("retention.bytes"), STR("-1")};
+    }
     /* A replica that lacks a decision would abort what some partitions have committed. */
     if (strcmp(own->name, "__transaction_state") == 0)
         configs[count++] =

@@ -239,10 +239,8 @@ static int32_t room_for(const struct fetch_session *session)
 {
     struct node *node = session->node;
     const struct fetch_request *asked = session->request->body;
-    int64_t room = config_int(node->config, "fetch.max.bytes");
-    struct rate *rate = session->follower ? NULL : request_quota(node, session->request, QUOTA_FETCH);
-    if (rate && rate->most < (double)room) /* More would only make the pause longer. */
-        room = (int64_t)rate->most;
+    int64_t room = session->follower ? config_int(node->config, "fetch.max.bytes")
+                                     : fetch_bytes_max(node, session->request);
     return asked->max_bytes < 0 ? 0 : asked->max_bytes < room ? asked->max_bytes : (int32_t)room;
 }
 
@@ -281,7 +279,7 @@ static void serve(struct fetch_session *session, bool expired)
         else
             drop_parts(part, 1);
     }
-    if (urgent || bytes >= asked->min_bytes) {
+    if (urgent || bytes >= asked->min_bytes || (bytes > 0 && bytes >= room)) {
         /* Whoever had something comes after those for whom there was no room, or he would starve them. */
         for (int32_t i = 0; i < count; i++)
             if (parts[i].read.more)

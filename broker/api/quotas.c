@@ -23,6 +23,15 @@ int32_t throttle(struct node *node, const struct request *request, enum quota_ki
     return (int32_t)rate_wait_ms(rate, now);
 }
 
+int64_t fetch_bytes_max(struct node *node, const struct request *request)
+{
+    int64_t most = config_int(node->config, "fetch.max.bytes");
+    const struct rate *rate = request_quota(node, request, QUOTA_FETCH);
+    if (!rate || rate->most >= (double)most)
+        return most;
+    return rate->most < 1 ? 1 : (int64_t)rate->most; /* The first batch comes whole. */
+}
+
 static int32_t *throttle_time_of(const struct request *request, void *response)
 {
     const struct wire_struct *fields = wire_apis[request->key].response->fields;

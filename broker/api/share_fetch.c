@@ -66,7 +66,9 @@ static const void *answer(struct share_task *task)
         fill(part, response, &topic->partitions.items[topic->partitions.count++]);
         bytes += part->taken.slice.size;
     }
-    response->throttle_time_ms = throttle(task->node, task->request, QUOTA_FETCH, (double)bytes);
+    /* He pauses the next time, when he has acknowledged these: their locks would run out meanwhile. */
+    int32_t pause_ms = throttle(task->node, task->request, QUOTA_FETCH, (double)bytes);
+    response->throttle_time_ms = bytes ? 0 : pause_ms;
     return response;
 }
 
@@ -112,6 +114,7 @@ struct serving {
     int32_t records, bytes; /* That it may still get. */
     VEC(struct share_slot *) served;
     struct share_slot *unfinished; /* There was too much to look at; NULL: all are done. */
+    bool looked;                   /* That one has had its turn. */
 };
 
 static void tell_error(struct serving *serving, const struct share_slot *slot, int16_t error)
@@ -139,6 +142,7 @@ static void serve_slot(struct serving *serving, struct share_slot *slot)
                               .strict = serving->asked->share_acquire_mode == 1,
                               .batch_size = serving->asked->batch_size > 0 ? serving->asked->batch_size : 1,
                               .looks = &serving->session->node->sharing->looks};
+    serving->looked = *take.looks > 0;
     share_leader_take(leader, &take, &taken);
     share_leader_changed(leader);
     if (taken.error)
@@ -161,22 +165,24 @@ void share_fetch_serve(struct share_session *session, bool expired)
 {
     struct share_task *task = session->fetch;
     const fetch *asked = task->request->body;
-    int64_t most = config_int(task->node->config, "fetch.max.bytes");
+    int64_t most = fetch_bytes_max(task->node, task->request);
+    bool in_debt = throttle(task->node, task->request, QUOTA_FETCH, 0) > 0;
     struct serving serving = {.session = session,
                               .task = task,
                               .asked = asked,
                               .expired = expired,
+                              .urgent = in_debt,
                               .records = asked->max_records,
                               .bytes = asked->max_bytes < most ? asked->max_bytes : (int32_t)most};
     struct share_slot *slot;
     if (!expired && asked->min_bytes > 1 && !is_enough(session, asked))
         return;
-    if (!task->request->conn) /* He has gone, and would take them with him. */
+    if (!task->request->conn || in_debt) /* He would take them with him, or into his pause. */
         serving.records = 0;
     for (size_t at = 0; serving.records > 0 && serving.bytes > 0 && !serving.unfinished &&
                         map_next(&session->slots, &at, &slot);)
         serve_slot(&serving, slot);
-    if (serving.unfinished)
+    if (serving.unfinished && serving.looked)
         share_slot_to_end(serving.unfinished);
     for (size_t i = 0; i < serving.served.count; i++)
         share_slot_to_end(serving.served.items[i]);

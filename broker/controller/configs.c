@@ -124,7 +124,8 @@ static int16_t check_broker_value(const struct controller *controller, struct st
         buf_printf(why, "Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
         return KE_INVALID_CONFIG;
     }
-    if (!option_check(option, value, why))
+    if (!option_check(option, value, why) ||
+        (str_is(key, "log.retention.ms") && !retention_check(value, why)))
         return KE_INVALID_CONFIG;
     return text_ends_with(option->name, ".assignment.interval.ms") &&
                    group_option(str_of(option->name + strlen("group.")))

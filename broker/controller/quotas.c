@@ -60,9 +60,11 @@ static const char *check_op(const struct quota_entity *entity, struct str key, d
     bool ip = entity->any_ip || entity->ip.size >= 0;
     for (int kind = 0; kind < QUOTA_KINDS; kind++)
         if (str_is(key, quota_keys[kind]))
-            return ip != (kind == QUOTA_CONNECT)             ? "This quota is not for such an entity."
-                   : !remove && !(value > 0 && value < 1e18) ? "A quota must be greater than 0."
-                   : !remove && !may_be_broken(kind) && value != (double)(int64_t)value
+            return ip != (kind == QUOTA_CONNECT) ? "This quota is not for such an entity."
+                   : !remove && !(value > 0 && value <= (double)INT64_MAX)
+                       ? "A quota must be greater than 0, and fit in 63 bits."
+                   : !remove && !may_be_broken(kind) && value < (double)INT64_MAX &&
+                           value != (double)(int64_t)value
                        ? "This quota must be a whole number."
                        : NULL;
     return "There is no such quota.";

@@ -9,7 +9,8 @@ enum { SAVED_S = 10 };
 void admission_set(struct admission_limit *limit, int64_t most, int64_t per_second, int64_t now_ms)
 {
     limit->most = most;
-    rate_set(&limit->rate, (double)per_second, SAVED_S, now_ms);
+    /* As with Kafka one in a second gets in whatever is set, so that it can be set right again. */
+    rate_set(&limit->rate, per_second > 1 ? (double)per_second : 1, SAVED_S, now_ms);
 }
 
 static int64_t wait_ms(struct admission_limit *limit, int64_t now_ms)

@@ -4,8 +4,8 @@
  * Kafka does one thing after the other, and clients count on it. Here batches wait for the shards, a helper
  * or other replicas, and a change of metadata for the controller: a request that may be about them is put
  * back until they are answered. If its client hangs up meanwhile it is not done, as he may have gone on
- * elsewhere. But the end of a connection waits until its batches are written: who wants no answer need not
- * stay for one.
+ * elsewhere; that is seen as far as stream.c reads ahead. But the end of a connection waits until its batches
+ * are written: who wants no answer need not stay for one.
  */
 #include "broker/net/conn.h"
 

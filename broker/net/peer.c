@@ -296,7 +296,8 @@ static struct pending *new_pending(struct peer *peer, const struct call *call, c
     const struct wire_message *message = wire_apis[call->key].request;
     struct pending *pending = mem_zalloc(sizeof *pending);
     pending->call = *call;
-    pending->id = peer->next_id++;
+    pending->id = peer->next_id;
+    peer->next_id = peer->next_id < INT32_MAX ? peer->next_id + 1 : 0;
     struct buf *out = &pending->bytes;
     buf_put_u32(out, 0);
     struct request_header header = {call->key, call->version, pending->id, str_of(peer->client_id), {0}};

@@ -268,6 +268,10 @@ static enum err check_config(struct node *node, struct buf *why)
         buf_printf(why, "process.roles: neither broker nor controller");
         return ERR_INVALID;
     }
+    char number[NUMBER_TEXT];
+    if (!retention_check(
+            str_of(config_topic_default(node->config, topic_option(STR("retention.ms")), number)), why))
+        return ERR_INVALID;
     enum err err = listeners_parse(node->config, node->roles, &node->listeners, why);
     if (!err)
         err = acl_rules_init(&node->acl_rules, str_of(config_text(node->config, "authorizer.class.name")),

@@ -121,6 +121,11 @@ def test_connections_come_at_a_rate(node):
     assert time.monotonic() - begin > 1.5
 
 
+def test_a_rate_of_no_connections_shuts_nobody_out(node):
+    set_limits(node, "max.connection.creation.rate=0")
+    assert all(Peer(node).asks().is_answered() for _ in range(13))  # 10 can be saved up.
+
+
 def test_an_address_that_connects_too_often_is_held_up(node):
     assert set_quota(node.cluster, [("ip", "127.0.0.7")], "connection_creation_rate", 1) == 0
     assert all(Peer(node, source="127.0.0.7").asks().is_answered() for _ in range(10))

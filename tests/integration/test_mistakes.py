@@ -199,3 +199,13 @@ def test_records_cannot_be_due_for_compaction_before_they_may_be_compacted(clust
     cluster.cairn("topic", "create", "t", "--config", least)
     assert "INVALID_CONFIG" in cluster.cairn("config", "set", most, "--topic", "t", status=1)
     cluster.cairn("config", "set", most, "min.compaction.lag.ms=1000", "--topic", "t")
+
+
+def test_a_retention_of_nothing_is_not_taken_for_all_topics(clusters):
+    cluster = clusters(nodes=1, start=False, log_retention_hours=0)
+    node = cluster.nodes[1]
+    assert node.start().process.wait(GUARD_S) == 1 and "-1 keeps them" in node.log()
+    node.start(log_retention_minutes=5)
+    cluster.wait_ready()
+    assert "-1 keeps them" in cluster.cairn("config", "set", "log.retention.ms=0", "--broker", 1, status=1)
+    cluster.create("t", retention_ms=0)

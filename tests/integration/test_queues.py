@@ -2,9 +2,11 @@
 import os
 import signal
 import subprocess
+import time
 
 import pytest
 
+from clients import kcat, set_quota
 from cluster import CAIRN, GUARD_S, wait_for
 
 
@@ -93,3 +95,44 @@ def test_records_are_released_and_refused(clusters):
     assert cluster.cairn(*read, 1).endswith("\ta\n")
     assert "was successful" in cluster.cairn("kafka-share-groups", "--delete", "--group", "g")
     assert cluster.cairn("kafka-share-groups", "--list") == ""
+
+
+def queue(clusters, partitions, count, **settings):
+    """Records of 10 kB, each in a batch of its own, that begin with their partition and their number."""
+    cluster = clusters(nodes=1, **settings)
+    cluster.create("t", partitions=partitions, retention_bytes=-1)
+    cluster.cairn("config", "set", "share.auto.offset.reset=earliest", "--group", "g")
+    for partition in range(partitions):
+        kcat(cluster, "-P", "-t", "t", "-p", partition, "-X", "batch.num.messages=1",
+             text="".join("%d %-10000d\n" % (partition, i) for i in range(count)))
+    return cluster
+
+
+def take(cluster, count):
+    said = cluster.cairn("kafka-console-share-consumer", "--topic", "t", "--group", "g", "--max-messages", count)
+    return [tuple(map(int, line.split())) for line in said.splitlines()]
+
+
+def test_all_partitions_have_their_turn_when_records_are_checked_first(clusters):
+    cluster = queue(clusters, 3, 2000, log_scrub_on_read="all")
+    assert {partition for partition, _ in take(cluster, 3000)} == {0, 1, 2}
+
+
+def test_a_pause_for_a_quota_does_not_outlast_the_locks(clusters):
+    cluster = queue(clusters, 1, 60, quota_window_num=2, group_share_min_record_lock_duration_ms=4000,
+                    group_share_record_lock_duration_ms=4000)
+    assert set_quota(cluster, [("client-id", None)], "consumer_byte_rate", 100000) == 0
+    begin = time.monotonic()
+    assert take(cluster, 60) == [(0, i) for i in range(60)] and time.monotonic() - begin > 3
+    cluster.cairn("produce", "t", text="0 60\n")
+    assert take(cluster, 1) == [(0, 60)]
+
+
+def test_the_brokers_retention_leaves_what_groups_have_done(clusters):
+    cluster = queue(clusters, 1, 2, log_retention_bytes=0, log_retention_check_interval_ms=50)
+    assert take(cluster, 1) == [(0, 0)]
+    cluster.cairn("produce", "other", text="a\n")
+    wait_for(lambda: not kcat(cluster, "-C", "-t", "other", "-e", "-q"), "retention to come by")
+    assert cluster.nodes[1].stop() == 0
+    cluster.start()
+    assert take(cluster, 1) == [(0, 1)]

@@ -60,6 +60,17 @@ def test_a_consumer_that_had_too_much_gets_nothing_and_pauses(clusters):
     assert 300 < throttle_ms < 1100 and then > throttle_ms / 1000 and len(later) > 900000
 
 
+def test_a_consumer_does_not_wait_for_more_than_its_quota_allows(clusters):
+    cluster = clusters(nodes=1)
+    cluster.create("t")
+    write_megabytes(cluster, 1)
+    fetch = 1, 4, struct.pack(">iiiibi", -1, 2000 * GUARD_S, 500000, 10000000, 0, 1) + text("t") + struct.pack(">iiqi", 1, 0, 0, 10000000)
+    for client, rate, least, most in (None, 12345, 50000, 150000), ("greedy", 2 ** 63 - 1, 1000000, 1100000):
+        assert set_quota(cluster, [("client-id", client)], "consumer_byte_rate", rate) == 0
+        (answer, _), = converse(cluster.nodes[1], fetch)
+        assert least < len(answer) < most
+
+
 def test_time_has_a_quota(clusters):
     cluster = clusters(nodes=1, quota_window_num=2)
     assert set_quota(cluster, [("user", None)], "request_percentage", 0.1) == 0
