@@ -116,9 +116,17 @@ static int cancel(struct rebalance *it, const moving_partitions *moving)
     return rebalance_finish(it) | status;
 }
 
+static int count_unseen(const struct rebalance *it)
+{
+    int unseen = 0;
+    for (size_t i = 0; i < it->brokers.count; i++)
+        unseen += it->brokers.items[i].role == BALANCE_LEAVES ? it->carriers.items[i].unseen : 0;
+    return unseen;
+}
+
 static int count_left(const struct rebalance *it)
 {
-    int left = 0;
+    int left = count_unseen(it);
     for (size_t p = 0; p < it->partitions.count; p++) {
         const struct id_list *replicas = &it->partitions.items[p].before;
         for (int32_t i = 0; i < replicas->count; i++)
@@ -138,6 +146,8 @@ static int complain_left(struct rebalance *it)
     }
     if (count_left(it))
         fprintf(stderr, "cairn: %d replicas are still on brokers that should have none\n", count_left(it));
+    if (count_unseen(it))
+        fprintf(stderr, "cairn: %d of them are of topics that you may not describe\n", count_unseen(it));
     return count_left(it) > 0;
 }
 

@@ -13,6 +13,7 @@
 struct carrier { /* A broker of the plan. */
     int32_t id;
     const char *state; /* "serves", or why it gets nothing new. */
+    int32_t unseen;    /* Its logs of topics that this user may not describe. */
 };
 
 struct carried { /* A partition of the plan. */

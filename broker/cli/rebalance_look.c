@@ -8,7 +8,7 @@
 
 static void add_broker(struct rebalance *it, int32_t id, struct str rack, const char *state)
 {
-    vec_push(&it->carriers, ((struct carrier){id, state ? state : "serves"}));
+    vec_push(&it->carriers, ((struct carrier){.id = id, .state = state ? state : "serves"}));
     vec_push(&it->brokers,
              ((struct balance_broker){.rack = rack, .role = state ? BALANCE_KEEPS : BALANCE_TAKES}));
     map_put_int(&it->ids, id, (void *)it->brokers.count);
@@ -105,7 +105,8 @@ static void drop_leaving(struct rebalance *it)
 
 /* ---- bytes ---- */
 
-static void weigh_dir(struct rebalance *it, const struct describe_log_dirs_response_result *dir)
+static void weigh_dir(struct rebalance *it, struct carrier *carrier,
+                      const struct describe_log_dirs_response_result *dir)
 {
     for (int32_t t = 0; t < dir->topics.count; t++)
         for (int32_t p = 0; p < dir->topics.items[t].partitions.count; p++) {
@@ -113,6 +114,7 @@ static void weigh_dir(struct rebalance *it, const struct describe_log_dirs_respo
                 &dir->topics.items[t].partitions.items[p];
             struct balance_partition *partition =
                 rebalance_find(it, dir->topics.items[t].name, log->partition_index);
+            carrier->unseen += !partition;
             if (partition && !log->is_future_key && log->partition_size > partition->size)
                 partition->size = log->partition_size;
         }
@@ -134,7 +136,7 @@ static void weigh_broker(struct rebalance *it, struct carrier *carrier, struct b
         exit(1);
     for (int32_t d = 0; d < response->results.count; d++) {
         const struct describe_log_dirs_response_result *dir = &response->results.items[d];
-        weigh_dir(it, dir);
+        weigh_dir(it, carrier, dir);
         if (dir->error_code || dir->is_cordoned)
             continue;
         open++;

@@ -149,6 +149,15 @@ static void keep_last_in_sync(const struct meta_partition *old, struct meta_part
     next->eligible.count = next->last_eligible.count = 0;
 }
 
+/* Of those, once one of them leads: he could propose no ISR that still has the others. */
+static void drop_absent(const struct controller *controller, struct meta_partition *next)
+{
+    const struct id_list kept = next->isr;
+    for (int32_t i = 0; next->leader >= 0 && i < kept.count; i++)
+        if (kept.ids[i] != next->leader && !can_lead(controller, next, kept.ids[i]))
+            ids_remove(&next->isr, kept.ids[i]);
+}
+
 static bool same(const struct meta_partition *a, const struct meta_partition *b)
 {
     return a->leader == b->leader && a->recovering == b->recovering && ids_eq(&a->replicas, &b->replicas) &&
@@ -198,6 +207,8 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
     } else {
         keep_last_in_sync(&old, next);
         elect(controller, next, how, unclean_ok);
+        if (old.leader < 0)
+            drop_absent(controller, next);
         end_move(next, min_isr);
     }
     keep(&next->blank, &next->replicas);

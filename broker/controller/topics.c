@@ -434,10 +434,15 @@ static int16_t add_partitions(struct controller *controller, const struct create
                 : arena_printf(arena,
                                "The topic %.*s currently has %d partition(s); %d would not be an increase.",
                                STR_ARG(asked->name), old, asked->count));
+    if (topic_is_internal(asked->name)) /* Kafka lets it happen, and loses them with the next restart. */
+        return refuse(message, KE_INVALID_PARTITIONS,
+                      STR("Groups and transactions are found by the number of this topic's partitions: with "
+                          "more, most would be lost."));
     if (arena_printf(arena, "%s-%d", topic->name, asked->count - 1).size > FILE_NAME_MAX)
         return refuse(message, KE_INVALID_PARTITIONS,
                       STR("No directory could have the name of the last partition."));
-    int32_t more = asked->count - old, replicas = topic->partitions[0].replicas.count;
+    int32_t more = asked->count - old;
+    int32_t replicas = topic->partitions[0].replicas.count - topic->partitions[0].removing.count;
     struct id_list *placed = arena_zalloc(arena, (size_t)more * sizeof *placed);
     if (asked->assignments.count >= 0) {
         if (asked->assignments.count != more)

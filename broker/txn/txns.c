@@ -33,8 +33,10 @@ void txn_record(struct txn *txn)
     }
     if (txn->partitions.count == 0)
         value->transaction_partitions.count = -1;
-    /* Version 0 is what brokers before KIP-890 can read; it has no room for what came with it. */
-    bool tagged = image_feature(shard->coordinators->settings->image, "transaction.version") > 0;
+    /* Version 0 is what brokers before KIP-890 can read; it has no room for what came with it, which a
+     * producer may still use after a downgrade. */
+    bool tagged =
+        txn->version >= 2 || image_feature(shard->coordinators->settings->image, "transaction.version") > 0;
     coordinator_put(shard, &transaction_log_key_message, &key, &transaction_log_value_message, tagged, value);
     arena_free(&arena);
 }

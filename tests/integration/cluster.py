@@ -189,6 +189,18 @@ class Cluster:
             options += ["--config", "%s=%s" % (name.replace("_", "."), value)]
         self.cairn("topic", "create", topic, *options)
 
+    def place(self, topic, assignment, *config):
+        """Creates it with its replicas on these brokers: "1:2,2:3"."""
+        self.cairn("kafka-topics", "--create", "--topic", topic, "--replica-assignment", assignment,
+                   *(word for setting in config for word in ("--config", setting)))
+
+    def move(self, topic, *replicas):
+        """Begins to move its first partition."""
+        plan = os.path.join(self.directory, "plan.json")
+        with open(plan, "w") as file:
+            json.dump({"version": 1, "partitions": [{"topic": topic, "partition": 0, "replicas": replicas}]}, file)
+        self.cairn("kafka-reassign-partitions", "--execute", "--reassignment-json-file", plan)
+
     def partition(self, topic, number=0):
         return self.ask("topic", "describe", topic)[number]
 

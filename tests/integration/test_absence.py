@@ -1,7 +1,4 @@
 """A log is compacted while one of its replicas, or one of its producers, is away for long."""
-import json
-import os
-
 import confluent_kafka
 
 from clients import Writer
@@ -11,9 +8,7 @@ from test_log import QUICK, read_keyed, state_of, wait_compacted
 
 def begin(clusters, replicas, **settings):
     cluster = clusters(**QUICK, **PATIENT, **settings)
-    config = "cleanup.policy=compact", "segment.bytes=3000", "delete.retention.ms=0", "min.insync.replicas=1"
-    cluster.cairn("kafka-topics", "--create", "--topic", "t", "--replica-assignment", replicas,
-                  *(word for setting in config for word in ("--config", setting)))
+    cluster.place("t", replicas, "cleanup.policy=compact", "segment.bytes=3000", "delete.retention.ms=0", "min.insync.replicas=1")
     return cluster
 
 
@@ -67,10 +62,7 @@ def test_a_producer_that_was_forgotten_goes_on_with_a_new_replica(clusters):
     wait_for(lambda: len(cluster.cairn(*producers).splitlines()) == 1, "it to be forgotten")
     write(cluster, "replaced", "new")
     compact(cluster, 1)
-    plan = os.path.join(cluster.directory, "plan.json")
-    with open(plan, "w") as file:
-        json.dump({"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [2]}]}, file)
-    cluster.cairn("kafka-reassign-partitions", "--execute", "--reassignment-json-file", plan)
+    cluster.move("t", 2)
     wait_for(lambda: cluster.leader("t").id == 2, "the move")
     for number in "123":
         sleeper.write(number, key=number)

@@ -209,3 +209,9 @@ def test_a_retention_of_nothing_is_not_taken_for_all_topics(clusters):
     cluster.wait_ready()
     assert "-1 keeps them" in cluster.cairn("config", "set", "log.retention.ms=0", "--broker", 1, status=1)
     cluster.create("t", retention_ms=0)
+
+
+def test_the_topic_of_offsets_gets_no_more_partitions(node):
+    node.cluster.cairn("produce", "read", text="a\n")
+    node.cluster.cairn("consume", "read", "--group", "g", "--until-end")
+    assert "would be lost" in node.cluster.cairn("topic", "add-partitions", "__consumer_offsets", status=1)

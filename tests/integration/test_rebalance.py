@@ -132,3 +132,26 @@ def test_of_unequal_partitions_the_smallest_move(clusters):
     cluster.cairn("rebalance", "--execute")
     assert [row["replicas"] for row in cluster.ask("topic", "describe", "t")] == [[1], [2], [2], [1], [2], [1]]
     check_complete(cluster, "t", writer, 6)
+
+
+def test_a_broker_is_not_called_empty_while_it_has_a_topic_that_the_user_cannot_see(clusters):
+    login = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="n" password="p" user_n="p";'
+    cluster = clusters(authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer", super_users="User:n",
+                       allow_everyone_if_no_acl_found="true", listener_security_protocol_map="PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+                       sasl_enabled_mechanisms="PLAIN", sasl_mechanism_controller_protocol="PLAIN",
+                       listener_name_controller_plain_sasl_jaas_config=login, **PATIENT)
+    cluster.place("secret", "3")
+    cluster.cairn("produce", "secret", text="a\n")
+    cluster.cairn("acl", "add", "alice", "read", "--topic", "secret")
+    assert "1 of them are of topics that you may not describe" in cluster.cairn("rebalance", "--execute", "--exclude-broker", 3, status=1)
+
+
+def test_partitions_that_are_added_during_a_move_have_no_more_replicas_for_it(clusters):
+    cluster = clusters(nodes=1, **PATIENT)
+    join(cluster, 2)
+    cluster.place("t", "1")
+    cluster.nodes[2].signal(signal.SIGSTOP)
+    cluster.move("t", 2)
+    cluster.cairn("topic", "add-partitions", "t")
+    assert [len(row["replicas"]) for row in cluster.ask("topic", "describe", "t")] == [2, 1]
+    cluster.nodes[2].signal(signal.SIGCONT)
