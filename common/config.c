@@ -371,12 +371,11 @@ static const char *read_part(const char *at, const char *stops, struct buf *out)
     return at;
 }
 
-static struct str trimmed(const struct buf *part)
+struct str properties_trim(struct str value)
 {
-    size_t size = part->size;
-    while (size && isspace(part->data[size - 1]))
-        size--;
-    return (struct str){(const char *)part->data, (int32_t)size};
+    while (value.size > 0 && isspace((unsigned char)value.data[value.size - 1]))
+        value.size--;
+    return value;
 }
 
 enum err properties_parse(struct str text, enum err (*each)(void *context, struct str name, struct str value),
@@ -400,7 +399,8 @@ enum err properties_parse(struct str text, enum err (*each)(void *context, struc
         if (*at == '=' || *at == ':')
             at = skip_blank(at + 1);
         at = read_part(at, "", &value);
-        err = each(context, trimmed(&name), trimmed(&value));
+        err = each(context, properties_trim((struct str){(char *)name.data, (int32_t)name.size}),
+                   (struct str){(char *)value.data, (int32_t)value.size});
     }
     buf_free(&name);
     buf_free(&value);
@@ -416,7 +416,7 @@ struct config_target {
 static enum err set_one(void *context, struct str name, struct str value)
 {
     struct config_target *target = context;
-    return config_set(target->config, name, value, target->why);
+    return config_set(target->config, name, properties_trim(value), target->why);
 }
 
 enum err config_parse(struct config *config, struct str text, struct buf *why)

@@ -121,6 +121,7 @@ NODISCARD enum err config_set(struct config *config, struct str name, struct str
 NODISCARD enum err properties_parse(struct str text,
                                     enum err (*each)(void *context, struct str name, struct str value),
                                     void *context);
+struct str properties_trim(struct str value); /* Values come with the white space at their ends. */
 NODISCARD enum err config_parse(struct config *config, struct str text, struct buf *why);
 /* KAFKA_A_B=v as a.b=v: _ is a dot, __ an underscore, ___ a dash. false: not one for us. */
 bool config_env_name(const char *variable, char *name, size_t size);

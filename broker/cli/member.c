@@ -18,7 +18,7 @@ void member_init(struct member *member, struct reader *reader, const char *group
     uint8_t random[16];
     *member = (struct member){
         .reader = reader, .group = group, .from = from, .until_ms = INT64_MAX, .coordinator = -1};
-    reader->shared = true;
+    reader->shared = reader->routes->fickle = true;
     struct env *env = &client_of_member(member)->shell.env;
     env->ops->random(env, random, sizeof random);
     uuid_print(uuid_make(random), member->id);
@@ -324,6 +324,8 @@ static void begin(struct member *member, struct routed_topic *topic, const struc
         start = starts[wanted->partition];
         mem_free(starts);
     }
+    if (start < 0) /* Its topic is gone. */
+        return;
     for (size_t i = 0; i < member->topics.count; i++)
         if (member->topics.items[i].topic == topic && member->topics.items[i].ends)
             until = wanted->partition < member->topics.items[i].count

@@ -33,6 +33,8 @@ void routes_free(struct routes *routes)
         mem_free(topic);
     }
     map_free(&routes->topics);
+    pattern_free(routes->include);
+    routes->include = NULL;
 }
 
 void routes_watch(struct routes *routes, struct routes_watch *watch,
@@ -85,6 +87,25 @@ static bool take_topic(struct routes *routes, struct routed_topic *topic,
     return news;
 }
 
+/* Of an answer about all topics, in which those that are gone do not stand. */
+static void take_included(struct routes *routes, const struct metadata_response *response)
+{
+    struct map listed = {0};
+    struct routed_topic *topic;
+    for (int32_t i = 0; i < response->topics.count; i++) {
+        const struct metadata_response_topic *from = &response->topics.items[i];
+        if (str_empty(from->name))
+            continue;
+        map_put_str(&listed, from->name, routes);
+        if ((routes->internal || !from->is_internal) && pattern_matches(routes->include, from->name))
+            routes_add(routes, from->name)->included = true;
+    }
+    for (size_t at = 0; map_next(&routes->topics, &at, &topic);)
+        if (!map_get_str(&listed, str_of(topic->name)))
+            topic->error = KE_UNKNOWN_TOPIC_OR_PARTITION;
+    map_free(&listed);
+}
+
 static void on_answer(void *context, enum err err, void *body, struct arena *arena)
 {
     struct routes *routes = context;
@@ -108,6 +129,8 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
     for (int32_t i = 0; i < response->brokers.count; i++)
         client_learn(client, response->brokers.items[i].node_id, response->brokers.items[i].host,
                      response->brokers.items[i].port);
+    if (routes->include)
+        take_included(routes, response);
     for (int32_t i = 0; i < response->topics.count; i++) {
         struct routed_topic *topic = map_get_str(&routes->topics, response->topics.items[i].name);
         news |= topic && take_topic(routes, topic, &response->topics.items[i]);
@@ -143,6 +166,8 @@ static void ask(struct timer *timer)
         request->topics.items[count].name = str_of(topic->name);
         request->allow_auto_topic_creation |= topic->create;
     }
+    if (routes->include)
+        request->topics.count = -1;
     routes->asking = true;
     peer_call(client_any(routes->client),
               &(struct call){.on_reply = on_answer,
@@ -378,7 +403,7 @@ void routes_offsets(struct routes *routes, struct routed_topic *topic, int64_t t
         search.open[i] = i < topic->known && (!routes->partial || topic->partitions[i].leader >= 0);
         offsets[i] = -1;
     }
-    while (ask_offsets(&search)) {
+    while (ask_offsets(&search) && !(routes->fickle && topic->error == KE_UNKNOWN_TOPIC_OR_PARTITION)) {
         if (client_now(routes->client) >= until) {
             client_complain("offsets of", str_of(topic->name), KE_LEADER_NOT_AVAILABLE, STR_NULL);
             exit(1);

@@ -10,6 +10,7 @@
 
 #include "broker/cli/client.h"
 #include "broker/cli/when.h"
+#include "common/pattern.h"
 
 struct route {
     int32_t leader; /* -1: none at the moment. */
@@ -25,6 +26,7 @@ struct routed_topic {
     int32_t known;            /* Partitions that the cluster has told of. */
     struct route *partitions; /* Moves when partitions are added. */
     bool create;              /* When it is missing. */
+    bool included;            /* It matches routes->include. */
 };
 
 struct routes_watch {
@@ -43,7 +45,10 @@ struct routes {
     int64_t age_ms;     /* See routes_refresh(). */
     int64_t find_ms;    /* So long routes_find() waits. */
     bool partial;       /* Do without partitions that have no leader and get none: their offsets are -1. */
-    bool writing;       /* One partition with a leader is enough to begin: the writer waits for the others. */
+    bool fickle;        /* The same with topics that are deleted. */
+    struct pattern *include; /* Owned. Topics that come to match it are added; NULL: none. */
+    bool internal;           /* The cluster's own too. */
+    bool writing; /* One partition with a leader is enough to begin: the writer waits for the others. */
 };
 
 void routes_init(struct routes *routes, struct client *client);

@@ -41,6 +41,7 @@ bool secure_take(const char *name, const char *value)
 
 static enum err take(void *context, struct str name, struct str value)
 {
+    value = properties_trim(value);
     char *own = mem_copy_str(name), *text = mem_copy_str(value);
     (void)context;
     if (!secure_take(own, text))

@@ -1,6 +1,7 @@
 """Our own consumers and producers, left running while topics and groups change around them."""
 import signal
 import subprocess
+import time
 
 import pytest
 
@@ -68,6 +69,9 @@ def test_new_partitions_and_topics_are_read(clusters, begin, group):
     for topic in "xb":
         write(cluster, topic, 0)
     hear(reader, "a0 a2 b0")
+    cluster.cairn("topic", "delete", "a")
+    write(cluster, "c", 0)
+    hear(reader, "a0 a2 b0 c0")
     end(reader)
 
 
@@ -146,3 +150,13 @@ def test_the_classic_protocol_serves_where_the_cluster_has_no_other(clusters):
     assert [cluster.cairn("consume", "t", "--group", "g", "--until-end") for _ in range(2)] == ["t0\n", ""]
     refused = cluster.run(*CONSOLE, "--topic", "t", "--group", "g", "--command-property", "group.protocol=consumer")
     assert refused.returncode == 1 and "UNSUPPORTED_VERSION" in refused.stderr
+
+
+def test_a_slow_pipe_is_not_taken_for_a_silent_topic(clusters):
+    cluster = clusters(1)
+    cluster.cairn("produce", "t", text=("x" * 999 + "\n") * 5000)
+    words = [*CONSOLE, "--topic", "t", "--timeout-ms", "5000", "--max-messages", "5000", "--bootstrap-server", cluster.bootstrap]
+    with subprocess.Popen([CAIRN, *words], stdout=subprocess.PIPE) as reader:
+        assert reader.stdout.readline()
+        time.sleep(5.5)
+        assert len(reader.stdout.readlines()) == 4999

@@ -179,3 +179,40 @@ def test_directories_are_formatted_once(tmp_path, file):
 def test_events_for_kafkas_system_tests(on):
     for tool in "kafka-console-consumer", "kafka-console-share-consumer":
         assert on.cairn(tool, "--topic", "any", "--max-messages", 0, "--enable-systest-events") == "shutdown_complete\n"
+
+
+def test_a_plan_without_groups_is_for_one_that_is_named(clusters, file):
+    cluster = clusters(nodes=1)
+    cluster.create("t")
+    reset = ["kafka-consumer-groups", "--reset-offsets", "--export", "--execute"]
+    assert cluster.cairn(*reset, "--group", "g", "--topic", "t", "--to-latest").split() == ["t,0,0"]
+    assert cluster.cairn(*reset, "--all-groups", "--topic", "t", "--to-latest").split() == ["g,t,0,0"]
+    done = cluster.run(*reset, "--all-groups", "--from-file", file("t,0,0"))
+    assert "name one --group" in done.stdout + done.stderr
+
+
+def test_separators_in_files_keep_their_white_space(on, file):
+    on.cairn("kafka-console-producer", "--topic", "spaced", "--reader-config", file("parse.key=true \nkey.separator=: \n"), text="a: b\n")
+    assert on.cairn("kafka-console-consumer", "--topic", "spaced", "--from-beginning", "--max-messages", 1,
+                    "--formatter-config", file("print.key=true\nkey.separator=\\t\\t\n")) == "a\t\tb\n"
+
+
+def test_what_could_be_misread_changes_nothing(on, file, tmp_path):
+    on.create("kept")
+    for why, *words in (
+            ("not served", "kafka-topics", "--delete", "--topic", "kep[a-z&&[^t]]*"),
+            ("Cannot parse", "kafka-topics", "--alter", "--topic", "kept", "--partitions", 2 ** 32 + 3),
+            ("key=val", "kafka-configs", "--alter", "--topic", "kept", "--add-config", ""),
+            ("key=val", "kafka-configs", "--alter", "--user", "u", "--add-config", "SCRAM-SHA-256=[password=a] SCRAM-SHA-512=[password=a]"),
+            ("Unparseable", "kafka-consumer-groups", "--reset-offsets", "--group", "kept", "--topic", "kept", "--execute",
+             "--to-datetime", "2026-02-31T00:00:00.000")):
+        done = on.run(*words)
+        assert why in done.stdout + done.stderr, words
+    assert len(on.ask("topic", "describe", "kept")) == 1
+    on.cairn("kafka-configs", "--alter", "--topic", "kept", "--add-config", "retention.ms=1,\n retention.ms=54321")
+    assert "retention.ms=54321" in on.cairn("kafka-configs", "--describe", "--topic", "kept")
+    config = file("node.id=1\nprocess.roles=controller\nlisteners=CONTROLLER://:1\nlog.dirs=%s/data\n" % tmp_path)
+    voter = "1@a:1:JEXY6aqzQY-32P5TStzaFg"
+    for why, *words in ("No voters", "-t", "c", "-I", ""), ("more than once", "-t", "c", "-I", voter + "," + voter), ("is empty", "-t", "", "-s"):
+        done = subprocess.run([CAIRN, "kafka-storage", "format", "-c", config, *words], capture_output=True, text=True)
+        assert done.returncode == 1 and why in done.stdout + done.stderr and not (tmp_path / "data").exists()

@@ -178,11 +178,27 @@ const struct metadata_response *admin_topics(struct admin *admin)
     return response;
 }
 
+/* [a-z&&[^p]] and [a[b]] are sets of sets to Java. Here they would mean other topics. */
+static bool has_set_operation(const char *text)
+{
+    for (bool inside = false; *text; text++) {
+        if (*text == '\\' && text[1])
+            text++;
+        else if (inside && (*text == '[' || (*text == '&' && text[1] == '&')))
+            return true;
+        else if (*text == '[' || *text == ']')
+            inside = *text == '[';
+    }
+    return false;
+}
+
 /* "a, b" means either; property files may bring quotes. */
-static struct pattern *read_pattern(const struct opts *opts, const char *text)
+struct pattern *admin_pattern(const struct opts *opts, const char *text)
 {
     struct buf clean = {0}, why = {0};
     size_t size = strlen(text);
+    if (has_set_operation(text))
+        opts_fail(opts, "%s: && and [ within [...] are not served here", text);
     while (size && strchr("\"' ", text[size - 1]))
         size--;
     for (size_t i = strspn(text, "\"' "); i < size; i++)
@@ -201,7 +217,7 @@ struct names admin_select(struct admin *admin, const struct metadata_response *f
 {
     struct names names = {arena_alloc(&admin->arena, ((size_t)from->topics.count + 1) * sizeof *names.items),
                           0};
-    struct pattern *wanted = pattern ? read_pattern(admin->opts, pattern) : NULL;
+    struct pattern *wanted = pattern ? admin_pattern(admin->opts, pattern) : NULL;
     for (int32_t i = 0; i < from->topics.count; i++) {
         const struct metadata_response_topic *topic = &from->topics.items[i];
         if ((internal || !topic->is_internal) && (!wanted || pattern_matches(wanted, topic->name)))

@@ -175,14 +175,19 @@ static void add_change(struct config_command *command, struct str name, struct s
     for (int32_t i = 0; i < name.size; i++)
         if (!isalnum((unsigned char)name.data[i]) && !strchr("$._-", name.data[i]))
             opts_fail(command->admin.opts, "Invalid character found for config key: %.*s", STR_ARG(name));
+    for (int32_t i = 0; i < command->change_count; i++)
+        if (str_eq(command->changes[i].name, name) && command->changes[i].value.size >= 0) {
+            command->changes[i].value = value; /* Of two values the later counts. */
+            return;
+        }
     command->changes[command->change_count++] = (struct config_change){name, value};
 }
 
 static struct str trimmed(const char *from, const char *to)
 {
-    while (from < to && *from == ' ')
+    while (from < to && isspace((unsigned char)*from))
         from++;
-    while (from < to && to[-1] == ' ')
+    while (from < to && isspace((unsigned char)to[-1]))
         to--;
     return (struct str){from, (int32_t)(to - from)};
 }
@@ -190,12 +195,15 @@ static struct str trimmed(const char *from, const char *to)
 /* "a=1,b=[2,3]" */
 static void read_added(struct config_command *command, const char *text)
 {
-    while (*text) {
+    do {
         const char *end = text;
-        for (bool grouped = false; *end && (grouped || *end != ','); end++)
+        int signs = 0;
+        for (bool grouped = false; *end && (grouped || *end != ','); end++) {
             grouped = *end == '[' || (grouped && *end != ']');
+            signs += !grouped && *end == '=';
+        }
         const char *equals = memchr(text, '=', (size_t)(end - text));
-        if (!equals)
+        if (signs != 1)
             opts_fail(
                 command->admin.opts,
                 "requirement failed: Invalid entity config: all configs to be added must be in the format "
@@ -207,7 +215,7 @@ static void read_added(struct config_command *command, const char *text)
                 value[size++] = *at;
         add_change(command, trimmed(text, equals), trimmed(value, value + size));
         text = end + (*end == ',');
-    }
+    } while (*text);
 }
 
 static void read_changes(struct config_command *command)

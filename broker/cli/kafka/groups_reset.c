@@ -40,7 +40,10 @@ static int64_t read_time(const struct opts *opts, const char *text)
         at += digits;
     else
         at = NULL;
+    int day = time.tm_mday;
     int64_t ms = (int64_t)timegm(&time) * 1000 + millis;
+    if (time.tm_mday != day) /* The month has no such day. */
+        at = NULL;
     if (at && (*at == '+' || *at == '-') && sscanf(at + 1, "%2d:%2d", &hours, &minutes) >= 1)
         ms += (*at == '+' ? -1 : 1) * (hours * 60 + minutes) * 60000LL;
     else if (!at || (*at && strcmp(at, "Z") != 0))
@@ -92,6 +95,13 @@ static bool read_number(const char *field, int64_t most, int64_t *number)
     return text.size > 0 && end == text.data + text.size && *number <= most && *number >= -most;
 }
 
+/* Only then a plan need not say of which group it is. */
+static bool names_one_group(const struct opts *opts)
+{
+    int at = 0;
+    return opts_next(opts, "group", &at) && !opts_next(opts, "group", &at);
+}
+
 /* Lines of what --export prints: "topic,partition,offset", with the group before it when there were several.
  */
 static void read_plan(struct places *places, struct admin *admin, const char *group)
@@ -111,6 +121,9 @@ static void read_plan(struct places *places, struct admin *admin, const char *gr
             !read_number(last_field(line), INT32_MAX, &partition))
             opts_fail(admin->opts, "%s: a line is not [GROUP,]TOPIC,PARTITION,OFFSET", path);
         const char *topic = last_field(line);
+        if (!topic && !names_one_group(admin->opts))
+            opts_fail(admin->opts, "%s: a line is not GROUP,TOPIC,PARTITION,OFFSET; or name one --group",
+                      path);
         if (!topic || str_is(unquoted(line), group))
             places_add(places, unquoted(topic ? topic : line), (int32_t)partition)->timestamp = offset;
     }
@@ -362,7 +375,7 @@ void groups_reset(struct admin *admin, const char *protocol)
 {
     struct names names = groups_selected(admin, protocol);
     struct places *places = arena_zalloc(&admin->arena, ((size_t)names.count + 1) * sizeof *places);
-    bool csv = opts_has(admin->opts, "export");
+    bool csv = opts_has(admin->opts, "export"), named = !names_one_group(admin->opts);
     int group = 15, topic = 15;
     for (int32_t i = 0; i < names.count; i++) {
         reset(admin, names.items[i].data, strcmp(protocol, "share") == 0, &places[i]);
@@ -376,9 +389,8 @@ void groups_reset(struct admin *admin, const char *protocol)
         for (size_t p = 0; p < places[i].items.count; p++) {
             const struct place *place = &places[i].items.items[p];
             if (csv)
-                printf("%s%s%.*s,%d,%lld\n", names.count > 1 ? names.items[i].data : "",
-                       names.count > 1 ? "," : "", STR_ARG(place->topic), place->partition,
-                       (long long)place->offset);
+                printf("%s%s%.*s,%d,%lld\n", named ? names.items[i].data : "", named ? "," : "",
+                       STR_ARG(place->topic), place->partition, (long long)place->offset);
             else
                 printf("\n%-*s %-*.*s %-10d %lld", group, names.items[i].data, topic, STR_ARG(place->topic),
                        place->partition, (long long)place->offset);

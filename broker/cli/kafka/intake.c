@@ -56,26 +56,23 @@ static void add_alone(struct intake *intake, struct routed_topic *topic)
     mem_free(starts);
 }
 
-/* Topics that have come to match --include since. `member` is NULL without a group. */
-static void look_for_more(struct intake *intake, struct member *member)
+/* From now on the routes look for more. */
+static void include_more(struct intake *intake)
 {
-    struct admin brief = {.opts = intake->admin->opts, .client = intake->admin->client}; /* For its arena. */
-    const char *include = opts_text(brief.opts, "include");
-    if (!include || client_now(brief.client) - intake->looked_ms <= intake->routes.age_ms)
+    const char *include = opts_text(intake->admin->opts, "include");
+    intake->routes.include = include ? admin_pattern(intake->admin->opts, include) : NULL;
+    intake->routes.internal = intake->internal;
+}
+
+static void subscribe_included(struct intake *intake, struct member *member)
+{
+    struct routed_topic *topic;
+    routes_refresh(&intake->routes);
+    if (intake->routes.topics.count == member->topics.count)
         return;
-    struct metadata_request *request = wire_new(&brief.arena, metadata_request);
-    struct names names = {0};
-    void *answer;
-    request->topics.count = -1;
-    if (!client_ask(brief.client, ANY_BROKER, API_METADATA, 12, request, &brief.arena, &answer))
-        names = admin_select(&brief, answer, include, intake->internal);
-    for (int32_t i = 0; i < names.count; i++) {
-        struct routed_topic *topic = routes_add(&intake->routes, names.items[i]);
-        if (member && !member_topic_named(member, names.items[i]))
+    for (size_t at = 0; map_next(&intake->routes.topics, &at, &topic);)
+        if (topic->included && !member_topic_named(member, str_of(topic->name)))
             member_subscribe(member, topic, false);
-    }
-    intake->looked_ms = client_now(brief.client);
-    arena_free(&brief.arena);
 }
 
 /* ---- reading ---- */
@@ -91,8 +88,11 @@ static bool wait_more(struct intake *intake, int64_t due_ms)
     struct client *client = intake->admin->client;
     int64_t until = starves_at(intake);
     client_turn(client, due_ms < until ? due_ms : until);
+    bool any = intake->sink.data.size;
     sink_flush(&intake->sink);
-    intake->starved = client_now(client) >= until && !intake->sink.reader->stopped;
+    if (any) /* The time that the reader of a pipe has taken is not that of a silent topic. */
+        intake->heard_ms = client_now(client);
+    intake->starved = client_now(client) >= starves_at(intake) && !intake->sink.reader->stopped;
     return !intake->starved;
 }
 
@@ -128,8 +128,9 @@ static bool read_as_member(struct intake *intake, const struct names *topics)
     member.peeks = intake->peeks;
     for (int32_t i = 0; i < topics->count; i++)
         member_subscribe(&member, find_topic(intake, topics->items[i]), false);
+    include_more(intake);
     do {
-        look_for_more(intake, &member);
+        subscribe_included(intake, &member);
         member.until_ms = starves_at(intake);
         member_turn(&member);
         if (intake->joined_ms < 0 && intake->reader.readings.count)
@@ -143,9 +144,9 @@ static bool read_alone(struct intake *intake, const struct names *topics)
     for (int32_t i = 0; i < topics->count; i++)
         add_alone(intake, find_topic(intake, topics->items[i]));
     reader_start(&intake->reader);
+    include_more(intake);
     intake->joined_ms = client_now(intake->admin->client);
     while (!is_over(intake) && wait_more(intake, INT64_MAX)) {
-        look_for_more(intake, NULL);
         if (intake->partition < 0)
             reader_follow(&intake->reader);
     }
@@ -197,7 +198,7 @@ void intake_init(struct intake *intake, struct admin *admin)
 
 bool intake_run(struct intake *intake)
 {
-    intake->heard_ms = intake->looked_ms = client_now(intake->admin->client);
+    intake->heard_ms = client_now(intake->admin->client);
     struct names topics = find_topics(intake);
     intake->starved = !topics.count && !intake->sink.reader->stopped;
     bool fine = !topics.count || (intake->shared  ? take_all

@@ -24,10 +24,9 @@ struct intake {
     int64_t partition;  /* Only this one; -1: all. */
     int64_t timeout_ms; /* Ends when nothing has come for so long; -1: never. */
     int64_t age_ms;     /* So often it looks for new topics and partitions; 0: as routes do. */
-    int64_t looked_ms;
-    int64_t heard_ms;  /* When the last record came, or it began. */
-    int64_t joined_ms; /* When there was something to read first; -1: never. */
-    bool starved;      /* Nothing came for too long. */
+    int64_t heard_ms;   /* When the last record came, or it began. */
+    int64_t joined_ms;  /* When there was something to read first; -1: never. */
+    bool starved;       /* Nothing came for too long. */
 };
 
 #define INTAKE_SETTINGS "group.protocol enable.auto.commit exclude.internal.topics metadata.max.age.ms"

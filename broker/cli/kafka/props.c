@@ -14,8 +14,11 @@ struct reading_props {
 static enum err take_setting(void *context, struct str name, struct str value)
 {
     struct reading_props *to = context;
+    const char *key = arena_str(to->arena, name).data;
+    bool literal = text_ends_with(key, ".separator") || text_ends_with(key, ".delimiter") ||
+                   strncmp(key, "null.", 5) == 0;
     vec_push(&to->props->items,
-             ((struct prop){arena_str(to->arena, name).data, arena_str(to->arena, value).data}));
+             ((struct prop){key, arena_str(to->arena, literal ? value : properties_trim(value)).data}));
     return OK;
 }
 

@@ -172,6 +172,12 @@ static void choose_voters(const struct storage *storage, struct first_voters *vo
         snprintf(listener, 64, "%.*s", STR_ARG(item));
     while (initial && list_next(&initial, &item))
         read_voter(opts, item, voters);
+    if (opts_has(opts, "initial-controllers") && !voters->items.count)
+        opts_fail(opts, "No voters given.");
+    for (size_t i = 0; i < voters->items.count; i++)
+        for (size_t other = 0; other < i; other++)
+            if (voters->items.items[i].place.id == voters->items.items[other].place.id)
+                opts_fail(opts, "Node id %d was specified more than once.", voters->items.items[i].place.id);
     if (alone) {
         const struct listener *own = &listeners.list[listeners.controller];
         struct first_voter self = {.place = {.port = own->advertised_port}, .directory = storage_new_id()};
@@ -283,6 +289,8 @@ void storage_format(struct storage *storage)
     bool done = false;
     opts_need(storage->opts, "cluster-id");
     how.cluster = opts_text(storage->opts, "cluster-id");
+    if (!*how.cluster)
+        opts_fail(storage->opts, "--cluster-id is empty; kafka-storage random-uuid makes one.");
     choose_voters(storage, &how.voters, how.listener);
     choose_levels(storage->opts, !config_given(&storage->config, "controller.quorum.voters"), &how.levels);
     choose_users(storage, how.levels.items.items[0].level, &how.users);

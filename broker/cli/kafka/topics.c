@@ -181,7 +181,10 @@ static void alter(struct admin *admin)
         struct create_partitions_request_topic *topic = &request->topics.items[i];
         int32_t old = partitions_of(all, names.items[i]);
         topic->name = names.items[i];
-        topic->count = (int32_t)opts_int(admin->opts, "partitions", 0);
+        int64_t count = opts_int(admin->opts, "partitions", 0);
+        if (count < INT32_MIN || count > INT32_MAX)
+            opts_fail(admin->opts, "Cannot parse argument '%lld' of option partitions", (long long)count);
+        topic->count = (int32_t)count;
         topic->assignments.count = -1;
         if (assignment.count == 0)
             continue;
