@@ -164,7 +164,7 @@ static enum err compare(const struct gap *gap, const struct record_batch *good, 
 }
 
 /* Does something begin at `pos` that may follow on `next`? */
-static bool goes_on(const struct gap *gap, int64_t pos, int64_t next)
+static bool goes_on(const struct gap *gap, int64_t pos, int64_t next, bool dense)
 {
     struct batch_scan scan;
     struct record_batch batch;
@@ -172,7 +172,7 @@ static bool goes_on(const struct gap *gap, int64_t pos, int64_t next)
         return next == gap->end;
     scan_init(&scan, gap->file, pos, gap->size, false);
     bool good = !scan_next(&scan, &batch) && batch.base_offset >= next && batch.base_offset < gap->end &&
-                (!gap->dense || batch.base_offset == next);
+                (!dense || batch.base_offset == next);
     scan_free(&scan);
     return good;
 }
@@ -187,6 +187,7 @@ static enum err fill(const struct gap *gap, const uint8_t *data, size_t size, st
 {
     struct record_batch batch;
     enum err err;
+    bool guessed = false;
     while (!(err = batch_view(data + patch->size, size - patch->size, &batch))) {
         bool whole = batch.base_offset == patch->next && batch.count == (int64_t)batch.last_offset_delta + 1;
         bool same = (gap->dense && whole) || has_bug(BUG_MENDED_BLINDLY);
@@ -198,16 +199,20 @@ static enum err fill(const struct gap *gap, const uint8_t *data, size_t size, st
             return ERR_INVALID;
         if (!same && patch->size == 0)
             err = compare(gap, &batch, &same);
+        /* Behind one that is the same, others that compaction has not touched are if all fits to the byte. */
+        if (!same && patch->size > 0 && whole && !(batch.attributes & BATCH_DELETE_HORIZON))
+            same = guessed = true;
         if (err || !same)
             return err ? err : ERR_INVALID;
         patch->size += (size_t)batch.size;
         patch->next = batch_next_offset(&batch);
-        patch->closes = goes_on(gap, gap->pos + (int64_t)patch->size, patch->next);
+        patch->closes = goes_on(gap, gap->pos + (int64_t)patch->size, patch->next, gap->dense || guessed);
         if (patch->closes)
             return OK;
     }
     /* With offsets or bytes used up and the others not, no further batches can make it fit. */
-    if (err != ERR_RANGE || patch->next >= gap->end || gap->pos + (int64_t)patch->size == gap->size)
+    if (err != ERR_RANGE || guessed || patch->next >= gap->end ||
+        gap->pos + (int64_t)patch->size == gap->size)
         return ERR_INVALID;
     return patch->size ? OK : ERR_RANGE;
 }

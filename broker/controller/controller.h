@@ -180,6 +180,8 @@ void controller_forget_logs(struct live_broker *live);
 void controller_review_logs(struct controller *controller, const struct live_broker *live);
 /* Is a replica about to tell how its log ends? */
 bool controller_awaits_logs(const struct controller *controller, const struct meta_partition *partition);
+/* All that could lead have told that their logs are empty. */
+bool controller_sees_no_records(const struct controller *controller, const struct meta_partition *partition);
 /* `last` was the last to have everything, and is able to lead. Yields it, unless another one has more. */
 int32_t controller_best_log(const struct controller *controller, const struct meta_partition *partition,
                             int32_t last);

@@ -5,7 +5,7 @@
  * that is in sync and alive; then an eligible one (KIP-966: it left the in-sync replicas while they were
  * too few to commit anything, so it lacks nothing); then, when nobody is left who could know more, the
  * last one that was, unless its disks are gone or another log is better (recovery.c). Only an operator's word
- * lets another replica lead, which may lose records, or the only one there is although it is damaged.
+ * lets another replica lead, which may lose records, or one that is damaged where no other has any.
  */
 #include "broker/controller/controller.h"
 
@@ -100,12 +100,16 @@ static void elect(const struct controller *controller, struct meta_partition *ne
     } else if (nobody_knows && last >= 0 && can_lead(controller, next, last)) {
         if (how == ELECT_UNCLEAN || !controller_awaits_logs(controller, next))
             lead_alone(next, controller_best_log(controller, next, last), true);
+    } else if (next->damaged && meta_needs_logs(next) && controller_awaits_logs(controller, next)) {
+        return; /* An empty log must not be taken for want of knowing. */
+    } else if (how == ELECT_UNCLEAN && image_broker_alive(controller->image, meta_damaged(next)) &&
+               controller_sees_no_records(controller, next)) {
+        /* Its broker goes on with what stands in front of the damage. */
+        next->eligible.count = 0;
+        lead_alone(next, meta_damaged(next), true);
     } else if ((unclean_ok || how == ELECT_UNCLEAN || has_bug(BUG_ANYBODY_LEADS)) && any >= 0) {
         next->eligible.count = 0;
         lead_alone(next, any, true);
-    } else if (how == ELECT_UNCLEAN && next->damaged && image_broker_alive(controller->image, preferred)) {
-        /* Nobody else has anything. Its broker goes on with what stands in front of the damage. */
-        lead_alone(next, preferred, true);
     }
 }
 
@@ -195,7 +199,6 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
     const struct meta_partition old = topic->partitions[next->index];
     int32_t min_isr = (int32_t)topic_setting_int(&controller->settings, name, "min.insync.replicas");
     bool unclean_ok = topic_setting_bool(&controller->settings, name, "unclean.leader.election.enable");
-    next->damaged &= next->replicas.count == 1 && ids_has(&next->offline, next->replicas.ids[0]);
     end_move(next, min_isr);
     if (image_feature(controller->image, "eligible.leader.replicas.version") > 0) {
         note_eligible(&old, next, min_isr);
@@ -211,6 +214,8 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
             drop_absent(controller, next);
         end_move(next, min_isr);
     }
+    next->damaged &= (next->leader < 0 || next->leader == meta_damaged(next)) &&
+                     (!old.damaged || meta_damaged(next) == meta_damaged(&old));
     keep(&next->blank, &next->replicas);
     for (int32_t i = 0; next->leader >= 0 && i < next->isr.count; i++)
         ids_remove(&next->blank, next->isr.ids[i]);
@@ -360,6 +365,21 @@ static bool relieve(struct controller *controller, const struct topic *topic, st
     return true;
 }
 
+/* Beside a leader it counts no more, and so may be fetched anew. Without one it may be the last hope. */
+static void note_unreadable(struct meta_partition *next, int32_t id)
+{
+    ids_add(&next->offline, id);
+    ids_remove(&next->isr, id);
+    if (next->leader >= 0 && next->leader != id) {
+        ids_remove(&next->eligible, id);
+        ids_remove(&next->last_eligible, id);
+    } else if (!next->damaged) {
+        next->offline.ids[next->offline.count - 1] = next->offline.ids[0];
+        next->offline.ids[0] = id;
+        next->damaged = true;
+    }
+}
+
 /*
  * Kafka's controller knows the directory of every replica. Here it only hears of those that cannot be used,
  * and of those that can be used again, so that a partition costs no record more while all disks are well.
@@ -378,9 +398,11 @@ static int16_t assign_one(struct controller *controller, int32_t id, const struc
         return KE_NOT_LEADER_OR_FOLLOWER;
     if (uuid_eq(dir, DIRECTORY_BLANK) && ids_has(&next.offline, id))
         controller_note_blank(controller, &next, id);
+    next.damaged &= meta_damaged(&next) != id;
     ids_remove(&next.offline, id);
-    next.damaged = uuid_eq(dir, DIRECTORY_UNREADABLE) && next.replicas.count == 1;
-    if (uuid_eq(dir, DIRECTORY_LOST) || uuid_eq(dir, DIRECTORY_UNREADABLE)) {
+    if (uuid_eq(dir, DIRECTORY_UNREADABLE)) {
+        note_unreadable(&next, id);
+    } else if (uuid_eq(dir, DIRECTORY_LOST)) {
         ids_add(&next.offline, id);
         ids_remove(&next.isr, id);
     } else if (uuid_eq(dir, DIRECTORY_FULL)) {

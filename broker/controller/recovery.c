@@ -96,6 +96,17 @@ bool controller_awaits_logs(const struct controller *controller, const struct me
     return false;
 }
 
+bool controller_sees_no_records(const struct controller *controller, const struct meta_partition *partition)
+{
+    for (int32_t i = 0; i < partition->replicas.count; i++) {
+        int32_t id = partition->replicas.ids[i];
+        const idle_log *log = log_of(controller, partition, id);
+        if (log ? log->end_offset > 0 : controller_is_able(controller, partition, id))
+            return false;
+    }
+    return true;
+}
+
 /* The later epoch counts first. A log whose records are all deleted may name none, and lack nothing. */
 static bool is_better(const idle_log *a, const idle_log *b)
 {

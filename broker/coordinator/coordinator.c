@@ -207,7 +207,7 @@ bool coordinators_may_keep(struct coordinators *coordinators, enum lasting what,
 
 bool coordinator_writable(const struct shard *shard)
 {
-    return !shard->lost && isr_suffices(&shard->partition->isr);
+    return !shard->lost && !shard->partition->dir->full && isr_suffices(&shard->partition->isr);
 }
 
 static void encode(const struct wire_message *type, int16_t version, const void *data, struct buf *out)
@@ -252,11 +252,16 @@ struct arena coordinator_arena(const struct record *record, const struct record_
 
 static void start_anew(struct timer *timer)
 {
+    enum { PAUSE_MS = 250 };
     struct shard *shard = container_of(timer, struct shard, timer);
     struct coordinators *coordinators = shard->coordinators;
     struct partition *partition = shard->partition;
+    enum coordinator_type type = shard->type;
     drop_shard(shard);
     coordinators_on_role(coordinators, partition);
+    shard = map_get_int(&coordinators->shards[type], partition->index);
+    if (shard) /* What is overdue is written as soon as it is loaded, and may fail again. */
+        timer_set(coordinators->timers, &shard->timer, env_now(coordinators->env) + PAUSE_MS);
 }
 
 static void write_batch(struct shard *shard, const struct batch_meta *meta)

@@ -103,7 +103,8 @@ int16_t coordinator_find(const struct coordinators *coordinators, enum coordinat
  * is what a shard finds when it loads. */
 bool coordinators_may_keep(struct coordinators *coordinators, enum lasting what, int quarters);
 
-/* Are enough replicas in sync? Ask before changing the state: what is begun has to be written. */
+/* Is there room, and are enough replicas in sync? Ask before changing the state: what is begun has to be
+ * written. */
 bool coordinator_writable(const struct shard *shard);
 
 /* All that a request changes becomes one batch of the log, which can be a thousand times larger than the

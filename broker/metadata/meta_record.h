@@ -101,7 +101,7 @@ struct meta_partition {
     int32_t leader;         /* -1: none. */
     int32_t leader_epoch, partition_epoch;
     bool recovering;
-    bool damaged; /* The only replica is offline although its disk works: its log is damaged. */
+    bool damaged; /* Nobody leads, and the first of `offline` has a disk that works: its log is damaged. */
 };
 
 /* Might it be the only one that has what was committed? */
@@ -109,6 +109,12 @@ static inline bool meta_counts_on(const struct meta_partition *partition, int32_
 {
     return ids_has(&partition->isr, id) || ids_has(&partition->eligible, id) ||
            ids_has(&partition->last_eligible, id);
+}
+
+/* Whom an operator could let lead with what is left of his log; -1: nobody. */
+static inline int32_t meta_damaged(const struct meta_partition *partition)
+{
+    return partition->damaged && partition->offline.count ? partition->offline.ids[0] : -1;
 }
 
 /* Has it no leader, and may the next one have to be found by comparing logs? */

@@ -110,7 +110,7 @@ static enum news news_of(const struct node *node, const struct partition *partit
     bool said_offline = ids_has(&state->offline, node->id);
     if (!partition->log) { /* An operator may have let it lead all the same. */
         bool damaged = partition_is_unreadable(partition);
-        bool known = said_offline && state->damaged == damaged && state->leader != node->id;
+        bool known = said_offline && !partition_damage_is_news(partition) && state->leader != node->id;
         return known ? NEWS_KINDS : damaged ? NEWS_UNREADABLE : NEWS_LOST;
     }
     if (said_offline)

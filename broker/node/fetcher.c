@@ -232,11 +232,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     if (response->session_id != fetcher->session_id)
         fetcher->session_epoch = 1;
     fetcher->session_id = response->session_id;
-    if (fetcher_take(fetcher, response, arena)) {
-        forget_session(fetcher);
-        timer_set(&node->timers, &fetcher->timer, now + STORAGE_RETRY_MS);
-        return;
-    }
+    fetcher_take(fetcher, response, arena);
     if (!response->session_id)
         forget_session(fetcher);
     fetch(fetcher);
@@ -247,7 +243,8 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
 static bool has_changed(const struct fetched *fetched)
 {
     const struct partition *partition = fetched->partition;
-    return !fetched->in_session || fetched->offset != partition->log->end_offset ||
+    return !fetched->in_session || fetched->full != partition->dir->full ||
+           fetched->offset != partition->log->end_offset ||
            fetched->start_offset != partition->log->start_offset ||
            fetched->last_epoch != epochs_last(&partition->log->epochs) ||
            fetched->leader_epoch != partition->state.leader_epoch ||
@@ -273,7 +270,10 @@ static void put_partition(struct fetched *fetched, struct arena *arena, struct f
     out->fetch_offset = fetched->offset;
     out->last_fetched_epoch = fetched->last_epoch;
     out->log_start_offset = fetched->start_offset;
-    out->partition_max_bytes = max_bytes;
+    /* Without room it still has to hear what is deleted. Who asks for nothing does not count as keeping up.
+     */
+    fetched->full = partition->dir->full;
+    out->partition_max_bytes = fetched->full ? 0 : max_bytes > 0 ? max_bytes : 1;
 }
 
 static void put_forgotten(struct fetcher *fetcher, struct arena *arena, struct fetch_request *request)
@@ -313,10 +313,6 @@ static bool is_pausing(struct fetched *fetched)
         fetched_pause(fetched, STORAGE_RETRY_MS);
         return true;
     }
-    if (fetched->partition->dir->full) { /* Who asks and takes nothing would count as being in sync. */
-        fetched_pause(fetched, STORAGE_RETRY_MS);
-        return true;
-    }
     int64_t wait_ms = partition_copy_wait_ms(fetched->partition, COPY_IN, node->id);
     if (wait_ms > 0)
         fetched_pause(fetched, wait_ms < THROTTLED_MS ? wait_ms : THROTTLED_MS);
@@ -347,8 +343,8 @@ static bool collect(struct fetcher *fetcher, struct arena *arena, struct fetch_r
         active = true;
         if (has_changed(fetched))
             put_partition(fetched, arena, &request->topics.items[count++], max_bytes);
-        fetched_set_rest(fetched,
-                         !partition->throttled[COPY_IN]); /* What others get can make that one pause. */
+        /* What others get can make it pause, and what they delete can make room. */
+        fetched_set_rest(fetched, !partition->throttled[COPY_IN] && !fetched->full);
     }
     request->topics.count = count;
     if (active)

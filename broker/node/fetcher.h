@@ -36,6 +36,7 @@ struct fetched {                  /* A partition as its leader last heard of it.
     int64_t offset, start_offset;
     int32_t leader_epoch, last_epoch;
     int64_t broker_epoch; /* Of this node: the leader counts only on who has the present one (KIP-903). */
+    bool full;            /* It asked for no bytes. */
     int64_t pause_until_ms;
     int64_t retry_ms;  /* How long it paused last; 0: all is well. */
     bool awaits_flush; /* That is why it pauses. */
@@ -48,8 +49,7 @@ void fetched_pause(struct fetched *fetched, int64_t ms);
 
 /* ---- fetcher_answer.c ---- */
 
-/* Logs grow by it, or are cut. On an error nothing of it was taken in. `arena`: that of the answer. */
-NODISCARD enum err fetcher_take(struct fetcher *fetcher, const struct fetch_response *response,
-                                struct arena *arena);
+/* Logs grow by it, or are cut. `arena`: that of the answer. */
+void fetcher_take(struct fetcher *fetcher, const struct fetch_response *response, struct arena *arena);
 
 #endif

@@ -97,6 +97,11 @@ static enum err follow(struct partition *partition, const struct fetch_response_
     return portion->err;
 }
 
+static bool asks_for_cut(const struct fetch_response_partition *answer)
+{
+    return answer->diverging_epoch.epoch >= 0 || answer->error_code == KE_OFFSET_OUT_OF_RANGE;
+}
+
 static void take(struct fetched *fetched, const struct fetch_response_partition *answer,
                  struct portion *portion)
 {
@@ -109,13 +114,17 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
         try_again(fetched); /* No log ends there. */
         return;
     }
+    if (asks_for_cut(answer) && partition->dir->points_unsaved) { /* See lower_checkpoints(). */
+        fetched_pause(fetched, STORAGE_RETRY_MS);
+        return;
+    }
     switch (answer->error_code) {
     case KE_NONE: fetched->retry_ms = 0; break;
     case KE_OFFSET_OUT_OF_RANGE:
         /* The leader does not have what comes next any more: go on where its log begins. */
         if (answer->log_start_offset < 0)
             try_again(fetched);
-        else if (answer->log_start_offset > partition->log->end_offset || fetched->last_epoch < 0)
+        else if (answer->log_start_offset >= partition->log->end_offset || fetched->last_epoch < 0)
             err = partition_begin_at(partition, answer->log_start_offset);
         else
             err = cut_back(partition, 0, answer->log_start_offset);
@@ -149,17 +158,17 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
 
 /*
  * The checkpoint says how far a log was flushed. It has to come down before the log does, or a restart soon
- * afterwards would take the log for damaged. Once for all that this answer will cut; on an error nothing may
- * be. The whole node waits for it, but what is cut is mostly younger than the last checkpoint.
+ * afterwards would take the log for damaged. Once for all that this answer will cut; where it fails nothing
+ * may be. The whole node waits for it, but what is cut is mostly younger than the last checkpoint.
  */
-static enum err lower_checkpoints(struct fetcher *fetcher, const struct fetch_response *response)
+static void lower_checkpoints(struct fetcher *fetcher, const struct fetch_response *response)
 {
     bool any = false;
     for (int32_t t = 0; t < response->topics.count; t++)
         for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
             const struct fetch_response_partition *answer = &response->topics.items[t].partitions.items[p];
             bool diverged = answer->diverging_epoch.epoch >= 0;
-            if (!diverged && answer->error_code != KE_OFFSET_OUT_OF_RANGE)
+            if (!asks_for_cut(answer))
                 continue;
             struct fetched *fetched =
                 find(fetcher, response->topics.items[t].topic_id, answer->partition_index);
@@ -168,7 +177,7 @@ static enum err lower_checkpoints(struct fetcher *fetcher, const struct fetch_re
                           : diverged ? common_end(log, answer->diverging_epoch.epoch,
                                                   answer->diverging_epoch.end_offset)
                                      : answer->log_start_offset;
-            if (log && !diverged && end > log->end_offset)
+            if (log && !diverged && end >= log->end_offset)
                 end = 0; /* All of it goes, and the power may fail before its new start is written down. */
             if (!log || end < 0)
                 continue;
@@ -177,7 +186,8 @@ static enum err lower_checkpoints(struct fetcher *fetcher, const struct fetch_re
             if (end < log->recovery_point)
                 log->recovery_point = end;
         }
-    return any ? replicas_checkpoint(&fetcher->node->replicas, true) : OK;
+    if (any)
+        replicas_checkpoint(&fetcher->node->replicas, true);
 }
 
 /* ---- all of an answer ---- */
@@ -198,7 +208,7 @@ static struct portion *copy_in_round(struct fetcher *fetcher, const struct fetch
         for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++, portion++) {
             const struct fetch_response_partition *answer = &response->topics.items[t].partitions.items[p];
             /* The same partition may be named again, and must not grow before it is cut. */
-            cuts |= answer->error_code == KE_OFFSET_OUT_OF_RANGE || answer->diverging_epoch.epoch >= 0;
+            cuts |= asks_for_cut(answer);
             if (cuts || answer->error_code || answer->records.size <= 0)
                 continue;
             struct fetched *fetched =
@@ -213,24 +223,29 @@ static struct portion *copy_in_round(struct fetcher *fetcher, const struct fetch
     return portions;
 }
 
-/* true: its log begins earlier than it did, or is less far compacted. */
-static bool take_and_compare(struct fetched *fetched, const struct fetch_response_partition *answer,
-                             struct portion *portion)
+struct shift { /* What a restart would undo without a checkpoint. */
+    bool fell; /* A log begins earlier, or is less far compacted: what is copied next would be hidden, or be
+                  taken for compacted. */
+    bool rose; /* One begins later, within a segment: the leader is about to hear that the rest is deleted. */
+};
+
+static void take_and_compare(struct fetched *fetched, const struct fetch_response_partition *answer,
+                             struct portion *portion, struct shift *shift)
 {
     const struct partition *partition = fetched->partition;
     int64_t start = partition->log ? partition->log->start_offset : 0,
             clean = partition->log ? partition->log->clean_offset : 0;
     take(fetched, answer, portion);
-    return partition->log && (partition->log->start_offset < start || partition->log->clean_offset < clean);
+    const struct plog *log = partition->log;
+    shift->fell |= log && (log->start_offset < start || log->clean_offset < clean);
+    shift->rose |= log && log->start_offset > start && log->start_offset > log->segments.items[0]->base;
 }
 
-enum err fetcher_take(struct fetcher *fetcher, const struct fetch_response *response, struct arena *arena)
+void fetcher_take(struct fetcher *fetcher, const struct fetch_response *response, struct arena *arena)
 {
-    enum err err = lower_checkpoints(fetcher, response);
-    if (err)
-        return err;
+    lower_checkpoints(fetcher, response);
     struct portion *portions = copy_in_round(fetcher, response, arena);
-    bool fell = false;
+    struct shift shift = {0};
     for (int32_t t = 0; t < response->topics.count; t++)
         for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
             const struct fetch_response_partition *answer = &response->topics.items[t].partitions.items[p];
@@ -238,9 +253,8 @@ enum err fetcher_take(struct fetcher *fetcher, const struct fetch_response *resp
                 find(fetcher, response->topics.items[t].topic_id, answer->partition_index);
             struct portion *portion = portions ? portions++ : &(struct portion){0};
             if (fetched)
-                fell |= take_and_compare(fetched, answer, portion);
+                take_and_compare(fetched, answer, portion, &shift);
         }
-    if (fell) /* Or what is copied next would be hidden after a restart, or be taken for compacted. */
-        replicas_checkpoint(&fetcher->node->replicas, true);
-    return OK;
+    if (shift.fell || shift.rose)
+        replicas_checkpoint(&fetcher->node->replicas, shift.fell);
 }

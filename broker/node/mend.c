@@ -9,7 +9,7 @@
  *
  * Compaction can have made other batches on each replica. Then this one has to be copied anew as a whole: the
  * controller takes it out of the ISR as soon as there are enough others in sync, and lets another one lead;
- * only then does it throw away what it has (replicas_update). So does a leader whose records have rotted
+ * only then does it throw away what it has (replica/renewal.c). So does a leader whose records have rotted
  * before anybody had a copy: no follower gets past them, and nothing would be committed any more.
  */
 #include "broker/node/node.h"

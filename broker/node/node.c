@@ -226,6 +226,11 @@ static void on_closed(struct conn *conn)
     telemetry_conn_closed(&((struct node *)conn->server->owner)->telemetry, conn);
 }
 
+static bool is_informed(const struct replicas *replicas)
+{
+    return quorum_is_fresh(&((const struct node *)replicas->owner)->quorum);
+}
+
 static void on_role(struct replicas *replicas, struct partition *partition)
 {
     struct node *node = replicas->owner;
@@ -244,6 +249,7 @@ static enum err init_replicas(struct node *node, struct buf *why)
     replicas->node_id = node->id;
     replicas->broker_epoch = -1;
     replicas->owner = node;
+    replicas->is_informed = is_informed;
     replicas->on_role = on_role;
     replicas->on_isr = isr_report;
     replicas->on_dir_failed = dirs_on_failure;

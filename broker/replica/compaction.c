@@ -135,14 +135,6 @@ static void done(struct job *job)
         finish(compaction);
 }
 
-/* Who has not heard from the controller lately does not know who has fallen behind. */
-static bool is_awaited(const struct partition *partition)
-{
-    const struct replicas *replicas = partition->replicas;
-    return partition->state.isr.count < partition->state.replicas.count || !replicas->settled ||
-           replicas_are_cut_off(replicas);
-}
-
 static void begin(struct replicas *replicas, struct partition *partition, const struct clean_need *need)
 {
     int64_t threads = thread_count(replicas);
@@ -150,7 +142,7 @@ static void begin(struct replicas *replicas, struct partition *partition, const 
     struct clean_how how = {
         .wall_ms = replicas_wall(replicas),
         .wall_doubted = replicas_doubt_wall(replicas),
-        .awaited = is_awaited(partition),
+        .awaited = partition->state.isr.count < partition->state.replicas.count,
         .map_bytes = (size_t)(map_bytes < MAP_BYTES_MIN ? MAP_BYTES_MIN
                               : map_bytes < INT32_MAX   ? map_bytes
                                                         : INT32_MAX),
@@ -207,7 +199,8 @@ static void look_around(struct timer *timer)
     struct partition *partition = NULL;
     list_each(&replicas->compactions, link)
         running++;
-    while (running < threads && (partition = find_dirtiest(replicas, &need))) {
+    while (running < threads && replicas_are_informed(replicas) &&
+           (partition = find_dirtiest(replicas, &need))) {
         begin(replicas, partition, &need);
         running++;
     }

@@ -56,7 +56,19 @@ static bool knows_more(const struct plog *a, const struct plog *b)
     return epoch_a != epoch_b ? epoch_a > epoch_b : a->end_offset > b->end_offset;
 }
 
-/* A crash at the end of a move left both: see move.c. */
+static bool is_part_of(const struct plog *part, const struct plog *whole)
+{
+    if (!part || !whole)
+        return false;
+    int64_t last = part->end_offset - 1;
+    bool empty = part->start_offset == part->end_offset;
+    return last < whole->start_offset ||
+           (last < whole->end_offset &&
+            (empty || epochs_at(&part->epochs, last) == epochs_at(&whole->epochs, last)));
+}
+
+/* A crash at the end of a move left both (move.c), or one began anew while the other's disk was not mounted.
+ */
 static void keep_one(struct replicas *replicas, struct partition *first, struct partition *second)
 {
     char name[PARTITION_NAME];
@@ -64,7 +76,8 @@ static void keep_one(struct replicas *replicas, struct partition *first, struct 
     struct partition *other = kept == first ? second : first;
     struct log_dir *dir = other->dir;
     struct partition_key key = {kept->topic_id, kept->index};
-    int64_t start = other->log ? other->log->start_offset : 0;
+    bool same = is_part_of(other->log, kept->log);
+    int64_t start = same ? other->log->start_offset : 0;
     if (kept->log && start > kept->log->start_offset && start <= kept->log->end_offset)
         plog_cut_start(kept->log, start); /* What was deleted there does not come back. */
     snprintf(name, sizeof name, "%s-%d", kept->topic, kept->index);
@@ -74,7 +87,7 @@ static void keep_one(struct replicas *replicas, struct partition *first, struct 
     map_put(&replicas->partitions, &key, sizeof key, kept);
     replicas_note_gone(replicas, name);
     if (!dir->failed)
-        replicas_set_aside(replicas, dir, name, false);
+        replicas_set_aside(replicas, dir, name, !same);
 }
 
 /* An empty log would take the place of one that is passed over. */

@@ -188,8 +188,7 @@ void partition_reopen(struct partition *partition)
     if (partition->dir->full || partition->dir->failed)
         return;
     partition_begin_log(partition, false);
-    if (partition->damaged && partition->role == PARTITION_FOLLOWER)
-        partition_start_over(partition);
+    partition_renew(partition, &partition->state);
     partition->replicas->offline_changed |= partition->damaged; /* Until now it could only say: offline. */
     if (!partition->log || !partition->replicas->settled)
         return; /* Its topic's settings are not known yet: by the defaults it would delete what has to stay.
@@ -223,24 +222,35 @@ void partition_close(struct partition *partition)
     partition->dir->partition_count--;
     partition_close_log(partition);
     traffic_leave(&replicas->traffics, str_of(partition->topic));
+    mem_free(partition->former);
     mem_free(partition->topic);
     mem_free(partition);
+}
+
+enum err replicas_rename_aside(struct replicas *replicas, struct log_dir *dir, const char *name,
+                               const char *ending, char to[SEGMENT_PATH_MAX])
+{
+    char from[SEGMENT_PATH_MAX];
+    uint64_t random;
+    replicas->env->ops->random(replicas->env, &random, sizeof random);
+    snprintf(from, sizeof from, "%s/%s", dir->path, name);
+    snprintf(to, SEGMENT_PATH_MAX, "%s/%.150s.%016llx-%s", dir->path, name, (unsigned long long)random,
+             ending);
+    enum err err = dir->disk->ops->rename(dir->disk, from, to);
+    if (err)
+        log_event(replicas->logger, LOG_ERROR, "replica", "cannot rename a directory that is in the way",
+                  "dir=%s error=\"%s\"", from, err_text(err));
+    return err;
 }
 
 /* Out of the way first, so that no restart finds it; the bytes go later. */
 enum err replicas_set_aside(struct replicas *replicas, struct log_dir *dir, const char *name, bool keep)
 {
-    char from[SEGMENT_PATH_MAX], to[SEGMENT_PATH_MAX];
-    uint64_t random;
-    replicas->env->ops->random(replicas->env, &random, sizeof random);
-    snprintf(from, sizeof from, "%s/%s", dir->path, name);
-    snprintf(to, sizeof to, "%s/%.150s.%016llx-%s", dir->path, name, (unsigned long long)random,
-             keep ? "stray" : "delete");
-    enum err err = dir->disk->ops->rename(dir->disk, from, to);
+    char to[SEGMENT_PATH_MAX];
+    enum err err = replicas_rename_aside(replicas, dir, name, keep ? "stray" : "delete", to);
     if (err)
-        log_event(replicas->logger, LOG_ERROR, "replica", "cannot rename a directory that is in the way",
-                  "dir=%s error=\"%s\"", from, err_text(err));
-    else if (keep)
+        return err;
+    if (keep)
         log_event(replicas->logger, LOG_WARN, "replica", "cannot tell whose records these are; they are kept",
                   "dir=%s", to);
     else
@@ -316,6 +326,8 @@ static void put_away(struct partition *partition, bool keep)
     struct replicas *replicas = partition->replicas;
     struct log_dir *dir = partition->dir;
     snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
+    if (partition->former && !keep)
+        replicas_remove_later(replicas, partition->former, 0);
     partition_close(partition);
     replicas_note_gone(replicas, name);
     /* Or it would be noted again when the name comes back, each time with its syncs. */

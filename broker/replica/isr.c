@@ -74,6 +74,10 @@ void isr_on_fetch(struct isr *isr, const struct isr_fetch *fetch)
     if (!follower || fetch->broker_epoch < 0 || fetch->broker_epoch < follower->broker_epoch ||
         (fetch->broker_epoch == follower->broker_epoch && fetch->offset < follower->end_offset))
         return;
+    if (fetch->start_offset > follower->start_offset || fetch->broker_epoch > follower->broker_epoch)
+        follower->start_offset = fetch->start_offset;
+    if (fetch->full)
+        return;
     if (!follower->member)
         note_nearness(isr, follower, fetch);
     /* It had everything now, or everything of the time of its last fetch (KIP-16). */
@@ -81,8 +85,6 @@ void isr_on_fetch(struct isr *isr, const struct isr_fetch *fetch)
         follower->caught_up_ms = fetch->now_ms;
     else if (fetch->offset >= follower->leader_end && follower->fetched_ms > follower->caught_up_ms)
         follower->caught_up_ms = follower->fetched_ms;
-    if (fetch->start_offset > follower->start_offset || fetch->broker_epoch > follower->broker_epoch)
-        follower->start_offset = fetch->start_offset;
     follower->end_offset = fetch->offset;
     follower->fetched_ms = fetch->now_ms;
     follower->leader_end = fetch->leader_end;

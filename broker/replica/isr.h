@@ -60,6 +60,7 @@ struct isr_fetch {
     int64_t broker_epoch; /* -1: not told, and so it counts for nothing. */
     int64_t leader_end;
     int64_t now_ms;
+    bool full; /* It could take no more: only its start counts. */
 };
 void isr_on_fetch(struct isr *isr, const struct isr_fetch *fetch);
 /* It has told under this leader, and in this life, what it holds. */

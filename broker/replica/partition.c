@@ -165,12 +165,6 @@ bool partition_waits_in_vain(const struct partition *partition)
            env_now(partition->replicas->env) - partition->flushing_ms > partition->replicas->lag_ms;
 }
 
-bool partition_is_unreadable(const struct partition *partition)
-{
-    return !partition->log && partition->damaged && !partition->dir->failed &&
-           partition->state.replicas.count == 1;
-}
-
 void partition_close_log(struct partition *partition)
 {
     if (!partition->log)

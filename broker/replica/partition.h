@@ -117,6 +117,8 @@ struct partition {
     struct compaction *compaction; /* Under way; NULL: none. */
     struct move *move;             /* To another directory; NULL: none. */
     int64_t compact_ms;            /* Not before: the last attempt failed. */
+    char *former;                  /* Where the log lies that this one replaces (renewal.c); NULL: nowhere. */
+    int64_t former_watermark;      /* So much of that was committed. */
 
     struct scrub_turn scrub_turns[SCRUB_KINDS];
     int64_t scrubbed_ms;              /* When all was read through last, plus one; 0: not by this process. */
@@ -208,6 +210,7 @@ struct read_want {
     bool any_replica;    /* A consumer that may read from followers (KIP-392). */
     bool committed_only; /* read_committed */
     bool whole_batch;
+    bool full; /* A follower without room: he only tells and hears where logs begin. */
     bool bare; /* Without a list of aborted transactions: see partition_aborted(). */
 };
 

@@ -16,16 +16,20 @@ struct log_dir *replicas_wanted_dir(const struct replicas *replicas, const char 
     return dir && !dir->failed ? dir : NULL;
 }
 
+/* The controller places nothing where all are cordoned; but an operator may have told it to. */
+static bool is_better(const struct log_dir *a, const struct log_dir *b)
+{
+    if (a->cordoned != b->cordoned)
+        return b->cordoned;
+    return a->full != b->full ? b->full : a->partition_count < b->partition_count;
+}
+
 struct log_dir *replicas_emptiest_dir(const struct replicas *replicas)
 {
     struct log_dir *best = NULL;
     for (size_t i = 0; i < replicas->dirs.count; i++) {
         struct log_dir *dir = replicas->dirs.items[i];
-        /* The controller places nothing where all are cordoned; but an operator may have told it to. */
-        bool better = best && best->cordoned != dir->cordoned
-                          ? best->cordoned
-                          : !best || dir->partition_count < best->partition_count;
-        if (!dir->failed && better)
+        if (!dir->failed && (!best || is_better(dir, best)))
             best = dir;
     }
     return best;

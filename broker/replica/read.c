@@ -38,6 +38,12 @@ static int64_t way_around(const struct partition *partition, int64_t offset)
     return least > offset && least != INT64_MAX && is_barred(partition->log, offset) ? least : -1;
 }
 
+static bool is_counted_on(const struct partition *partition, const struct read_want *want)
+{
+    return meta_counts_on(&partition->state, want->replica_id) ||
+           isr_counts_on(&partition->isr, want->replica_id, want->replica_epoch);
+}
+
 /*
  * All records of this follower were deleted, and none is left to tell of which history they were. After an
  * unclean election this log may have others in their place, which it would lack for ever: so it begins where
@@ -48,8 +54,19 @@ static bool begins_too_late(const struct partition *partition, const struct read
 {
     return want->last_epoch < 0 && want->replica_id >= 0 && want->offset == want->replica_start &&
            want->offset > partition->log->start_offset && !is_barred(partition->log, want->offset - 1) &&
-           !meta_counts_on(&partition->state, want->replica_id) &&
-           !isr_counts_on(&partition->isr, want->replica_id, want->replica_epoch);
+           !is_counted_on(partition, want);
+}
+
+/*
+ * This log begins where the follower's ends, and knows nothing of his epoch any more. His records go in any
+ * case. But if they were another history, he would keep a transaction open for ever whose end he has missed.
+ */
+static bool is_beyond_checking(const struct partition *partition, const struct read_want *want)
+{
+    const struct plog *log = partition->log;
+    return want->replica_id >= 0 && want->offset == log->start_offset && want->replica_start < want->offset &&
+           want->last_epoch >= 0 && log->epochs.list.count &&
+           want->last_epoch < log->epochs.list.items[0].epoch && !is_counted_on(partition, want);
 }
 
 /* KIP-595, KIP-320: does the reader's last record belong to the same history as this log? */
@@ -61,7 +78,8 @@ static int16_t check_history(const struct partition *partition, const struct rea
     if (want->last_epoch < 0 && !too_late)
         return KE_NONE;
     struct epoch_start common = epochs_end_of(&log->epochs, want->last_epoch, log->end_offset);
-    if (too_late || common.epoch < 0 || want->offset < log->start_offset) {
+    if (too_late || common.epoch < 0 || want->offset < log->start_offset ||
+        is_beyond_checking(partition, want)) {
         result->start_offset = want->replica_id >= 0 ? log->start_offset : -1;
         return KE_OFFSET_OUT_OF_RANGE;
     }
@@ -152,6 +170,7 @@ void partition_read(struct partition *partition, const struct read_want *want, i
                                                           .start_offset = want->replica_start,
                                                           .broker_epoch = want->replica_epoch,
                                                           .leader_end = log->end_offset,
+                                                          .full = want->full,
                                                           .now_ms = now_ms});
         partition_touch(partition);
     }

@@ -89,52 +89,6 @@ void partition_lead(struct partition *partition)
     isr_set(&partition->isr, &partition->state, replicas->node_id, new_epoch, env_now(replicas->env));
 }
 
-/*
- * Can all of its records go? Only when nobody counts on them and enough others have them; and at the
- * beginning of a leader's epoch, as in the middle of one he would go on believing that it has what it had.
- */
-static bool can_start_over(const struct partition *partition, bool new_epoch)
-{
-    const struct meta_partition *state = &partition->state;
-    int32_t id = partition->replicas->node_id;
-    if (partition->role != PARTITION_FOLLOWER)
-        return false;
-    return partition->damaged || (new_epoch && partition_is_worthless(partition) &&
-                                  (!meta_counts_on(state, id) || has_bug(BUG_DAMAGED_COUNTS)) &&
-                                  state->isr.count >= partition->isr.min);
-}
-
-void partition_start_over(struct partition *partition)
-{
-    char name[PARTITION_NAME];
-    partition_close_log(partition);
-    partition->number = ++partition->replicas->next_number; /* As in partition_change_dir(). */
-    partition->flushing = false;
-    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
-    log_event(partition->replicas->logger, LOG_WARN, "replica", "fetching a damaged replica anew",
-              "topic=%s partition=%d leader=%d", partition->topic, partition->index, partition->state.leader);
-    replicas_set_aside(partition->replicas, partition->dir, name, false);
-    replicas_note_gone(partition->replicas, name);
-    partition_begin_log(partition, true);
-}
-
-/*
- * Only an operator lets somebody lead who is offline, where there is no other replica. He wants what stands
- * in front of the damage. As with any cut, the checkpoint comes down first.
- */
-static void salvage(struct partition *partition)
-{
-    char name[PARTITION_NAME];
-    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
-    map_remove_str(&partition->dir->offsets[CHECKPOINT_RECOVERY], str_of(name));
-    if (replicas_checkpoint(partition->replicas, true) || partition->dir->failed ||
-        partition_open_log(partition))
-        return;
-    log_event(partition->replicas->logger, LOG_WARN, "replica", "going on with what is left of a damaged log",
-              "topic=%s partition=%d end=%lld", partition->topic, partition->index,
-              (long long)partition->log->end_offset);
-}
-
 void replicas_update(struct replicas *replicas, const struct meta_partition *state)
 {
     const struct topic *topic = image_topic_by_id(replicas->settings->image, state->topic_id);
@@ -151,6 +105,8 @@ void replicas_update(struct replicas *replicas, const struct meta_partition *sta
     bool same_leader =
         partition->state.leader == state->leader && partition->state.leader_epoch == state->leader_epoch;
     bool known = same_leader && partition->state.partition_epoch == state->partition_epoch;
+    const struct meta_partition before = partition->state;
+    bool renewed = false;
     partition->state = *state;
     if (known && partition->role == PARTITION_LEADER) {
         /* A snapshot tells it again. What this leader has proposed since may have been accepted, and counts.
@@ -159,23 +115,22 @@ void replicas_update(struct replicas *replicas, const struct meta_partition *sta
         if (!same_leader && partition->role == PARTITION_LEADER)
             partition->role = PARTITION_IDLE; /* A new epoch starts from scratch. */
         if (partition->damaged && ids_has(&state->offline, replicas->node_id))
-            salvage(partition);
+            partition_salvage(partition);
         partition_lead(partition);
     } else {
         partition->role = state->leader >= 0 ? PARTITION_FOLLOWER : PARTITION_IDLE;
         partition->isr.epoch_start = -1;
-        if (can_start_over(partition, !same_leader))
-            partition_start_over(partition);
+        renewed = partition_renew(partition, &before);
     }
     if (partition->configured) /* A change of settings is a record of its own. */
         partition_touch(partition);
     else
         partition_configure(partition);
     replicas->offline_changed |= ids_has(&state->offline, replicas->node_id) != !partition->log ||
-                                 state->damaged != partition_is_unreadable(partition) ||
+                                 partition_damage_is_news(partition) ||
                                  (!partition->log && state->leader == replicas->node_id);
     replicas->logs_untold |= !known && meta_needs_logs(state);
-    if (!same_leader)
+    if (!same_leader || renewed)
         partition_tell_role(partition);
 }
 

@@ -87,6 +87,7 @@ struct replicas {
     bool offline_changed; /* ...and says something else about which replicas can be used. */
     bool logs_untold;     /* The controller wants to know how a log ends: meta_needs_logs(). */
     void *owner;
+    bool (*is_informed)(const struct replicas *replicas); /* NULL: always. */
     /* A partition became a follower of someone, or stopped being one. */
     void (*on_role)(struct replicas *replicas, struct partition *partition);
     void (*on_isr)(struct replicas *replicas); /* There is something in isr_queue. */
@@ -115,7 +116,11 @@ void replicas_topic_gone(struct replicas *replicas, const struct topic *topic);
 void replicas_configure(struct replicas *replicas, struct str topic); /* Null: all topics. */
 /* A broker is in service again: it may be in sync already, and would not say so twice. */
 void replicas_broker_back(struct replicas *replicas, int32_t id);
-bool replicas_are_cut_off(const struct replicas *replicas); /* No controller has answered for a session. */
+/*
+ * Is the metadata up to date? Otherwise nothing is deleted or compacted: settings may have changed, and the
+ * other replicas would follow this one when it leads.
+ */
+bool replicas_are_informed(const struct replicas *replicas);
 /*
  * The wall clock, for whoever deletes what is old. One that leaps ahead would make all too old at once: so it
  * is not believed for a day, and this goes on from what it showed before.
@@ -216,6 +221,17 @@ void partition_disown(struct partition *partition); /* The same, but its files s
 bool partition_is_unheard_of(const struct partition *partition);
 /* Out of the way first, so that no restart finds it; the bytes go later, unless they are kept. */
 enum err replicas_set_aside(struct replicas *replicas, struct log_dir *dir, const char *name, bool keep);
+/* To NAME.RANDOM-ENDING, which `to` gets with its path. */
+NODISCARD enum err replicas_rename_aside(struct replicas *replicas, struct log_dir *dir, const char *name,
+                                         const char *ending, char to[SEGMENT_PATH_MAX]);
+/* renewal.c. true: this follower has begun anew with an empty log. `before`: its state until now. */
+bool partition_renew(struct partition *partition, const struct meta_partition *before);
+void partition_judge_former(struct partition *partition); /* Now and then, while it has one. */
+/* Only an operator lets somebody lead who is damaged. He wants what stands in front of the damage. */
+void partition_salvage(struct partition *partition);
+/* Is it offline for the damage in its log, not for its disk, and does the controller count on it? */
+bool partition_is_unreadable(const struct partition *partition);
+bool partition_damage_is_news(const struct partition *partition); /* The metadata says something else. */
 /* move.c: replicas change their directory. */
 void partition_start_move(struct partition *partition, struct log_dir *dir); /* Its own: ends another move. */
 void partition_stop_move(struct partition *partition);
@@ -225,14 +241,10 @@ const struct plog *partition_moving_to(const struct partition *partition, const 
  */
 NODISCARD enum err partition_change_dir(struct partition *partition, struct log_dir *dir, const char *ready);
 void partition_lead(struct partition *partition);
-/* A follower throws away what it has, as it is rotten: its leader has everything. */
-void partition_start_over(struct partition *partition);
 void partition_close(struct partition *partition);
 void partition_tell_role(struct partition *partition); /* To whoever waits or works here. */
 void partition_reopen(struct partition *partition);    /* It was `waiting`. */
 void partition_close_log(struct partition *partition); /* It is offline from now on. */
-/* Is it the only replica, and offline for the damage in its log, not for its disk? */
-bool partition_is_unreadable(const struct partition *partition);
 /* Followers that the controller would take into the ISR. */
 void partition_able_replicas(const struct partition *partition, struct id_list *able);
 void partition_look_for_joiners(struct partition *partition);

@@ -273,7 +273,7 @@ enum err replicas_forget_name(struct replicas *replicas, struct log_dir *dir, co
     enum err err = replicas_checkpoint(replicas, true);
     if (!err)
         map_free(&replicas->gone);
-    return dir->failed ? ERR_IO : err;
+    return dir->failed ? ERR_IO : dir->points_unsaved ? err : OK;
 }
 
 struct preparing {  /* Recovery points of a directory. */
@@ -384,19 +384,14 @@ static void look_for_slow_disk(const struct partition *partition, int64_t now)
               partition->index, (long long)(now - partition->flushed_ms));
 }
 
-bool replicas_are_cut_off(const struct replicas *replicas)
-{
-    return env_now(replicas->env) - replicas->answered_ms >
-           config_int(replicas->settings->config, "broker.session.timeout.ms");
-}
-
 static void each_second(struct timer *timer)
 {
     struct replicas *replicas = container_of(timer, struct replicas, regular);
     int64_t now = env_now(replicas->env);
     /* Who was halted himself waits until the next time: whom he misses may have spoken long ago. */
     bool slept = now - timer->at_ms > REGULAR_MS;
-    bool cut_off = !slept && replicas_are_cut_off(replicas);
+    bool cut_off = !slept && now - replicas->answered_ms >
+                                 config_int(replicas->settings->config, "broker.session.timeout.ms");
     struct partition *partition;
     size_t producers = 0;
     for (size_t i = 0; i < replicas->dirs.count; i++) {
@@ -416,6 +411,8 @@ static void each_second(struct timer *timer)
         }
         look_for_stuck(partition, cut_off);
         replicas_take_garbage(replicas, partition);
+        if (partition->former)
+            partition_judge_former(partition);
         bool late = partition->log->recovery_point < partition->log->end_offset &&
                     now - partition->flushed_ms >= partition->flush_after_ms;
         if (late || partition->log->dirty.count || partition->log->behind)
@@ -493,6 +490,12 @@ void replicas_compare_wall(struct replicas *replicas, int64_t wall_ms)
         "hours=%lld", (long long)(wall - wall_ms) / (60 * 60 * 1000));
 }
 
+bool replicas_are_informed(const struct replicas *replicas)
+{
+    return !replicas->is_informed || (replicas->settled && replicas->is_informed(replicas));
+}
+
+/* A full disk is relieved by the settings that are known: it may be the reason why there is no controller. */
 static void apply_retention(struct timer *timer)
 {
     struct replicas *replicas = container_of(timer, struct replicas, retention);
@@ -500,17 +503,20 @@ static void apply_retention(struct timer *timer)
     look_at_clock(replicas, now);
     int64_t wall = replicas_wall(replicas);
     expiry_note_ids(replicas, now);
+    bool informed = replicas_are_informed(replicas);
     int64_t forget = broker_setting_int(replicas->settings, "producer.id.expiration.ms");
     struct partition *partition;
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
         if (!partition->log)
             continue;
         producers_expire(&partition->log->producers, wall - forget, now - forget);
-        if (plog_retain(partition->log, wall, partition->isr.high_watermark))
+        if ((informed || partition->dir->full) &&
+            plog_retain(partition->log, wall, partition->isr.high_watermark))
             partition_touch(partition);
     }
+    int64_t pause_ms = span_of(config_int(replicas->settings->config, "log.retention.check.interval.ms"));
     timer_set(replicas->timers, timer,
-              now + span_of(config_int(replicas->settings->config, "log.retention.check.interval.ms")));
+              now + (informed || pause_ms < 10 * REGULAR_MS ? pause_ms : 10 * REGULAR_MS));
 }
 
 void replicas_start_jobs(struct replicas *replicas)

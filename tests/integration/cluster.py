@@ -241,3 +241,20 @@ class Cluster:
                 print("\n".join(node.log().splitlines()[-40:]))
         self.close()
         assert not crashed, "nodes %s ended by themselves" % crashed
+
+
+class SideNode(Node):
+    def configure(self, **settings):
+        last = self.cluster.nodes[len(self.cluster.nodes)]
+        roles = {} if self is last else {"process_roles": "broker", "listeners": "PLAINTEXT://" + self.address}
+        return super().configure(controller_quorum_voters="%d@%s:%d" % (last.id, last.host, CONTROLLER_PORT), **roles, **settings)
+
+
+class OneController(Cluster):
+    """The last node alone is a controller, and is the one that clients ask: all others may be away at once."""
+
+    node_class = SideNode
+
+    @property
+    def bootstrap(self):
+        return self.nodes[len(self.nodes)].address

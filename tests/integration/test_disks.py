@@ -242,7 +242,8 @@ def test_a_disk_without_any_room(clusters, layer):
         end()
         node.start()
         cluster.wait_ready()
-    cluster.create("v", partitions=2)  # One of them has no place yet.
+    cluster.cairn("config", "set", "cordoned.log.dirs=" + node.disks[0], "--broker", 1)
+    cluster.create("v", partitions=2)  # They have no place yet.
     mend_disk(node.disks[1])
     write_to_all(writer, 2, 200, "after")
     check_complete(cluster, "t", writer, 2)
