@@ -106,6 +106,8 @@ void plog_begin_epoch(struct plog *log, int32_t epoch);
 NODISCARD enum err plog_save(struct plog *log);
 bool plog_is_saved(const struct plog *log); /* That is done, it is on the platter, and nothing has changed. */
 void plog_close(struct plog *log);
+/* Of the record at `offset` in a log that is not open; -1: its list does not tell. */
+int32_t plog_listed_epoch(struct disk *disk, const struct logger *logger, char *dir, int64_t offset);
 
 /*
  * Appends whole batches whose offsets follow on the end of the log and whose epochs are stamped, and never

@@ -142,6 +142,14 @@ static enum err load_epochs(struct plog *log)
     return good || err_may_pass(err) ? err : ERR_CORRUPT;
 }
 
+int32_t plog_listed_epoch(struct disk *disk, const struct logger *logger, char *dir, int64_t offset)
+{
+    struct plog log = {.disk = disk, .logger = logger, .dir = dir};
+    int32_t epoch = load_epochs(&log) ? -1 : epochs_at(&log.epochs, offset);
+    epochs_free(&log.epochs);
+    return epoch;
+}
+
 /*
  * A batch tells its epoch, and `next` is the end of the one before it. Compaction may have taken what stood
  * between them: the first records of the epoch, or all of some others. Then only the list of old knows where

@@ -3,7 +3,7 @@
 
 #include "broker/cli/cluster.h"
 #include "broker/cli/routes.h"
-#include "protocol/consumer_protocol.h"
+#include "broker/group/consumer_protocol.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
  * joins again. As the leader it shares by ranges, which nearly every client offers.
  */
 #include "broker/cli/member.h"
-#include "protocol/consumer_protocol.h"
+#include "broker/group/consumer_protocol.h"
 
 #include <stdlib.h>
 

@@ -81,7 +81,9 @@ static void elect(const struct controller *controller, struct meta_partition *ne
         next->leader = preferred;
         return;
     }
-    if (next->leader >= 0 && ids_has(&next->isr, next->leader) && can_lead(controller, next, next->leader))
+    bool salvages = next->leader == meta_damaged(next) && image_broker_alive(controller->image, next->leader);
+    if (next->leader >= 0 && ids_has(&next->isr, next->leader) &&
+        (can_lead(controller, next, next->leader) || salvages))
         return;
     next->leader = first_able(controller, next, &next->isr);
     if (next->leader >= 0)
@@ -100,7 +102,7 @@ static void elect(const struct controller *controller, struct meta_partition *ne
     } else if (nobody_knows && last >= 0 && can_lead(controller, next, last)) {
         if (how == ELECT_UNCLEAN || !controller_awaits_logs(controller, next))
             lead_alone(next, controller_best_log(controller, next, last), true);
-    } else if (next->damaged && meta_needs_logs(next) && controller_awaits_logs(controller, next)) {
+    } else if (next->damaged && controller_awaits_logs(controller, next)) {
         return; /* An empty log must not be taken for want of knowing. */
     } else if (how == ELECT_UNCLEAN && image_broker_alive(controller->image, meta_damaged(next)) &&
                controller_sees_no_records(controller, next)) {
@@ -366,14 +368,14 @@ static bool relieve(struct controller *controller, const struct topic *topic, st
 }
 
 /* Beside a leader it counts no more, and so may be fetched anew. Without one it may be the last hope. */
-static void note_unreadable(struct meta_partition *next, int32_t id)
+static void note_unreadable(const struct controller *controller, struct meta_partition *next, int32_t id)
 {
     ids_add(&next->offline, id);
     ids_remove(&next->isr, id);
     if (next->leader >= 0 && next->leader != id) {
         ids_remove(&next->eligible, id);
         ids_remove(&next->last_eligible, id);
-    } else if (!next->damaged) {
+    } else if (!image_broker_alive(controller->image, meta_damaged(next))) {
         next->offline.ids[next->offline.count - 1] = next->offline.ids[0];
         next->offline.ids[0] = id;
         next->damaged = true;
@@ -401,7 +403,7 @@ static int16_t assign_one(struct controller *controller, int32_t id, const struc
     next.damaged &= meta_damaged(&next) != id;
     ids_remove(&next.offline, id);
     if (uuid_eq(dir, DIRECTORY_UNREADABLE)) {
-        note_unreadable(&next, id);
+        note_unreadable(controller, &next, id);
     } else if (uuid_eq(dir, DIRECTORY_LOST)) {
         ids_add(&next.offline, id);
         ids_remove(&next.isr, id);

@@ -1,7 +1,7 @@
 /* classic_members.c - members of a classic group, their wishes, and what they are told; see classic.h. */
 #include "broker/group/classic_parts.h"
 
-#include "protocol/consumer_protocol.h"
+#include "broker/group/consumer_protocol.h"
 
 #include <stdio.h>
 

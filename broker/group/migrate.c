@@ -7,7 +7,7 @@
  */
 #include "broker/group/classic_parts.h"
 
-#include "protocol/consumer_protocol.h"
+#include "broker/group/consumer_protocol.h"
 
 static bool allows(const struct group *group, const char *direction)
 {

@@ -120,7 +120,7 @@ static inline int32_t meta_damaged(const struct meta_partition *partition)
 /* Has it no leader, and may the next one have to be found by comparing logs? */
 static inline bool meta_needs_logs(const struct meta_partition *partition)
 {
-    return partition->leader < 0 && partition->last_eligible.count > 0;
+    return partition->leader < 0 && (partition->last_eligible.count > 0 || partition->damaged);
 }
 
 /* A delegation token: who has it can do what its owner can. Users are named without a type. */

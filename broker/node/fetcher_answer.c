@@ -124,7 +124,7 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
         /* The leader does not have what comes next any more: go on where its log begins. */
         if (answer->log_start_offset < 0)
             try_again(fetched);
-        else if (answer->log_start_offset >= partition->log->end_offset || fetched->last_epoch < 0)
+        else if (answer->log_start_offset > partition->log->end_offset || fetched->last_epoch < 0)
             err = partition_begin_at(partition, answer->log_start_offset);
         else
             err = cut_back(partition, 0, answer->log_start_offset);
@@ -177,7 +177,7 @@ static void lower_checkpoints(struct fetcher *fetcher, const struct fetch_respon
                           : diverged ? common_end(log, answer->diverging_epoch.epoch,
                                                   answer->diverging_epoch.end_offset)
                                      : answer->log_start_offset;
-            if (log && !diverged && end >= log->end_offset)
+            if (log && !diverged && end > log->end_offset)
                 end = 0; /* All of it goes, and the power may fail before its new start is written down. */
             if (!log || end < 0)
                 continue;

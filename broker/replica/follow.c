@@ -56,8 +56,6 @@ static enum err begin_with_batch(struct partition *partition, const uint8_t *dat
 
 enum err partition_begin_at(struct partition *partition, int64_t offset)
 {
-    if (offset == partition->log->end_offset) /* What it knew of producers there may be of another history. */
-        plog_keep_snapshots(partition->log, 0, offset - 1);
     enum err err = plog_restart(partition->log, offset);
     partition->isr.high_watermark = offset;
     partition->flushed_end = partition->log->recovery_point;

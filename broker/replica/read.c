@@ -64,8 +64,8 @@ static bool begins_too_late(const struct partition *partition, const struct read
 static bool is_beyond_checking(const struct partition *partition, const struct read_want *want)
 {
     const struct plog *log = partition->log;
-    return want->replica_id >= 0 && want->offset == log->start_offset && want->replica_start < want->offset &&
-           want->last_epoch >= 0 && log->epochs.list.count &&
+    return want->replica_id >= 0 && want->offset == log->start_offset && want->replica_start >= 0 &&
+           want->replica_start < want->offset && want->last_epoch >= 0 && log->epochs.list.count &&
            want->last_epoch < log->epochs.list.items[0].epoch && !is_counted_on(partition, want);
 }
 
@@ -78,11 +78,12 @@ static int16_t check_history(const struct partition *partition, const struct rea
     if (want->last_epoch < 0 && !too_late)
         return KE_NONE;
     struct epoch_start common = epochs_end_of(&log->epochs, want->last_epoch, log->end_offset);
-    if (too_late || common.epoch < 0 || want->offset < log->start_offset ||
-        is_beyond_checking(partition, want)) {
+    if (too_late || common.epoch < 0 || want->offset < log->start_offset) {
         result->start_offset = want->replica_id >= 0 ? log->start_offset : -1;
         return KE_OFFSET_OUT_OF_RANGE;
     }
+    if (is_beyond_checking(partition, want))
+        common.offset = want->replica_start;
     result->diverged =
         (common.epoch < want->last_epoch || common.offset < want->offset) && !has_bug(BUG_HISTORY_UNCHECKED);
     result->common = common;

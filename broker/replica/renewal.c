@@ -30,23 +30,37 @@ static bool may_lack_deletions(const struct partition *partition, const struct m
            topic_setting_has(replicas->settings, str_of(partition->topic), "cleanup.policy", "compact");
 }
 
-static void start_over(struct partition *partition, const char *why)
+static void keep_former(struct partition *partition, const char *name, int64_t watermark)
 {
-    char name[PARTITION_NAME], path[SEGMENT_PATH_MAX];
+    char path[SEGMENT_PATH_MAX];
+    if (replicas_rename_aside(partition->replicas, partition->dir, name, "stray", path))
+        return;
+    mem_free(partition->former);
+    partition->former = mem_copy_text(path, strlen(path));
+    partition->former_watermark = watermark;
+    partition->former_epoch =
+        plog_listed_epoch(partition->dir->disk, partition->replicas->logger, path, watermark - 1);
+}
+
+static void start_over(struct partition *partition, bool damaged)
+{
+    char name[PARTITION_NAME];
     struct replicas *replicas = partition->replicas;
     snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
-    partition->former_watermark = partition->log
-                                      ? partition->isr.high_watermark
-                                      : log_dir_offset(partition->dir, CHECKPOINT_WATERMARK, name, 0);
+    int64_t watermark = partition->log ? partition->isr.high_watermark
+                                       : log_dir_offset(partition->dir, CHECKPOINT_WATERMARK, name, 0);
     partition_close_log(partition);
     partition->number = ++replicas->next_number; /* As in partition_change_dir(). */
     partition->flushing = false;
-    mem_free(partition->former);
-    partition->former = replicas_rename_aside(replicas, partition->dir, name, "stray", path)
-                            ? NULL
-                            : mem_copy_text(path, strlen(path));
-    log_event(replicas->logger, LOG_WARN, "replica", why, "topic=%s partition=%d leader=%d kept_meanwhile=%s",
-              partition->topic, partition->index, partition->state.leader, partition->former ? path : "-");
+    if (damaged)
+        keep_former(partition, name, watermark);
+    else
+        replicas_set_aside(replicas, partition->dir, name, false);
+    log_event(replicas->logger, LOG_WARN, "replica",
+              damaged ? "fetching a damaged replica anew"
+                      : "fetching a compacted replica anew that is on its way here",
+              "topic=%s partition=%d leader=%d kept_meanwhile=%s", partition->topic, partition->index,
+              partition->state.leader, partition->former ? partition->former : "-");
     replicas_note_gone(replicas, name);
     partition_begin_log(partition, true);
 }
@@ -55,30 +69,36 @@ bool partition_renew(struct partition *partition, const struct meta_partition *b
 {
     const struct meta_partition *state = &partition->state;
     bool new_epoch = before->leader != state->leader || before->leader_epoch != state->leader_epoch;
-    if (partition->role != PARTITION_FOLLOWER ||
+    if (partition->role != PARTITION_FOLLOWER || ids_has(&state->offline, state->leader) ||
         (meta_counts_on(state, partition->replicas->node_id) && !has_bug(BUG_DAMAGED_COUNTS)))
         return false;
-    const char *why = is_given_up(partition, new_epoch) ? "fetching a damaged replica anew"
-                      : new_epoch && may_lack_deletions(partition, before)
-                          ? "fetching a compacted replica anew that is on its way here"
-                          : NULL;
-    if (why)
-        start_over(partition, why);
-    return why != NULL;
+    bool damaged = is_given_up(partition, new_epoch);
+    if (!damaged && !(new_epoch && may_lack_deletions(partition, before)))
+        return false;
+    start_over(partition, damaged);
+    return true;
+}
+
+/* The last committed record of the former log is not in this one, or a later leader's stands in its place. */
+static bool has_lost_former(const struct partition *partition)
+{
+    const struct plog *log = partition->log;
+    return log->end_offset < partition->former_watermark ||
+           (partition->former_epoch >= 0 &&
+            epochs_at(&log->epochs, partition->former_watermark - 1) > partition->former_epoch);
 }
 
 void partition_judge_former(struct partition *partition)
 {
-    const struct plog *log = partition->log;
     const struct id_list *isr = &partition->state.isr;
     bool in_sync = ids_has(isr, partition->replicas->node_id);
-    /* Two others are enough once they are seen to serve: the disk may have no room for both logs. */
-    if (!in_sync && (isr->count < 2 || log->end_offset == 0))
+    if (!in_sync &&
+        !(partition->dir->full && isr->count >= 2)) /* Without room for both, two others must do. */
         return;
-    if (in_sync && log->end_offset < partition->former_watermark)
+    if (in_sync && has_lost_former(partition))
         log_event(partition->replicas->logger, LOG_ERROR, "replica",
-                  "a damaged log has records that the partition has lost; it is kept", "dir=%s from=%lld",
-                  partition->former, (long long)log->end_offset);
+                  "a damaged log has records that the partition has lost; it is kept", "dir=%s",
+                  partition->former);
     else
         replicas_remove_later(partition->replicas, partition->former, 0);
     mem_free(partition->former);
@@ -109,6 +129,11 @@ bool partition_is_unreadable(const struct partition *partition)
 bool partition_damage_is_news(const struct partition *partition)
 {
     const struct meta_partition *state = &partition->state;
-    return partition_is_unreadable(partition) ? !state->damaged
-                                              : meta_damaged(state) == partition->replicas->node_id;
+    const struct image *image = partition->replicas->settings->image;
+    int32_t self = partition->replicas->node_id;
+    if (!partition_is_unreadable(partition))
+        return meta_damaged(state) == self;
+    /* So an operator chooses among several by stopping the others. */
+    return !state->damaged ||
+           (image_broker_alive(image, self) && !image_broker_alive(image, meta_damaged(state)));
 }

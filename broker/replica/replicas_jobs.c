@@ -401,6 +401,7 @@ static void each_second(struct timer *timer)
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
         if (partition->waiting)
             partition_reopen(partition);
+        replicas->offline_changed |= partition->damaged && partition_damage_is_news(partition);
         if (!partition->log)
             continue;
         if (!list_empty(&partition->start_waits))

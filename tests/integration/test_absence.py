@@ -20,7 +20,7 @@ def let_lead(cluster, number):
     """The preferred one, which has been away."""
     cluster.wait_ready()
     cluster.wait_in_sync("t")
-    cluster.cairn("kafka-leader-election", "--election-type", "preferred", "--all-topic-partitions")
+    cluster.cairn("kafka-leader-election", "--election-type", "preferred", "--topic", "t", "--partition", 0)
     wait_for(lambda: cluster.leader("t").id == number, "it to lead again")
 
 
@@ -100,15 +100,18 @@ def test_a_replica_that_was_moved_away_and_back_unseen_hears_what_was_deleted(cl
 
 
 def test_a_broker_deletes_nothing_by_settings_that_it_has_from_before_a_pause(clusters):
-    cluster = clusters(log_retention_check_interval_ms=100)
+    cluster = clusters(start=False)
     sleeper, _, controller = cluster.nodes.values()
+    for node in cluster.nodes.values():  # The others do not come to it, however slow this test is.
+        node.start(log_retention_check_interval_ms=100 if node is sleeper else 3600000)
+    cluster.wait_ready()
     cluster.place("t", "1:2:3", "retention.ms=15000")
     cluster.cairn("produce", "t", text="a\n")
     expires = time.monotonic() + 15
     sleeper.signal(signal.SIGSTOP)
     wait_for(lambda: cluster.leader("t") is not sleeper, "another one to lead")
     cluster.cairn("config", "set", "retention.ms=-1", "--topic", "t")
-    time.sleep(expires - time.monotonic())
+    time.sleep(max(0, expires - time.monotonic()))
     controller.signal(signal.SIGSTOP)
     sleeper.signal(signal.SIGCONT)
     time.sleep(1)  # Ten chances to delete it.

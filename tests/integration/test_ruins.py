@@ -47,12 +47,18 @@ def begin(clusters):
     return cluster, writer
 
 
-@pytest.mark.parametrize("seems_alive", [True, False])
-def test_when_all_are_damaged_an_operator_saves_what_stands_in_front(clusters, seems_alive):
+def elect(cluster):
+    words = "kafka-leader-election", "--election-type", "unclean", "--topic", "t", "--partition", 0
+    wait_for(lambda: cluster.run(*words).returncode == 0, "the election")
+
+
+@pytest.mark.parametrize("seems_alive, unclean", [(True, "false"), (False, "false"), (False, "true")])
+def test_when_all_are_damaged_an_operator_saves_what_stands_in_front(clusters, seems_alive, unclean):
     cluster, writer = begin(clusters)
     leader, follower, _ = cluster.nodes.values()
     leader.signal(signal.SIGSTOP)
     crash_with_damage(follower, 80)
+    wait_for(lambda: cluster.partition("t")["isr"] == [1], "the follower to be missed")
     if seems_alive:  # As a machine does that is switched off.
         follower.start()
         wait_for(lambda: "fetching a damaged replica anew" in follower.log(), "the follower to trust in it")
@@ -63,11 +69,30 @@ def test_when_all_are_damaged_an_operator_saves_what_stands_in_front(clusters, s
         follower.start()
     wait_for(lambda: follower.log().count("in service: ") == 2, "both to be back")
     assert cluster.partition("t")["leader"] < 0
-    wait_for(lambda: cluster.run("kafka-leader-election", "--election-type", "unclean", "--topic", "t", "--partition", 0).returncode == 0, "the election")
+    cluster.cairn("config", "set", "unclean.leader.election.enable=" + unclean, "--topic", "t")
+    elect(cluster)
     cluster.wait_in_sync("t")
     assert read_all(cluster, "t")[0] == [(offset, value) for _, offset, value in writer.finish()[:90]]
     wait_for(lambda: "that the partition has lost" in follower.log(), "the follower to keep the rest")
     assert [len(batches(path)) for path in strays(follower)] == [100]
+
+
+def test_an_operator_chooses_what_to_save_and_the_other_log_is_kept_though_writing_goes_on(clusters):
+    cluster, _ = begin(clusters)
+    first, second, _ = cluster.nodes.values()
+    for node, offset in (second, 10), (first, 95):
+        crash_with_damage(node, offset)
+        wait_for(lambda: node.id not in cluster.partition("t")["isr"], "it to be missed")
+    for node in first, second:
+        node.start()
+        wait_for(lambda: node.log().count("in service: ") == 2, "it to be back")
+    assert first.stop() == 0
+    elect(cluster)
+    cluster.cairn("config", "set", "min.insync.replicas=1", "--topic", "t")
+    assert fill(cluster, 100).finish()[0][1] == 10
+    first.start()
+    wait_for(lambda: "that the partition has lost" in first.log(), "it to keep its log")
+    assert [len(batches(path)) for path in strays(first)] == [100]
 
 
 def test_a_damaged_log_goes_when_it_is_replaced(clusters):

@@ -3,8 +3,8 @@
  *
  * Each is a version and a message. A version from the future begins like the last one that we know.
  */
-#ifndef PROTOCOL_CONSUMER_PROTOCOL_H
-#define PROTOCOL_CONSUMER_PROTOCOL_H
+#ifndef BROKER_GROUP_CONSUMER_PROTOCOL_H
+#define BROKER_GROUP_CONSUMER_PROTOCOL_H
 
 #include "messages.h"
 

@@ -1,5 +1,5 @@
 /* consumer_protocol.c - see consumer_protocol.h. */
-#include "protocol/consumer_protocol.h"
+#include "broker/group/consumer_protocol.h"
 
 static const void *read_up_to(const struct wire_message *type, int16_t version_max, struct bytes bytes,
                               struct arena *arena)
