@@ -19,10 +19,13 @@ enum err plog_set_aside(struct plog *log, const char *path)
 
 enum err plog_discard(struct plog *log, struct segment *segment)
 {
+    /* A digest without its records says that somebody else has taken them, so no crash may leave one. */
+    static const char *const order[] = {".digest", ".log", ".index", ".timeindex", ".txnindex"};
+    _Static_assert(countof(order) == SEGMENT_FILES, "all files of a segment go");
     enum err err = OK;
     for (int i = 0; i < SEGMENT_FILES; i++) {
         char path[SEGMENT_PATH_MAX];
-        segment_path(segment, segment_endings[i], path);
+        segment_path(segment, order[i], path);
         enum err failed = plog_set_aside(log, path);
         err = err ? err : failed;
     }

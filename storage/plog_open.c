@@ -60,14 +60,16 @@ static enum err refuse_legacy(const struct plog *log, const struct segment *segm
 /*
  * Of this segment the indexes are there and the records are not: whatever clears `*.log` away has been here.
  * That would pass for retention or compaction, and other replicas would follow. An empty file in its place is
- * damage like any other. Indexes that a crash has left behind are of offsets that are deleted, or elsewhere.
+ * damage like any other. Indexes that a crash has left behind have no digest (plog_discard()). Above the
+ * recovery point an empty file would pass for a torn end, and cost all records behind it.
  */
-static enum err add_missing(struct plog *log, int64_t base, int64_t start, int64_t following)
+static enum err add_missing(struct plog *log, const struct plog_how *how, int64_t base, int64_t following)
 {
     struct segment *segment = segment_new(log->disk, log->dir, base);
     int64_t end = segment_digested_end(segment);
     bool fits = !log->segments.count || segment_digested_end(vec_last(&log->segments)) == base;
-    if (!fits || end <= start || end <= base || end > following) {
+    bool flushed = how->clean || following <= how->recovery_point;
+    if (!fits || !flushed || end <= how->start_offset || end <= base || end > following) {
         segment_free(segment);
         return OK;
     }
@@ -95,8 +97,7 @@ static enum err add_segments(struct plog *log, const struct plog_how *how, int64
     for (size_t i = 0, at = 0; !err && i < listing.bases.count; i++) {
         struct segment *segment = segment_new(log->disk, log->dir, listing.bases.items[i]);
         for (; !err && at < listing.indexed.count && listing.indexed.items[at] < segment->base; at++)
-            if (how->clean) /* After a crash the start may be out of date. */
-                err = add_missing(log, listing.indexed.items[at], how->start_offset, segment->base);
+            err = add_missing(log, how, listing.indexed.items[at], segment->base);
         vec_push(&log->segments, segment);
         struct file *file = NULL;
         if (!err)

@@ -92,6 +92,23 @@ def test_a_consumer_gets_all_though_old_segments_of_its_leader_were_harmed(clust
     cluster.wait_in_sync("t")
 
 
+def test_a_first_segment_that_is_missing_after_a_crash_comes_back(clusters):
+    cluster = clusters(log_flush_offset_checkpoint_interval_ms=100, **PATIENT)
+    cluster.create("t", segment_bytes=20000, flush_messages=1)
+    writer = fill(cluster, "t")
+    victim = cluster.leader("t")
+    points = victim.disks[0] + "/recovery-point-offset-checkpoint"
+    wait_for(lambda: os.path.exists(points) and b"\nt 0 %d\n" % len(writer.finish()) in read(points), "the checkpoint")
+    victim.kill()
+    os.remove(victim.disks[0] + "/t-0/%020d.log" % 0)
+    victim.start()
+    cluster.wait_ready()
+    cluster.wait_in_sync("t")
+    cluster.cairn("kafka-leader-election", "--election-type", "preferred", "--all-topic-partitions")
+    wait_for(lambda: cluster.leader("t") is victim, "it to lead again")
+    check_complete(cluster, "t", writer)
+
+
 def test_records_whose_id_has_rotted_without_a_copy_are_not_deleted(clusters):
     cluster = clusters(nodes=1)
     cluster.create("t")

@@ -6,6 +6,7 @@ import signal
 
 import pytest
 
+from bad_disk import break_disk, failing_disks, mend_disk
 from clients import Writer, check_complete, move_replica, read_all
 from cluster import PATIENT, OneController, wait_for
 from test_scrub import batches, damage, read
@@ -37,10 +38,10 @@ def crash_with_damage(node, offset):
     damage(segment(node), batches(segment(node))[offset] + 100)
 
 
-def begin(clusters):
-    """Both replicas know that a hundred records are committed, and on their disks."""
-    cluster = clusters(replica_high_watermark_checkpoint_interval_ms=100, **PATIENT)
-    cluster.place("t", "1:2", "flush.messages=1")
+def begin(clusters, replicas="1:2", **settings):
+    """The replicas know that a hundred records are committed, and on their disks."""
+    cluster = clusters(replica_high_watermark_checkpoint_interval_ms=100, **PATIENT, **settings)
+    cluster.place("t", replicas, "flush.messages=1")
     writer = fill(cluster, 100)
     paths = ["%s/%s-offset-checkpoint" % (cluster.nodes[n].disks[0], name) for n in (1, 2) for name in ("recovery-point", "replication")]
     wait_for(lambda: all(os.path.exists(path) and b"\nt 0 100\n" in read(path) for path in paths), "the checkpoints")
@@ -52,9 +53,11 @@ def elect(cluster):
     wait_for(lambda: cluster.run(*words).returncode == 0, "the election")
 
 
-@pytest.mark.parametrize("seems_alive, unclean", [(True, "false"), (False, "false"), (False, "true")])
-def test_when_all_are_damaged_an_operator_saves_what_stands_in_front(clusters, seems_alive, unclean):
+@pytest.mark.parametrize("seems_alive, unclean, elr", [(True, "false", True), (False, "false", True), (False, "true", True), (True, "false", False)])
+def test_when_all_are_damaged_an_operator_saves_what_stands_in_front(clusters, seems_alive, unclean, elr):
     cluster, writer = begin(clusters)
+    if not elr:
+        cluster.cairn("kafka-features", "downgrade", "--feature", "eligible.leader.replicas.version=0")
     leader, follower, _ = cluster.nodes.values()
     leader.signal(signal.SIGSTOP)
     crash_with_damage(follower, 80)
@@ -101,6 +104,19 @@ def test_a_damaged_log_goes_when_it_is_replaced(clusters):
     crash_with_damage(follower, 80)
     follower.start()
     wait_for(lambda: "fetching a damaged replica anew" in follower.log() and not strays(follower), "its old log to go")
+    assert read(segment(follower)) == read(segment(cluster.nodes[1]))
+
+
+def test_on_a_full_disk_a_damaged_log_goes_first_if_two_others_are_in_sync(clusters, tmp_path):
+    cluster, _ = begin(clusters, "1:2:3", environment=failing_disks(str(tmp_path)))
+    follower = cluster.nodes[2]
+    crash_with_damage(follower, 80)
+    break_disk(follower.disks[0], "little")
+    follower.start()
+    wait_for(lambda: "fetching a damaged replica anew" in follower.log() and not strays(follower), "its old log to go")
+    assert 2 not in cluster.partition("t")["isr"]
+    mend_disk(follower.disks[0])
+    cluster.wait_in_sync("t")
     assert read(segment(follower)) == read(segment(cluster.nodes[1]))
 
 
