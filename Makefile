@@ -94,10 +94,10 @@ stop: ## Stop what `make cluster` started
 	@build/cairn dev --stop --dir build/cluster
 
 .PHONY: drill
-drill: ## Break clusters in every way under load, and count what is lost (TIMES=3 W=kill,cut; W=help names the faults; W=attack: hostile clients; W=soak SECONDS=3600: a full life)
+drill: ## Break clusters in every way under load, and count what is lost (TIMES=3 W=kill,cut; W=help names the faults; W=attack: hostile clients; W=soak SECONDS=3600: a full life; W=line: plain TCP under loss)
 	@deploy/deps.sh drill
 	@$(MAKE) --no-print-directory -s -j$$(nproc) all
-	@/usr/bin/python3 tests/drill/$(or $(filter attack soak,$(W)),drill).py
+	@/usr/bin/python3 tests/drill/$(or $(filter attack soak line,$(W)),drill).py
 
 # ---- running it for real ----
 

@@ -240,6 +240,16 @@ static bool end_round(struct workload *workload, bool json)
     return true;
 }
 
+/* What cannot be written can hardly be read: the counting waits for whoever has broken it. */
+static void await_mending(struct workload *workload, bool json)
+{
+    fprintf(stderr, "cairn: a partition cannot be written any more. Mend the cluster, then end the input\n");
+    printf(json ? "{\"stuck\":true}\n" : "");
+    fflush(stdout);
+    while (lines_typed() >= 0 && !workload_interrupted())
+        client_turn(workload->client, INT64_MAX);
+}
+
 int cli_drill_watch(const struct args *args)
 {
     struct client *client = client_open(args);
@@ -255,7 +265,7 @@ int cli_drill_watch(const struct args *args)
         lines = lines_typed();
     }
     if (!good && !workload_interrupted())
-        fprintf(stderr, "cairn: a partition cannot be written any more\n");
+        await_mending(&workload, json);
     good &= workload_end(&workload);
     printf(json ? "{" : "");
     conclude(&workload, json);

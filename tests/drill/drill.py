@@ -18,6 +18,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "integration"))
 
 import faults  # noqa: E402
+import loads  # noqa: E402
 import net  # noqa: E402
 from cluster import ROOT, wait_for  # noqa: E402
 
@@ -43,34 +44,47 @@ def differing(cluster, topic):
     return count
 
 
+def strike(fault, cluster, load):
+    """Once: (the gap in ms, the seconds from mending until all is whole). No gap: the load gave up while it lasted."""
+    wait_for(lambda: faults.is_whole(cluster), "the cluster to be whole")
+    load.mark()
+    mend = fault.strike(cluster, load)
+    try:
+        gap = load.mark()  # They go on without it.
+    except loads.Stuck:
+        gap = None
+    begin = time.monotonic()
+    mend()
+    wait_for(lambda: faults.is_whole(cluster), "the cluster to be whole again")
+    healing = time.monotonic() - begin
+    return None if gap is None else max(gap, load.mark()), healing
+
+
 def play(fault, times):
     """The row of the table."""
     cluster = fault.cluster()
-    load, gaps, healing, good = None, [], [], False
+    load, gaps, slowest, good = None, [], 0, False
     try:
         cluster.start()
         load = fault.load(cluster)
-        for _ in range(times):
-            wait_for(lambda: faults.is_whole(cluster), "the cluster to be whole")
-            load.mark()
-            mend = fault.strike(cluster, load)
-            gap = load.mark()  # They go on without it.
-            begin = time.monotonic()
-            mend()
-            wait_for(lambda: faults.is_whole(cluster), "the cluster to be whole again")
-            healing.append(time.monotonic() - begin)
-            gaps.append(max(gap, load.mark()))
-        row = {"fault": fault.name, "times": times, "gaps_ms": gaps}
-        differ = differing(cluster, load.topic)
+        while len(gaps) < times and None not in gaps:
+            gap, healing = strike(fault, cluster, load)
+            gaps.append(gap)
+            slowest = max(slowest, healing)
+        row = {"fault": fault.name, "times": len(gaps), "gaps_ms": gaps, "aim_ms": fault.aim_ms,
+               "healed": "%s, whole after %.1f s" % (fault.healing, slowest)}
+        differ, stuck = differing(cluster, load.topic), None in gaps
         row.update(load.finish())
-        row.update({"p50_ms": percentile(gaps, 50), "p99_ms": percentile(gaps, 99), "worst_ms": max(gaps), "aim_ms": fault.aim_ms,
-                    "healed": "%s, whole after %.1f s" % (fault.healing, max(healing))})
+        if stuck:
+            row["healed"] = "NOT: writing did not go on within 60 s; then " + row["healed"]
+        else:
+            row.update({"p50_ms": percentile(gaps, 50), "p99_ms": percentile(gaps, 99), "worst_ms": max(gaps)})
         if differ:
             row["healed"] = "NOT: the replicas of %d partitions differ" % differ
         ended = [node.id for node in cluster.nodes.values() if node.process.poll() is not None]
         if ended:
             row["healed"] = "NOT: nodes %s have ended" % ended
-        good = not differ and not ended and not any(row[name] for name in NUMBERS)
+        good = not stuck and not differ and not ended and not any(row[name] for name in NUMBERS)
         return row, good
     except Exception as error:  # Whatever it was, the other faults are played all the same.
         why = (str(error) or repr(error)).splitlines()[0]

@@ -18,6 +18,10 @@ TOTALS = ("acknowledged", "lost", "duplicated", "reordered")
 SWIFT = {"reconnect.backoff.max.ms": 100, "topic.metadata.refresh.interval.ms": 1000, "log_level": 0}  # For librdkafka.
 
 
+class Stuck(Exception):
+    """Of mark(): the load has given up. What it was promised until then can still be counted."""
+
+
 class Records:
     """`cairn drill watch`: idempotent writing with acks=all to six partitions, and reading beside it."""
 
@@ -37,7 +41,8 @@ class Records:
         self.process.stdin.write("\n")
         self.process.stdin.flush()
         answer = self._answer()
-        assert "write_gap_ms" in answer, "a partition could not be written any more: %s" % answer
+        if "stuck" in answer:
+            raise Stuck("a write was not acknowledged within 60 s")
         return answer["write_gap_ms"]
 
     def finish(self):
