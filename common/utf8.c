@@ -19,6 +19,15 @@ int32_t utf8_size(struct str text)
     return size > 1 && (overlong || beyond) ? 0 : size;
 }
 
+struct str utf8_front(struct str text, int32_t most)
+{
+    if (text.size <= most)
+        return text;
+    while (most > 0 && (text.data[most] & 0xc0) == 0x80)
+        most--;
+    return (struct str){text.data, most};
+}
+
 void utf8_put(struct buf *out, uint32_t code)
 {
     static const uint8_t first[] = {0, 0xc0, 0xe0, 0xf0};

@@ -8,6 +8,9 @@
  * that is inside stands as C0 80, which no other text has, until it goes out again. Java's class files do it
  * that way, too.
  *
+ * A BYTE THAT IS NO UTF-8 becomes U+FFFD, as in Kafka. Names are told to other clients, and some of those
+ * crash.
+ *
  * DECODED TEXT AND BYTES point into the message; arrays come from the arena, whose limit bounds what
  * a peer can make us allocate. All-zero structs are not defaults: make them with wire_new().
  *

@@ -1,25 +1,49 @@
-/* wire_text.c - texts with a NUL inside; see wire.h. */
+/* wire_text.c - texts with a NUL inside, or with bytes that are no UTF-8; see wire.h. */
+#include "common/utf8.h"
 #include "protocol/wire.h"
 
 enum { NUL_LEAD = 0xc0, NUL_TAIL = 0x80 };
 
+static bool is_plain(struct str text)
+{
+    for (int32_t i = 0; i < text.size; i++)
+        if ((int8_t)text.data[i] <= 0)
+            return false;
+    return true;
+}
+
+/* Writes it as it is kept, unless `to` is NULL, and yields that size. */
+static int32_t spell(struct str text, struct str stand_in, char *to)
+{
+    const struct str nul = STR("\xc0\x80");
+    int32_t size = 0;
+    for (int32_t at = 0, taken; at < text.size; at += taken ? taken : 1) {
+        struct str rest = {text.data + at, text.size - at};
+        taken = rest.size >= 2 && memcmp(rest.data, nul.data, 2) == 0 ? 2 : utf8_size(rest);
+        struct str one = !taken ? stand_in : *rest.data ? (struct str){rest.data, taken} : nul;
+        if (to)
+            memcpy(to + size, one.data, (size_t)one.size);
+        size += one.size;
+    }
+    return size;
+}
+
 bool wire_take_text(struct arena *arena, struct str *text)
 {
-    if (text->size <= 0 || !memchr(text->data, 0, (size_t)text->size))
+    if (is_plain(*text))
         return true;
-    int32_t size = text->size;
-    for (int32_t i = 0; i < text->size; i++)
-        size += text->data[i] == 0;
-    char *data = size > INT16_MAX ? NULL : arena_try(arena, (size_t)size), *to = data;
+    struct str stand_in = STR("\xef\xbf\xbd");
+    int32_t size = spell(*text, stand_in, NULL);
+    if (size == text->size)
+        return true;
+    if (size > INT16_MAX) { /* What an older version has stored has to stay readable. */
+        stand_in = STR("?");
+        size = spell(*text, stand_in, NULL);
+    }
+    char *data = size > INT16_MAX ? NULL : arena_try(arena, (size_t)size);
     if (!data)
         return false;
-    for (int32_t i = 0; i < text->size; i++) {
-        bool nul = text->data[i] == 0;
-        *to++ = nul ? (char)NUL_LEAD : text->data[i];
-        if (nul)
-            *to++ = (char)NUL_TAIL;
-    }
-    *text = (struct str){data, size};
+    *text = (struct str){data, spell(*text, stand_in, data)};
     return true;
 }
 

@@ -1,5 +1,6 @@
 /* classic.c - the classic rebalance protocol: phases and requests; see classic.h. */
 #include "broker/group/classic_parts.h"
+#include "common/utf8.h"
 
 enum { NEW_MEMBER_MS = 5 * 60 * 1000 }; /* How long the first join of a member may wait. */
 
@@ -196,7 +197,7 @@ static struct str make_member_id(struct groups *groups, struct request *request,
     enum { NAME_MAX_SIZE = 250 }; /* Of what a person shall recognise in it. */
     uint8_t r[16];
     struct str name = instance_id.size >= 0 ? instance_id : request->client_id;
-    name.size = name.size < NAME_MAX_SIZE ? name.size : NAME_MAX_SIZE;
+    name = utf8_front(name, NAME_MAX_SIZE); /* Half a character would come back as another id. */
     struct env *env = coordinators_of(groups)->env;
     env->ops->random(env, r, sizeof r);
     r[6] = (uint8_t)((r[6] & 0x0f) | 0x40);

@@ -210,3 +210,14 @@ def test_a_coordinator_that_has_moved_is_found_by_who_assigns_himself(clusters, 
     message = consumer.poll(GUARD_S)
     assert message and message.value() == b"one"
     consumer.close()
+
+
+def test_a_name_that_is_no_utf8_harms_nobody_who_lists_groups(clusters):
+    cluster = clusters(nodes=1)
+    cluster.create("t")
+    kcat(cluster, "-P", "-t", "t", text="one\n")
+    latin = "caf\udce9" * 100  # What a member's id takes of it would end inside a character.
+    assert kcat(cluster, "-G", "caf\udce9", "-X", "client.id=" + latin, "-X", "auto.offset.reset=earliest", "-e", "-q", "t") == "one\n"
+    admin = KafkaAdminClient(bootstrap_servers=cluster.bootstrap)
+    assert admin.list_consumer_groups() == [("caf\ufffd", "consumer")]
+    admin.close()

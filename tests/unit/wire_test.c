@@ -284,10 +284,27 @@ Test(wire, a_text_has_32767_bytes_at_most_in_every_version)
     mem_free(text);
 }
 
+Test(wire, what_is_no_utf8_is_replaced_once)
+{
+#define BAD "\xef\xbf\xbd"
+    static char many[INT16_MAX];
+    struct arena arena = {0};
+    struct str text = STR("a\0\0\xc0z\xc0\0\xc3\xa9\xe2\x82"), longest = {many, sizeof many};
+    for (int i = 0; i < 2; i++) {
+        cr_assert(wire_take_text(&arena, &text));
+        cr_assert(str_is(text, "a\xc0\x80\xc0\x80" BAD "z" BAD "\xc0\x80\xc3\xa9" BAD BAD));
+    }
+    memset(many, 0xff, sizeof many);
+    cr_assert(wire_take_text(&arena, &longest));
+    cr_assert(longest.size == INT16_MAX && longest.data[INT16_MAX - 1] == '?');
+    arena_free(&arena);
+#undef BAD
+}
+
 /* In here there is none inside, or two names could be one; outside nobody sees that. */
 Test(wire, a_text_keeps_its_nul)
 {
-    static const char sent[] = "\0\7a\0\0\xc0z\xc0\0\0\1m", kept[] = "a\xc0\x80\xc0\x80\xc0z\xc0\xc0\x80";
+    static const char sent[] = "\0\7a\0\0z\xc2\x80\0\0\1m", kept[] = "a\xc0\x80\xc0\x80z\xc2\x80\xc0\x80";
     struct cursor in = cursor_of(sent, sizeof sent - 1);
     struct buf back = {0}, said = {0};
     struct arena arena = {0};
