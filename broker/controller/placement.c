@@ -47,10 +47,15 @@ static bool has_rack(const struct ring *ring, const struct id_list *placed, cons
     return found;
 }
 
+static bool is_away(const struct meta_broker *broker)
+{
+    return broker->fenced || broker->in_shutdown;
+}
+
 /*
- * The leader is whoever stands at `start`. Its followers come from other racks while there are any, and among
- * those whoever has got least so far. Where that leaves a choice, the search begins further on each round, or
- * the same brokers would always pair up.
+ * The leader is whoever stands at `start`. Its followers are living ones, and from other racks, while there
+ * are any, and among those whoever has got least so far. Where that leaves a choice, the search begins
+ * further on each round, or the same brokers would always pair up.
  */
 static void place_one(const struct ring *ring, int32_t start, int32_t step, int32_t replicas,
                       struct id_list *placed)
@@ -59,16 +64,16 @@ static void place_one(const struct ring *ring, int32_t start, int32_t step, int3
     ids_add(placed, ring->brokers[start]->id);
     while (placed->count < replicas) {
         int32_t best = -1;
-        bool best_repeats = true;
+        int best_flaws = 0;
         for (int32_t i = 0; i < ring->count - 1; i++) {
             int32_t at = (start + 1 + (i + step) % (ring->count - 1)) % ring->count;
             if (ids_has(placed, ring->brokers[at]->id))
                 continue;
-            bool repeats = has_rack(ring, placed, ring->brokers[at]);
-            if (best < 0 || repeats < best_repeats ||
-                (repeats == best_repeats && ring->loads[at] < ring->loads[best])) {
+            int flaws = 2 * is_away(ring->brokers[at]) + has_rack(ring, placed, ring->brokers[at]);
+            if (best < 0 || flaws < best_flaws ||
+                (flaws == best_flaws && ring->loads[at] < ring->loads[best])) {
                 best = at;
-                best_repeats = repeats;
+                best_flaws = flaws;
             }
         }
         ids_add(placed, ring->brokers[best]->id);
@@ -98,7 +103,7 @@ const char *controller_place(struct controller *controller, int32_t first, int32
     for (int away = 0; away < 2 && (ring.count < replicas || !away); away++) {
         struct image_broker *broker;
         for (size_t at = 0; map_next(&controller->image->brokers, &at, &broker);)
-            if ((broker->info.fenced || broker->info.in_shutdown) == away && !broker->info.cordoned)
+            if (is_away(&broker->info) == away && !broker->info.cordoned)
                 ring.brokers[ring.count++] = &broker->info;
     }
     if (replicas > ring.count)

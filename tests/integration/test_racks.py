@@ -41,3 +41,11 @@ def test_a_consumer_reads_in_his_own_rack(racked):
     assert kcat(racked, "-C", "-t", "near", "-c", 1, "-q", "-X", "client.rack=west") == "x" * 10000 + "\n"
     wait_for(lambda: sent(3) >= 10000, "the follower to have sent it")
     assert sent(1) == sent(2) == 0
+
+
+def test_new_partitions_get_all_living_brokers_before_one_that_is_away(clusters):
+    cluster = clusters(nodes=5)
+    for number in 1, 2:
+        assert cluster.nodes[number].stop() == 0
+    cluster.create("t", partitions=10, replicas=4)
+    assert all({3, 4, 5} < set(row["replicas"]) for row in cluster.ask("topic", "describe", "t"))
