@@ -173,7 +173,7 @@ const struct option inert_options[] = {
     INERT("sasl.oauthbearer.assertion.template.file", STRING, NULL, NO_OAUTH),
 
     /* Share groups. */
-    INERT("share.coordinator.cached.buffer.max.bytes", INT, "1048588", "No buffers are kept for share groups."),
+    DYNAMIC("share.coordinator.cached.buffer.max.bytes", INT, "1048588", "No buffers are kept for share groups."),
     INERT("share.fetch.purgatory.purge.interval.requests", INT, "1000", "Waiting requests leave nothing behind."),
     INERT("share.coordinator.state.topic.compression.codec", INT, "0", "Coordinators write without compression."),
     INERT("share.coordinator.threads", INT, "1", "Coordinators live on the node's one thread."),
@@ -195,8 +195,8 @@ const struct option inert_options[] = {
     DYNAMIC("remote.log.manager.copier.thread.pool.size", INT, "-1", NO_REMOTE),
     DYNAMIC("remote.log.manager.expiration.thread.pool.size", INT, "-1", NO_REMOTE),
     INERT("remote.log.manager.task.interval.ms", LONG, "30000", NO_REMOTE),
-    INERT("remote.log.manager.follower.thread.pool.size", INT, "2", NO_REMOTE),
-    INERT("follower.fetch.last.tiered.offset.enable", BOOLEAN, "false", NO_REMOTE),
+    DYNAMIC("remote.log.manager.follower.thread.pool.size", INT, "2", NO_REMOTE),
+    DYNAMIC("follower.fetch.last.tiered.offset.enable", BOOLEAN, "false", NO_REMOTE),
     DYNAMIC("remote.log.reader.threads", INT, "10", NO_REMOTE),
     INERT("remote.log.reader.max.pending.tasks", INT, "100", NO_REMOTE),
     DYNAMIC("remote.log.manager.copy.max.bytes.per.second", LONG, "9223372036854775807", NO_REMOTE),

@@ -111,8 +111,6 @@ static const struct api *find_api(int16_t key)
 
 /* ---- dispatch ---- */
 
-enum { NS_PER_PERCENT = 10000000 };
-
 static void complain(struct request *request, const char *what)
 {
     struct server *server = request->server;
@@ -230,11 +228,7 @@ void api_on_request(struct request *request)
     }
     int64_t begin_ns = env_now_ns(node->env);
     api->handle(node, request);
-    double used = (double)(env_now_ns(node->env) - begin_ns) / NS_PER_PERCENT;
-    /* Nothing takes a second: the node was halted, or a disk hung. The client cannot help that. */
-    rate_take(rate, used < 100 ? used : 100, env_now(node->env));
-    if (rate->left < -rate->most) /* His pauses are short, so he would never pay it off. */
-        rate->left = -rate->most;
+    charge_time(node, rate, begin_ns);
 }
 
 void api_init(struct node *node)

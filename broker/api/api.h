@@ -321,6 +321,8 @@ void listings_free(struct node *node);
 struct rate *request_quota(struct node *node, const struct request *request, enum quota_kind kind);
 /* Counts what a client used. Yields for how many milliseconds he has to pause: the answer has to say it. */
 int32_t throttle(struct node *node, const struct request *request, enum quota_kind kind, double amount);
+/* Of QUOTA_REQUEST: the time since `begin_ns`, by env_now_ns(). */
+void charge_time(struct node *node, struct rate *rate, int64_t begin_ns);
 /* For one answer to a consumer. More than his quota saves up would only make the pause longer. */
 int64_t fetch_bytes_max(struct node *node, const struct request *request);
 void throttle_reply(struct request *request, void *response); /* The server's callback. */

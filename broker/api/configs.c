@@ -51,6 +51,15 @@ static void add_broker_values(struct describing *d, const char *name)
                 add_synonym(d, names[i], broker_setting_from(&d->node->settings, source, names[i]), source);
 }
 
+/* Of listener.name.NAME.OPTION, which has no default of its own. */
+static void add_listener_values(struct describing *d, const char *name, const char *general)
+{
+    const struct settings *settings = &d->node->settings;
+    for (enum setting_source source = SETTING_BROKER; source < SETTING_DEFAULT; source++)
+        add_synonym(d, name, broker_setting_from(settings, source, name), source);
+    add_broker_values(d, general);
+}
+
 static void begin(struct describing *d, const struct option *option, config_out *out)
 {
     d->out = out;
@@ -130,6 +139,8 @@ static void describe_broker_option(struct describing *d, const struct option *op
     d->out->name = str_of(text);
     if (all)
         add_synonym(d, text, general, SETTING_ALL_BROKERS);
+    else if (!str_is(name, option->name))
+        add_listener_values(d, text, option->name);
     else
         add_broker_values(d, text);
     if (d->out->synonyms.count == 0)

@@ -72,6 +72,7 @@ static void start_reviews(struct node *node)
         struct reviewing *next = container_of(node->reviews.next, struct reviewing, link);
         list_unlink(&next->link);
         node->reviewing++;
+        next->begin_ns = env_now_ns(node->env);
         node->env->ops->submit(node->env, &next->job);
     }
 }
@@ -94,6 +95,10 @@ static void on_reviewed(struct job *job)
     struct reviewing *reviewing = (struct reviewing *)(void *)job;
     struct producing *producing = reviewing->produced->producing;
     struct node *node = producing_node(producing);
+    struct rate *rate =
+        producing->request->conn ? request_quota(node, producing->request, QUOTA_REQUEST) : NULL;
+    if (rate)
+        charge_time(node, rate, reviewing->begin_ns);
     reviewing->state = REVIEW_DONE;
     producing->expired |= !producing->request->conn; /* What came behind it has not waited. */
     node->reviewing--;

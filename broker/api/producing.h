@@ -22,6 +22,7 @@ struct reviewing {    /* A batch whose records are looked at before it is append
     struct produced *produced;
     struct record_batch batch;
     struct review review;
+    int64_t begin_ns; /* When a helper got it. */
 };
 
 struct produced {            /* One partition of a request. */

@@ -23,6 +23,16 @@ int32_t throttle(struct node *node, const struct request *request, enum quota_ki
     return (int32_t)rate_wait_ms(rate, now);
 }
 
+void charge_time(struct node *node, struct rate *rate, int64_t begin_ns)
+{
+    enum { NS_PER_PERCENT = 10000000 };
+    double used = (double)(env_now_ns(node->env) - begin_ns) / NS_PER_PERCENT;
+    /* Nothing takes a second: the node was halted, or a disk hung. The client cannot help that. */
+    rate_take(rate, used < 100 ? used : 100, env_now(node->env));
+    if (rate->left < -rate->most) /* His pauses are short, so he would never pay it off. */
+        rate->left = -rate->most;
+}
+
 int64_t fetch_bytes_max(struct node *node, const struct request *request)
 {
     int64_t most = config_int(node->config, "fetch.max.bytes");

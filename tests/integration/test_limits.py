@@ -377,3 +377,11 @@ def test_who_does_not_take_his_answers_has_to_go_when_others_need_the_memory(clu
     assert "a client that holds some does not move" in node.log()
     assert modest.asks().is_answered()
     check_complete(cluster, "t", writer)
+
+
+def test_the_general_limit_is_a_synonym_of_a_listeners_own(clusters):
+    cluster = clusters(nodes=1)
+    own = "listener.name.plaintext.max.connections=400"
+    cluster.cairn("config", "set", "max.connections=500", own, "--broker", 1)
+    assert ("synonyms={DYNAMIC_BROKER_CONFIG:%s, DYNAMIC_BROKER_CONFIG:max.connections=500, DEFAULT_CONFIG:max.connections=2147483647}" % own
+            in cluster.cairn("kafka-configs", "--describe", "--broker", 1))

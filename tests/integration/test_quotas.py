@@ -8,8 +8,9 @@ import time
 import confluent_kafka
 import pytest
 
-from clients import Writer, describe_dirs, move_replica, set_quota, text
+from clients import Writer, describe_dirs, move_replica, produce_frame, set_quota, text
 from cluster import GUARD_S, wait_for
+from test_limits import batch_of
 from test_sasl import PLAIN, doors, settings_of
 
 
@@ -77,6 +78,14 @@ def test_time_has_a_quota(clusters):
     configs = 32, 1, struct.pack(">ib", 1, 4) + text("1") + struct.pack(">i?", -1, True)
     times = [struct.unpack(">i", answer[:4])[0] for answer, _ in converse(cluster.nodes[1], *[configs] * 30)]
     assert times[0] == 0 and 0 < max(times) <= 1000
+
+
+def test_the_time_that_helpers_take_to_unpack_counts(clusters):
+    cluster = clusters(nodes=1, quota_window_num=2)
+    cluster.create("t")
+    assert set_quota(cluster, [("user", None)], "request_percentage", 0.1) == 0
+    (answer, _), = converse(cluster.nodes[1], (0, 7, produce_frame("t", [(0, batch_of(bytes(90 << 20), 1))], 1)[14:]))
+    assert answer[15:17] == b"\0\0" and struct.unpack(">i", answer[-4:])[0] > 0
 
 
 def test_partitions_that_come_and_go_have_a_quota(clusters):
