@@ -290,6 +290,8 @@ def play(name, limit_mb, attack, node, pipe):
         time.sleep(0.05)
         most, most_files = max(most, memory(pid) - base), max(most_files, len(os.listdir(files)) - base_files)
     during, errors = ask()
+    if attacker.exitcode or not came.value:
+        errors.append("the attack has not taken place")
     attacker.kill()
     attacker.join()
     good = most <= limit_mb and not errors + old and during and sorted(during)[len(during) * 99 // 100] <= 0.1

@@ -17,7 +17,7 @@ import time
 import loads
 import net
 from bad_disk import break_disk, failing_disks, mend_disk
-from clients import coordinator_of
+from clients import coordinator_of, metric
 from cluster import CAIRN, GUARD_S, ROOT, Cluster, wait_for
 
 FAULTS = {}
@@ -307,6 +307,20 @@ def slow(cluster, load):
     """what nodes say to each other takes 100 ms each way"""
     cluster.delay(100)
     time.sleep(1)
+    return lambda: cluster.delay(0)
+
+
+@fault("links fast again", cluster_class=net.SlowCluster)
+def far(cluster, load):
+    """for 10 s an answer takes 300 ms: that is no reason for an election, or for anybody to fall out of sync"""
+    def offices():
+        shrinks = [metric(node, "kafka_server_replicamanager_isrshrinks_total") for node in cluster.nodes.values()]
+        return {row["epoch"] for row in cluster.ask("quorum", "describe") if row["role"] == "leader"}, shrinks
+
+    before = offices()
+    cluster.delay(150)
+    time.sleep(10)
+    assert offices() == before, "a controller was elected, or a replica fell out of sync"
     return lambda: cluster.delay(0)
 
 
