@@ -34,6 +34,8 @@ struct file_ops {
     bool (*peek)(struct file *file, int64_t pos, void *data, size_t size);
     /* Takes room on the disk if it can; the size stays. truncate() gives it back. May be NULL. */
     void (*reserve)(struct file *file, int64_t pos, int64_t size);
+    /* Is it known that this byte would have to come from a disk? NULL: none ever has to. */
+    bool (*is_cold)(struct file *file, int64_t pos);
 };
 
 struct file {

@@ -349,6 +349,9 @@ void log_dir_measure(struct log_dir *dir)
     /* Once full it takes some more until there is room, or each record that is deleted would change it. */
     bool full = free_bytes <= reserve + (dir->full ? reserve / 8 : 0);
     dir->room = free_bytes - reserve;
+    /* Records stop short of the reserve. But one giant among them does not make a disk full. */
+    full |= dir->room < dir->refused && dir->room < reserve;
+    dir->refused = full ? dir->refused : 0;
     dir->reserve = reserve;
     if (full != dir->full && !has_bug(BUG_FULL_UNTOLD))
         log_event(dir->logger, full ? LOG_ERROR : LOG_INFO, "storage",
@@ -365,6 +368,8 @@ enum err log_dir_take_room(struct log_dir *dir, size_t size)
         if (__atomic_compare_exchange_n(&dir->room, &room, room - (int64_t)size, true, __ATOMIC_RELAXED,
                                         __ATOMIC_RELAXED))
             return OK;
+    if (!dir->full)
+        __atomic_store_n(&dir->refused, (int64_t)size, __ATOMIC_RELAXED);
     return ERR_FULL;
 }
 

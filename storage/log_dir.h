@@ -46,6 +46,7 @@ struct log_dir {
     bool full;            /* No records are taken in until there is room again... */
     int64_t room;         /* ...for so many bytes. */
     int64_t reserve;      /* What records leave to others: see log_dir_measure(). */
+    int64_t refused;      /* Bytes for which there was no room, until there is. */
     int partition_count;  /* That are open. */
     struct map offsets[CHECKPOINT_COUNT]; /* "NAME-N" -> offset plus one, as of the last process. */
 };

@@ -377,6 +377,15 @@ static void note_batches(struct plog *log, struct segment *segment, const uint8_
     log->epochs_unsaved |= (new_epoch && !has_bug(BUG_EPOCH_UNSAVED)) || log->epochs_stale;
 }
 
+/* What is taken ahead nobody counts, so it stops far from the reserve (log_dir.h). */
+static bool has_plenty(const struct plog *log, int64_t size)
+{
+    enum { PLENTY = 1 << 30 };
+    int64_t total, free_bytes;
+    return !log->disk->ops->space(log->disk, log->dir, &total, &free_bytes) &&
+           free_bytes - size > (total / 2 < PLENTY ? total / 2 : PLENTY);
+}
+
 /* Kafka gives the file its full size. Here that would be a gigabyte for each partition, however quiet. */
 static void preallocate(const struct plog *log, struct segment *segment, struct file *file, int64_t end)
 {
@@ -385,7 +394,7 @@ static void preallocate(const struct plog *log, struct segment *segment, struct 
         return;
     int64_t wanted = end + (end < AHEAD_MOST ? end : AHEAD_MOST);
     segment->reserved = wanted < log->config.segment_bytes ? wanted : log->config.segment_bytes;
-    if (segment->reserved > end)
+    if (segment->reserved > end && has_plenty(log, segment->reserved - segment->size))
         file->ops->reserve(file, segment->size, segment->reserved - segment->size);
 }
 

@@ -263,7 +263,7 @@ bool plog_retain(struct plog *log, int64_t wall_ms, int64_t limit)
         int64_t end = last ? log->end_offset : log->segments.items[i + 1]->base;
         bool too_large =
             log->config.retention_bytes >= 0 && size - segment->size >= log->config.retention_bytes;
-        if (end > limit || !(too_large || expired(log, segment, wall_ms)))
+        if (end > limit || !(end <= before || too_large || expired(log, segment, wall_ms)))
             break;
         if (last && plog_roll(log))
             break;

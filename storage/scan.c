@@ -4,7 +4,7 @@
 #include "common/crc32c.h"
 #include "common/cursor.h"
 
-enum { SCAN_WINDOW = 64 * 1024, LARGE_BATCH = 4 * 1024 * 1024 };
+enum { LARGE_BATCH = 4 * 1024 * 1024 };
 
 void scan_init(struct batch_scan *scan, struct file *file, int64_t pos, int64_t end, bool whole)
 {

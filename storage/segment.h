@@ -127,8 +127,11 @@ void segment_put_aborted(const struct segment *segment, struct buf *out);
 
 /* A position at or before the batch that holds `offset`. */
 int64_t segment_floor(const struct segment *segment, int64_t offset);
+int64_t segment_ceiling(const struct segment *segment, int64_t offset); /* One at or behind it. */
 
 /* ---- stepping through the batches of a file ---- */
+
+enum { SCAN_WINDOW = 64 * 1024 }; /* So much is read at a time. */
 
 struct batch_scan {
     struct file *file;

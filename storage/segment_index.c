@@ -51,6 +51,13 @@ int64_t segment_floor(const struct segment *segment, int64_t offset)
     return entry ? entry->pos : 0;
 }
 
+int64_t segment_ceiling(const struct segment *segment, int64_t offset)
+{
+    const struct index_entry *entry = find_entry(segment, offset);
+    size_t next = entry ? (size_t)(entry - segment->index.items) + 1 : 0;
+    return next < segment->index.count ? segment->index.items[next].pos : segment->size;
+}
+
 int64_t segment_behind(const struct segment *segment, int64_t pos)
 {
     size_t low = 0, high = segment->index.count;

@@ -151,7 +151,7 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
     const struct node *node = admin->node;
     const struct partition *partition;
     const struct replicas *replicas = &node->replicas;
-    int64_t leads = 0, under = 0, under_min = 0, at_min = 0, offline = 0, dirs = 0;
+    int64_t leads = 0, under = 0, under_min = 0, at_min = 0, offline = 0, dirs = 0, full = 0;
     int64_t rotten = (int64_t)node->quorum.scrubber.damaged;
     for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);) {
         offline += !partition->log;
@@ -163,8 +163,10 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
         under_min += partition->state.isr.count < partition->isr.min;
         at_min += partition->state.isr.count == partition->isr.min;
     }
-    for (size_t i = 0; i < node->dirs.count; i++)
+    for (size_t i = 0; i < node->dirs.count; i++) {
         dirs += node->dirs.items[i]->failed;
+        full += node->dirs.items[i]->full;
+    }
 #define TELL(name, help, value) metric_gauge(out, "kafka_server_replicamanager_" name, help, value)
     TELL("leadercount", "Partitions that this broker leads", leads);
     TELL("partitioncount", "Replicas on this broker", (int64_t)node->replicas.partitions.count);
@@ -179,6 +181,9 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
                    admin->events.isr_expands);
     metric_gauge(out, "kafka_log_logmanager_offlinelogdirectorycount", "Data directories that have failed",
                  dirs);
+    metric_gauge(out, "cairn_log_full_directories", "Data directories without room for records", full);
+    metric_gauge(out, "cairn_clock_doubted", "1 while nothing is deleted by a clock that has leapt ahead",
+                 replicas_doubt_wall(replicas));
     metric_gauge(out, "cairn_log_damaged", "Places on disk where records are damaged", rotten);
     metric_counter(out, "cairn_log_damage_found_total", "Such places that were found", replicas->rot_found);
     metric_counter(out, "cairn_log_damage_repaired_total", "Such places that were repaired",

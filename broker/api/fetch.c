@@ -7,12 +7,16 @@
 
 #include <stdlib.h>
 
+/* So long a consumer's answer waits for records that are coming from a disk, whatever his own time is. */
+enum { COLD_MS = 500 };
+
 /* One partition's part of the answer in the making. */
 struct part {
     struct slot *slot;
     struct topic_traffic *traffic; /* NULL: the partition is not here. */
     struct read_result read;
     int32_t preferred;
+    int64_t awaited_ms; /* Until when the answer waits for its disk; 0: it does not. */
 };
 
 /* ---- putting an answer together ---- */
@@ -98,6 +102,7 @@ static void read_slot(struct fetch_session *session, struct slot *slot, int32_t 
                              .committed_only = asked->isolation_level == 1,
                              .full = session->follower && slot->max_bytes == 0};
     want.whole_batch = first && !want.full;
+    want.watches = want.replica_id != -2; /* Who mends his log would take no records for a no. */
     int64_t wait_ms = session->follower ? partition_copy_wait_ms(partition, COPY_OUT, want.replica_id) : 0;
     if (wait_ms > 0) { /* It says what it has, but gets nothing. */
         int64_t again_ms = env_now(node->env) + wait_ms;
@@ -109,6 +114,8 @@ static void read_slot(struct fetch_session *session, struct slot *slot, int32_t 
         part->read = no_records(KE_UNSUPPORTED_COMPRESSION_TYPE);
     else
         partition_read(partition, &want, env_now(node->env), &part->read);
+    if (part->read.cold && !session->follower)
+        part->awaited_ms = partition->warming.begun_ms + COLD_MS;
     if (session->follower && part->read.slice.size)
         partition_copied(partition, COPY_OUT, part->read.slice.size);
     if (!part->read.error && want.replica_id == -1)
@@ -245,6 +252,15 @@ static int32_t room_for(const struct fetch_session *session)
     return asked->max_bytes < 0 ? 0 : asked->max_bytes < room ? asked->max_bytes : (int32_t)room;
 }
 
+static bool hold(struct fetch_session *session, int64_t until_ms)
+{
+    until_ms = until_ms < session->used_ms + COLD_MS ? until_ms : session->used_ms + COLD_MS;
+    if (until_ms <= env_now(session->node->env))
+        return false;
+    session->look_ms = until_ms;
+    return true;
+}
+
 /* Looks at what is ready, and answers if that is enough or if the client will wait no longer. */
 static void serve(struct fetch_session *session, bool expired)
 {
@@ -256,8 +272,10 @@ static void serve(struct fetch_session *session, bool expired)
          urgent = expired || asked->max_wait_ms <= 0 || session->slots.count == 0;
     urgent |= session->follower && session->id &&
               full; /* It cannot name more partitions until it knows the session. */
-    int64_t bytes = 0;
+    int64_t bytes = 0, awaited_ms = 0;
     int32_t count = 0;
+    urgent |=
+        session->look_ms > session->expires_ms && env_now(node->env) >= session->expires_ms; /* See hold(). */
     size_t left = 0;
     session->look_ms = session->expires_ms;
     list_each(&session->ready, link)
@@ -270,6 +288,7 @@ static void serve(struct fetch_session *session, bool expired)
         struct part *part = &parts[count];
         read_slot(session, slot, room - (int32_t)bytes, bytes == 0, part);
         bytes += part->read.slice.size;
+        awaited_ms = part->awaited_ms > awaited_ms ? part->awaited_ms : awaited_ms;
         urgent |= part->read.error || part->read.diverged || part->preferred >= 0 || part->read.slice.goes_on;
         list_unlink(&slot->ready);
         slot->is_ready = false;
@@ -280,7 +299,8 @@ static void serve(struct fetch_session *session, bool expired)
         else
             drop_parts(part, 1);
     }
-    if (urgent || bytes >= asked->min_bytes || (bytes > 0 && bytes >= room)) {
+    bool held = awaited_ms && !expired && hold(session, awaited_ms);
+    if (!held && (urgent || bytes >= asked->min_bytes || (bytes > 0 && bytes >= room))) {
         /* Whoever had something comes after those for whom there was no room, or he would starve them. */
         for (int32_t i = 0; i < count; i++)
             if (parts[i].read.more)

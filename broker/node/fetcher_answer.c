@@ -151,7 +151,7 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
     }
     log_event(partition->replicas->logger, LOG_WARN, "replica", "cannot follow the leader",
               "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
-    if (err == ERR_IO)
+    if (err == ERR_IO || err == ERR_MISSING)
         replicas_dir_failed(partition->replicas, partition->dir, err);
     fetched_pause(fetched, STORAGE_RETRY_MS);
 }

@@ -169,7 +169,7 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
 
 void partition_written(struct partition *partition, const struct append_result *result)
 {
-    if (result->disk == ERR_IO)
+    if (result->disk == ERR_IO || result->disk == ERR_MISSING) /* As when a disk is unmounted. */
         replicas_dir_failed(partition->replicas, partition->dir, result->disk);
     if (result->disk)
         replicas_complain(partition, result->disk);

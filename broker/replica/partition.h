@@ -98,6 +98,11 @@ struct partition {
     uint32_t stint;   /* Its place in the next round of the shards, plus one; 0: it has none. */
     int64_t seen_end; /* End of the log when watches were last woken. */
     int64_t seen_stable, seen_start;
+    struct { /* See warming.c. */
+        bool at_work;
+        int64_t begun_ms;
+        int64_t offset, until_ms; /* So long it is read at once, even if the cache has not kept it. */
+    } warming;
     bool flushing;
     int64_t flush_ms;        /* Not before: there was no room for what a flush needs. */
     int64_t flushed_end;     /* On disk, when `durable`. */
@@ -198,6 +203,11 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
 void partition_written(struct partition *partition, const struct append_result *result);
 void partition_wait(struct partition *partition, struct commit_wait *wait);
 
+/* ---- warming.c ---- */
+
+/* Would it take the disk to find `offset`, which is below the log's end? Then a helper is at work. */
+bool partition_is_cold(struct partition *partition, int64_t offset, int64_t now_ms);
+
 /* ---- read.c ---- */
 
 struct read_want {
@@ -211,8 +221,9 @@ struct read_want {
     bool any_replica;    /* A consumer that may read from followers (KIP-392). */
     bool committed_only; /* read_committed */
     bool whole_batch;
-    bool full; /* A follower without room: he only tells and hears where logs begin. */
-    bool bare; /* Without a list of aborted transactions: see partition_aborted(). */
+    bool full;    /* A follower without room: he only tells and hears where logs begin. */
+    bool watches; /* He can be put off while the disk is at work: see read_result.cold. */
+    bool bare;    /* Without a list of aborted transactions: see partition_aborted(). */
 };
 
 struct read_result {
@@ -221,6 +232,7 @@ struct read_result {
     struct plog_slice slice;
     bool more;     /* There is something at this offset, whether it fitted or not. */
     bool unproved; /* The slice has to pass a proof before anybody gets it: storage/proof.h. */
+    bool cold;     /* Nothing was read. Watches are told when it is worth another try. */
     bool diverged;
     struct epoch_start common;
     aborted_list aborted; /* To be freed. */

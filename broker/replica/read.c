@@ -179,6 +179,9 @@ void partition_read(struct partition *partition, const struct read_want *want, i
                     : want->committed_only && !has_bug(BUG_OPEN_SHOWN) ? result->stable_offset
                                                                        : result->high_watermark;
     result->more = want->offset < limit;
+    result->cold = result->more && want->watches && partition_is_cold(partition, want->offset, now_ms);
+    if (result->cold)
+        return;
     /* Who is in sync asks for what was written a moment ago. */
     bool careful = follower && !ids_has(&partition->state.isr, want->replica_id);
     struct plog_want range = {want->offset, limit, want->max_bytes, want->whole_batch, careful};

@@ -104,6 +104,13 @@ static bool file_peek(struct file *file, int64_t pos, void *data, size_t size)
     return preadv2(fd_of(file), &part, 1, pos, RWF_NOWAIT) == (ssize_t)size;
 }
 
+static bool file_is_cold(struct file *file, int64_t pos)
+{
+    char byte;
+    struct iovec part = {&byte, 1};
+    return preadv2(fd_of(file), &part, 1, pos, RWF_NOWAIT) < 0 && errno == EAGAIN;
+}
+
 static void file_reserve(struct file *file, int64_t pos, int64_t size)
 {
     fallocate(fd_of(file), FALLOC_FL_KEEP_SIZE, pos, size);
@@ -156,11 +163,12 @@ static enum err passing_read(struct file *file, int64_t pos, void *data, size_t 
     return err;
 }
 
-static const struct file_ops file_ops = {file_read,       file_write, file_truncate, file_sync,   file_size,
-                                         file_changed_ms, file_close, file_peek,     file_reserve};
-static const struct file_ops passing_ops = {passing_read, file_write, file_truncate,
-                                            file_sync,    file_size,  file_changed_ms,
-                                            file_close,   file_peek,  file_reserve};
+static const struct file_ops file_ops = {file_read,    file_write,      file_truncate, file_sync,
+                                         file_size,    file_changed_ms, file_close,    file_peek,
+                                         file_reserve, file_is_cold};
+static const struct file_ops passing_ops = {passing_read, file_write,      file_truncate, file_sync,
+                                            file_size,    file_changed_ms, file_close,    file_peek,
+                                            file_reserve, file_is_cold};
 
 static enum err disk_open(struct disk *disk, const char *path, int flags, struct file **file)
 {

@@ -125,13 +125,6 @@ static void warmed_up(struct job *job)
     await_write(self, self->wanted & SOCKET_WRITE, NULL);
 }
 
-static bool is_cached(struct file *file, int64_t pos)
-{
-    char byte;
-    struct iovec part = {&byte, 1};
-    return preadv2(shell_file_fd(file), &part, 1, pos, RWF_NOWAIT) >= 0 || errno != EAGAIN;
-}
-
 /* The lane of what waits for it. */
 static const void *device_of(struct file *file)
 {
@@ -148,7 +141,7 @@ bool shell_file_is_near(struct socket *socket, struct file *file, int64_t pos, s
         return false;
     bool unreadable = self->unreadable;
     self->unreadable = false;
-    if (unreadable || (is_cached(file, pos) && is_cached(file, pos + (int64_t)size - 1)))
+    if (unreadable || !(file->ops->is_cold(file, pos) || file->ops->is_cold(file, pos + (int64_t)size - 1)))
         return true;
     self->warming = mem_zalloc(sizeof *self->warming);
     *self->warming = (struct warming){.job = {.work = warm_up, .done = warmed_up, .lane = device_of(file)},

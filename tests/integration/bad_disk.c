@@ -8,6 +8,9 @@
  *   tardy N  each sync takes N ms
  *   full   there is no room: files do not grow, and none is made. The bytes that still fit are written
  *   little less than a megabyte is free, as the disk says when it is asked; writing goes on
+ *   bounded N  the disk says that it has N MiB, less what the directory really takes
+ *   cold   nothing is in memory, and reading does not end before the word is gone; DIR.fault.waits shows that
+ * it began unreadable  nothing is in memory, and reading fails
  *
  * Usage: LD_PRELOAD=bad_disk.so cairn server ...
  */
@@ -15,6 +18,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -22,16 +26,17 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #define REAL(name) ((__typeof__(&name))dlsym(RTLD_NEXT, #name))
 
-static __thread char word[16]; /* What fault_at() has read last. */
+static __thread char word[16];       /* What fault_at() has read last... */
+static __thread char name[PATH_MAX]; /* ...and of which directory. */
 
 /* The first letter of what is wrong with the directory that `path` lies in; 0: nothing. */
 static char fault_at(const char *path)
 {
-    char name[PATH_MAX];
     if (snprintf(name, sizeof name, "%s", path) >= (int)sizeof name)
         return 0;
     for (char *slash = name + strlen(name); slash && slash > name; slash = strrchr(name, '/')) {
@@ -88,6 +93,23 @@ int open(const char *path, int flags, ...)
     return REAL(open)(path, flags, mode);
 }
 
+ssize_t pread(int fd, void *data, size_t size, off_t pos)
+{
+    char fault, sign[PATH_MAX + 16];
+    while ((fault = fault_of(fd)) == 'c') {
+        snprintf(sign, sizeof sign, "%s.fault.waits", name);
+        REAL(mkdir)(sign, 0700);
+        usleep(10000);
+    }
+    return fault == 'u' ? fail(EIO) : REAL(pread)(fd, data, size, pos);
+}
+
+ssize_t preadv2(int fd, const struct iovec *parts, int count, off_t pos, int flags)
+{
+    char fault = fault_of(fd);
+    return fault == 'c' || fault == 'u' ? fail(EAGAIN) : REAL(preadv2)(fd, parts, count, pos, flags);
+}
+
 ssize_t pwrite(int fd, const void *data, size_t size, off_t pos)
 {
     struct stat status;
@@ -124,12 +146,29 @@ int mkdir(const char *path, mode_t mode)
     return fault == 'e' ? fail(EIO) : fault == 'f' ? fail(ENOSPC) : REAL(mkdir)(path, mode);
 }
 
+static __thread size_t taken;
+
+static int add_up(const char *path, const struct stat *status, int kind)
+{
+    (void)path;
+    taken += kind == FTW_F ? (size_t)status->st_blocks * 512 : 0;
+    return 0;
+}
+
 int statvfs(const char *path, struct statvfs *status)
 {
     char below[PATH_MAX];
     int result = REAL(statvfs)(path, status);
     snprintf(below, sizeof below, "%s/x", path);
-    if (fault_at(below) == 'l')
+    char fault = fault_at(below);
+    if (fault == 'b') {
+        size_t total = (size_t)atoi(word + strlen("bounded")) << 20;
+        taken = 0;
+        ftw(name, add_up, 4);
+        status->f_blocks = total / status->f_frsize;
+        status->f_bavail = taken < total ? (total - taken) / status->f_frsize : 0;
+    }
+    if (fault == 'l')
         status->f_bavail = (1 << 20) / status->f_frsize - 1;
     return result;
 }

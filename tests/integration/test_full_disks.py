@@ -1,16 +1,50 @@
 """The ways out of a full disk."""
 import glob
+import os
 import struct
 
+import pytest
+
 from bad_disk import break_disk, mend_disk
-from clients import Writer, ask, check_complete, delete_records, move_replica, text
-from cluster import PATIENT, wait_for
+from clients import Writer, ask, check_complete, delete_records, metric, move_replica, produce, text
+from cluster import GUARD_S, PATIENT, wait_for
 from test_disks import home_of, layer, partitions_on, write_to_all  # noqa: F401
+from test_limits import batch_of
 
 
 def fill_up(node, disk):
     break_disk(disk, "little")
     wait_for(lambda: "a disk is full" in node.log(), "the broker to look")
+
+
+def with_small_disk(clusters, layer, **settings):
+    """The first node has 32 MiB, of which a twentieth is its reserve."""
+    cluster = clusters(start=False, environment=layer, **settings)
+    os.makedirs(cluster.nodes[1].directory)
+    break_disk(cluster.nodes[1].disks[0], "bounded 32")
+    return cluster.start()
+
+
+@pytest.mark.parametrize("replicas", ["1:2:3", "2:1:3"])
+def test_others_go_on_for_a_broker_that_has_filled_its_disk_itself(clusters, layer, replicas):
+    cluster = with_small_disk(clusters, layer, replica_lag_time_max_ms=GUARD_S * 2000, **PATIENT)
+    cluster.place("t", replicas)
+    writer = Writer(cluster, "t")
+    for number in range(40):
+        writer.write("%0900000d" % number)
+    check_complete(cluster, "t", writer)
+    assert metric(cluster.nodes[1], "cairn_log_full_directories") == 1
+
+
+@pytest.mark.parametrize("preallocate", ["false", "true"])
+def test_records_leave_the_reserve_alone_and_to_delete_them_all_makes_room(clusters, layer, preallocate):
+    cluster = with_small_disk(clusters, layer, nodes=1, log_retention_check_interval_ms=100, log_segment_delete_delay_ms=0)
+    cluster.create("t", preallocate=preallocate)
+    node, batch = cluster.nodes[1], batch_of(bytes(900000), 0)
+    wait_for(lambda: produce(node, "t", batch, 7) == 56 and "a disk is full" in node.log(), "the disk to be full")
+    assert 29 << 20 < os.stat(node.disks[0] + "/t-0/%020d.log" % 0).st_blocks * 512 < 0.95 * (32 << 20)
+    assert delete_records(node, "t", -1)[0] == 0
+    wait_for(lambda: produce(node, "t", batch, 7) == 0, "room")
 
 
 def test_a_full_follower_deletes_what_its_leader_has_deleted(clusters, layer):
