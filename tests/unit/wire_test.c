@@ -1,6 +1,7 @@
 /* wire_test.c - Kafka's messages: each in every version there and back, and what hostile ones come to. */
 #define _GNU_SOURCE
 #include "common/prng.h"
+#include "common/utf8.h"
 #include "messages.h"
 
 #include <criterion/criterion.h>
@@ -27,8 +28,23 @@ static struct bytes some_bytes(struct filler *f, bool null_ok)
     int32_t size = (int32_t)prng_below(&f->prng, chance(f, 20) ? 300 : 12);
     char *data = arena_alloc(&f->arena, (size_t)size + 1);
     for (int32_t i = 0; i < size; i++)
-        data[i] = (char)(1 + prng_below(&f->prng, 255)); /* A text cannot have all of them. */
+        data[i] = (char)prng_next(&f->prng);
     return (struct bytes){(uint8_t *)data, size};
+}
+
+/* Characters of all lengths. What is none does not come back: see what_is_no_utf8_is_replaced_once. */
+static struct str some_text(struct filler *f, bool null_ok)
+{
+    static const uint32_t last[] = {0x7f, 0x7ff, 0xffff, 0x10ffff};
+    int32_t size = some_bytes(f, null_ok).size;
+    struct buf text = {0};
+    if (size <= 0)
+        return size ? STR_NULL : STR("");
+    while (text.size < (size_t)size)
+        utf8_put(&text, 1 + (uint32_t)prng_below(&f->prng, last[prng_below(&f->prng, countof(last))]));
+    struct str kept = arena_str(&f->arena, (struct str){(const char *)text.data, (int32_t)text.size});
+    buf_free(&text);
+    return kept;
 }
 
 static void fill_value(struct filler *f, const struct wire_field *field, bool null_ok, void *at)
@@ -44,7 +60,7 @@ static void fill_value(struct filler *f, const struct wire_field *field, bool nu
     case WIRE_INT64:
     case WIRE_FLOAT64: *(uint64_t *)at = number; return;
     case WIRE_UUID: memcpy(at, &number, sizeof number); return;
-    case WIRE_STRING:
+    case WIRE_STRING: *(struct str *)at = some_text(f, null_ok); return;
     case WIRE_BYTES: *(struct bytes *)at = some_bytes(f, null_ok); return;
     case WIRE_RECORDS: {
         struct bytes bytes = some_bytes(f, null_ok);
