@@ -1,7 +1,13 @@
 /* cold.c - see cold.h. */
 #include "storage/cold.h"
 
-enum { SPAN_MOST = 8 * 1024 * 1024 };
+/* What a scan reads when it comes to `pos`. */
+static bool is_cold(const struct segment *segment, int64_t pos)
+{
+    struct file *file = segment->file;
+    int64_t end = pos + SCAN_WINDOW < segment->size ? pos + SCAN_WINDOW : segment->size;
+    return pos < end && (file->ops->is_cold(file, pos) || file->ops->is_cold(file, end - 1));
+}
 
 bool cold_find(struct plog *log, int64_t offset, struct cold *cold)
 {
@@ -10,17 +16,13 @@ bool cold_find(struct plog *log, int64_t offset, struct cold *cold)
     if (segment->size == 0 || segment_file(segment, false, &file) || !file->ops->is_cold)
         return false;
     if (!segment->indexed) {
-        *cold = (struct cold){file_ref(file), 0, BATCH_HEADER,
-                              segment_new(log->disk, log->dir, segment->base), OK};
+        *cold = (struct cold){file_ref(file), {0, 0}, segment_new(log->disk, log->dir, segment->base), OK};
         return true;
     }
-    int64_t pos = segment_floor(segment, offset), end = segment_ceiling(segment, offset) + SCAN_WINDOW;
-    end = end < segment->size ? end : segment->size;
-    end = end < pos + SPAN_MOST ? end : pos + SPAN_MOST;
-    if (!file->ops->is_cold(file, pos) && !file->ops->is_cold(file, end - 1))
+    int64_t first = segment_floor(segment, offset), last = segment_ceiling(segment, offset);
+    if (!is_cold(segment, first) && (last + BATCH_HEADER <= first + SCAN_WINDOW || !is_cold(segment, last)))
         return false;
-    int64_t before = segment_behind(segment, pos); /* A batch is held against its neighbours. */
-    *cold = (struct cold){file_ref(file), pos - before < SPAN_MOST ? before : pos, end, NULL, OK};
+    *cold = (struct cold){file_ref(file), {first, last}, NULL, OK};
     return true;
 }
 
@@ -33,8 +35,8 @@ void cold_work(struct cold *cold)
             break; /* Who loads it will find that out. */
     }
     buf_reserve(&bytes, SCAN_WINDOW);
-    for (int64_t pos = cold->pos; pos < cold->end && !cold->err; pos += SCAN_WINDOW)
-        cold->err = cold->file->ops->read(cold->file, pos, bytes.data, SCAN_WINDOW, &bytes.size);
+    for (size_t i = 0; i < countof(cold->places) && !cold->err; i++)
+        cold->err = cold->file->ops->read(cold->file, cold->places[i], bytes.data, SCAN_WINDOW, &bytes.size);
     buf_free(&bytes);
 }
 

@@ -12,7 +12,7 @@
 
 struct cold {
     struct file *file;
-    int64_t pos, end;
+    int64_t places[2];         /* Of those entries: all headers between them stand close behind the first. */
     struct segment *unindexed; /* One of the same name, for its other files. NULL: they are loaded. */
     enum err err;              /* Of reading the records. */
 };

@@ -252,6 +252,19 @@ static int32_t room_for(const struct fetch_session *session)
     return asked->max_bytes < 0 ? 0 : asked->max_bytes < room ? asked->max_bytes : (int32_t)room;
 }
 
+/* Whoever had something comes after those for whom there was no room, or he would starve them. */
+static void pass_turn(const struct part *part)
+{
+    const struct read_result *read = &part->read;
+    if (read->error || read->diverged || (read->more && !read->slice.size))
+        return;
+    list_unlink(&part->slot->ready);
+    part->slot->is_ready = false;
+    if (read->more)
+        fetch_slot_ready(part->slot);
+}
+
+/* For a disk. false: it has had its time. */
 static bool hold(struct fetch_session *session, int64_t until_ms)
 {
     until_ms = until_ms < session->used_ms + COLD_MS ? until_ms : session->used_ms + COLD_MS;
@@ -290,27 +303,21 @@ static void serve(struct fetch_session *session, bool expired)
         bytes += part->read.slice.size;
         awaited_ms = part->awaited_ms > awaited_ms ? part->awaited_ms : awaited_ms;
         urgent |= part->read.error || part->read.diverged || part->preferred >= 0 || part->read.slice.goes_on;
-        list_unlink(&slot->ready);
-        slot->is_ready = false;
-        if (part->read.error || part->read.diverged || (part->read.more && !part->read.slice.size))
-            fetch_slot_ready(slot);
-        if (has_news(part, full))
+        if (has_news(part, full)) {
             count++;
-        else
-            drop_parts(part, 1);
+            continue;
+        }
+        pass_turn(part);
+        drop_parts(part, 1);
     }
     bool held = awaited_ms && !expired && hold(session, awaited_ms);
     if (!held && (urgent || bytes >= asked->min_bytes || (bytes > 0 && bytes >= room))) {
-        /* Whoever had something comes after those for whom there was no room, or he would starve them. */
         for (int32_t i = 0; i < count; i++)
-            if (parts[i].read.more)
-                fetch_slot_ready(parts[i].slot);
+            pass_turn(&parts[i]);
         send(session, request, parts, count);
     } else {
         /* Whatever was found waits with the request: look at all of it again next time. In this order, since
          * Sarama forgets the first part of a topic that stands twice in an answer. */
-        for (int32_t i = 0; i < count; i++)
-            fetch_slot_ready(parts[i].slot);
         drop_parts(parts, count);
         timer_set(&node->timers, &request->timer, session->look_ms);
     }

@@ -205,7 +205,7 @@ void partition_wait(struct partition *partition, struct commit_wait *wait);
 
 /* ---- warming.c ---- */
 
-/* Would it take the disk to find `offset`, which is below the log's end? Then a helper is at work. */
+/* Would it take the disk to find `offset`, which is in the log? Then a helper is at work. */
 bool partition_is_cold(struct partition *partition, int64_t offset, int64_t now_ms);
 
 /* ---- read.c ---- */

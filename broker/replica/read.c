@@ -147,6 +147,16 @@ enum err partition_aborted(struct partition *partition, int64_t from, int64_t to
     return err;
 }
 
+/* He has no room for records, or they have to come from the disk first. */
+static bool is_put_off(struct partition *partition, const struct read_want *want, int64_t now_ms, bool *cold)
+{
+    if (!want->watches || want->offset < partition->log->start_offset)
+        return false;
+    bool has_room = want->max_bytes > 0 || want->whole_batch;
+    *cold = has_room && partition_is_cold(partition, want->offset, now_ms);
+    return *cold || !has_room;
+}
+
 void partition_read(struct partition *partition, const struct read_want *want, int64_t now_ms,
                     struct read_result *result)
 {
@@ -179,8 +189,7 @@ void partition_read(struct partition *partition, const struct read_want *want, i
                     : want->committed_only && !has_bug(BUG_OPEN_SHOWN) ? result->stable_offset
                                                                        : result->high_watermark;
     result->more = want->offset < limit;
-    result->cold = result->more && want->watches && partition_is_cold(partition, want->offset, now_ms);
-    if (result->cold)
+    if (result->more && is_put_off(partition, want, now_ms, &result->cold))
         return;
     /* Who is in sync asks for what was written a moment ago. */
     bool careful = follower && !ids_has(&partition->state.isr, want->replica_id);

@@ -60,8 +60,7 @@ bool partition_is_cold(struct partition *partition, int64_t offset, int64_t now_
     struct replicas *replicas = partition->replicas;
     struct cold cold;
     bool tried = offset == partition->warming.offset && now_ms < partition->warming.until_ms;
-    if (tried || offset < partition->log->start_offset || plog_is_fresh(partition->log, offset, now_ms) ||
-        !cold_find(partition->log, offset, &cold))
+    if (tried || plog_is_fresh(partition->log, offset, now_ms) || !cold_find(partition->log, offset, &cold))
         return false;
     if (partition->warming.at_work) {
         cold_free(&cold);

@@ -1,11 +1,13 @@
 """Disks that cannot be read, or are not there any more."""
 import concurrent.futures
 import os
+import struct
 
 import pytest
+from kafka.protocol.fetch import FetchResponse
 
 from bad_disk import break_disk, mend_disk
-from clients import Writer, check_complete, kcat
+from clients import Writer, ask, check_complete, kcat, text
 from cluster import PATIENT, wait_for
 from test_disks import layer, write_to_all  # noqa: F401
 
@@ -49,6 +51,21 @@ def test_a_consumer_waits_alone_for_a_read_that_hangs(clusters, layer, indexed):
         finally:
             mend_disk(node.disks[1])
         assert reader.result().split() == ["before-%d" % number for number in range(300, 2000)]
+
+
+def test_an_answer_that_has_waited_for_the_disk_keeps_its_order(clusters):
+    """Sarama forgets the first part of a topic that stands in it twice."""
+    cluster = clusters(nodes=1)
+    for topic in "ab":
+        cluster.create(topic, partitions=2, segment_bytes=10000)
+        writer = Writer(cluster, topic, batch_num_messages=20)
+        write_to_all(writer, 1, 2000, "old")
+        writer.finish()
+    assert cluster.nodes[1].stop() == 0
+    cluster.start()
+    topics = b"".join(text(topic) + struct.pack(">iiqiiqi", 2, 0, 0, 1000, 1, 0, 1000) for topic in "ab")
+    answer = FetchResponse[4].decode(ask(cluster.nodes[1], 1, 4, struct.pack(">iiiibi", -1, 0, 1, 10000, 0, 2) + topics))
+    assert [(topic, [part[0] for part in parts]) for topic, parts in answer.topics] == [("a", [0, 1]), ("b", [0, 1])]
 
 
 def test_a_consumer_gets_from_another_replica_what_cannot_be_read(clusters, layer):
