@@ -22,13 +22,16 @@ count() {
     sed 's/\x1b\[[0-9;]*m//g' "$log" | tail -n 5 | grep -oiE "[0-9]+ $word|$word: [0-9]+" | tail -n 1 | grep -oE '[0-9]+' || echo 0
 }
 
+# For what can be replayed. To note who allocated each block is a tenth of ASan's time; a run by hand tells it.
+terse() { ASAN_OPTIONS=malloc_context_size=2:${ASAN_OPTIONS:-} "$@"; }
+
 for suite; do
     log=$logs/$suite.log
     start=$SECONDS
     case $suite in
     unit) "build/$mode/unit" --color=never >"$log" 2>&1 ;;
-    fuzz) "build/$mode/fuzz" tests/fuzz/corpus >"$log" 2>&1 ;;
-    sim) "build/$mode/sim" --list tests/sim/seeds >"$log" 2>&1 ;;
+    fuzz) terse "build/$mode/fuzz" tests/fuzz/corpus >"$log" 2>&1 ;;
+    sim) terse "build/$mode/sim" --list tests/sim/seeds >"$log" 2>&1 ;;
     faults) "build/$mode/sim" --scenarios 1 >"$log" 2>&1 ;;
     gates) /usr/bin/python3 -m pytest -p no:cacheprovider -q --tb=short tests/tidy >"$log" 2>&1 ;;
     integration | interop)
