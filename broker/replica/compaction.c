@@ -58,12 +58,13 @@ static void tell(const struct compaction *compaction)
     const struct partition *partition = compaction->partition;
     const struct cleaner *cleaner = compaction->cleaner;
     log_event(compaction->replicas->logger, LOG_INFO, "compaction", "compacted a log",
-              "topic=%s partition=%d from=%lld to=%lld bytes_before=%lld bytes_after=%lld ms=%lld%s",
+              "topic=%s partition=%d from=%lld to=%lld bytes_before=%lld bytes_after=%lld ms=%lld "
+              "tombstones=\"%s\"",
               partition->topic, partition->index, (long long)cleaner->need.from,
               (long long)cleaner->filter.keys_end, (long long)cleaner->size_before,
               (long long)cleaner->size_after,
               (long long)(env_now(compaction->replicas->env) - compaction->begun_ms),
-              cleaner->filter.awaited ? " tombstones=\"kept until all replicas are in sync\"" : "");
+              cleaner->filter.awaited ? "kept until all replicas are in sync" : "by age");
 }
 
 static void finish(struct compaction *compaction)

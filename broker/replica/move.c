@@ -113,8 +113,8 @@ static enum err take_piece(struct move *move)
         err = ERR_CORRUPT;
     if (!err)
         err = batch_view(move->piece.data, whole, &first);
-    if (!err)
-        err = log_dir_take_room(move->dir, whole);
+    if (!err) /* A refusal would make the disk full for all, and this move is about to give its room back. */
+        err = (int64_t)whole > move->dir->room ? ERR_FULL : log_dir_take_room(move->dir, whole);
     if (!err && first.base_offset < move->log->end_offset) /* Only part of the first one still counts. */
         err = plog_restart(move->log, first.base_offset);
     return err ? err

@@ -255,6 +255,20 @@ static enum err disk_list(struct disk *disk, const char *path, void (*each)(void
     return OK;
 }
 
+/* The last ones are for what is no record. Some file systems always say that they have none: a try tells. */
+static bool lacks_inodes(const char *path, const struct statvfs *status)
+{
+    enum { RESERVE = 256 };
+    if (status->f_favail >= RESERVE || status->f_favail >= status->f_files / 20)
+        return false;
+    if (status->f_favail > 0)
+        return true;
+    int fd = open(path, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    if (fd >= 0)
+        close(fd);
+    return fd < 0 && errno == ENOSPC;
+}
+
 static enum err disk_space(struct disk *disk, const char *path, int64_t *total, int64_t *free_bytes)
 {
     struct statvfs status;
@@ -262,7 +276,7 @@ static enum err disk_space(struct disk *disk, const char *path, int64_t *total, 
     if (statvfs(path, &status))
         return err_of(errno);
     *total = (int64_t)(status.f_blocks * status.f_frsize);
-    *free_bytes = (int64_t)(status.f_bavail * status.f_frsize);
+    *free_bytes = lacks_inodes(path, &status) ? 0 : (int64_t)(status.f_bavail * status.f_frsize);
     return OK;
 }
 

@@ -475,6 +475,7 @@ static void watch(struct process *process)
     event_add(&process->term, NULL);
     event_add(&process->interrupt, NULL);
     signal(SIGPIPE, SIG_IGN);
+    signal(SIGXFSZ, SIG_IGN); /* A write beyond `ulimit -f` fails then, and that is told. */
     process->spare_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
     look_for_descriptors(process);
 }

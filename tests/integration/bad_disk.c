@@ -9,6 +9,7 @@
  *   full   there is no room: files do not grow, and none is made. The bytes that still fit are written
  *   little less than a megabyte is free, as the disk says when it is asked; writing goes on
  *   bounded N  the disk says that it has N MiB, less what the directory really takes
+ *   inodes the disk says that it has few of them left
  *   cold   nothing is in memory, and reading does not end before the word is gone; DIR.fault.waits shows that
  * it began unreadable  nothing is in memory, and reading fails
  *
@@ -167,6 +168,10 @@ int statvfs(const char *path, struct statvfs *status)
         ftw(name, add_up, 4);
         status->f_blocks = total / status->f_frsize;
         status->f_bavail = taken < total ? (total - taken) / status->f_frsize : 0;
+    }
+    if (fault == 'i') {
+        status->f_files = 100000;
+        status->f_favail = 10;
     }
     if (fault == 'l')
         status->f_bavail = (1 << 20) / status->f_frsize - 1;

@@ -47,6 +47,15 @@ def test_records_leave_the_reserve_alone_and_to_delete_them_all_makes_room(clust
     wait_for(lambda: produce(node, "t", batch, 7) == 0, "room")
 
 
+def test_a_leader_that_runs_out_of_inodes_hands_over(clusters, layer):
+    cluster = clusters(environment=layer, **PATIENT)
+    cluster.place("t", "1:2:3")
+    break_disk(cluster.nodes[1].disks[0], "inodes")
+    wait_for(lambda: cluster.leader("t").id != 1, "another one to lead")
+    mend_disk(cluster.nodes[1].disks[0])
+    cluster.wait_in_sync("t")
+
+
 def test_a_full_follower_deletes_what_its_leader_has_deleted(clusters, layer):
     cluster = clusters(environment=layer, **PATIENT)
     cluster.place("t", "1:2:3", "segment.bytes=1000")

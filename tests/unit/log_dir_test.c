@@ -298,6 +298,8 @@ Test(log_dir, lends_what_it_keeps_back_once_it_is_full)
     left = 3000; /* 500 are kept back. */
     cr_assert_eq(log_dir_lend_room(&dir, 2500), OK);
     cr_assert_eq(log_dir_lend_room(&dir, 2501), ERR_FULL);
+    left = 510;
+    cr_assert_eq(log_dir_lend_room(&dir, 260), OK);
     left = 450;
     cr_assert_eq(log_dir_lend_room(&dir, 200), OK);
     cr_assert_eq(log_dir_lend_room(&dir, 201), ERR_FULL);
