@@ -123,7 +123,7 @@ def test_groups_of_any_name_and_levels_of_detail(clusters):
     samples = wait_for(lambda: len(parse(node.get("/metrics"))["kafka_consumergroup_members"]) == 2
                        and parse(node.get("/metrics")), "both groups")
     assert total(samples, "kafka_consumergroup_current_offset_sum", consumergroup="Grüße\\n} 1") == 1
-    assert total(samples, "kafka_consumergroup_current_offset_sum", consumergroup="??") == 1
+    assert total(samples, "kafka_consumergroup_current_offset_sum", consumergroup="\ufffd\ufffd") == 1
     if shutil.which("promtool"):
         said = subprocess.run(["promtool", "check", "metrics"], input=node.get("/metrics"), text=True,
                               capture_output=True).stderr
