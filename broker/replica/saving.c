@@ -55,6 +55,15 @@ static enum err save_log(struct plog *log, bool sync)
     return err;
 }
 
+/* One sync of all needs no open file, and flushes that are under way may have taken the last descriptors. */
+static void let_files_go(struct plog *log)
+{
+    for (size_t i = 0; i < log->dirty.count; i++)
+        file_unref(log->dirty.items[i]);
+    log->dirty.count = 0;
+    plog_close_files(log);
+}
+
 /*
  * Everything to the platter: in one go when it is much, since a thousand syncs take their time, and one by
  * one when it is little, since one go includes what other processes have written.
@@ -63,6 +72,8 @@ static enum err save_logs(const struct log_dir *dir, const unsaved_list *list)
 {
     bool at_once = dir->disk->ops->sync_all && list->count > MANY_LOGS;
     enum err worst = OK;
+    for (size_t i = 0; at_once && i < list->count; i++)
+        let_files_go(list->items[i].log);
     for (size_t i = 0; i < list->count; i++)
         worst = err_worse(worst, save_log(list->items[i].log, !at_once));
     enum err err = at_once ? dir->disk->ops->sync_all(dir->disk, dir->path) : OK;

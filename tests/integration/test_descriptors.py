@@ -120,7 +120,8 @@ def test_a_broker_starts_with_more_replicas_than_descriptors(clusters):
     assert [kcat(cluster, "-C", "-t", "t", "-p", partition, "-e", "-q") for partition in (0, 199)] == ["x\n"] * 2
 
 
-def test_a_broker_ends_in_order_with_few_descriptors_to_spare(clusters):
+@pytest.mark.parametrize("at_last", [300, 200])  # None is left, as when all new logs are being flushed.
+def test_a_broker_ends_in_order_with_few_descriptors_to_spare(clusters, at_last):
     """Each log has five files to write then."""
     cluster = clusters(nodes=1, start=False)
     node = cluster.nodes[1]
@@ -131,5 +132,6 @@ def test_a_broker_ends_in_order_with_few_descriptors_to_spare(clusters):
     for partition in range(200):
         writer.write("x", partition=partition)
     writer.finish()
+    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (at_last, 300))
     assert node.stop() == 0
     assert os.path.exists(os.path.join(node.disks[0], ".kafka_cleanshutdown")), node.log()[-500:]
