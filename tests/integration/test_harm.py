@@ -93,7 +93,7 @@ def test_a_consumer_gets_all_though_old_segments_of_its_leader_were_harmed(clust
 
 
 def test_a_first_segment_that_is_missing_after_a_crash_comes_back(clusters):
-    cluster = clusters(log_flush_offset_checkpoint_interval_ms=100, **PATIENT)
+    cluster = clusters(replica_high_watermark_checkpoint_interval_ms=100, **PATIENT)
     cluster.create("t", segment_bytes=20000, flush_messages=1)
     writer = fill(cluster, "t")
     victim = cluster.leader("t")
