@@ -34,13 +34,14 @@ struct file_ops {
     bool (*peek)(struct file *file, int64_t pos, void *data, size_t size);
     /* Takes room on the disk if it can; the size stays. truncate() gives it back. May be NULL. */
     void (*reserve)(struct file *file, int64_t pos, int64_t size);
-    /* Is it known that this byte would have to come from a disk? NULL: none ever has to. */
+    /* Is it known that this byte would have to come from a disk? See disk.may_wait. */
     bool (*is_cold)(struct file *file, int64_t pos);
 };
 
 struct file {
     const struct file_ops *ops;
     int refs; /* Closed when the last one goes: a reply that another thread may be sending holds one. */
+    bool unreadable; /* The device has failed somebody who was sending it. Atomic. */
 };
 
 enum {
@@ -66,10 +67,15 @@ struct disk_ops {
     /* All that was written below it is on the platter, at once. NULL: each file has to be synced by itself.
      */
     enum err (*sync_all)(struct disk *disk, const char *path);
+    /* An empty file that takes `size` bytes all the same. ERR_UNSUPPORTED, or NULL: there are no such. */
+    enum err (*hold)(struct disk *disk, const char *path, int64_t size);
+    bool (*lacks)(struct disk *disk, const char *path); /* Is it certainly not there? May be NULL. */
 };
 
 struct disk {
     const struct disk_ops *ops;
+    bool may_wait;    /* To open or read a file can take long. Its files have is_cold(). */
+    uint32_t denials; /* How often anything but hold() has ended with ERR_FULL. Atomic. */
 };
 
 static inline struct file *file_ref(struct file *file)

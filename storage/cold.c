@@ -1,48 +1,144 @@
 /* cold.c - see cold.h. */
 #include "storage/cold.h"
 
-/* What a scan reads when it comes to `pos`. */
-static bool is_cold(const struct segment *segment, int64_t pos)
+enum { DATES_AT_ONCE = 32, SEARCH_BYTES_MAX = 8 << 20 };
+
+static int64_t least(int64_t a, int64_t b)
 {
-    struct file *file = segment->file;
-    int64_t end = pos + SCAN_WINDOW < segment->size ? pos + SCAN_WINDOW : segment->size;
-    return pos < end && (file->ops->is_cold(file, pos) || file->ops->is_cold(file, end - 1));
+    return a < b ? a : b;
 }
 
-bool cold_find(struct plog *log, int64_t offset, struct cold *cold)
+static void add_twin(const struct plog *log, const struct segment *segment, struct cold *cold)
 {
-    struct segment *segment = log->segments.items[plog_segment_at(log, offset)];
-    struct file *file;
-    if (segment->size == 0 || segment_file(segment, false, &file) || !file->ops->is_cold)
+    struct segment *twin = segment_new(log->disk, log->dir, segment->base);
+    twin->size = segment->size;
+    twin->indexed = segment->indexed;
+    vec_push(&cold->twins, twin);
+}
+
+/* Where a search by time ends. NULL: nowhere, or cold->twins have to tell first. */
+static struct segment *find_by_time(const struct plog *log, int64_t timestamp, struct cold *cold)
+{
+    struct segment *latest = NULL;
+    for (size_t i = 0; i < log->segments.count && cold->twins.count < DATES_AT_ONCE; i++) {
+        struct segment *segment = log->segments.items[i];
+        if (!segment->indexed && !segment->dated)
+            add_twin(log, segment, cold);
+        else if (segment->max_timestamp >= timestamp &&
+                 (!latest || segment->max_timestamp > latest->max_timestamp))
+            latest = segment;
+        if (latest && timestamp >= 0)
+            break;
+    }
+    return cold->twins.count ? NULL : latest;
+}
+
+static void find_ranges(const struct segment *segment, const struct cold_want *want, struct cold_range out[2])
+{
+    if (want->offset >= 0) { /* All headers between two entries stand close behind the first. */
+        int64_t first = segment_floor(segment, want->offset), last = segment_ceiling(segment, want->offset);
+        out[0] = (struct cold_range){first, first + SCAN_WINDOW + want->bytes};
+        if (last + BATCH_HEADER > out[0].end)
+            out[1] = (struct cold_range){last, last + SCAN_WINDOW};
+        return;
+    }
+    int64_t timestamp = want->timestamp < 0 ? segment->max_timestamp : want->timestamp;
+    int64_t first = segment_floor(segment, segment_search_from(segment, timestamp)), end = segment->size;
+    for (size_t i = segment->index.count; i > 2 && segment->index.items[i - 3].pos > first; i--)
+        end = segment->index.items[i - 1].pos; /* It is three entries from there at most. */
+    out[0] = (struct cold_range){first, least(end, first + SEARCH_BYTES_MAX) + SCAN_WINDOW};
+}
+
+static bool is_cold(const struct segment *segment, struct cold_range range)
+{
+    struct file *file = segment->file;
+    int64_t end = least(range.end, segment->size);
+    return range.pos < end && (file->ops->is_cold(file, range.pos) || file->ops->is_cold(file, end - 1));
+}
+
+bool cold_find(struct plog *log, const struct cold_want *want, struct cold *cold)
+{
+    if (!log->disk->may_wait)
         return false;
-    if (!segment->indexed) {
-        *cold = (struct cold){file_ref(file), {0, 0}, segment_new(log->disk, log->dir, segment->base), OK};
+    *cold = (struct cold){.round = COLD_DATES, .index_interval = log->config.index_interval_bytes};
+    const struct segment *segment = want->offset < 0
+                                        ? find_by_time(log, want->timestamp, cold)
+                                        : log->segments.items[plog_segment_at(log, want->offset)];
+    if (!segment || segment->size == 0)
+        return cold->twins.count > 0;
+    if (!segment->file || !segment->indexed) {
+        cold->round = COLD_SEGMENT;
+        add_twin(log, segment, cold);
         return true;
     }
-    int64_t first = segment_floor(segment, offset), last = segment_ceiling(segment, offset);
-    if (!is_cold(segment, first) && (last + BATCH_HEADER <= first + SCAN_WINDOW || !is_cold(segment, last)))
+    find_ranges(segment, want, cold->ranges);
+    if (!is_cold(segment, cold->ranges[0]) && !is_cold(segment, cold->ranges[1]))
         return false;
-    *cold = (struct cold){file_ref(file), {first, last}, NULL, OK};
+    cold->ranges[0].end += want->bytes; /* Or who takes a little at a time would wait each time. */
+    cold->round = COLD_RECORDS;
+    cold->file = file_ref(segment->file);
     return true;
+}
+
+static enum err read_range(struct file *file, struct cold_range range, struct buf *bytes)
+{
+    enum err err = OK;
+    size_t got = SCAN_WINDOW;
+    buf_reserve(bytes, SCAN_WINDOW);
+    for (int64_t pos = range.pos; pos < range.end && got == SCAN_WINDOW && !err; pos += SCAN_WINDOW)
+        err = file->ops->read(file, pos, bytes->data, SCAN_WINDOW, &got);
+    return err;
+}
+
+static enum err read_segment(struct segment *twin, struct buf *bytes)
+{
+    struct file *file;
+    enum err err = segment_file(twin, false, &file);
+    if (err || twin->indexed)
+        return err;
+    for (int i = 1; i < SEGMENT_FILES; i++) {
+        bytes->size = 0;
+        if (segment_read_beside(twin, segment_endings[i], bytes) == ERR_IO)
+            break; /* Who loads it will find that out. */
+    }
+    return read_range(file, (struct cold_range){0, BATCH_HEADER}, bytes);
 }
 
 void cold_work(struct cold *cold)
 {
     struct buf bytes = {0};
-    for (int i = 1; cold->unindexed && i < SEGMENT_FILES; i++) {
-        bytes.size = 0;
-        if (segment_read_beside(cold->unindexed, segment_endings[i], &bytes) == ERR_IO)
-            break; /* Who loads it will find that out. */
+    for (size_t i = 0; i < cold->twins.count && !cold->err; i++) {
+        struct segment *twin = cold->twins.items[i];
+        cold->err = cold->round == COLD_DATES ? segment_load_dates(twin, cold->index_interval)
+                                              : read_segment(twin, &bytes);
+        segment_close_files(twin);
     }
-    buf_reserve(&bytes, SCAN_WINDOW);
-    for (size_t i = 0; i < countof(cold->places) && !cold->err; i++)
-        cold->err = cold->file->ops->read(cold->file, cold->places[i], bytes.data, SCAN_WINDOW, &bytes.size);
+    for (size_t i = 0; cold->file && i < countof(cold->ranges) && !cold->err; i++)
+        cold->err = read_range(cold->file, cold->ranges[i], &bytes);
     buf_free(&bytes);
+}
+
+bool cold_take(const struct cold *cold, struct plog *log)
+{
+    enum err err = cold->err;
+    for (size_t i = 0; i < cold->twins.count && !err; i++) {
+        struct file *file;
+        int64_t base = cold->twins.items[i]->base;
+        struct segment *segment = log->segments.items[plog_segment_at(log, base)];
+        if (segment->base != base)
+            continue;
+        if (cold->round == COLD_DATES)
+            err = segment_load_dates(segment, cold->index_interval);
+        else if (!(err = segment_file(segment, false, &file)))
+            err = segment_load_index(segment, cold->index_interval);
+    }
+    return !err && cold->round != COLD_RECORDS;
 }
 
 void cold_free(struct cold *cold)
 {
     file_unref(cold->file);
-    if (cold->unindexed)
-        segment_free(cold->unindexed);
+    for (size_t i = 0; i < cold->twins.count; i++)
+        segment_free(cold->twins.items[i]);
+    vec_free(&cold->twins);
 }

@@ -1,26 +1,37 @@
 /*
- * cold.h - what has to come from the disk before an offset can be found without waiting.
+ * cold.h - what has to come from the disk before records can be found without waiting.
  *
- * plog_read() loads a segment's indexes, and steps through the batches between two entries. Who must not wait
- * has a helper read all that first, and throw it away: it is in the page cache then. This takes two rounds,
- * as only the index tells which batches. Nothing depends on it but time.
+ * To find one, a log opens a segment, loads its indexes, and steps through the batches between two entries.
+ * Who must not wait has a helper read all that first, and throw it away: it is in the page cache then. This
+ * takes several rounds, as each tells where to look next. Nothing depends on it but time.
  */
 #ifndef STORAGE_COLD_H
 #define STORAGE_COLD_H
 
 #include "storage/plog.h"
 
-struct cold {
-    struct file *file;
-    int64_t places[2];         /* Of those entries: all headers between them stand close behind the first. */
-    struct segment *unindexed; /* One of the same name, for its other files. NULL: they are loaded. */
-    enum err err;              /* Of reading the records. */
+struct cold_want {
+    int64_t offset;    /* In the log; -1: that of... */
+    int64_t timestamp; /* ...this time; negative: of the largest one. */
+    int64_t bytes;     /* So many are read from that offset on. */
 };
 
-/* false: nothing is known to be on the disk alone. Otherwise *cold has to be freed. `offset` is in the log.
- */
-bool cold_find(struct plog *log, int64_t offset, struct cold *cold);
+struct cold {
+    enum { COLD_DATES, COLD_SEGMENT, COLD_RECORDS } round;
+    VEC(struct segment *) twins; /* Of the log's segments, for the first two: the helper's own. */
+    int64_t index_interval;
+    struct file *file; /* For the last. */
+    struct cold_range {
+        int64_t pos, end;
+    } ranges[2];
+    enum err err; /* Of reading records. */
+};
+
+/* false: nothing is known to be on the disk alone. Otherwise *cold has to be freed. */
+bool cold_find(struct plog *log, const struct cold_want *want, struct cold *cold);
 void cold_work(struct cold *cold); /* On any thread, whatever becomes of the log. */
+/* The log loads what was read. false: that was the last round, or another one would be of no use. */
+bool cold_take(const struct cold *cold, struct plog *log);
 void cold_free(struct cold *cold);
 
 #endif

@@ -8,8 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { RESERVE_MAX = 64 << 20 };
-
 static const char *const checkpoint_names[] = {
     "recovery-point-offset-checkpoint",
     "log-start-offset-checkpoint",
@@ -340,45 +338,11 @@ enum err log_dir_checkpoint(struct log_dir *dir, enum checkpoint which,
     return err;
 }
 
-void log_dir_measure(struct log_dir *dir)
+bool log_dir_is_gone(const struct log_dir *dir)
 {
-    int64_t total, free_bytes;
-    if (dir->failed || dir->disk->ops->space(dir->disk, dir->path, &total, &free_bytes))
-        return;
-    int64_t reserve = total / 20 < RESERVE_MAX ? total / 20 : RESERVE_MAX;
-    /* Once full it takes some more until there is room, or each record that is deleted would change it. */
-    bool full = free_bytes <= reserve + (dir->full ? reserve / 8 : 0);
-    dir->room = free_bytes - reserve;
-    /* Records stop short of the reserve. But one giant among them does not make a disk full. */
-    full |= dir->room < dir->refused && dir->room < reserve;
-    dir->refused = full ? dir->refused : 0;
-    dir->reserve = reserve;
-    if (full != dir->full && !has_bug(BUG_FULL_UNTOLD))
-        log_event(dir->logger, full ? LOG_ERROR : LOG_INFO, "storage",
-                  full ? "a disk is full: no records are taken in until there is room"
-                       : "there is room again: records are taken in",
-                  "dir=%s free=%lld reserve=%lld", dir->path, (long long)free_bytes, (long long)reserve);
-    dir->full = full;
-}
-
-enum err log_dir_take_room(struct log_dir *dir, size_t size)
-{
-    int64_t room = __atomic_load_n(&dir->room, __ATOMIC_RELAXED);
-    while (!dir->full && room >= (int64_t)size)
-        if (__atomic_compare_exchange_n(&dir->room, &room, room - (int64_t)size, true, __ATOMIC_RELAXED,
-                                        __ATOMIC_RELAXED))
-            return OK;
-    if (!dir->full)
-        __atomic_store_n(&dir->refused, (int64_t)size, __ATOMIC_RELAXED);
-    return ERR_FULL;
-}
-
-enum err log_dir_lend_room(struct log_dir *dir, int64_t size)
-{
-    log_dir_measure(dir);
-    /* A leader stops just short of full when his followers get there first. */
-    bool is_tight = dir->full || dir->room <= dir->reserve / 8;
-    return size <= dir->room + (is_tight ? dir->reserve / 2 : 0) ? OK : ERR_FULL;
+    char path[SEGMENT_PATH_MAX];
+    path_in(dir, "meta.properties", path);
+    return dir->disk->ops->lacks && dir->disk->ops->lacks(dir->disk, path);
 }
 
 enum err log_dir_mark_clean(struct log_dir *dir, int64_t broker_epoch)

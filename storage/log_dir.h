@@ -3,6 +3,7 @@
  *
  * meta.properties                    the cluster, the node and the directory's own id (KIP-858)
  * .kafka_cleanshutdown               the node ended in order; gone while it runs
+ * .ballast                           room for when there is none: see log_dir_room.c
  * recovery-point-offset-checkpoint   up to where each log is on the platter
  * log-start-offset-checkpoint        where each log begins, when it is not a segment's first record
  * replication-offset-checkpoint      each high watermark
@@ -27,6 +28,8 @@ enum checkpoint {
     CHECKPOINT_COUNT
 };
 
+enum ballast { BALLAST_UNKNOWN, BALLAST_HELD, BALLAST_DROPPED, BALLAST_IMPOSSIBLE };
+
 struct log_dir {
     struct disk *disk;
     const struct logger *logger;
@@ -47,7 +50,9 @@ struct log_dir {
     int64_t room;         /* ...for so many bytes. */
     int64_t reserve;      /* What records leave to others: see log_dir_measure(). */
     int64_t refused;      /* Bytes for which there was no room, until there is. */
-    int partition_count;  /* That are open. */
+    enum ballast ballast;
+    uint32_t denials;                     /* Of the disk, when that was last looked after. */
+    int partition_count;                  /* That are open. */
     struct map offsets[CHECKPOINT_COUNT]; /* "NAME-N" -> offset plus one, as of the last process. */
 };
 
@@ -80,6 +85,7 @@ NODISCARD enum err log_dir_adopt_checkpoint(struct log_dir *dir, enum checkpoint
  * checkpoints. log_dir_measure() looks how much there is, and log_dir_take_room() counts in between.
  */
 void log_dir_measure(struct log_dir *dir);
+void log_dir_trim_ballast(struct log_dir *dir); /* Takes or drops it. Now and then, before measuring. */
 NODISCARD enum err log_dir_take_room(struct log_dir *dir, size_t size); /* ERR_FULL. For any shard. */
 /*
  * For who needs some room to make more, like compaction. He stops where records do, or they would be refused
@@ -87,6 +93,7 @@ NODISCARD enum err log_dir_take_room(struct log_dir *dir, size_t size); /* ERR_F
  * him.
  */
 NODISCARD enum err log_dir_lend_room(struct log_dir *dir, int64_t size);
+bool log_dir_is_gone(const struct log_dir *dir); /* Somebody has removed it, or unmounted its disk. */
 /* The last thing a node does in good order. */
 NODISCARD enum err log_dir_mark_clean(struct log_dir *dir, int64_t broker_epoch);
 

@@ -179,12 +179,10 @@ NODISCARD enum err plog_aborted(struct plog *log, int64_t from, int64_t to, abor
 struct plog_flush {
     struct disk *disk;
     VEC(struct file *) files;
-    VEC(struct file *)
-    beside; /* Opened for this alone. They are not kept for the next try: it may want them. */
     char *dir;
-    bool epochs; /* One of those is the epochs'. */
-    bool names;  /* Some in it have changed... */
-    bool is_new; /* ...and so has its own. */
+    bool epochs, tally; /* These files in it have to be synced as well. */
+    bool names;         /* Some in it have changed... */
+    bool is_new;        /* ...and so has its own. */
     int64_t end_offset;
     int64_t written_end; /* The files may have records up to here. */
     bool unsynced;       /* None of them was touched: a later flush does it. */

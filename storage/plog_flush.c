@@ -5,32 +5,14 @@
 
 #include <stdio.h>
 
-static enum err add_file(struct plog *log, struct plog_flush *flush, const char *name)
-{
-    char path[SEGMENT_PATH_MAX];
-    struct file *file;
-    snprintf(path, sizeof path, "%s/%s", log->dir, name);
-    enum err err = log->disk->ops->open(log->disk, path, 0, &file);
-    if (!err)
-        vec_push(&flush->beside, file);
-    return err == ERR_MISSING ? OK : err; /* The metadata's log has no topic id beside it. */
-}
-
 /* What must be there after a power failure for the records to count: epochs, names, the topic's id. */
-static enum err add_surroundings(struct plog *log, struct plog_flush *flush)
+static void add_surroundings(struct plog *log, struct plog_flush *flush)
 {
-    enum err err = log->epochs_unsynced ? add_file(log, flush, "leader-epoch-checkpoint") : OK;
-    if (!err && log->epochs_unsynced && log->tallied)
-        err = add_file(log, flush, plog_tally_name);
-    if (!err && log->is_new)
-        err = add_file(log, flush, "partition.metadata");
-    if (err)
-        return err;
     flush->names = log->is_new || log->names_unsynced || log->epochs_unsynced;
     flush->is_new = log->is_new;
     flush->epochs = log->epochs_unsynced;
+    flush->tally = log->epochs_unsynced && log->tallied;
     log->epochs_unsynced = log->names_unsynced = log->is_new = false;
-    return OK;
 }
 
 /* One that is under way may never end, as the process does: then this one has to do its work as well. */
@@ -64,10 +46,9 @@ void plog_flush_begin(struct plog *log, struct plog_flush *flush, bool active)
         flush->err = segment_file(plog_active(log), true, &file);
     if (!flush->err && active)
         vec_push(&flush->files, file_ref(file));
-    if (!flush->err)
-        flush->err = add_surroundings(log, flush);
     if (flush->err)
         return; /* What is dirty stays so. */
+    add_surroundings(log, flush);
     for (size_t i = 0; i < log->dirty.count; i++)
         if (log->dirty.items[i] == file) /* The one that is written to can be among them, too. */
             file_unref(file);
@@ -77,17 +58,34 @@ void plog_flush_begin(struct plog *log, struct plog_flush *flush, bool active)
     log->dirty_end = 0;
 }
 
+/* NULL: it is not there, as the metadata's log has no topic id beside it; or see flush->err. */
+static struct file *open_beside(struct plog_flush *flush, const char *name)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct file *file = NULL;
+    snprintf(path, sizeof path, "%s/%s", flush->dir, name);
+    enum err err = flush->err ? flush->err : flush->disk->ops->open(flush->disk, path, 0, &file);
+    flush->err = err == ERR_MISSING ? OK : err;
+    return err ? NULL : file;
+}
+
+/* The small ones are opened only now: thousands of flushes may be waiting for their turn. */
 static void sync_files(struct plog_flush *flush)
 {
-    struct file *note = NULL;
-    if (flush->files.count + flush->beside.count && !flush->err) {
+    struct file *note = NULL, *beside[3];
+    beside[0] = flush->epochs ? open_beside(flush, "leader-epoch-checkpoint") : NULL;
+    beside[1] = flush->tally ? open_beside(flush, plog_tally_name) : NULL;
+    beside[2] = flush->is_new ? open_beside(flush, "partition.metadata") : NULL;
+    if (!flush->err && (flush->files.count || beside[0] || beside[1] || beside[2]))
         flush->err = plog_doubt_begin(flush, &note);
-        flush->unsynced = flush->err != OK;
-    }
+    flush->unsynced = flush->err != OK;
     for (size_t i = 0; i < flush->files.count && !flush->err; i++)
         flush->err = flush->files.items[i]->ops->sync(flush->files.items[i]);
-    for (size_t i = 0; i < flush->beside.count && !flush->err; i++)
-        flush->err = flush->beside.items[i]->ops->sync(flush->beside.items[i]);
+    for (size_t i = 0; i < countof(beside); i++) {
+        if (beside[i] && !flush->err)
+            flush->err = beside[i]->ops->sync(beside[i]);
+        file_unref(beside[i]);
+    }
     if (note)
         plog_doubt_end(note, flush->err);
     file_unref(note);
@@ -95,7 +93,8 @@ static void sync_files(struct plog_flush *flush)
 
 void plog_flush_work(struct plog_flush *flush)
 {
-    sync_files(flush);
+    if (!flush->err)
+        sync_files(flush);
     if (has_bug(BUG_NAMES_UNSYNCED))
         return;
     if (flush->names && !flush->err)
@@ -124,9 +123,6 @@ void plog_flush_end(struct plog *log, struct plog_flush *flush)
     if (log && flush->unsynced && flush->written_end > log->dirty_end)
         log->dirty_end = flush->written_end;
     vec_free(&flush->files);
-    for (size_t i = 0; i < flush->beside.count; i++)
-        file_unref(flush->beside.items[i]);
-    vec_free(&flush->beside);
     if (log && flush->err && flush->names) { /* The files may be synced, but their names are not. */
         log->names_unsynced = true;
         log->is_new |= flush->is_new;

@@ -154,8 +154,8 @@ static enum err find_slice(struct plog *log, const struct plog_want *want, bool 
         /* The newest batches were found in memory: an idle log's file may be closed. */
         struct file *file;
         err = segment_file(segment, false, &file);
-        if (err)
-            return err;
+        if (err || __atomic_load_n(&file->unreadable, __ATOMIC_RELAXED))
+            return err ? err : ERR_IO;
         slice->size = (int32_t)(end - pos < size ? end - pos : size);
         slice->goes_on = !last && log->segments.items[i + 1]->base < want->limit;
         slice->pos = pos;
@@ -241,28 +241,14 @@ static enum err search(struct plog *log, size_t number, struct batch_scan *scan,
     return err;
 }
 
-/*
- * Each time that the index gets an entry, the one for times does as well, if something later than ever has
- * come since the entry before. So what is looked for stands behind the last entry in front of the first late
- * one: no record from the future makes anybody read on until all others have caught up with it. One more is
- * gone back, as indexes of before 2026-12-23 name the first offset of a batch: the late one can be the entry.
- */
 static enum err find_in_segment(struct plog *log, size_t number, int64_t timestamp, int64_t limit,
                                 struct plog_time *found)
 {
     struct segment *segment = log->segments.items[number];
-    int64_t from = INT64_MAX;
     enum err err = segment_load_index(segment, log->config.index_interval_bytes);
     if (err)
         return err;
-    size_t late = 0, behind = 0;
-    while (late < segment->times.count && segment->times.items[late].timestamp < timestamp)
-        late++;
-    while (late < segment->times.count && behind < segment->index.count &&
-           segment->index.items[behind].offset <= segment->times.items[late].offset)
-        behind++;
-    if (late < segment->times.count)
-        from = segment->base + (behind > 1 ? segment->index.items[behind - 2].offset : 0);
+    int64_t from = segment_search_from(segment, timestamp);
     if (from < log->start_offset)
         from = log->start_offset;
     struct batch_scan scan;

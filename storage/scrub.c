@@ -30,16 +30,28 @@ static int64_t first_pos(struct plog *log, struct segment *segment)
                : pos;
 }
 
-/* A file of its own: the log's are kept open as long as they are in use, and there may be many. */
+/*
+ * A file of its own: the log's are kept open as long as they are in use, and there may be many. In the place
+ * of an older one that is gone comes an empty one, as at a start: that is damaged, and can be mended.
+ */
+static enum err open_segment(struct scrub *scrub, struct plog *log, struct segment *segment)
+{
+    int flags = FILE_READ_ONLY | FILE_PASSING | (scrub->fresh ? FILE_FRESH : 0);
+    enum err err = log->disk->ops->open(log->disk, segment->path, flags, &scrub->file);
+    if (err != ERR_MISSING || segment == plog_active(log))
+        return err;
+    segment_close_files(segment);
+    log->names_unsynced = true;
+    return log->disk->ops->open(log->disk, segment->path, flags | FILE_CREATE, &scrub->file);
+}
+
 static bool take_segment(struct scrub *scrub, struct plog *log)
 {
     size_t number = plog_segment_at(log, scrub->next);
     struct segment *segment = log->segments.items[number];
     if (scrub->next >= scrub->limit || scrub->next >= log->end_offset)
         return false;
-    scrub->err =
-        log->disk->ops->open(log->disk, segment->path,
-                             FILE_READ_ONLY | FILE_PASSING | (scrub->fresh ? FILE_FRESH : 0), &scrub->file);
+    scrub->err = open_segment(scrub, log, segment);
     if (scrub->err) {
         scrub->file = NULL;
         return false;

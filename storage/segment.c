@@ -39,8 +39,9 @@ void segment_free(struct segment *segment)
 enum err segment_file(struct segment *segment, bool create, struct file **file)
 {
     if (!segment->file) {
-        enum err err =
-            segment->disk->ops->open(segment->disk, segment->path, create ? FILE_CREATE : 0, &segment->file);
+        int flags =
+            create && segment->size == 0 ? FILE_CREATE : 0; /* Or zeros would stand for its records. */
+        enum err err = segment->disk->ops->open(segment->disk, segment->path, flags, &segment->file);
         if (err)
             return err;
     }

@@ -66,7 +66,7 @@ struct segment {
 struct segment *segment_new(struct disk *disk, const char *dir, int64_t base);
 void segment_free(struct segment *segment);
 
-/* The open file; creates it when `create`. The caller borrows it. */
+/* The open file; creates an empty one when `create`. The caller borrows it. */
 NODISCARD enum err segment_file(struct segment *segment, bool create, struct file **file);
 
 /* The files of a segment: .log first, then those that can be made anew. */
@@ -130,6 +130,9 @@ int64_t segment_floor(const struct segment *segment, int64_t offset);
 int64_t segment_ceiling(const struct segment *segment, int64_t offset); /* One at or behind it. */
 
 /* ---- stepping through the batches of a file ---- */
+
+/* An offset shortly before the first record that is so late; INT64_MAX: that of the index's last entry. */
+int64_t segment_search_from(const struct segment *segment, int64_t timestamp);
 
 enum { SCAN_WINDOW = 64 * 1024 }; /* So much is read at a time. */
 

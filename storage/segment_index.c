@@ -58,6 +58,25 @@ int64_t segment_ceiling(const struct segment *segment, int64_t offset)
     return next < segment->index.count ? segment->index.items[next].pos : segment->size;
 }
 
+/*
+ * Each time that the index gets an entry, the one for times does as well, if something later than ever has
+ * come since the entry before. So what is looked for stands behind the last entry in front of the first late
+ * one: no record from the future makes anybody read on until all others have caught up with it. One more is
+ * gone back, as indexes of before 2026-12-23 name the first offset of a batch: the late one can be the entry.
+ */
+int64_t segment_search_from(const struct segment *segment, int64_t timestamp)
+{
+    size_t late = 0, behind = 0;
+    while (late < segment->times.count && segment->times.items[late].timestamp < timestamp)
+        late++;
+    if (late == segment->times.count)
+        return INT64_MAX;
+    while (behind < segment->index.count &&
+           segment->index.items[behind].offset <= segment->times.items[late].offset)
+        behind++;
+    return segment->base + (behind > 1 ? segment->index.items[behind - 2].offset : 0);
+}
+
 int64_t segment_behind(const struct segment *segment, int64_t pos)
 {
     size_t low = 0, high = segment->index.count;

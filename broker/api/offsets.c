@@ -67,6 +67,7 @@ static void note_places(const struct list_offsets_request *asked, struct places 
  * So the node looks for a few in a turn, or for one that takes long, and then after everybody else.
  */
 enum { TIMES_AT_ONCE = 4, LONG_NS = 1000000, SURE_MS = 1000 };
+enum { DISK_MS = 10000 }; /* A partition whose disk takes longer is left out, and the client asks again. */
 
 struct finding {      /* In the request's arena. */
     struct list link; /* First: in node->findings. */
@@ -74,10 +75,20 @@ struct finding {      /* In the request's arena. */
     struct list_offsets_response *response;
     int32_t topic, partition; /* It goes on there. */
     bool unsure;              /* A new leader does not know yet how much was committed. */
+    bool again;               /* It has waited for that. */
 };
 
-/* true: that was all. */
-static bool find_some(struct node *node, struct finding *finding)
+enum progress { FOUND_ALL, FOUND_SOME, FOUND_COLD };
+
+static struct partition *in_hand(const struct node *node, const struct finding *finding)
+{
+    const struct list_offsets_request *asked = finding->request->body;
+    const struct list_offsets_request_topic *topic = &asked->topics.items[finding->topic];
+    return replicas_find_named(&node->replicas, topic->name,
+                               topic->partitions.items[finding->partition].partition_index);
+}
+
+static enum progress find_some(struct node *node, struct finding *finding)
 {
     const struct list_offsets_request *asked = finding->request->body;
     int64_t begun_ns = env_now_ns(node->env);
@@ -94,8 +105,15 @@ static bool find_some(struct node *node, struct finding *finding)
             bool by_time = want->timestamp >= 0 || want->timestamp == OFFSET_MAX_TIMESTAMP;
             if (by_time && times > 0 &&
                 (times == TIMES_AT_ONCE || env_now_ns(node->env) - begun_ns > LONG_NS))
-                return false;
+                return FOUND_SOME;
             times += by_time;
+            struct partition *searched = by_time ? in_hand(node, finding) : NULL;
+            if (searched && partition_time_is_cold(searched, want->timestamp, env_now(node->env))) {
+                if (env_now(node->env) - searched->warming.begun_ms < DISK_MS)
+                    return FOUND_COLD;
+                result->error_code = KE_KAFKA_STORAGE_ERROR;
+                continue;
+            }
             result->error_code = find_offset(node, finding->request, topic->name, want, &found);
             finding->unsure |= result->error_code == KE_OFFSET_NOT_AVAILABLE ||
                                result->error_code == KE_LEADER_NOT_AVAILABLE;
@@ -104,7 +122,7 @@ static bool find_some(struct node *node, struct finding *finding)
             result->leader_epoch = found.epoch;
         }
     }
-    return true;
+    return FOUND_ALL;
 }
 
 static bool are_sure(const struct node *node, const struct request *request)
@@ -121,17 +139,32 @@ static bool are_sure(const struct node *node, const struct request *request)
     return true;
 }
 
+static bool is_warm(const struct node *node, const struct request *request)
+{
+    const struct partition *partition = in_hand(node, request->context);
+    return !partition || !partition->warming.at_work;
+}
+
+static void await_turn(struct node *node, struct request *request)
+{
+    list_push(&node->findings, &((struct finding *)request->context)->link);
+    timer_set(&node->timers, &node->finding_turn, env_now(node->env));
+}
+
 /* What new leaders do not know they hear from the others in a moment. Some clients do not ask again. */
-static void finish(struct node *node, struct finding *finding)
+static void go_on(struct node *node, struct finding *finding)
 {
     static const struct seeking ends = {are_sure, handle_list_offsets, SURE_MS, true};
-    struct request *request = finding->request;
-    if (!finding->unsure || request->context) {
-        request_reply(request, finding->response);
-        return;
-    }
-    request->context = finding; /* Once is enough. */
-    seek(node, request, &ends);
+    static const struct seeking disk = {is_warm, await_turn, DISK_MS / 20, true};
+    enum progress progress = find_some(node, finding);
+    if (progress == FOUND_SOME)
+        await_turn(node, finding->request);
+    else if (progress == FOUND_COLD)
+        seek(node, finding->request, &disk);
+    else if (finding->unsure && !finding->again)
+        seek(node, finding->request, &ends);
+    else
+        request_reply(finding->request, finding->response);
 }
 
 static void take_turn(struct timer *timer)
@@ -141,10 +174,8 @@ static void take_turn(struct timer *timer)
     list_unlink(&finding->link);
     if (!finding->request->conn)
         request_abort(finding->request);
-    else if (find_some(node, finding))
-        finish(node, finding);
     else
-        list_push(&node->findings, &finding->link);
+        go_on(node, finding);
     if (!list_empty(&node->findings))
         timer_set(&node->timers, timer, env_now(node->env));
 }
@@ -172,6 +203,8 @@ void handle_list_offsets(struct node *node, struct request *request)
     struct places places = {0};
     note_places(asked, &places);
     finding->request = request;
+    finding->again = request->context != NULL;
+    request->context = finding;
     finding->response = wire_new(arena, list_offsets_response);
     wire_array(arena, &finding->response->topics, list_offsets_response_topic, asked->topics.count);
     for (int32_t t = 0; t < asked->topics.count; t++) {
@@ -195,12 +228,7 @@ void handle_list_offsets(struct node *node, struct request *request)
     }
     map_free(&places.topics);
     map_free(&places.partitions);
-    if (find_some(node, finding)) {
-        finish(node, finding);
-        return;
-    }
-    list_push(&node->findings, &finding->link);
-    timer_set(&node->timers, &node->finding_turn, env_now(node->env));
+    go_on(node, finding);
 }
 
 void handle_offset_for_leader_epoch(struct node *node, struct request *request)

@@ -86,6 +86,15 @@ static int32_t next_source(const struct node *node, const struct partition *part
     return -1;
 }
 
+/* What a file has lost at its end takes room as new records do. Somebody may have removed it to make some. */
+static bool has_room(struct partition *partition, const struct rot *rot, size_t size)
+{
+    struct segment *segment = partition->log->segments.items[plog_segment_at(partition->log, rot->base)];
+    struct file *file;
+    bool grows = !segment_file(segment, false, &file) && file->ops->size(file) < segment->size;
+    return !grows || !log_dir_take_room(partition->dir, size);
+}
+
 /* true: the rotten place is good again, *all of it or its beginning. */
 static bool take(struct node *node, struct partition *partition, const struct fetch_response *response,
                  bool *all)
@@ -95,7 +104,8 @@ static bool take(struct node *node, struct partition *partition, const struct fe
         response->topics.items[0].partitions.count != 1)
         return false;
     const struct fetch_response_partition *answer = &response->topics.items[0].partitions.items[0];
-    if (answer->error_code || answer->records.size <= 0)
+    if (answer->error_code || answer->records.size <= 0 ||
+        !has_room(partition, &mender->rot, (size_t)answer->records.size))
         return false;
     enum err err =
         plog_mend(partition->log, &mender->rot, answer->records.data, (size_t)answer->records.size, all);

@@ -259,6 +259,7 @@ static enum err init_replicas(struct node *node, struct buf *why)
     mender_init(node);
     for (size_t i = 0; i < node->dirs.count; i++)
         vec_push(&replicas->dirs, node->dirs.items[i]);
+    replicas->dir_apart = node->metadata_apart ? node->metadata_dir : NULL;
     enum err err = replicas_init(replicas, &trusted, why);
     node->previous_epoch = previous_epoch(node, trusted);
     return err;

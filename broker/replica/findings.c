@@ -277,6 +277,7 @@ enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why
     shards_init(&replicas->shards);
     shards_configure(&replicas->shards, replicas->settings, env_cores(replicas->env));
     replicas->lag_ms = span_of(config_int(replicas->settings->config, "replica.lag.time.max.ms"));
+    lookout_dirs(replicas);
     find_all(&finding);
     if (finding.err)
         buf_printf(

@@ -18,6 +18,7 @@
 #include "protocol/kafka_error.h"
 #include "protocol/record_iter.h"
 #include "protocol/wire.h"
+#include "storage/cold.h"
 #include "storage/log_dir.h"
 #include "storage/plog.h"
 
@@ -101,8 +102,10 @@ struct partition {
     struct { /* See warming.c. */
         bool at_work;
         int64_t begun_ms;
-        int64_t offset, until_ms; /* So long it is read at once, even if the cache has not kept it. */
+        struct cold_want tried; /* This is read at once, even if the cache has not kept it... */
+        int64_t until_ms;       /* ...so long. */
     } warming;
+    int64_t looked_end; /* Of the log at the last lookout_log(). */
     bool flushing;
     int64_t flush_ms;        /* Not before: there was no room for what a flush needs. */
     int64_t flushed_end;     /* On disk, when `durable`. */
@@ -205,8 +208,10 @@ void partition_wait(struct partition *partition, struct commit_wait *wait);
 
 /* ---- warming.c ---- */
 
-/* Would it take the disk to find `offset`, which is in the log? Then a helper is at work. */
-bool partition_is_cold(struct partition *partition, int64_t offset, int64_t now_ms);
+/* Would it take the disk to find that? Then a helper is at work. */
+bool partition_is_cold(struct partition *partition, struct cold_want want, int64_t now_ms);
+/* The same for the timestamp of a struct offset_want. */
+bool partition_time_is_cold(struct partition *partition, int64_t timestamp, int64_t now_ms);
 
 /* ---- read.c ---- */
 
@@ -221,9 +226,10 @@ struct read_want {
     bool any_replica;    /* A consumer that may read from followers (KIP-392). */
     bool committed_only; /* read_committed */
     bool whole_batch;
-    bool full;    /* A follower without room: he only tells and hears where logs begin. */
-    bool watches; /* He can be put off while the disk is at work: see read_result.cold. */
-    bool bare;    /* Without a list of aborted transactions: see partition_aborted(). */
+    bool full;     /* A follower without room: he only tells and hears where logs begin. */
+    bool watches;  /* He can be put off while the disk is at work: see read_result.cold. */
+    bool inspects; /* The node itself is going to read what he gets. */
+    bool bare;     /* Without a list of aborted transactions: see partition_aborted(). */
 };
 
 struct read_result {

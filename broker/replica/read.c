@@ -153,7 +153,8 @@ static bool is_put_off(struct partition *partition, const struct read_want *want
     if (!want->watches || want->offset < partition->log->start_offset)
         return false;
     bool has_room = want->max_bytes > 0 || want->whole_batch;
-    *cold = has_room && partition_is_cold(partition, want->offset, now_ms);
+    struct cold_want place = {.offset = want->offset, .bytes = want->inspects ? want->max_bytes : 0};
+    *cold = has_room && partition_is_cold(partition, place, now_ms);
     return *cold || !has_room;
 }
 
@@ -200,7 +201,7 @@ void partition_read(struct partition *partition, const struct read_want *want, i
     if (!err && result->slice.size && want->committed_only && !want->bare)
         err = partition_aborted(partition, want->offset,
                                 plog_slice_end(log, want->offset, &result->slice, limit), &result->aborted);
-    if (err == ERR_CORRUPT)
+    if (err == ERR_CORRUPT || err == ERR_MISSING)
         look_for_damage(partition, result->slice.base);
     if (follower && result->slice.size && isr_on_given(&partition->isr, want->replica_id, want->offset))
         partition_suspect(partition, want->offset, want->offset + 1);
@@ -272,7 +273,7 @@ int16_t partition_find_offset(struct partition *partition, const struct offset_w
         found->epoch = epochs_at(&log->epochs, found->offset);
     if (err == ERR_IO)
         replicas_dir_failed(partition->replicas, partition->dir, err);
-    if (err == ERR_CORRUPT)
+    if (err == ERR_CORRUPT || err == ERR_MISSING)
         look_for_damage(partition, found->offset);
     if (err)
         found->offset = -1;

@@ -46,7 +46,8 @@ struct replicas {
     int64_t broker_epoch; /* Of this life; -1: not registered yet. */
     int64_t answered_ms;  /* When the controller last answered this broker's report. */
     VEC(struct log_dir *) dirs;
-    struct map partitions; /* Topic id and index -> struct partition. */
+    struct log_dir *dir_apart; /* Of the metadata alone; NULL: that is in one of those. */
+    struct map partitions;     /* Topic id and index -> struct partition. */
     struct traffics traffics;
     struct shards shards;
     struct list touched;
@@ -174,6 +175,10 @@ NODISCARD enum err replicas_forget_name(struct replicas *replicas, struct log_di
 void replicas_remove_later(struct replicas *replicas, const char *path, int64_t delay_ms);
 void replicas_start_jobs(struct replicas *replicas);
 void replicas_stop_jobs(struct replicas *replicas);
+/* lookout.c */
+void lookout_dirs(struct replicas *replicas);  /* Are they there, and is there room? */
+void lookout_log(struct partition *partition); /* Is the file there that is written to? */
+void lookout_if_written(struct partition *partition, int64_t second); /* The same, when it is its turn. */
 /* expiry.c */
 void expiry_note_ids(struct replicas *replicas, int64_t now);
 void expiry_measure(struct replicas *replicas, size_t producers, int64_t now); /* So many are known. */

@@ -12,7 +12,7 @@ void replicas_complain(const struct partition *partition, enum err err)
     int64_t now = env_now(replicas->env);
     if (!err_may_pass(err) || now < replicas->complain_ms || (err == ERR_FULL && partition->dir->full))
         return;
-    if (err == ERR_FULL) /* It says so if the disk is. Of a quota that is used up it knows nothing. */
+    if (err == ERR_FULL) /* It says so if the disk is. Of a quota that is used up it learns later. */
         log_dir_measure(partition->dir);
     if (err == ERR_FULL && partition->dir->full)
         return;
@@ -50,6 +50,8 @@ static void flush_done(struct job *job)
         done->replicas->slow_flushes +=
             env_now(done->replicas->env) - partition->flushing_ms >= SLOW_FLUSH_MS;
         replicas_complain(partition, err);
+        if (err == ERR_MISSING && partition->log)
+            lookout_log(partition);
         if (err == ERR_IO)
             replicas_dir_failed(done->replicas, partition->dir, err);
         else if (err)
@@ -394,10 +396,7 @@ static void each_second(struct timer *timer)
                                  config_int(replicas->settings->config, "broker.session.timeout.ms");
     struct partition *partition;
     size_t producers = 0;
-    for (size_t i = 0; i < replicas->dirs.count; i++) {
-        log_dir_measure(replicas->dirs.items[i]);
-        replicas->offline_changed |= replicas->dirs.items[i]->full; /* Others should lead what is there. */
-    }
+    lookout_dirs(replicas);
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
         if (partition->waiting)
             partition_reopen(partition);
@@ -411,6 +410,7 @@ static void each_second(struct timer *timer)
             look_for_laggards(replicas, partition, now);
         }
         look_for_stuck(partition, cut_off);
+        lookout_if_written(partition, now / REGULAR_MS);
         replicas_take_garbage(replicas, partition);
         if (partition->former)
             partition_judge_former(partition);

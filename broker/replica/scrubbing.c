@@ -43,6 +43,8 @@ static void finish(struct scrubbing *scrubbing)
     if (partition)
         scrubbing->turn->busy = NULL;
     mem_free(scrubbing);
+    if (partition && err == ERR_MISSING)
+        lookout_log(partition);
     if (partition && err == ERR_IO)
         replicas_dir_failed(partition->replicas, partition->dir, err);
     else if (partition && err)

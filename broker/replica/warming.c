@@ -5,8 +5,6 @@
  */
 #include "broker/replica/replicas.h"
 
-#include "storage/cold.h"
-
 enum { WARM_MS = 1000 };
 
 struct warming {
@@ -15,7 +13,7 @@ struct warming {
     struct log_dir *dir;
     struct uuid topic_id;
     int32_t index;
-    int64_t offset;
+    struct cold_want want;
     struct cold cold;
 };
 
@@ -24,19 +22,11 @@ static void work(struct job *job)
     cold_work(&((struct warming *)(void *)job)->cold);
 }
 
-/* true: there is an index now, and the records that it leads to come next. */
-static bool load_index(struct plog *log, int64_t offset)
-{
-    return log && offset >= log->start_offset && offset < log->end_offset &&
-           !segment_load_index(log->segments.items[plog_segment_at(log, offset)],
-                               log->config.index_interval_bytes);
-}
-
 static void wake_readers(struct partition *partition, const struct warming *warming)
 {
     partition->warming.at_work = false;
-    if (!warming->cold.unindexed || !load_index(partition->log, warming->offset)) {
-        partition->warming.offset = warming->offset;
+    if (!partition->log || !cold_take(&warming->cold, partition->log)) {
+        partition->warming.tried = warming->want;
         partition->warming.until_ms = env_now(partition->replicas->env) + WARM_MS;
     }
     list_each_safe(&partition->watches, link)
@@ -55,12 +45,14 @@ static void done(struct job *job)
     mem_free(warming);
 }
 
-bool partition_is_cold(struct partition *partition, int64_t offset, int64_t now_ms)
+bool partition_is_cold(struct partition *partition, struct cold_want want, int64_t now_ms)
 {
     struct replicas *replicas = partition->replicas;
     struct cold cold;
-    bool tried = offset == partition->warming.offset && now_ms < partition->warming.until_ms;
-    if (tried || plog_is_fresh(partition->log, offset, now_ms) || !cold_find(partition->log, offset, &cold))
+    bool tried = now_ms < partition->warming.until_ms && want.offset == partition->warming.tried.offset &&
+                 want.timestamp == partition->warming.tried.timestamp;
+    if (tried || plog_is_fresh(partition->log, want.offset, now_ms) ||
+        !cold_find(partition->log, &want, &cold))
         return false;
     if (partition->warming.at_work) {
         cold_free(&cold);
@@ -72,10 +64,16 @@ bool partition_is_cold(struct partition *partition, int64_t offset, int64_t now_
                                 .dir = partition->dir,
                                 .topic_id = partition->topic_id,
                                 .index = partition->index,
-                                .offset = offset,
+                                .want = want,
                                 .cold = cold};
     partition->warming.at_work = true;
     partition->warming.begun_ms = now_ms;
     replicas->env->ops->submit(replicas->env, &warming->job);
     return true;
+}
+
+bool partition_time_is_cold(struct partition *partition, int64_t timestamp, int64_t now_ms)
+{
+    return (timestamp >= 0 || timestamp == OFFSET_MAX_TIMESTAMP) && !partition_check_leader(partition, -1) &&
+           partition_is_cold(partition, (struct cold_want){.offset = -1, .timestamp = timestamp}, now_ms);
 }

@@ -214,7 +214,10 @@ static void resolve(struct share_leader *leader)
                                                                 : 0,
                                .leader_epoch = leader->leader_epoch,
                                .replica_id = -1};
-    int16_t error = partition ? partition_find_offset(partition, &want, &found) : KE_NOT_LEADER_OR_FOLLOWER;
+    int16_t error = !partition ? KE_NOT_LEADER_OR_FOLLOWER
+                    : partition_time_is_cold(partition, want.timestamp, now_ms(leader))
+                        ? KE_OFFSET_NOT_AVAILABLE
+                        : partition_find_offset(partition, &want, &found);
     if (!error && found.offset < 0) { /* All records are older than that. */
         want.timestamp = OFFSET_LATEST;
         error = partition_find_offset(partition, &want, &found);

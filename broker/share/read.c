@@ -3,7 +3,8 @@
 
 #include "storage/proof.h"
 
-enum { LOOK_BYTES = 2048 }; /* To read so many through counts as one look. */
+enum { LOOK_BYTES = 2048 };   /* To read so many through counts as one look. */
+enum { OLD_BYTES = 1 << 20 }; /* At a time, of what may have to come from the disk first. */
 
 struct sight { /* What was read, batch by batch. */
     VEC(struct share_found) found;
@@ -76,22 +77,22 @@ static bool reads_committed(const struct share_leader *leader)
     return strcmp(group_setting(settings, leader->id.group, "share.isolation.level"), "read_committed") == 0;
 }
 
-static bool read_at(struct share_leader *leader, int64_t offset, int32_t max_bytes, bool whole_batch,
-                    struct read_result *read)
+/* `want` says where and how much. */
+static bool read_at(struct share_leader *leader, struct read_want want, struct read_result *read)
 {
     struct partition *partition = partition_of(leader);
-    struct read_want want = {.offset = offset,
-                             .leader_epoch = leader->leader_epoch,
-                             .last_epoch = -1,
-                             .replica_id = -1,
-                             .replica_epoch = -1,
-                             .max_bytes = max_bytes,
-                             .committed_only = reads_committed(leader),
-                             .whole_batch = whole_batch,
-                             .bare = true};
+    int64_t now = env_now(leader->leaders->coordinators->env);
     *read = (struct read_result){.error = KE_NOT_LEADER_OR_FOLLOWER};
-    if (partition)
-        partition_read(partition, &want, env_now(leader->leaders->coordinators->env), read);
+    if (!partition)
+        return false;
+    want.leader_epoch = leader->leader_epoch;
+    want.replica_epoch = want.replica_id = want.last_epoch = -1;
+    want.committed_only = reads_committed(leader);
+    want.watches = want.bare = true;
+    if (want.inspects && want.max_bytes > OLD_BYTES && partition->log &&
+        !plog_is_fresh(partition->log, want.offset, now))
+        want.max_bytes = OLD_BYTES;
+    partition_read(partition, &want, now, read);
     /* A new leader may not know yet that all up to here is committed. It will be there in a moment. */
     if (read->error == KE_OFFSET_OUT_OF_RANGE)
         read->error = KE_NONE;
@@ -152,7 +153,11 @@ static bool take_some(struct share_leader *leader, const struct share_take *take
 {
     struct sight sight = {0};
     struct read_result read;
-    bool any = read_at(leader, want->from, take->max_bytes, take->whole_batch, &read);
+    struct read_want range = {.offset = want->from,
+                              .max_bytes = take->max_bytes,
+                              .whole_batch = take->whole_batch,
+                              .inspects = true};
+    bool any = read_at(leader, range, &read);
     taken->error = any ? survey(leader, want, &read, take->looks, &sight) : read.error;
     if (any && !taken->error)
         taken->count =
@@ -196,7 +201,7 @@ int32_t share_leader_offers(struct share_leader *leader, int32_t max)
     int32_t size = 0;
     if (from < 0)
         return 0;
-    if (read_at(leader, from, max, false, &read))
+    if (read_at(leader, (struct read_want){.offset = from, .max_bytes = max}, &read))
         size = read.slice.size;
     file_unref(read.slice.file);
     return size;

@@ -20,7 +20,7 @@ struct shell_file {
     int fd;
 };
 
-static enum err err_of(int error)
+static enum err kind_of(int error)
 {
     switch (error) {
     case ENOENT:
@@ -34,6 +34,14 @@ static enum err err_of(int error)
     case ENOTEMPTY: return ERR_EXISTS;
     default: return ERR_IO;
     }
+}
+
+static enum err err_of(int error)
+{
+    enum err err = kind_of(error);
+    if (err == ERR_FULL)
+        __atomic_add_fetch(&shell_disk.denials, 1, __ATOMIC_RELAXED);
+    return err;
 }
 
 static int fd_of(struct file *file)
@@ -182,7 +190,7 @@ static enum err disk_open(struct disk *disk, const char *path, int flags, struct
     if (flags & FILE_PASSING) /* Otherwise the kernel reads ahead, and what it brings in stays. */
         posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
     struct shell_file *opened = mem_zalloc(sizeof *opened);
-    opened->file = (struct file){flags & FILE_PASSING ? &passing_ops : &file_ops, 1};
+    opened->file = (struct file){.ops = flags & FILE_PASSING ? &passing_ops : &file_ops, .refs = 1};
     opened->fd = fd;
     *file = &opened->file;
     return OK;
@@ -291,9 +299,28 @@ static enum err disk_sync_all(struct disk *disk, const char *path)
     return err;
 }
 
-static const struct disk_ops disk_ops = {disk_open,     disk_rename, disk_remove, disk_make_dir,
-                                         disk_sync_dir, disk_list,   disk_space,  disk_sync_all};
-struct disk shell_disk = {&disk_ops};
+static enum err disk_hold(struct disk *disk, const char *path, int64_t size)
+{
+    (void)disk;
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    if (fd < 0)
+        return kind_of(errno);
+    int error = fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, size) ? errno : 0;
+    close(fd);
+    return !error                                                     ? OK
+           : error == EOPNOTSUPP || error == ENOSYS || error == EFBIG ? ERR_UNSUPPORTED
+                                                                      : kind_of(error);
+}
+
+static bool disk_lacks(struct disk *disk, const char *path)
+{
+    (void)disk;
+    return access(path, F_OK) && kind_of(errno) == ERR_MISSING;
+}
+
+static const struct disk_ops disk_ops = {disk_open, disk_rename, disk_remove,   disk_make_dir, disk_sync_dir,
+                                         disk_list, disk_space,  disk_sync_all, disk_hold,     disk_lacks};
+struct disk shell_disk = {.ops = &disk_ops, .may_wait = true};
 
 int shell_file_fd(struct file *file)
 {

@@ -99,6 +99,13 @@ static void await_write(struct shell_socket *self, bool on, const struct timeval
     }
 }
 
+/* The reader only loses his connection. When he asks again, the node has to know. */
+static void note_if_unreadable(struct file *file, ssize_t got)
+{
+    if (got < 0 && errno == EIO)
+        __atomic_store_n(&file->unreadable, true, __ATOMIC_RELAXED);
+}
+
 static void warm_up(struct job *job)
 {
     enum { PAGE = 4096 };
@@ -106,9 +113,12 @@ static void warm_up(struct job *job)
     int fd = shell_file_fd(warming->file);
     char byte;
     readahead(fd, warming->pos, warming->size);
-    for (size_t at = 0; at < warming->size + PAGE && !warming->failed; at += PAGE)
-        warming->failed =
-            pread(fd, &byte, 1, warming->pos + (int64_t)(at < warming->size ? at : warming->size - 1)) != 1;
+    for (size_t at = 0; at < warming->size + PAGE && !warming->failed; at += PAGE) {
+        ssize_t got =
+            pread(fd, &byte, 1, warming->pos + (int64_t)(at < warming->size ? at : warming->size - 1));
+        warming->failed = got != 1;
+        note_if_unreadable(warming->file, got);
+    }
 }
 
 static void warmed_up(struct job *job)
@@ -161,8 +171,10 @@ static int64_t socket_send_file(struct socket *socket, struct file *file, int64_
     if (!shell_file_is_near(socket, file, pos, part))
         return SOCKET_AGAIN;
     off_t offset = pos;
-    int64_t sent = result(sendfile(own(socket)->fd, shell_file_fd(file), &offset, part));
-    return sent == 0 ? SOCKET_BROKEN : sent; /* The file is shorter than it was: the frame cannot be kept. */
+    ssize_t sent = sendfile(own(socket)->fd, shell_file_fd(file), &offset, part);
+    note_if_unreadable(file, sent);
+    /* 0: the file is shorter than it was, and the frame cannot be kept. */
+    return sent == 0 ? SOCKET_BROKEN : result(sent);
 }
 
 static void socket_want(struct socket *socket, int events)

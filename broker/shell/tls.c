@@ -363,7 +363,10 @@ static int64_t tls_send_file(struct socket *socket, struct file *file, int64_t p
         return result;
     while (total < most) {
         size_t part = most - total < RECORD_MAX ? most - total : RECORD_MAX;
-        if (file->ops->read(file, pos + (int64_t)total, record, part, &got) || got < part) {
+        enum err err = file->ops->read(file, pos + (int64_t)total, record, part, &got);
+        if (err == ERR_IO)
+            __atomic_store_n(&file->unreadable, true, __ATOMIC_RELAXED);
+        if (err || got < part) {
             break_off(self); /* The file is shorter than it was: the frame cannot be kept. */
             break;
         }

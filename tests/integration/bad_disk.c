@@ -8,10 +8,12 @@
  *   tardy N  each sync takes N ms
  *   full   there is no room: files do not grow, and none is made. The bytes that still fit are written
  *   little less than a megabyte is free, as the disk says when it is asked; writing goes on
- *   bounded N  the disk says that it has N MiB, less what the directory really takes
+ *   bounded N  the disk has N MiB, less what the directory really takes
+ *   quota N    the same, but the disk does not say so when it is asked
  *   inodes the disk says that it has few of them left
- *   cold   nothing is in memory, and reading does not end before the word is gone; DIR.fault.waits shows that
- * it began unreadable  nothing is in memory, and reading fails
+ *   cold   nothing is in memory, and no read ends before the word is gone; DIR.fault.waits shows one
+ *   unreadable  nothing is in memory, and reading fails
+ *   mute   only sending a file fails
  *
  * Usage: LD_PRELOAD=bad_disk.so cairn server ...
  */
@@ -25,6 +27,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
@@ -80,6 +83,49 @@ static int fail(int error)
     return -1;
 }
 
+static __thread size_t taken;
+
+static int add_up(const char *path, const struct stat *status, int kind)
+{
+    (void)path;
+    taken += kind == FTW_F ? (size_t)status->st_blocks * 512 : 0;
+    return 0;
+}
+
+/* Of the directory that fault_at() has found bounded, in bytes. */
+static size_t bound(void)
+{
+    return (size_t)atoi(strchr(word, ' ')) << 20;
+}
+
+static size_t room(void)
+{
+    taken = 0;
+    ftw(name, add_up, 4);
+    return taken < bound() ? bound() - taken : 0;
+}
+
+/* Why this file cannot reach up to `end`; 0: it can. */
+static int denial(char fault, int fd, off_t end)
+{
+    struct stat status;
+    if ((fault != 'b' && fault != 'q') || fstat(fd, &status) || end - status.st_blocks * 512 <= (off_t)room())
+        return 0;
+    return fault == 'b' ? ENOSPC : EDQUOT;
+}
+
+int fallocate(int fd, int mode, off_t pos, off_t size)
+{
+    char fault = fault_of(fd);
+    int error = fault == 'e' ? EIO : fault == 'f' ? ENOSPC : denial(fault, fd, pos + size);
+    return error ? fail(error) : REAL(fallocate)(fd, mode, pos, size);
+}
+
+ssize_t sendfile(int to, int fd, off_t *pos, size_t size)
+{
+    return fault_of(fd) == 'm' ? fail(EIO) : REAL(sendfile)(to, fd, pos, size);
+}
+
 int open(const char *path, int flags, ...)
 {
     va_list arguments;
@@ -123,7 +169,8 @@ ssize_t pwrite(int fd, const void *data, size_t size, off_t pos)
             return REAL(pwrite)(fd, data, size / 2, pos);
         return fail(ENOSPC);
     }
-    return REAL(pwrite)(fd, data, size, pos);
+    int error = denial(fault, fd, pos + (off_t)size);
+    return error ? fail(error) : REAL(pwrite)(fd, data, size, pos);
 }
 
 int ftruncate(int fd, off_t size)
@@ -147,15 +194,6 @@ int mkdir(const char *path, mode_t mode)
     return fault == 'e' ? fail(EIO) : fault == 'f' ? fail(ENOSPC) : REAL(mkdir)(path, mode);
 }
 
-static __thread size_t taken;
-
-static int add_up(const char *path, const struct stat *status, int kind)
-{
-    (void)path;
-    taken += kind == FTW_F ? (size_t)status->st_blocks * 512 : 0;
-    return 0;
-}
-
 int statvfs(const char *path, struct statvfs *status)
 {
     char below[PATH_MAX];
@@ -163,11 +201,8 @@ int statvfs(const char *path, struct statvfs *status)
     snprintf(below, sizeof below, "%s/x", path);
     char fault = fault_at(below);
     if (fault == 'b') {
-        size_t total = (size_t)atoi(word + strlen("bounded")) << 20;
-        taken = 0;
-        ftw(name, add_up, 4);
-        status->f_blocks = total / status->f_frsize;
-        status->f_bavail = taken < total ? (total - taken) / status->f_frsize : 0;
+        status->f_blocks = bound() / status->f_frsize;
+        status->f_bavail = room() / status->f_frsize;
     }
     if (fault == 'i') {
         status->f_files = 100000;

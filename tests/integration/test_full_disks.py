@@ -1,6 +1,7 @@
 """The ways out of a full disk."""
 import glob
 import os
+import signal
 import struct
 
 import pytest
@@ -17,17 +18,18 @@ def fill_up(node, disk):
     wait_for(lambda: "a disk is full" in node.log(), "the broker to look")
 
 
-def with_small_disk(clusters, layer, **settings):
+def with_small_disk(clusters, layer, limit="bounded", **settings):
     """The first node has 32 MiB, of which a twentieth is its reserve."""
     cluster = clusters(start=False, environment=layer, **settings)
     os.makedirs(cluster.nodes[1].directory)
-    break_disk(cluster.nodes[1].disks[0], "bounded 32")
+    break_disk(cluster.nodes[1].disks[0], limit + " 32")
     return cluster.start()
 
 
 @pytest.mark.parametrize("replicas", ["1:2:3", "2:1:3"])
-def test_others_go_on_for_a_broker_that_has_filled_its_disk_itself(clusters, layer, replicas):
-    cluster = with_small_disk(clusters, layer, replica_lag_time_max_ms=GUARD_S * 2000, **PATIENT)
+@pytest.mark.parametrize("limit", ["bounded", "quota"])
+def test_others_go_on_for_a_broker_that_has_filled_its_disk_itself(clusters, layer, replicas, limit):
+    cluster = with_small_disk(clusters, layer, limit, replica_lag_time_max_ms=GUARD_S * 2000, **PATIENT)
     cluster.place("t", replicas)
     writer = Writer(cluster, "t")
     for number in range(40):
@@ -45,6 +47,34 @@ def test_records_leave_the_reserve_alone_and_to_delete_them_all_makes_room(clust
     assert 29 << 20 < os.stat(node.disks[0] + "/t-0/%020d.log" % 0).st_blocks * 512 < 0.95 * (32 << 20)
     assert delete_records(node, "t", -1)[0] == 0
     wait_for(lambda: produce(node, "t", batch, 7) == 0, "room")
+
+
+def take_last_byte(disk):
+    """Of 32 MiB, as another program would."""
+    taken = sum(os.stat(os.path.join(folder, name)).st_blocks * 512 for folder, _, names in os.walk(disk) for name in names)
+    with open(disk + "/foreign", "wb") as file:
+        os.posix_fallocate(file.fileno(), 0, (32 << 20) - taken)
+
+
+@pytest.mark.parametrize("limit", ["bounded", "quota"])
+@pytest.mark.parametrize("restart", [False, True])
+def test_records_can_be_deleted_when_another_program_has_taken_the_last_byte(clusters, layer, limit, restart):
+    cluster = with_small_disk(clusters, layer, limit, nodes=1, log_retention_check_interval_ms=100, log_segment_delete_delay_ms=0)
+    cluster.create("t")
+    node, batch = cluster.nodes[1], batch_of(bytes(900000), 0)
+    for _ in range(20):
+        assert produce(node, "t", batch, 7) == 0
+    node.process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, node.process.pid, os.WSTOPPED)
+    take_last_byte(node.disks[0])
+    if restart:
+        node.kill()
+        cluster.start()
+    node.process.send_signal(signal.SIGCONT)
+    wait_for(lambda: produce(node, "t", batch, 7) == 56 and "a disk is full" in node.log(), "the disk to be full")
+    wait_for(lambda: delete_records(node, "t", -1) == (0, 20), "all to be deleted")
+    wait_for(lambda: produce(node, "t", batch, 7) == 0, "room")
+    assert os.stat(node.disks[0] + "/.ballast").st_blocks > 0
 
 
 def test_a_leader_that_runs_out_of_inodes_hands_over(clusters, layer):

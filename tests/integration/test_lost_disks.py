@@ -1,6 +1,8 @@
 """Disks that cannot be read, or are not there any more."""
 import concurrent.futures
+import glob
 import os
+import shutil
 import struct
 
 import pytest
@@ -12,9 +14,9 @@ from cluster import PATIENT, wait_for
 from test_disks import layer, write_to_all  # noqa: F401
 
 
-def begin(clusters, layer, replicas):
+def begin(clusters, layer, replicas, **settings):
     """On the first node "t" has the second disk to itself."""
-    cluster = clusters(disks=2, environment=layer, log_scrub_interval_ms=-1, **PATIENT)
+    cluster = clusters(disks=2, environment=layer, log_scrub_interval_ms=-1, **PATIENT, **settings)
     cluster.place("other", "1", "min.insync.replicas=1")
     cluster.place("t", replicas, "segment.bytes=10000")
     writer = Writer(cluster, "t", batch_num_messages=20)
@@ -33,16 +35,12 @@ def forget_all(cluster, node):
     wait_for(lambda: cluster.leader("t") is node, "it to lead again")
 
 
-@pytest.mark.parametrize("indexed", [False, True])
-def test_a_consumer_waits_alone_for_a_read_that_hangs(clusters, layer, indexed):
-    cluster, node, writer = begin(clusters, layer, "1:2:3")
-    forget_all(cluster, node)
-    if indexed:
-        check_complete(cluster, "t", writer)
+def alone(cluster, node, read):
+    """What `read` yields when the disk has hung under it, while the node has served somebody else."""
     break_disk(node.disks[1], "cold")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         try:
-            reader = pool.submit(kcat, cluster, "-C", "-t", "t", "-o", 300, "-e", "-q")
+            reader = pool.submit(read)
             wait_for(lambda: os.path.exists(node.disks[1] + ".fault.waits"), "the read")
             other = Writer(cluster, "other")
             other.write("meanwhile")
@@ -50,7 +48,39 @@ def test_a_consumer_waits_alone_for_a_read_that_hangs(clusters, layer, indexed):
             assert not reader.done()
         finally:
             mend_disk(node.disks[1])
-        assert reader.result().split() == ["before-%d" % number for number in range(300, 2000)]
+        return reader.result()
+
+
+@pytest.fixture(params=["unindexed", "indexed"])
+def old(clusters, layer, request):
+    """A cluster and its node that has not written "t" in this life."""
+    cluster, node, writer = begin(clusters, layer, "1:2:3", offsets_topic_num_partitions=1, share_coordinator_state_topic_num_partitions=1)
+    forget_all(cluster, node)
+    if request.param == "indexed":
+        check_complete(cluster, "t", writer)
+    return cluster, node
+
+
+def test_a_consumer_waits_alone_for_a_read_that_hangs(old):
+    said = alone(*old, lambda: kcat(old[0], "-C", "-t", "t", "-o", 300, "-e", "-q"))
+    assert said.split() == ["before-%d" % number for number in range(300, 2000)]
+
+
+@pytest.mark.parametrize("when", [1, -3])
+def test_who_looks_for_a_time_waits_alone(old, when):
+    cluster, node = old
+    said = alone(cluster, node, lambda: cluster.cairn("kafka-get-offsets", "--topic", "t", "--time", when))
+    times = [int(time) for time in kcat(cluster, "-C", "-t", "t", "-e", "-q", "-f", "%T ").split()]
+    assert said.split() == ["t:0:%d" % (0 if when > 0 else times.index(max(times)))]
+
+
+@pytest.mark.parametrize("reset", ["earliest", "by_duration:P1D"])
+def test_a_share_group_waits_alone(old, reset):
+    cluster, node = old
+    cluster.cairn("config", "set", "cordoned.log.dirs=" + node.disks[1], "--broker", 1)  # For what coordinators write.
+    cluster.cairn("config", "set", "share.auto.offset.reset=" + reset, "--group", "g")
+    said = alone(cluster, node, lambda: cluster.cairn("kafka-console-share-consumer", "--topic", "t", "--group", "g", "--max-messages", 2000))
+    assert said.split() == ["before-%d" % number for number in range(2000)]
 
 
 def test_an_answer_that_has_waited_for_the_disk_keeps_its_order(clusters):
@@ -85,3 +115,53 @@ def test_a_disk_that_is_unmounted_has_failed(clusters, layer, replicas):
     write_to_all(writer, 1, 2000, "after")
     wait_for(lambda: cluster.partition("t")["offline"] == [1], "its replica to be offline")
     check_complete(cluster, "t", writer)
+
+
+def test_records_that_cannot_be_sent_come_from_another_replica(clusters, layer):
+    cluster, node, _ = begin(clusters, layer, "1:2:3")
+    cluster.cairn("config", "set", "segment.bytes=10000000", "--topic", "t")
+    cluster.cairn("produce", "t", text="x" * 500000 + "\n")  # What is small is not sent from its file.
+    break_disk(node.disks[1], "mute")
+    assert len(kcat(cluster, "-C", "-t", "t", "-c", 2001, "-q").split()) == 2001
+    assert "a data directory failed" in node.log()
+
+
+def test_that_a_disk_is_gone_is_seen_while_nothing_is_written(clusters, layer):
+    cluster, node, _ = begin(clusters, layer, "1:2:3")
+    os.rename(node.disks[1], node.disks[1] + ".away")
+    wait_for(lambda: cluster.partition("t")["offline"] == [1], "its replica to be offline")
+
+
+@pytest.mark.parametrize("replicas, whole", [("1:2:3", True), ("1:2:3", False), ("2:1:3", True)])
+def test_a_log_that_is_removed_while_it_is_open_is_fetched_anew_after_a_restart(clusters, layer, replicas, whole):
+    cluster, node, writer = begin(clusters, layer, replicas)
+    cluster.cairn("config", "set", "segment.bytes=10000000", "--topic", "t")  # No roll is to find it out.
+    if whole:
+        os.rename(node.disks[1] + "/t-0", cluster.directory + "/t-0")
+        shutil.rmtree(cluster.directory + "/t-0")
+    else:
+        os.remove(max(glob.glob(node.disks[1] + "/t-0/*.log")))
+    writer.write("after")
+    wait_for(lambda: cluster.partition("t")["offline"] == [1], "its replica to be offline")
+    assert "somebody has removed a log" in node.log()
+    node.stop()
+    node.start()
+    cluster.wait_ready()
+    cluster.wait_in_sync("t")
+    check_complete(cluster, "t", writer)
+    assert bytes_of(node) == bytes_of(cluster.nodes[2])
+
+
+def bytes_of(node):
+    return b"".join(open(path, "rb").read() for disk in node.disks for path in sorted(glob.glob(disk + "/t-0/*.log")))
+
+
+@pytest.mark.parametrize("files", ["log", "*"])
+def test_an_old_segment_that_is_removed_under_a_broker_comes_back(clusters, layer, files):
+    cluster, node, writer = begin(clusters, layer, "1:2:3")
+    forget_all(cluster, node)
+    for path in glob.glob(sorted(glob.glob(node.disks[1] + "/t-0/*.log"))[1][:-3] + files):
+        os.remove(path)
+    assert len(kcat(cluster, "-C", "-t", "t", "-c", 2000, "-q").split()) == 2000
+    check_complete(cluster, "t", writer)
+    assert bytes_of(node) == bytes_of(cluster.nodes[2])

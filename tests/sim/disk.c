@@ -142,8 +142,16 @@ static void file_close(struct file *file)
     mem_free(file);
 }
 
+/* No cache promises to keep anything, not even what was read a moment ago. */
+static bool file_is_cold(struct file *file, int64_t pos)
+{
+    struct world *world = ((struct sim_file *)(void *)file)->disk->machine->world;
+    (void)pos;
+    return (int)world_draw(world, 100) < world->plan.cold_percent;
+}
+
 static const struct file_ops file_ops = {file_read,       file_write, file_truncate, file_sync, file_size,
-                                         file_changed_ms, file_close, NULL,          NULL,      NULL};
+                                         file_changed_ms, file_close, NULL,          NULL,      file_is_cold};
 
 /* ---- names ---- */
 
@@ -245,7 +253,7 @@ static enum err disk_open(struct disk *disk, const char *path, int flags, struct
         change_name(self, dir, STR_NULL, name, inode);
     }
     struct sim_file *opened = mem_zalloc(sizeof *opened);
-    *opened = (struct sim_file){{&file_ops, 1}, self, inode};
+    *opened = (struct sim_file){{.ops = &file_ops, .refs = 1}, self, inode};
     *file = &opened->file;
     return OK;
 }
@@ -361,8 +369,13 @@ static enum err disk_space(struct disk *disk, const char *path, int64_t *total, 
     return OK;
 }
 
-static const struct disk_ops disk_ops = {disk_open,     disk_rename, disk_remove, disk_make_dir,
-                                         disk_sync_dir, disk_list,   disk_space,  NULL};
+static bool disk_lacks(struct disk *disk, const char *path)
+{
+    return !sim_disk_find(own(disk), path);
+}
+
+static const struct disk_ops disk_ops = {disk_open, disk_rename, disk_remove, disk_make_dir, disk_sync_dir,
+                                         disk_list, disk_space,  NULL,        NULL,          disk_lacks};
 
 /* ---- the end of the cache ---- */
 
@@ -437,7 +450,7 @@ void sim_disk_power_off(struct sim_disk *disk, struct prng *prng, bool garbage)
 
 void sim_disk_init(struct sim_disk *disk, struct machine *machine)
 {
-    *disk = (struct sim_disk){.disk = {&disk_ops}, .machine = machine};
+    *disk = (struct sim_disk){.disk = {.ops = &disk_ops}, .machine = machine};
     disk->root = new_inode(disk, true);
 }
 

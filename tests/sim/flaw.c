@@ -123,7 +123,7 @@ static enum err disk_open(struct disk *disk, const char *path, int flags, struct
         return err;
     }
     struct flawed_file *opened = mem_zalloc(sizeof *opened);
-    *opened = (struct flawed_file){{&ops, 1}, below, self, mem_copy_text(path, strlen(path))};
+    *opened = (struct flawed_file){{.ops = &ops, .refs = 1}, below, self, mem_copy_text(path, strlen(path))};
     *file = &opened->file;
     return OK;
 }
@@ -182,7 +182,7 @@ static enum err disk_space(struct disk *disk, const char *path, int64_t *total, 
 
 void flaw_init(struct flaw *flaw, struct disk *below)
 {
-    static const struct disk_ops ops = {disk_open,     disk_rename, disk_remove, disk_make_dir,
-                                        disk_sync_dir, disk_list,   disk_space,  NULL};
-    *flaw = (struct flaw){.disk = {&ops}, .below = below, .where = ""};
+    static const struct disk_ops ops = {disk_open, disk_rename, disk_remove, disk_make_dir, disk_sync_dir,
+                                        disk_list, disk_space,  NULL,        NULL,          NULL};
+    *flaw = (struct flaw){.disk = {.ops = &ops}, .below = below, .where = ""};
 }

@@ -199,6 +199,13 @@ static void draw_proofs(struct plan *plan, struct prng of)
     plan->proves_all = prng_below(&of, plan->faults[FAULT_ROT] ? 2 : 8) == 0;
 }
 
+static void draw_cold(struct plan *plan, struct prng of)
+{
+    struct prng *prng = &of;
+    of.state ^= 0x636f6c64;
+    plan->cold_percent = prng_below(prng, 4) ? 0 : (int)PICK(5, 30, 100);
+}
+
 void plan_draw(struct plan *plan, struct prng *prng)
 {
     *plan = (struct plan){0};
@@ -223,6 +230,7 @@ void plan_draw(struct plan *plan, struct prng *prng)
     draw_disks(plan, *prng);
     draw_proofs(plan, *prng);
     draw_shards(plan, *prng);
+    draw_cold(plan, *prng);
 }
 
 const char *plan_topic(int i)

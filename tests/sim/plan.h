@@ -83,8 +83,9 @@ struct plan {
     int group_session_ms, rebalance_ms;
     int group_logs; /* Partitions of __consumer_offsets. */
 
-    int scrub_ms;    /* How often brokers look for damage; 0: as seldom as in life. */
-    bool proves_all; /* Even fresh records are checked before they are sent. */
+    int scrub_ms;     /* How often brokers look for damage; 0: as seldom as in life. */
+    int cold_percent; /* Of the places in files, which are not in memory when a node looks. */
+    bool proves_all;  /* Even fresh records are checked before they are sent. */
 
     int chaos_ms; /* How long things go wrong... */
     int fault_ms; /* ...and how often, on average; 0: never by chance. */

@@ -277,6 +277,7 @@ void process_start(struct process *process, struct machine *machine, const struc
 {
     struct world *world = machine->world;
     verify(machine->powered && !machine->process);
+    machine->disk.disk.may_wait = machine->world->plan.cold_percent > 0;
     process->env = (struct env){&env_ops, machine->flaw.kind ? &machine->flaw.disk : &machine->disk.disk};
     process->world = world;
     process->machine = machine;

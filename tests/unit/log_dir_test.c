@@ -293,7 +293,7 @@ Test(log_dir, lends_what_it_keeps_back_once_it_is_full)
     struct disk *real = disk_begin(1);
     struct disk_ops ops = *real->ops;
     ops.space = space;
-    struct disk disk = {&ops};
+    struct disk disk = {.ops = &ops};
     struct log_dir dir = {.disk = &disk, .logger = &quiet, .path = (char *)(uintptr_t) "/d"};
     left = 3000; /* 500 are kept back. */
     cr_assert_eq(log_dir_lend_room(&dir, 2500), OK);

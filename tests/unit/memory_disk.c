@@ -129,7 +129,7 @@ static enum err disk_open(struct disk *base, const char *path, int flags, struct
         map_put_str(&disk->files, str_of(path), inode);
     }
     inode->users++;
-    struct memory_file opened = {{&file_ops, 1}, disk, inode};
+    struct memory_file opened = {{.ops = &file_ops, .refs = 1}, disk, inode};
     *file = mem_copy(&opened, sizeof opened);
     return OK;
 }
@@ -202,12 +202,12 @@ static enum err disk_space(struct disk *base, const char *path, int64_t *total, 
     return OK;
 }
 
-static const struct disk_ops disk_ops = {disk_open, disk_rename, disk_remove, disk_dir,
-                                         disk_dir,  disk_list,   disk_space,  NULL};
+static const struct disk_ops disk_ops = {disk_open, disk_rename, disk_remove, disk_dir, disk_dir,
+                                         disk_list, disk_space,  NULL,        NULL,     NULL};
 
 void memory_disk_init(struct memory_disk *disk)
 {
-    *disk = (struct memory_disk){.disk = {&disk_ops}, .room = -1};
+    *disk = (struct memory_disk){.disk = {.ops = &disk_ops}, .room = -1};
 }
 
 void memory_disk_free(struct memory_disk *disk)

@@ -92,7 +92,8 @@ Test(removal, is_tried_again_when_there_was_no_descriptor)
     static const struct disk_ops disk_ops = {
         .list = list_files, .remove = remove_one, .sync_dir = sync_names};
     static const struct env_ops env_ops = {.now_ms = get_time, .wall_ms = get_time, .submit = submit};
-    world = (struct world){.env = {&env_ops, &world.disk}, .disk = {&disk_ops}, .failures = 2, .files = 3};
+    world =
+        (struct world){.env = {&env_ops, &world.disk}, .disk = {.ops = &disk_ops}, .failures = 2, .files = 3};
     struct config config = {0};
     struct timers timers = {0};
     struct image *image = image_new();
@@ -121,7 +122,7 @@ Test(removal, waits_as_long_as_the_setting_says_by_now)
         .list = list_files, .remove = remove_one, .sync_dir = sync_names, .rename = rename_one};
     static const struct env_ops env_ops = {
         .now_ms = get_time, .wall_ms = get_time, .submit = submit, .random = draw};
-    world = (struct world){.env = {&env_ops, &world.disk}, .disk = {&disk_ops}, .files = 3};
+    world = (struct world){.env = {&env_ops, &world.disk}, .disk = {.ops = &disk_ops}, .files = 3};
     struct config config = {0};
     struct timers timers = {0};
     struct image *image = image_new();
