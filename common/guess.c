@@ -65,10 +65,10 @@ static const char *todays_name(const char *name)
 
 void option_explain_unknown(const char *name, struct buf *why)
 {
-    if (strncmp(name, "config.providers", 16) == 0) {
+    if (strncmp(name, "config.providers.", 17) == 0) {
         buf_printf(why,
-                   "%s: nothing is looked up here. Delete this, and write the values where ${...} stands, or "
-                   "set them by KAFKA_... in the environment",
+                   "%s: no provider reads this. Those that config.providers names have .class, and "
+                   ".param.allowed.paths (files) or .param.allowlist.pattern (variables)",
                    name);
         return;
     }

@@ -35,6 +35,8 @@ const struct option broker_options[] = {
      .doc = "Where to serve metrics for Prometheus, health checks and the console, as http://host:port or https://host:port, the latter with the settings listener.name.admin.ssl.*; empty: nowhere. Whoever gets there can read the names of topics, groups and clients."},
     {.name = "metrics.partition.level", .type = OPTION_STRING, .scope = OPTION_DYNAMIC, .value = "true", .choices = "true|false|top:N",
      .doc = "Whether the metrics tell of each partition: of all, of none, or of the N largest ones."},
+    {.name = "config.providers", .type = OPTION_LIST, .scope = OPTION_STATIC, .value = "",
+     .doc = "Names by which values are looked up at the start, as ${NAME:PATH:KEY} or ${NAME:VARIABLE}. Each has config.providers.NAME.class: Kafka's FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider."},
     {.name = "cluster.id", .type = OPTION_STRING, .scope = OPTION_STATIC,
      .doc = "The cluster that this node must belong to. Without it the first controller makes one."},
     {.name = "log.dirs", .type = OPTION_LIST, .scope = OPTION_STATIC,

@@ -1,6 +1,7 @@
 /* configs.c - settings that are changed while the cluster runs (KIP-226, KIP-339). */
 #include "broker/controller/controller.h"
 #include "broker/telemetry/subscriptions.h"
+#include "common/providers.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -127,11 +128,10 @@ static int16_t check_broker_value(const struct controller *controller, struct st
     if (!option_check(option, value, why) ||
         (str_is(key, "log.retention.ms") && !retention_check(value, why)))
         return KE_INVALID_CONFIG;
-    return text_ends_with(option->name, ".assignment.interval.ms") &&
-                   group_option(str_of(option->name + strlen("group.")))
-               ? check_group_config(controller->settings.config, str_of(option->name + strlen("group.")),
-                                    value, why)
-               : KE_NONE;
+    if (!text_ends_with(option->name, ".assignment.interval.ms"))
+        return KE_NONE;
+    struct str own = str_of(option->name + strlen("group."));
+    return group_option(own) ? check_group_config(controller->settings.config, own, value, why) : KE_NONE;
 }
 
 /* `name`: of the broker; empty: all of them. */
@@ -164,6 +164,10 @@ static int16_t check_broker_config(const struct controller *controller, struct s
         image_feature(controller->image, "metadata.version") < METADATA_CORDONS) {
         buf_printf(why, "cordoned.log.dirs needs metadata.version %d; see kafka-features upgrade",
                    METADATA_CORDONS);
+        return KE_INVALID_CONFIG;
+    }
+    if (providers_are_meant(config_text(controller->settings.config, "config.providers"), value)) {
+        buf_printf(why, "%.*s: ${...} is looked up only when a node starts; give the value", STR_ARG(key));
         return KE_INVALID_CONFIG;
     }
     return value.size < 0 ? KE_NONE : check_broker_value(controller, name, key, value, why);

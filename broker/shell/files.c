@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/shell.h"
 
+#include "broker/shell/lookup.h"
 #include "common/mem.h"
 
 #include <dirent.h>
@@ -346,13 +347,10 @@ enum err shell_read_text(const char *path, struct buf *text, struct buf *why)
 
 enum err shell_read_config(struct config *config, const char *path, struct buf *why)
 {
-    struct buf text = {0};
-    enum err err = shell_read_text(path, &text, why);
-    if (!err) {
-        err = config_parse(config, (struct str){(char *)text.data, (int32_t)text.size}, why);
-        if (err && why->size)
-            buf_printf(why, " (in %s)", path);
-    }
-    buf_free(&text);
+    struct draft draft = {0};
+    enum err err = lookup_draft_file(&draft, path, why);
+    if (!err)
+        err = providers_settle(&draft, &lookup_world, config, why);
+    draft_free(&draft);
     return err;
 }

@@ -6,6 +6,7 @@
 #include "broker/node/node.h"
 #include "broker/shell/keys.h"
 #include "broker/shell/log4j.h"
+#include "broker/shell/lookup.h"
 #include "broker/shell/relay.h"
 
 #include <arpa/inet.h>
@@ -51,39 +52,30 @@ struct process {
 
 /* ---- settings ---- */
 
-static enum err read_log_level(struct config *config, struct buf *why)
+static void read_environment(struct draft *draft)
 {
     enum log_level level;
-    if (!log4j_level_parse(str_of(getenv("KAFKA_LOG4J_ROOT_LOGLEVEL")), &level))
-        return OK;
-    return config_set(config, STR("log.level"), str_of(log_level_name(level)), why);
-}
-
-static enum err read_environment(struct config *config, struct buf *why)
-{
-    enum err err = read_log_level(config, why);
-    for (char **variable = environ; *variable && !err; variable++) {
+    if (log4j_level_parse(str_of(getenv("KAFKA_LOG4J_ROOT_LOGLEVEL")), &level))
+        draft_add(draft,
+                  (struct draft_line){.name = STR("log.level"), .value = str_of(log_level_name(level))});
+    for (char **variable = environ; *variable; variable++) {
         char name[256];
         const char *value = strchr(*variable, '=');
-        if (!value || !value[1] || !config_env_name(*variable, name, sizeof name))
-            continue;
-        err = config_set(config, str_of(name), str_of(value + 1), why);
-        if (err) {
-            buf_printf(why, " (from %.*s)", (int)(value - *variable), *variable);
-            return err;
-        }
+        if (value && value[1] && config_env_name(*variable, name, sizeof name))
+            draft_add(draft, (struct draft_line){.name = str_of(name),
+                                                 .value = str_of(value + 1),
+                                                 .variable = {*variable, (int32_t)(value - *variable)}});
     }
     const char *cluster_id = getenv("CLUSTER_ID");
-    return !err && cluster_id && *cluster_id ? config_set(config, STR("cluster.id"), str_of(cluster_id), why)
-                                             : err;
+    if (cluster_id && *cluster_id)
+        draft_add(draft, (struct draft_line){.name = STR("cluster.id"), .value = str_of(cluster_id)});
 }
 
-static enum err read_settings(struct config *config, int argc, char **argv, struct buf *why)
+static enum err read_layers(struct draft *draft, int argc, char **argv, struct buf *why)
 {
     const char *path = argc > 0 && strncmp(argv[0], "--", 2) != 0 ? argv[0] : NULL;
-    enum err err = path ? shell_read_config(config, path, why) : OK;
-    if (!err)
-        err = read_environment(config, why);
+    enum err err = path ? lookup_draft_file(draft, path, why) : OK;
+    read_environment(draft);
     for (int i = path ? 1 : 0; i < argc && !err; i++) {
         const char *value =
             i + 1 < argc && strcmp(argv[i], "--override") == 0 ? strchr(argv[i + 1], '=') : NULL;
@@ -92,8 +84,19 @@ static enum err read_settings(struct config *config, int argc, char **argv, stru
             return ERR_INVALID;
         }
         i++;
-        err = config_set(config, (struct str){argv[i], (int32_t)(value - argv[i])}, str_of(value + 1), why);
+        draft_add(draft, (struct draft_line){.name = {argv[i], (int32_t)(value - argv[i])},
+                                             .value = str_of(value + 1)});
     }
+    return err;
+}
+
+static enum err read_settings(struct config *config, int argc, char **argv, struct buf *why)
+{
+    struct draft draft = {0};
+    enum err err = read_layers(&draft, argc, argv, why);
+    if (!err)
+        err = providers_settle(&draft, &lookup_world, config, why);
+    draft_free(&draft);
     return err;
 }
 

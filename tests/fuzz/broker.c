@@ -6,6 +6,7 @@
 #include "broker/txn/txn.h"
 #include "common/duration.h"
 #include "common/pattern.h"
+#include "common/providers.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/disk.h"
 
@@ -189,6 +190,57 @@ static void use_settings(const struct config *config)
     buf_free(&why);
 }
 
+#define SECRET "hush-4711"
+
+static struct str provided; /* Each file holds the input, behind a secret. */
+
+static const char *any_variable(const char *name)
+{
+    return *name == 'S' ? SECRET : *name == 'N' ? NULL : name + 1;
+}
+
+static const char *any_path(const char *path, struct arena *arena, struct buf *why)
+{
+    if (*path == '/')
+        return arena_str(arena, str_of(path)).data;
+    buf_printf(why, "not there");
+    return NULL;
+}
+
+static bool any_file(const char *path, struct buf *text, struct buf *why)
+{
+    (void)why;
+    if (strchr(path, '0')) /* An empty one. */
+        return true;
+    buf_printf(text, "s=" SECRET "\n");
+    buf_put(text, provided.data, (size_t)provided.size);
+    return true;
+}
+
+/* A complaint has the secret only from who wrote it into the settings himself. */
+static void look_up(struct str text)
+{
+    struct draft draft = {0};
+    struct config config = {0};
+    struct buf why = {0};
+    bool written = false;
+    provided = text;
+    draft_add_file(&draft, "f", text);
+    for (size_t i = 0; i < draft.lines.count; i++) {
+        const struct draft_line *line = &draft.lines.items[i];
+        written |=
+            strstr(line->name.data, SECRET) || strstr(line->value.data, SECRET) || str_has_nul(line->value);
+    }
+    enum err err =
+        providers_settle(&draft, &(struct provider_world){any_variable, any_path, any_file}, &config, &why);
+    verify((err != OK) == (why.size > 0));
+    buf_put_u8(&why, 0);
+    verify(written || !strstr((char *)why.data, SECRET));
+    draft_free(&draft);
+    config_free(&config);
+    buf_free(&why);
+}
+
 void fuzz_properties(const uint8_t *data, size_t size)
 {
     struct config config = {0};
@@ -202,6 +254,7 @@ void fuzz_properties(const uint8_t *data, size_t size)
     char *text = mem_copy_text((const char *)data, size);
     config_env_name(text, name, sizeof name);
     duration_parse(text, &ms);
+    look_up((struct str){text, (int32_t)size});
     mem_free(text);
     config_free(&config);
     buf_free(&why);

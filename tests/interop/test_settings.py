@@ -17,7 +17,7 @@ def test_each_setting_of_kafka_is_known(clusters):
     assert len(theirs) > 300 and "log.initial.task.delay.ms" in theirs
     rows = json.loads(subprocess.check_output([CAIRN, "config", "explain", "-o", "json"]))
     ours = {row["name"]: row for row in rows if row["of"] == "brokers"}
-    assert theirs.keys() - ours.keys() == {"broker.id", "config.providers"}  # Another name of node.id; refused below.
+    assert theirs.keys() - ours.keys() == {"broker.id"}  # Another name of node.id.
 
     inert = {name: value for name, value in theirs.items() if name in ours and "without effect" in ours[name]["scope"]}
     assert len(inert) > 100 and all(ours[name]["meaning"] for name in inert)
@@ -25,7 +25,7 @@ def test_each_setting_of_kafka_is_known(clusters):
     assert set(re.findall(r'no effect here" setting=(\S+)', node.log())) == inert.keys()
 
 
-@pytest.mark.parametrize("name, reason", [("config.providers", "nothing is looked up"), ("group.share.persister.class.name", "cannot be loaded")])
+@pytest.mark.parametrize("name, reason", [("config.providers", "Mine.class: it is missing"), ("group.share.persister.class.name", "cannot be loaded")])
 def test_what_must_not_be_ignored_is_refused(clusters, name, reason):
     command = clusters(nodes=1, start=False).nodes[1].configure(**{name: "Mine"})
     done = subprocess.run(command, capture_output=True, text=True, timeout=GUARD_S)

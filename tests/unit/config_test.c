@@ -193,8 +193,8 @@ Test(config, says_what_was_meant)
         {"qqqqqqqqqqqqqqqqqqqqqqqqqq=1", "unknown setting"},
         {"advertised.host.name=a", "did you mean advertised.listeners?"},
         {"client.users=alice", "did you mean sasl.jaas.config?"}, /* Not super.users. */
-        {"config.providers=env", "write the values"},
-        {"config.providers.env.class=Env", "write the values"},
+        {"config.provider=env", "did you mean config.providers?"},
+        {"config.providers.env.class=Env", "no provider reads this"},
         {"transaction.two.phase.commit.enable=true", "no two-phase commit"},
     };
     for (size_t i = 0; i < countof(cases); i++) {
