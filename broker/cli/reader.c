@@ -103,6 +103,7 @@ typedef struct fetch_response_aborted_transaction aborted_txn;
 struct slice {
     struct reading *reading;
     int64_t from, next;
+    int64_t given_count, given_size;
     struct records records;
     const aborted_txn *aborted; /* Transactions that were taken back, by their first offsets. */
     int32_t aborted_count;
@@ -147,10 +148,12 @@ static void hand_out_batch(struct reader *reader, struct slice *slice, const str
         damaged(reader, slice->reading, batch->base_offset);
         return;
     }
-    while (!reader->stopped && record_next(&iter, &record)) {
+    for (const uint8_t *at = iter.in.at; !reader->stopped && record_next(&iter, &record); at = iter.in.at) {
         if (record.offset < slice->from || record.offset >= slice->reading->until)
             continue;
         slice->reading->given = record.offset + 1;
+        slice->given_count++;
+        slice->given_size += iter.in.at - at;
         reader->on_record(reader->context, slice->reading, &record);
     }
     if (iter.in.bad)
@@ -170,6 +173,21 @@ static void hand_out(struct reader *reader, struct slice *slice)
     if (!reader->stopped && !reader->failure.size) /* Markers, and what was compacted away, count as read. */
         slice->reading->given = slice->next;
     map_free(&slice->dropped);
+}
+
+static void hand_out_all(struct reader *reader, struct slice *slices, size_t count)
+{
+    int64_t records = 0, bytes = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct reading *reading = slices[i].reading;
+        hand_out(reader, &slices[i]);
+        records += slices[i].given_count;
+        bytes += slices[i].given_size;
+        if (reading->end >= reading->given)
+            tally_add(&reader->tallies.lag, reading->end - reading->given);
+    }
+    tally_add(&reader->tallies.records, records);
+    tally_add(&reader->tallies.bytes, bytes);
 }
 
 /* Moves on behind the last whole batch. */
@@ -232,6 +250,10 @@ static void on_reply(void *context, enum err err, void *body, struct arena *aren
     struct slice *slices = NULL;
     size_t count = 0;
     bool failed = err || response->error_code;
+    if (!failed) {
+        tally_add(&reader->tallies.latency_ms, client_now(reader->routes->client) - question->since_ms);
+        tally_add(&reader->tallies.throttle_ms, response->throttle_time_ms);
+    }
     map_remove_int(&reader->questions, question->broker);
     for (size_t i = 0; i < reader->readings.count; i++) {
         struct reading *reading = reader->readings.items[i];
@@ -257,8 +279,7 @@ static void on_reply(void *context, enum err err, void *body, struct arena *aren
                 take_partition(reader, reading, from, &slices[count++]);
         }
     pump(reader);
-    for (size_t i = 0; i < count; i++)
-        hand_out(reader, &slices[i]);
+    hand_out_all(reader, slices, count);
 }
 
 /* ---- questions ---- */

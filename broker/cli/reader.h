@@ -8,6 +8,7 @@
 #define BROKER_CLI_READER_H
 
 #include "broker/cli/routes.h"
+#include "broker/cli/tally.h"
 #include "protocol/record_iter.h"
 
 struct reading { /* One partition. */
@@ -26,6 +27,12 @@ struct reading { /* One partition. */
     bool again;         /* It failed, and waits for the next answer about routes. */
 };
 
+struct reader_tallies {          /* Of polls that were answered. */
+    struct tally records, bytes; /* That were handed out; as they stand in a batch that is unpacked. */
+    struct tally latency_ms, throttle_ms;
+    struct tally lag; /* Of each partition in it, afterwards. */
+};
+
 struct reader {
     struct routes_watch watch; /* First. */
     struct routes *routes;
@@ -41,6 +48,7 @@ struct reader {
     bool shared;        /* A group decides what is read: topics may go. */
     bool committed;     /* Leaves out what transactions took back, and waits for those that are open. */
     struct buf failure; /* Why it gave up; empty: it did not. */
+    struct reader_tallies tallies;
     /* In order for each partition. Must not block for long if others wait for the client. */
     void (*on_record)(void *context, const struct reading *from, struct record *record);
     void *context;

@@ -12,8 +12,9 @@ struct batch {
     struct buf data;
     int64_t first; /* Number of its first record in the lane. */
     int32_t count;
-    int64_t born_ms;
-    bool sent;
+    size_t plain_size; /* Of its records before compression. */
+    int64_t opened_ms, born_ms, sent_ms;
+    bool sent, tried; /* The latter stays when it has to go again. */
 };
 
 /* What goes to one partition. */
@@ -21,6 +22,7 @@ struct lane {
     struct writer *writer;
     int32_t partition;
     struct batch_writer open;
+    int64_t opened_ms;
     struct list sealed; /* Not acknowledged yet, oldest first. */
     int sealed_count, in_flight;
     bool again; /* One failed: all of them go out again when the answers are in and the routes were asked. */
@@ -172,6 +174,10 @@ static void on_reply(void *context, enum err err, void *body, struct arena *aren
     lane->in_flight--;
     if (writer->closing)
         return;
+    if (!err) {
+        tally_add(&writer->tallies.latency_ms, client_now(writer->routes->client) - batch->sent_ms);
+        tally_add(&writer->tallies.throttle_ms, response->throttle_time_ms);
+    }
     if (!err && response->topics.count == 1 && response->topics.items[0].partitions.count == 1)
         result = &response->topics.items[0].partitions.items[0];
     if (!result)
@@ -184,6 +190,19 @@ static void on_reply(void *context, enum err err, void *body, struct arena *aren
 }
 
 /* ---- sending ---- */
+
+static void note_sending(struct batch *batch, int64_t now)
+{
+    struct writer_tallies *tallies = &batch->lane->writer->tallies;
+    int64_t size = (int64_t)batch->data.size;
+    tally_add(&tallies->records, batch->count);
+    tally_add(&tallies->bytes, size);
+    tally_add(&tallies->queue_ms, now - batch->opened_ms);
+    tally_add(&tallies->packed_ppm, (size - BATCH_HEADER) * 1000000 / (int64_t)batch->plain_size);
+    tallies->retried += batch->tried ? batch->count : 0;
+    batch->tried = true;
+    batch->sent_ms = now;
+}
 
 static void send_batch(struct batch *batch, struct peer *peer)
 {
@@ -204,6 +223,7 @@ static void send_batch(struct batch *batch, struct peer *peer)
     lane->in_flight++;
     lane->sent_to = writer->topic->partitions[lane->partition].leader;
     lane->sent_ms = client_now(writer->routes->client);
+    note_sending(batch, lane->sent_ms);
     peer_call(peer,
               &(struct call){.on_reply = on_reply,
                              .context = batch,
@@ -226,6 +246,8 @@ static void seal(struct lane *lane)
         meta.base_sequence = (int32_t)(lane->next & INT32_MAX);
     }
     *batch = (struct batch){.lane = lane, .first = lane->next, .count = lane->open.count};
+    batch->plain_size = lane->open.records.size;
+    batch->opened_ms = lane->opened_ms;
     batch->born_ms = client_now(writer->routes->client);
     writer->bytes -= lane->open.records.size;
     batch_finish(&lane->open, &meta, &batch->data);
@@ -393,6 +415,8 @@ bool writer_put(struct writer *writer, int32_t partition, const struct record_da
     }
     if (partition == ANY_PARTITION && !lane->open.count)
         routes_refresh(writer->routes);
+    if (!lane->open.count)
+        lane->opened_ms = client_now(writer->routes->client);
     writer->flushing = false;
     writer->open += lane->sealed_count == 0 && lane->open.count == 0;
     size_t before = lane->open.records.size;

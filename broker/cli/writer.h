@@ -18,6 +18,7 @@
 
 #include "broker/cli/client_txn.h"
 #include "broker/cli/routes.h"
+#include "broker/cli/tally.h"
 #include "protocol/record_batch.h"
 
 enum { WRITER_IN_FLIGHT = 5, WRITER_BATCH = 512 * 1024, WRITER_BYTES = 64 * 1024 * 1024 };
@@ -37,6 +38,14 @@ struct writer_how {
     void *context;
 };
 
+struct writer_tallies { /* Of requests, which have one batch each. What is sent again counts again. */
+    struct tally records, bytes;
+    struct tally queue_ms;                /* From its first record until it left. */
+    struct tally packed_ppm;              /* What compression left of its records. */
+    struct tally latency_ms, throttle_ms; /* Of those that were answered. */
+    int64_t retried;                      /* Records. */
+};
+
 struct lane;
 
 struct writer {
@@ -54,6 +63,7 @@ struct writer {
     bool said;          /* That records wait for a leader. */
     int32_t open;       /* Partitions that have something to be acknowledged. */
     struct buf failure; /* Why it gave up; empty: it did not. */
+    struct writer_tallies tallies;
 };
 
 /* Ends the command with a message when the cluster gives no producer id. */

@@ -1,5 +1,6 @@
 """The flags of Kafka's commands that no comparison with the originals needs. tests/tidy/test_flags.py finds those without a test."""
 import json
+import math
 import os
 import re
 import subprocess
@@ -106,6 +107,39 @@ def test_load_generators(on, file):
     assert re.search(r"^\d{4}, \d{4}, [\d.]+, [\d.]+, 40, ", on.cairn(*read), re.M)
     assert re.search(r"^\d{4}, \d{4}, [\d.]+, [\d.]+, 0, ", on.cairn(*read, "--from-latest", "--timeout", 300), re.M)
     assert "time, threadId, " in on.cairn(*read, "--show-detailed-stats")
+
+
+def log_of(on, topic):
+    return os.path.join(on.nodes[1].disks[0], topic + "-0", "0" * 20 + ".log")
+
+
+def dump(on, topic, *flags):
+    return subprocess.run([CAIRN, "kafka-dump-log", "--files", log_of(on, topic), *flags], capture_output=True, text=True, timeout=GUARD_S)
+
+
+def metrics(said):
+    head, *rows = said.split("\n\n")[1].splitlines()
+    assert re.fullmatch("Metric Name +Value", head) and rows == sorted(rows) and {row.index(" : ") + 3 for row in rows} == {head.index("Value")}
+    found = [re.fullmatch(r"[a-z-]+-metrics:([a-z-]+):\{client-id=[\w-]+(?:, topic=\w+)?\} +: (\d+\.\d{3}|NaN)", row) for row in rows]
+    return {row[1]: float(row[2]) for row in found}
+
+
+def test_printed_metrics_agree_with_the_log(on, file):
+    write = ["kafka-producer-perf-test", "--throughput", -1, "--num-records", 2000, "--payload-file", file("x" * 1000), "--print-metrics"]
+    read = ["kafka-consumer-perf-test", "--topic", "metered", "--print-metrics", "--num-records"]
+    on.create("metered")
+    on.cairn("produce", "metered", text="its leader is there, so nothing has to be sent twice\n")
+    wrote = metrics(on.cairn(*write, "--topic", "metered"))
+    first, *sizes = map(int, re.findall(r" size: (\d+)", dump(on, "metered").stdout))
+    assert (wrote["record-send-total"], wrote["record-retry-total"], wrote["compression-rate-avg"]) == (2000, 0, 1)
+    assert (wrote["byte-total"], wrote["batch-size-max"]) == (sum(sizes), max(sizes))
+    assert wrote["records-per-request-avg"] == pytest.approx(2000 / len(sizes), abs=0.001)
+    assert 0 < metrics(on.cairn(*write, "--topic", "packed", "--command-property", "compression.type=gzip"))["compression-rate-avg"] < 0.2
+    got = metrics(on.cairn(*read, 2001, "--timeout", GUARD_S * 1000))
+    assert (got["records-consumed-total"], got["bytes-consumed-total"]) == (2001, sum(size - 61 for size in (first, *sizes)))
+    assert got["fetch-total"] >= 2 and got["fetch-size-avg"] * got["fetch-total"] == pytest.approx(got["bytes-consumed-total"])
+    assert metrics(on.cairn(*read, 11, "--timeout", GUARD_S * 1000))["records-lag-max"] == 1990
+    assert math.isnan(metrics(on.cairn(*read, 0))["fetch-latency-max"]), "nothing was measured"
 
 
 def test_rights_features_and_elections(on, file):

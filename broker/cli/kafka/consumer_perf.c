@@ -1,5 +1,6 @@
 /* consumer_perf.c - `kafka-consumer-perf-test`: reads many records, and says how fast. */
 #include "broker/cli/kafka/intake.h"
+#include "broker/cli/kafka/perf_metrics.h"
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/kafka/tools.h"
 
@@ -23,7 +24,7 @@ static const struct flag flags[] = {
     {"consumer.config", "FILE", "The old name of --command-config"},
     {"fetch-size", "BYTES", "~the consumer tunes itself"},
     {"socket-buffer-size", "BYTES", "~the consumer tunes itself"},
-    {"print-metrics", NULL, "!there is no Java client to have them"},
+    {"print-metrics", NULL, "In the end, those of the Java client's metrics that are measured here"},
     {0}};
 
 struct progress {
@@ -154,7 +155,8 @@ static int run(struct opts *opts)
         printf("%s, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, "
                "fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec\n",
                measure.detailed ? "time, threadId" : "start.time, end.time");
-    admin_open_as(&admin, opts, props_get(&props, "client.id", "perf-consumer-client"));
+    const char *client_id = props_get(&props, "client.id", "perf-consumer-client");
+    admin_open_as(&admin, opts, client_id);
     intake_init(intake, &admin);
     intake->reader.on_record = on_record;
     measure.start_ms = measure.last.at_ms = client_now(admin.client);
@@ -167,6 +169,8 @@ static int run(struct opts *opts)
                (long long)intake->timeout_ms);
     if (!measure.detailed)
         print_total(&measure, client_now(admin.client));
+    if (opts_has(opts, "print-metrics"))
+        perf_metrics_print_reader(&intake->reader, client_id, client_now(admin.client) - measure.start_ms);
     int status = intake->sink.signal ? 128 + intake->sink.signal : !fine;
     intake_free(intake);
     props_free(&props);

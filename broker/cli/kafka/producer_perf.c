@@ -1,5 +1,6 @@
 /* producer_perf.c - `kafka-producer-perf-test`: writes many records, and says how fast they were safe. */
 #include "broker/cli/kafka/admin.h"
+#include "broker/cli/kafka/perf_metrics.h"
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/kafka/tools.h"
 #include "broker/cli/writer.h"
@@ -25,7 +26,7 @@ static const struct flag flags[] = {
     {"producer.config", "FILE", "The old name of --command-config"},
     {"warmup-records", "N", "Count apart from the rest what comes after so many"},
     {"reporting-interval", "MS", "How often to say how it goes; 5000"},
-    {"print-metrics", NULL, "!there is no Java client to have them"},
+    {"print-metrics", NULL, "In the end, those of the Java client's metrics that are measured here"},
     {"transactional-id", "ID", "Write in transactions, under this id"},
     {"transaction-duration-ms", "MS", "How long each of them is open; 3000"},
     {0}};
@@ -317,7 +318,8 @@ static int run(struct opts *opts)
     const char *txn_id = read_txn_id(&load, &props, &admin.arena);
     read_payload(&load);
     struct writer_how how = read_how(opts, &props, &load);
-    admin_open_as(&admin, opts, props_get(&props, "client.id", "perf-producer-client"));
+    const char *client_id = props_get(&props, "client.id", "perf-producer-client");
+    admin_open_as(&admin, opts, client_id);
     routes_init(&routes, admin.client);
     routes.writing = true;
     struct routed_topic *topic = routes_find(&routes, opts_text(opts, "topic"), true);
@@ -333,12 +335,15 @@ static int run(struct opts *opts)
             "Warmup first %lld records. Steady state results will print after the complete test summary.\n",
             (long long)load.warmup);
     write_all(&load, count, rate);
+    int64_t elapsed_ms = now_of(&load) - load.start_ms;
     bool failed = load.writer->failure.size;
     if (failed)
         fprintf(stderr, "%.*s\n", (int)load.writer->failure.size, (char *)load.writer->failure.data);
     stats_print(&load.all, now_of(&load));
     if (load.steady.start_ms)
         stats_print(&load.steady, now_of(&load));
+    if (opts_has(opts, "print-metrics"))
+        perf_metrics_print_writer(load.writer, client_id, elapsed_ms);
     writer_free(load.writer);
     client_txn_free(&txn);
     for (int32_t i = 0; i < topic->count; i++)
