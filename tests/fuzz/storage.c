@@ -305,6 +305,8 @@ void fuzz_dump(const uint8_t *data, size_t size)
     struct dump dump = {.disk = disk_begin(1),
                         .decoder = system_kind(data[0] >= 248 ? "cluster-metadata-decoder"
                                                               : decoders[data[0] / 8 % countof(decoders)]),
+                        .key_width = data[1] & 128 ? 4 : 0,
+                        .value_width = data[1] & 128 ? 8 : 0,
                         .deep = data[1] & 1,
                         .data = data[1] & 2,
                         .bare = data[1] & 4,

@@ -4,6 +4,7 @@ import math
 import os
 import re
 import subprocess
+import time
 
 import pytest
 from confluent_kafka import Producer
@@ -140,6 +141,53 @@ def test_printed_metrics_agree_with_the_log(on, file):
     assert got["fetch-total"] >= 2 and got["fetch-size-avg"] * got["fetch-total"] == pytest.approx(got["bytes-consumed-total"])
     assert metrics(on.cairn(*read, 11, "--timeout", GUARD_S * 1000))["records-lag-max"] == 1990
     assert math.isnan(metrics(on.cairn(*read, 0))["fetch-latency-max"]), "nothing was measured"
+
+
+def test_the_line_reader_is_kafkas_own(on):
+    write = ["kafka-console-producer", "--topic", "lines", "--reader-property", "parse.headers=true", "--line-reader"]
+    own = ["org.apache.kafka.tools.LineMessageReader", "--reader-property"]
+    assert "my.LineMessageReader cannot be loaded" in on.cairn(*write, "my.LineMessageReader", text="a:0\tv\n", status=1)
+    for pattern in "|", r"\s", "\\":
+        assert "not served" in on.cairn(*write, *own, "headers.separator=" + pattern, text="a:0\tv\n", status=1)
+    on.cairn(*write, *own, r"headers.separator=\|", text="a:1|b:2\tv\n")
+    assert on.cairn("kafka-console-consumer", "--topic", "lines", "--from-beginning", "--max-messages", 1,
+                    "--formatter-property", "print.headers=true") == "a:1,b:2\tv\n"
+
+
+def test_binary_records_are_decoded(on):
+    decoder = "org.apache.kafka.tools.api.%sDecoder"
+    on.create("binary")
+    producer = Producer({"bootstrap.servers": on.bootstrap})
+    producer.produce("binary", key=b"\xff\xff\xff\xfe", value=b"\0\0\0\1\0\0\\A")
+    assert producer.flush(GUARD_S) == 0
+    said = dump(on, "binary", "--key-decoder-class", decoder % "Integer", "--value-decoder-class", decoder % "Long").stdout
+    assert said.endswith(" key: -2 payload: %d\n" % 0x100005c41)
+    for text in [], [decoder % "String"]:
+        assert dump(on, "binary", "--value-decoder-class", *text, "--key-decoder-class", decoder % "Integer").stdout.endswith("\0\\A\n")
+    for name, why in (decoder % "Long", "needs 8 bytes, not 4"), ("my.Decoder", "cannot be loaded"):
+        done = dump(on, "binary", "--key-decoder-class", name)
+        assert done.returncode == 1 and why in done.stderr
+    assert on.cairn("kafka-console-consumer", "--topic", "binary", "--from-beginning", "--max-messages", 1,
+                    "--value-deserializer", INTEGER.replace("Integer", "Bytes")) == r"\x00\x00\x00\x01\x00\x00\x5CA" + "\n"
+
+
+def test_reading_begins_a_while_ago(on):
+    on.create("aged")
+    producer = Producer({"bootstrap.servers": on.bootstrap})
+    for hours in 30, 10, 0:
+        producer.produce("aged", str(hours), timestamp=int(time.time() - hours * 3600) * 1000)
+    assert producer.flush(GUARD_S) == 0
+    read = ["kafka-console-consumer", "--topic", "aged", "--max-messages", 1, "--command-property"]
+    for span, first, *group in ("PT20H", "10"), ("P99999D", "30"), ("P1D", "10", "--group", "aged"), ("P2D", "0", "--group", "aged"):
+        assert on.cairn(*read, "auto.offset.reset=by_duration:" + span, *group) == first + "\n"
+    for span in "", "-PT1H", "1h":
+        assert "not served" in on.cairn(*read, "auto.offset.reset=by_duration:" + span, status=1)
+
+
+def test_times_with_quoted_text_and_a_zone(on):
+    read = ["kafka-consumer-perf-test", "--topic", "any", "--num-records", 0, "--hide-header", "--date-format"]
+    assert re.match(r"\d\dT\d\d[+-]\d{4} day's', ", on.cairn(*read, "dd'T'HHZ 'day''s'''"))
+    assert "does not end" in on.cairn(*read, "dd'T", status=1)
 
 
 def test_rights_features_and_elections(on, file):

@@ -3,6 +3,7 @@
 #include "broker/cli/kafka/intake.h"
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/kafka/tools.h"
+#include "common/duration.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -69,6 +70,20 @@ static void check(const struct opts *opts)
     opts_need(opts, "bootstrap-server");
 }
 
+/* A time counts from now, which is not known yet: it is 0 or less. */
+static struct when read_reset(const struct opts *opts, const char *reset)
+{
+    static const char prefix[] = "by_duration:"; /* KIP-1106 */
+    int64_t ms;
+    if (strcmp(reset, "earliest") == 0 || strcmp(reset, "latest") == 0)
+        return (struct when){*reset == 'e' ? WHEN_EARLIEST : WHEN_LATEST, 0};
+    if (strncmp(reset, prefix, sizeof prefix - 1) != 0 || !duration_parse(reset + sizeof prefix - 1, &ms) ||
+        ms < 0)
+        opts_fail(opts, "auto.offset.reset=%s is not served here: earliest, latest or by_duration:PnDTnHnMnS",
+                  reset);
+    return (struct when){WHEN_TIME, -ms};
+}
+
 static struct when read_start(const struct opts *opts, const struct props *props)
 {
     const char *offset = opts_text(opts, "offset"), *reset = props_get(props, "auto.offset.reset", NULL);
@@ -81,10 +96,9 @@ static struct when read_start(const struct opts *opts, const struct props *props
                 reset);
         exit(1);
     }
-    if (reset && strcmp(reset, "earliest") != 0 && strcmp(reset, "latest") != 0)
-        opts_fail(opts, "auto.offset.reset=%s is not served here: earliest or latest", reset);
+    struct when otherwise = read_reset(opts, reset ? reset : beginning ? "earliest" : "latest");
     if (!offset)
-        return (struct when){beginning || (reset && *reset == 'e') ? WHEN_EARLIEST : WHEN_LATEST, 0};
+        return otherwise;
     if (strcasecmp(offset, "earliest") == 0)
         return (struct when){WHEN_EARLIEST, 0};
     if (strcasecmp(offset, "latest") == 0)
@@ -138,6 +152,10 @@ static int run(struct opts *opts)
     console.formatter = formatter_new(opts);
     bool committed = wants_committed(opts, &props);
     admin_open_as(&admin, opts, props_get(&props, "client.id", "console-consumer"));
+    if (intake->from.kind == WHEN_TIME) { /* Times before 1970 mean other things to a broker. */
+        int64_t since = env_wall(&admin.client->shell.env) + intake->from.value;
+        intake->from.value = since > 0 ? since : 0;
+    }
     intake_init(intake, &admin);
     intake->reader.on_record = on_record;
     intake->reader.committed = committed;

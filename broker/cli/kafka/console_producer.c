@@ -5,10 +5,12 @@
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/kafka/tools.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #define TUNES_ITSELF "~the producer tunes itself"
+#define LINE_READER "org.apache.kafka.tools.LineMessageReader"
 
 static const struct flag flags[] = {
     FLAG_BOOTSTRAP,
@@ -25,7 +27,7 @@ static const struct flag flags[] = {
     FLAG_CONFIG("command-config"),
     {"producer-property", "NAME=VALUE", "The old name of --command-property"},
     {"producer.config", "FILE", "The old name of --command-config"},
-    {"line-reader", "CLASS", "!there is no JVM here to load a class"},
+    {"line-reader", "CLASS", "Only " LINE_READER},
     {"batch-size", "BYTES", TUNES_ITSELF},
     {"timeout", "MS", TUNES_ITSELF},
     {"max-partition-memory-bytes", "BYTES", TUNES_ITSELF},
@@ -48,8 +50,29 @@ struct shape {
     struct buf failure;
 };
 
-static void read_shape(struct shape *shape, const struct props *props, const struct opts *opts)
+/* It is a regular expression to Kafka, so scripts write \| for a bar. */
+static const char *plain_separator(const struct opts *opts, const char *pattern, struct arena *arena)
 {
+    char *text = arena_zalloc(arena, strlen(pattern) + 1), *to = text;
+    for (const char *at = pattern; *at; at++) {
+        bool escaped = *at == '\\' && (at[1] == 't' || ispunct((unsigned char)at[1]));
+        if (!escaped && strchr("\\^$.|?*+()[]{}", *at))
+            opts_fail(opts,
+                      "headers.separator is a regular expression, which is not served here; \\%c is the sign "
+                      "itself",
+                      *at);
+        at += escaped;
+        *to++ = escaped && *at == 't' ? '\t' : *at;
+    }
+    return text;
+}
+
+static void read_shape(struct shape *shape, const struct props *props, const struct opts *opts,
+                       struct arena *arena)
+{
+    const char *class = opts_text(opts, "line-reader");
+    if (class && strcmp(class, LINE_READER) != 0)
+        opts_fail(opts, "The line reader %s cannot be loaded without a JVM; there is " LINE_READER, class);
     const char *key = props_get(props, "key.separator", "\t"),
                *headers = props_get(props, "headers.delimiter", "\t");
     *shape = (struct shape){.key = props_is_true(props, "parse.key", false) ? key : NULL,
@@ -71,8 +94,7 @@ static void read_shape(struct shape *shape, const struct props *props, const str
                           parts[b].name, parts[a].name);
     if (!*key || !*headers || !*shape->header || !*shape->header_key)
         opts_fail(opts, "A separator is empty");
-    if (strpbrk(shape->header, "\\^$.|?*+()[]{}"))
-        opts_fail(opts, "headers.separator is a regular expression, which is not served here");
+    shape->header = plain_separator(opts, shape->header, arena);
 }
 
 /* Takes the part before `separator` off. false: it is missing, and that is an error. */
@@ -191,7 +213,7 @@ static int run(struct opts *opts)
     props_read(&props, opts, file, single, &arena);
     props_check(&props, opts, "acks client.id");
     props_read(&reader, opts, "reader-config", property, &arena);
-    read_shape(&shape, &reader, opts);
+    read_shape(&shape, &reader, opts, &arena);
     struct writer_how how = read_how(opts, &props);
     struct client *client = client_of(servers);
     struct routes routes;

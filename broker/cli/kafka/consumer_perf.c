@@ -42,16 +42,22 @@ struct measure {
 /* A time after the start, by a pattern of Java's SimpleDateFormat. */
 static void print_time(const struct measure *measure, int64_t at_ms)
 {
-    static const char letters[] = "yMdHms", *const formats[] = {"%Y", "%m", "%d", "%H", "%M", "%S"};
+    static const char letters[] = "yMdHmsZ", *const formats[] = {"%Y", "%m", "%d", "%H", "%M", "%S", "%z"};
     int64_t wall = measure->wall_ms + at_ms - measure->start_ms;
     time_t seconds = (time_t)(wall / 1000);
     struct tm time;
     char text[16];
     localtime_r(&seconds, &time);
+    bool quoted = false;
     for (const char *at = measure->format; *at;) {
         size_t size = strspn(at, (char[]){*at, '\0'});
         const char *letter = strchr(letters, *at);
-        if (*at == 'S') {
+        if (*at == '\'') { /* Two of them stand for one. */
+            printf("%.*s", (int)size / 2, at);
+            quoted ^= size % 2;
+        } else if (quoted) {
+            printf("%.*s", (int)size, at);
+        } else if (*at == 'S') {
             printf("%0*d", (int)size, (int)(wall % 1000));
         } else if (letter) {
             strftime(text, sizeof text, formats[letter - letters], &time);
@@ -127,9 +133,14 @@ static void check(const struct opts *opts, const char *format)
     opts_need_one(opts, "messages num-records");
     if (opts_has(opts, "messages"))
         puts("Warning: --messages is deprecated. Use --num-records instead.");
-    for (const char *at = format; *at; at++)
-        if (((*at | 32) >= 'a' && (*at | 32) <= 'z' && !strchr("yMdHmsS", *at)) || *at == '\'')
-            opts_fail(opts, "--date-format: only the letters yMdHmsS are served here, not %c", *at);
+    bool quoted = false;
+    for (const char *at = format; *at; at++) {
+        quoted ^= *at == '\'';
+        if (!quoted && (*at | 32) >= 'a' && (*at | 32) <= 'z' && !strchr("yMdHmsSZ", *at))
+            opts_fail(opts, "--date-format: only the letters yMdHmsSZ are served here, not %c", *at);
+    }
+    if (quoted)
+        opts_fail(opts, "--date-format: a quote does not end");
 }
 
 static int run(struct opts *opts)

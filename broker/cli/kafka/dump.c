@@ -83,7 +83,18 @@ static void print_bytes(const char *name, struct bytes bytes)
     fwrite(bytes.data, 1, (size_t)bytes.size, stdout);
 }
 
-static void print_record(const struct dump *dump, const struct record_batch *batch, struct record *record)
+static void print_decoded(struct dump *dump, const char *name, struct bytes bytes, int32_t width)
+{
+    if (!width)
+        print_bytes(name, bytes);
+    else if (bytes.size >= width)
+        printf("%s%lld", name, width == 8 ? (long long)get_be64(bytes.data) : (int32_t)get_be32(bytes.data));
+    else if (!dump->failure.size)
+        buf_printf(&dump->failure, "java.nio.BufferUnderflowException: the decoder needs %d bytes, not %d",
+                   width, bytes.size);
+}
+
+static void print_record(struct dump *dump, const struct record_batch *batch, struct record *record)
 {
     bool bare = dump->bare, control = batch->attributes & BATCH_CONTROL;
     struct record copy = *record;
@@ -109,12 +120,12 @@ static void print_record(const struct dump *dump, const struct record_batch *bat
         const char *prefix = bare ? "|" : "";
         if (record->key.size >= 0) {
             printf("%s", prefix);
-            print_bytes(" key: ", record->key);
+            print_decoded(dump, " key: ", record->key, dump->key_width);
             prefix = "";
         }
         if (record->value.size >= 0) {
             printf("%s", prefix);
-            print_bytes(" payload: ", record->value);
+            print_decoded(dump, " payload: ", record->value, dump->value_width);
         }
     }
     putchar('\n');
@@ -130,7 +141,7 @@ static void print_records(struct dump *dump, const char *path, const struct reco
         buf_printf(&dump->complaints, "%s: the batch at offset %lld cannot be unpacked\n", path,
                    (long long)batch->base_offset);
     else
-        while (record_next(&iter, &record)) {
+        while (!dump->failure.size && record_next(&iter, &record)) {
             if (record.offset != *last + 1)
                 buf_printf(&dump->gaps, "  %lld is followed by %lld\n", (long long)*last,
                            (long long)record.offset);
@@ -163,13 +174,14 @@ static void dump_log(struct dump *dump, const char *path, struct file *file, int
     int64_t end = size < most ? size : most;
     size_t before = dump->gaps.size;
     print_title(path, base);
-    while (pos < end && dump_batch(file, pos, &data, &batch) && pos + batch.size <= end) {
+    while (pos < end && !dump->failure.size && dump_batch(file, pos, &data, &batch) &&
+           pos + batch.size <= end) {
         print_batch(&batch, pos);
         if (dump->deep || dump->data || dump->decoder)
             print_records(dump, path, &batch, &last);
         pos += batch.size;
     }
-    if (pos < size && most == INT32_MAX)
+    if (pos < size && most == INT32_MAX && !dump->failure.size)
         printf("Found %lld invalid bytes at the end of %s\n", (long long)(size - pos),
                strrchr(path, '/') ? strrchr(path, '/') + 1 : path);
     if (dump->gaps.size > before) {

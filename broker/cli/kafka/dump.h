@@ -12,6 +12,7 @@ struct dump {
     struct disk *disk;
     bool deep, data, bare;             /* Of logs: each record; with its key and value; nothing else of it. */
     const struct system_kind *decoder; /* Of keys and values. NULL: they are printed as they are. */
+    int32_t key_width, value_width;    /* Without one: they begin with a number of 4 or 8 bytes; 0: text. */
     bool quiet, sanity;                /* Of indexes: only what is wrong; only whether they can be used. */
     int64_t max_bytes;                 /* Of a log. INT32_MAX: all. */
     struct buf gaps, complaints;       /* What is said at the end, on stderr. */

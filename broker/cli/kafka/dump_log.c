@@ -6,6 +6,9 @@
 #include "broker/shell/shell.h"
 #include "common/arena.h"
 
+#define PACKAGE "org.apache.kafka.tools.api."
+#define DECODERS PACKAGE "(String, Integer, Long)Decoder"
+
 static const struct flag flags[] = {
     {"files", "FILE,...", "Which files: .log, .index, .timeindex, .txnindex, .snapshot or .checkpoint"},
     {"print-data-log", NULL, "Print keys and values"},
@@ -15,8 +18,8 @@ static const struct flag flags[] = {
     {"index-sanity-check", NULL, "Only look whether an index is usable"},
     {"max-bytes", "N", "Read only the beginning of a log"},
     {"max-message-size", "N", "~batches of any size are read"},
-    {"value-decoder-class", "[CLASS]", "!there is no JVM here to load a class"},
-    {"key-decoder-class", "[CLASS]", "!there is no JVM here to load a class"},
+    {"value-decoder-class", "[CLASS]", "Print values by " DECODERS},
+    {"key-decoder-class", "[CLASS]", "The same for keys"},
     {"offsets-decoder", NULL, "Print them as records of __consumer_offsets"},
     {"transaction-log-decoder", NULL, "Print them as records of __transaction_state"},
     {"cluster-metadata-decoder", NULL, "Print them as records of __cluster_metadata, which are Cairn's own"},
@@ -32,14 +35,29 @@ static const struct system_kind *decoder_of(const struct opts *opts)
     return NULL;
 }
 
+static int32_t width_of(const struct opts *opts, const char *flag)
+{
+    const char *class = opts_text(opts, flag);
+    if (!class || strcmp(class, PACKAGE "StringDecoder") == 0)
+        return 0;
+    if (strcmp(class, PACKAGE "IntegerDecoder") == 0)
+        return 4;
+    if (strcmp(class, PACKAGE "LongDecoder") == 0)
+        return 8;
+    opts_fail(opts, "The decoder %s cannot be loaded without a JVM; there are " DECODERS, class);
+}
+
 static int run(struct opts *opts)
 {
     struct arena arena = {0};
     struct dump dump = {.disk = &shell_disk,
                         .deep = opts_has(opts, "deep-iteration"),
-                        .data = opts_has(opts, "print-data-log"),
+                        .data = opts_has(opts, "print-data-log") || opts_has(opts, "key-decoder-class") ||
+                                opts_has(opts, "value-decoder-class"),
                         .bare = opts_has(opts, "skip-record-metadata"),
                         .decoder = decoder_of(opts),
+                        .key_width = width_of(opts, "key-decoder-class"),
+                        .value_width = width_of(opts, "value-decoder-class"),
                         .quiet = opts_has(opts, "verify-index-only"),
                         .sanity = opts_has(opts, "index-sanity-check"),
                         .max_bytes = opts_int(opts, "max-bytes", INT32_MAX)};

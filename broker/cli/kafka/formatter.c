@@ -15,7 +15,8 @@ enum kind {
     KIND_BOOLEAN,
     KIND_UUID,
     KIND_DOUBLE,
-    KIND_FLOAT
+    KIND_FLOAT,
+    KIND_ESCAPED
 };
 
 struct formatter {
@@ -30,8 +31,8 @@ struct formatter {
 
 static enum kind read_kind(const struct opts *opts, const char *name)
 {
-    static const char *const kinds[] = {"ByteArray", "Long", "Integer", "Short",
-                                        "Boolean",   "UUID", "Double",  "Float"};
+    static const char *const kinds[] = {"ByteArray", "Long",   "Integer", "Short", "Boolean",
+                                        "UUID",      "Double", "Float",   "Bytes"};
     if (!name || strcmp(name, PACKAGE "StringDeserializer") == 0)
         return KIND_BYTES;
     const char *class = strncmp(name, PACKAGE, sizeof PACKAGE - 1) == 0 ? name + sizeof PACKAGE - 1 : "";
@@ -41,7 +42,7 @@ static enum kind read_kind(const struct opts *opts, const char *name)
             return (enum kind)i;
     opts_fail(opts,
               "The deserializer %s is not served here; there are " PACKAGE
-              "(String, ByteArray, Long, Integer, Short, Boolean, UUID, Double, Float)Deserializer",
+              "(String, ByteArray, Long, Integer, Short, Boolean, UUID, Double, Float, Bytes)Deserializer",
               name);
 }
 
@@ -104,14 +105,25 @@ static void put_fraction(struct bytes value, struct buf *out)
     buf_printf(out, "%s", text);
 }
 
+static void put_escaped(struct bytes value, struct buf *out)
+{
+    for (int32_t i = 0; i < value.size; i++) {
+        uint8_t byte = value.data[i];
+        if (byte >= ' ' && byte <= '~' && byte != '\\')
+            buf_put_u8(out, byte);
+        else
+            buf_printf(out, "\\x%02X", byte);
+    }
+}
+
 static bool put_value(const struct formatter *formatter, enum kind kind, struct bytes value, struct buf *out)
 {
-    static const int32_t sizes[] = {-1, 8, 4, 2, 1, 36, 8, 4};
+    static const int32_t sizes[] = {-1, 8, 4, 2, 1, 36, 8, 4, -1};
     if (value.size < 0) {
         buf_put(out, formatter->null, strlen(formatter->null));
         return true;
     }
-    if (kind != KIND_BYTES && value.size != sizes[kind])
+    if (sizes[kind] >= 0 && value.size != sizes[kind])
         return false;
     switch (kind) {
     case KIND_LONG: buf_printf(out, "%lld", (long long)get_be64(value.data)); break;
@@ -120,6 +132,7 @@ static bool put_value(const struct formatter *formatter, enum kind kind, struct 
     case KIND_BOOLEAN: buf_printf(out, "%s", value.data[0] ? "true" : "false"); break;
     case KIND_DOUBLE:
     case KIND_FLOAT: put_fraction(value, out); break;
+    case KIND_ESCAPED: put_escaped(value, out); break;
     case KIND_BYTES:
     case KIND_UUID: buf_put(out, value.data, (size_t)value.size); break;
     }
