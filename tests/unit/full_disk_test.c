@@ -78,6 +78,15 @@ static enum err open_no_note(struct disk *disk, const char *path, int flags, str
     return text_ends_with(path, "/.syncing") ? ERR_SCARCE : open_file(disk, path, flags, file);
 }
 
+static int epochs_opened;
+
+static enum err open_counting(struct disk *disk, const char *path, int flags, struct file **file)
+{
+    enum err err = open_file(disk, path, flags, file);
+    epochs_opened += !err && text_ends_with(path, "/leader-epoch-checkpoint");
+    return err;
+}
+
 /* Or the next one would want them in vain. */
 Test(full_disk, a_flush_without_descriptors_keeps_none_for_itself)
 {
@@ -98,11 +107,26 @@ Test(full_disk, a_flush_without_descriptors_keeps_none_for_itself)
     }
     for (size_t i = 0; i < world.log->dirty.count; i++)
         cr_assert_eq(world.log->dirty.items[i], plog_active(world.log)->file);
-    world.disk.disk.ops = real;
+    poor.open = open_counting;
     plog_flush_begin(world.log, &flush, true);
-    cr_assert(flush.epochs && flush.is_new && flush.beside.count == 1);
+    cr_assert(flush.epochs && flush.is_new);
+    cr_assert_eq(epochs_opened, 0, "nor does one that waits for its turn");
     plog_flush_work(&flush);
+    cr_assert_eq(epochs_opened, 1);
+    world.disk.disk.ops = real;
     plog_flush_end(world.log, &flush);
     cr_assert_eq(world.log->recovery_point, world.log->end_offset);
+    end_world(&world);
+}
+
+/* As somebody does who wants to make room. */
+Test(full_disk, a_last_segment_that_was_removed_is_not_made_again_with_a_hole)
+{
+    struct world world;
+    begin_world(&world, 1);
+    write_some(&world, 1);
+    plog_close_files(world.log);
+    cr_assert_eq(world.log->disk->ops->remove(world.log->disk, plog_active(world.log)->path), OK);
+    cr_assert_eq(plog_flush_now(world.log, true), ERR_MISSING);
     end_world(&world);
 }
