@@ -9,16 +9,16 @@ import random
 import re
 import shutil
 import signal
-import struct
 import subprocess
 import tempfile
 import time
 
 import loads
 import net
+from bad_clock import SkewedCluster
 from bad_disk import break_disk, failing_disks, mend_disk
 from clients import coordinator_of, metric
-from cluster import CAIRN, GUARD_S, ROOT, Cluster, wait_for
+from cluster import CAIRN, GUARD_S, Cluster, wait_for
 
 FAULTS = {}
 # So long processes hang and links are cut: whoever is back sooner is waited for longer the next time.
@@ -195,22 +195,6 @@ def kill_txn(cluster, load):
 
 
 # ---- clocks ----
-
-class SkewedCluster(Cluster):
-    """The wall clock of one node at a time can be turned (bad_clock.c)."""
-
-    def __init__(self, **settings):
-        super().__init__(**settings)
-        library, self.control = os.path.join(self.directory, "bad_clock.so"), os.path.join(self.directory, "clock")
-        subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-o", library, os.path.join(ROOT, "tests/drill/bad_clock.c")], check=True)
-        with open(self.control, "wb") as file:
-            file.write(bytes(16))
-        self.environment = {"LD_PRELOAD": library, "BAD_CLOCK": self.control}
-
-    def turn(self, node, seconds):
-        with open(self.control, "r+b") as file:
-            file.write(struct.pack("=qq", node.process.pid, seconds))
-
 
 def strobe(cluster, node):
     """Not a whole hour: records from further in its future it would refuse (log.message.timestamp.after.max.ms)."""
