@@ -131,7 +131,7 @@ enum err snapshot_load(struct quorum *quorum)
     return err == ERR_IO || err_may_pass(err) ? err : OK;
 }
 
-static void remove_older(struct quorum *quorum)
+static void set_older_aside(struct quorum *quorum)
 {
     struct listing listing = {0};
     struct disk *disk = quorum->node->env->disk;
@@ -140,24 +140,49 @@ static void remove_older(struct quorum *quorum)
         char path[SEGMENT_PATH_MAX];
         path_of(quorum, listing.found.items[i], "", path);
         if (listing.found.items[i].offset < quorum->snapshot.offset)
-            err = disk->ops->remove(disk, path);
+            err = plog_set_aside(quorum->log, path);
     }
     vec_free(&listing.found);
+}
+
+struct removal {
+    struct job job; /* First. */
+    struct node *node;
+    char *path;
+    enum err err;
+};
+
+static void remove_work(struct job *job)
+{
+    struct removal *removal = (struct removal *)(void *)job;
+    struct disk *disk = removal->node->env->disk;
+    removal->err = disk->ops->remove(disk, removal->path);
+}
+
+static void remove_done(struct job *job)
+{
+    struct removal *removal = (struct removal *)(void *)job;
+    if (removal->err && removal->err != ERR_MISSING) /* The next process finds it again. */
+        log_event(&removal->node->logger, LOG_WARN, "raft", "cannot remove old metadata",
+                  "file=%s error=\"%s\"", removal->path, err_text(removal->err));
+    mem_free(removal->path);
+    mem_free(removal);
 }
 
 /* The log in front of the snapshot is needed no more, nor are older snapshots. */
 static void cut_log(struct quorum *quorum)
 {
     plog_cut_start(quorum->log, quorum->snapshot.offset);
-    struct disk *disk = quorum->node->env->disk;
+    set_older_aside(quorum);
     for (size_t i = 0; i < quorum->log->garbage.count; i++) {
-        if (disk->ops->remove(disk, quorum->log->garbage.items[i]))
-            log_event(&quorum->node->logger, LOG_WARN, "raft", "cannot remove an old segment", "file=%s",
-                      quorum->log->garbage.items[i]);
-        mem_free(quorum->log->garbage.items[i]);
+        struct removal *removal = mem_zalloc(sizeof *removal);
+        /* To free a large file can last: neither syncs nor the next snapshot shall wait for that. */
+        removal->job = (struct job){.work = remove_work, .done = remove_done, .lane = &quorum->snapshot};
+        removal->node = quorum->node;
+        removal->path = quorum->log->garbage.items[i];
+        quorum->node->env->ops->submit(quorum->node->env, &removal->job);
     }
     quorum->log->garbage.count = 0;
-    remove_older(quorum);
 }
 
 /* ---- those who catch up ---- */

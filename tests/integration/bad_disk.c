@@ -5,6 +5,7 @@
  *   eio    reading goes on, whatever writes or syncs fails
  *   sync   only syncing of records fails
  *   hang   syncing does not end before the word is gone
+ *   remove a file that is there does not go before the word is gone; DIR.fault.waits shows that it began
  *   tardy N  each sync takes N ms
  *   full   there is no room: files do not grow, and none is made. The bytes that still fit are written
  *   little less than a megabyte is free, as the disk says when it is asked; writing goes on
@@ -185,6 +186,12 @@ int rename(const char *from, const char *to)
 
 int remove(const char *path)
 {
+    char sign[PATH_MAX + 16];
+    while (fault_at(path) == 'r' && access(path, F_OK) == 0) {
+        snprintf(sign, sizeof sign, "%s.fault.waits", name);
+        REAL(mkdir)(sign, 0700);
+        usleep(10000);
+    }
     return fault_at(path) == 'e' ? fail(EIO) : REAL(remove)(path);
 }
 

@@ -1,12 +1,13 @@
 """Disks on which everything works, only slowly."""
+import glob
 import os
 import threading
 import time
 
 import pytest
 
-from bad_disk import break_disk, failing_disks
-from clients import Writer, check_complete, metric
+from bad_disk import break_disk, failing_disks, mend_disk
+from clients import Writer, check_complete, delete_records, metric
 from cluster import PATIENT, wait_for
 
 
@@ -114,3 +115,62 @@ def test_others_lead_what_waits_for_a_disk_that_does_not_answer(apart):
     break_disk(cluster.leader("t").disks[0], "hang")
     writer.write(b"after")
     check_complete(cluster, "t", writer)
+
+
+def check_service(cluster):
+    """It decides, syncs and is read."""
+    cluster.create("new", flush_messages=1)
+    writer = Writer(cluster, "new")
+    writer.write(b"x")
+    check_complete(cluster, "new", writer)
+
+
+@pytest.mark.parametrize("what", ["topic", "records"])
+def test_files_that_take_long_to_go_halt_nobody(apart, what):
+    """There are more of them than a disk has threads."""
+    cluster = apart(nodes=1, log_segment_delete_delay_ms=0, log_retention_check_interval_ms=100, auto_create_topics_enable="false", **PATIENT)
+    node, disk, partitions = cluster.nodes[1], cluster.nodes[1].disks[0], 20
+    cluster.create("old", partitions=partitions)
+    writer = Writer(cluster, "old")
+    for partition in range(partitions):
+        writer.write(b"x", partition=partition)
+    writer.finish()
+
+    def left():
+        return glob.glob("%s/old-*/%020d.log*" % (disk, 0))
+
+    break_disk(disk, "remove")
+    if what == "topic":
+        cluster.cairn("topic", "delete", "old")
+    else:
+        assert all(delete_records(node, "old", -1, partition) == (0, 1) for partition in range(partitions))
+    wait_for(lambda: os.path.exists(disk + ".fault.waits"), "a removal to begin")
+    check_service(cluster)
+    assert left()
+    mend_disk(disk)
+    wait_for(lambda: not left(), "the files to go")
+
+
+@pytest.mark.parametrize("crash", [False, True])
+def test_old_metadata_that_takes_long_to_go_halts_nobody(apart, crash):
+    cluster = apart(nodes=1, metadata_log_max_record_bytes_between_snapshots=500, **PATIENT)
+    node, disk = cluster.nodes[1], metadata_disk(cluster.nodes[1])
+    cluster.create("t")
+
+    def snapshots():
+        cluster.cairn("config", "set", "retention.ms=%d" % time.time_ns(), "--topic", "t")
+        return node.log().count("wrote a metadata snapshot")
+
+    break_disk(disk, "remove")
+    before = snapshots()
+    wait_for(lambda: snapshots() > before + 8 and os.path.exists(disk + ".fault.waits"), "snapshots to go on")
+    check_service(cluster)
+    old = glob.glob(disk + "/*/*.deleted")
+    assert {"log", "checkpoint"} <= {path.split(".")[-2] for path in old}
+    if crash:
+        node.kill()
+    mend_disk(disk)
+    if crash:
+        start(node)
+        cluster.wait_ready()
+    wait_for(lambda: snapshots() and not any(map(os.path.exists, old)), "the files to go")
