@@ -23,7 +23,7 @@ def begin(tmp_path):
         with path.open("w") as out:
             process = subprocess.Popen([CAIRN, *map(str, words), "--bootstrap-server", cluster.bootstrap],
                                        stdin=subprocess.PIPE, stdout=out, bufsize=0)
-        process.said = lambda: path.read_text().split()
+        process.said = lambda: path.read_text(errors="replace").split()
         processes.append(process)
         return process
 
@@ -73,6 +73,22 @@ def test_new_partitions_and_topics_are_read(clusters, begin, group):
     write(cluster, "c", 0)
     hear(reader, "a0 a2 b0 c0")
     end(reader)
+
+
+@pytest.mark.parametrize("group", [[], ["--group", "g"], CLASSIC], ids=["alone", "consumer", "classic"])
+def test_a_pattern_means_internal_topics_for_who_asks_for_them(clusters, begin, group):
+    """One is there when the reader begins, the other comes later. Their keys hold the names of groups and transactions."""
+    cluster = clusters(1, offsets_topic_num_partitions=1, transaction_state_log_num_partitions=1,
+                       group_consumer_heartbeat_interval_ms=200, group_consumer_min_heartbeat_interval_ms=200)
+    write(cluster, "a", 0)
+    cluster.cairn("consume", "a", "--group", "early-group", "--until-end")
+    keys = [*CONSOLE, "--formatter-property", "print.key=true"]
+    plain = begin(cluster, *keys, "--include", ".*")
+    curious = begin(cluster, *keys, "--include", "__.*", "--command-property", "exclude.internal.topics=false", *group)
+    wait_for(lambda: "early-group" in "".join(curious.said()), "a record of __consumer_offsets")
+    kcat(cluster, "-P", "-t", "a", "-X", "transactional.id=late-writer", text="a1\n")
+    wait_for(lambda: "late-writer" in "".join(curious.said()), "a record of __transaction_state")
+    hear(plain, "null a0 null a1")
 
 
 def test_produce_and_consume_take_up_new_partitions(clusters, begin):

@@ -51,7 +51,7 @@ def writing(cluster, topic, partitions=1):
     thread.start()
     try:
         wait_for(lambda: writer.acknowledged, "the first record")
-        yield
+        yield writer
     finally:
         enough.set()
         thread.join()

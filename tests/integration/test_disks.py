@@ -8,7 +8,7 @@ import confluent_kafka
 import pytest
 
 from bad_disk import break_disk, failing_disks, mend_disk
-from clients import Writer, check_complete, delete_records, describe_dirs, kcat, move_replica, read_all
+from clients import Writer, ask, check_complete, delete_records, describe_dirs, kcat, move_replica, packed, read_all
 from cluster import GUARD_S, wait_for
 
 INVALID_REPLICA_ASSIGNMENT = 39
@@ -427,6 +427,21 @@ def test_cordoned_directories_get_no_new_replicas(clusters):
     cluster.cairn("config", "set", "cordoned.log.dirs=", *broker)
     wait_for(finds_three, "it to be open again")
     assert move_replica(node, "new", closed) == 0
+
+
+def test_cordoned_directories_are_described_as_such(clusters):
+    cluster = clusters(nodes=1, disks=2)
+    node = cluster.nodes[1]
+
+    def cordoned():
+        """DescribeLogDirs 5 for no topics: the flag stands behind a directory's name, an empty list and two sizes."""
+        answer = ask(node, 35, 5, b"\0" + packed([]) + b"\0")
+        return [answer.split(disk.encode() + packed([]))[1][16] for disk in node.disks]
+
+    assert cordoned() == [0, 0]
+    for value, flags in (node.disks[1], [0, 1]), ("*", [1, 1]), ("", [0, 0]):
+        cluster.cairn("config", "set", "cordoned.log.dirs=" + value, "--broker", 1)
+        wait_for(lambda: cordoned() == flags, "the flags %s" % flags)
 
 
 def test_who_gets_one_new_disk_of_two_takes_nothing_from_the_others(clusters, tmp_path):

@@ -1,13 +1,15 @@
 """The ways out of a full disk."""
+import contextlib
 import glob
 import os
+import resource
 import signal
 import struct
 
 import pytest
 
 from bad_disk import break_disk, mend_disk
-from clients import Writer, ask, check_complete, delete_records, metric, move_replica, produce, text
+from clients import Writer, ask, check_complete, delete_records, metric, move_replica, produce, read_all, text
 from cluster import GUARD_S, PATIENT, wait_for
 from test_disks import home_of, layer, partitions_on, write_to_all  # noqa: F401
 from test_limits import batch_of
@@ -136,3 +138,30 @@ def test_a_coordinator_waits_for_room(clusters, layer):
     assert begin("new") == 15 and "starting anew" not in node.log()  # COORDINATOR_NOT_AVAILABLE
     mend_disk(node.disks[0])
     wait_for(lambda: begin("new") == 0, "it to go on")
+
+
+@pytest.mark.parametrize("with_metadata", [False, True])
+def test_a_limit_on_the_size_of_files_fails_the_directory_and_loses_nothing(clusters, with_metadata):
+    """`ulimit -f`: the kernel writes the part of a batch that fits, and sends SIGXFSZ for the rest."""
+    cluster = clusters(nodes=1, disks=2, **PATIENT)
+    node, disk = cluster.nodes[1], cluster.nodes[1].disks[0 if with_metadata else 1]
+    for topic in "ab":
+        cluster.create(topic)
+        cluster.cairn("produce", topic, text="first\n")
+    topic, other = "ab" if partitions_on(disk, "a") else "ba"
+    values = [b"%0300000d" % number for number in range(4)]
+    resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (1 << 20, 1 << 20))
+    assert [produce(node, topic, batch_of(value, 0), 7) for value in values[:3]] == [0] * 3
+    if with_metadata:
+        with contextlib.suppress(struct.error, ConnectionError):  # It may end before it answers.
+            assert produce(node, topic, batch_of(values[3], 0), 7) == 56
+        assert node.process.wait(GUARD_S) == 1
+        assert any("this node ends" in line and disk in line for line in node.log().splitlines())
+    else:
+        assert produce(node, topic, batch_of(values[3], 0), 7) == 56
+        wait_for(lambda: "offline: " + disk in node.get("/readyz?verbose", None), "it to say so")
+        cluster.cairn("produce", other, text="second\n")
+        assert node.stop() == 0
+    cluster.start()
+    cluster.cairn("produce", topic, text="last\n")
+    assert read_all(cluster, topic)[0] == list(enumerate([b"first", *values[:3], b"last"]))

@@ -10,6 +10,7 @@ import time
 import confluent_kafka
 import pytest
 from kafka.record import MemoryRecordsBuilder
+from kafka.record.util import calc_crc32c
 
 from clients import Writer, ask, committed_offsets, delete_records, lines_of, read_all, text
 from cluster import GUARD_S, PATIENT, wait_for
@@ -377,3 +378,29 @@ def test_jitter_lets_partitions_begin_new_segments_at_different_times(clusters):
     assert second_segments("usual") == {21}
     hours = second_segments("jitter", segment_jitter_ms=10 * HOUR_MS)
     assert len(hours) > 1 and hours <= set(range(11, 22))
+
+
+def test_all_replicas_store_the_time_of_the_leader_and_the_codec_of_the_topic(clusters):
+    cluster = clusters(min_insync_replicas=3, **PATIENT)
+    append_time, value = 8, b"x" * 1000
+    stored = {"producer": [0, 1], "uncompressed": [0, 0], "gzip": [1, 1], "snappy": [2, 2], "lz4": [3, 3], "zstd": [4, 4]}
+    for topic in stored:
+        cluster.create(topic, compression_type=topic, message_timestamp_type="LogAppendTime")
+    writers = {topic: [Writer(cluster, topic, compression_type=sent) for sent in ("none", "gzip")] for topic in stored}
+    for topic, codecs in stored.items():
+        began = int(time.time() * 1000)
+        for writer in writers[topic]:
+            writer.producer.list_topics(topic, GUARD_S)  # By itself it asks once a second.
+            writer.write(value, timestamp=5)
+            writer.finish()
+        ended, times = time.time() * 1000, []
+        rest, *others = (pathlib.Path(node.disks[0], topic + "-0", "%020d.log" % 0).read_bytes() for node in cluster.nodes.values())
+        assert others == [rest, rest]
+        for codec in codecs:
+            size, checksum, attributes, latest = struct.unpack_from(">8xi5xIh12xq", rest)
+            batch, rest = rest[:12 + size], rest[12 + size:]
+            assert attributes == append_time | codec and began <= latest <= ended
+            assert checksum == calc_crc32c(batch[21:]) and (value in batch) == (codec == 0)
+            times.append(latest)
+        assert not rest
+        assert lines_of(cluster, topic, "%T %s", fetch_wait_max_ms=10) == ["%d %s" % (ms, value.decode()) for ms in times]

@@ -29,6 +29,14 @@ def test_replicas_stand_in_different_racks(racked):
     assert racks_of(racked, "old") == racks_of(racked, "new") == {("east", "west")}
 
 
+def test_partitions_that_are_added_stand_in_different_racks_though_the_first_does_not(racked):
+    racked.place("t", "1:2")
+    racked.cairn("kafka-topics", "--alter", "--topic", "t", "--partitions", 13)
+    added = wait_for(lambda: racked.ask("topic", "describe", "t")[1:], "the new partitions")
+    assert [{RACKS[number] for number in row["replicas"]} for row in added] == [{"east", "west"}] * 12
+    assert sorted(row["replicas"][0] for row in added) == [1] * 4 + [2] * 4 + [3] * 4
+
+
 def test_a_consumer_reads_in_his_own_rack(racked):
     racked.cairn("kafka-topics", "--create", "--topic", "near", "--replica-assignment", "1:2:3")
     writer = Writer(racked, "near")

@@ -1,0 +1,61 @@
+"""Settings that are altered while a node runs, and what its log then says."""
+import itertools
+import pathlib
+import re
+
+from cluster import PATIENT, ROOT, wait_for
+
+
+def alterable_in_vain():
+    """{name: a value that is not its default}"""
+    rows = re.findall(r'^ +DYNAMIC\("(.+?)", (\w+), (\S+),', pathlib.Path(ROOT, "common/options_inert.c").read_text(), re.M)
+    return {name: str(value != '"true"').lower() if form == "BOOLEAN" else "7" for name, form, value in rows}
+
+
+def test_settings_without_effect_are_altered_where_kafka_allows_it_and_named(clusters):
+    cluster = clusters(nodes=1, **PATIENT)
+    node, values = cluster.nodes[1], alterable_in_vain()
+    assert {"num.replica.fetchers", "metric.reporters", "remote.log.reader.threads"} < set(values)
+
+    def listed(owner):
+        return {row["name"]: row["value"] for row in cluster.ask("config", "list", *owner) if row["name"] in values}
+
+    for owner, of in (["--broker", 1], "1"), (["--all-brokers"], ""):
+        done = cluster.run("config", "set", *("%s=%s" % item for item in values.items()), *owner)
+        assert done.returncode == 0, done.stderr
+        assert set(re.findall(r"(\S+) is accepted, but has no effect", done.stderr)) == set(values)
+        assert node.stop() == 0
+        assert set(re.findall(r'no effect here" setting=(\S+) of="%s"' % of, node.log())) == set(values)
+        cluster.start()
+        assert listed(owner) == values
+        cluster.cairn("config", "unset", *values, *owner)
+        wait_for(lambda: not listed(owner), "them to be gone")
+    cluster.cairn("config", "set", "num.replica.fetchers=many", "--broker", 1, status=1)
+    said = cluster.cairn("config", "set", "queued.max.requests=7", "--broker", 1, status=1)
+    assert "dynamically" in said, said
+
+
+def test_levels_of_the_log_decide_what_is_written_until_the_process_ends(clusters):
+    cluster = clusters(nodes=1, **PATIENT)
+    node, numbers = cluster.nodes[1], itertools.count()
+
+    def alter(how, what):
+        cluster.cairn("kafka-configs", "--alter", "--broker-logger", 1, "--%s-config" % how, what)
+
+    def heard():
+        """Two parts have something to say of this topic at INFO, before it is answered."""
+        topic = "t%d" % next(numbers)
+        cluster.create(topic, local_retention_ms=1000)
+        lines = {"controller": 'created a topic" topic=%s ', "config": 'setting=local.retention.ms of="%s"'}
+        return {part for part, line in lines.items() if line % topic in node.log()}
+
+    assert heard() == {"controller", "config"}
+    alter("add", "controller=WARN")
+    assert heard() == {"config"}
+    alter("add", "root=ERROR,controller=DEBUG")
+    assert heard() == {"controller"}
+    alter("delete", "controller")
+    assert heard() == set()
+    assert node.stop() == 0
+    cluster.start()
+    assert heard() == {"controller", "config"}
