@@ -80,6 +80,57 @@ bool cold_find(struct plog *log, const struct cold_want *want, struct cold *cold
     return true;
 }
 
+/* The last segment's indexes are in no file. */
+static void copy_indexes(const struct segment *segment, struct segment *twin)
+{
+    for (size_t i = 0; i < segment->index.count; i++)
+        vec_push(&twin->index, segment->index.items[i]);
+    twin->max_timestamp = segment->max_timestamp;
+    twin->max_timestamp_offset = segment->max_timestamp_offset;
+    twin->flawed = segment->flawed;
+}
+
+bool cold_find_old(struct plog *log, int64_t wall_ms, struct cold *cold)
+{
+    const struct plog_config *config = &log->config;
+    if (!log->disk->may_wait || !config->remove || config->retention_ms < 0)
+        return false;
+    *cold = (struct cold){.round = COLD_AGES,
+                          .index_interval = config->index_interval_bytes,
+                          .old_ms = wall_ms - config->retention_ms};
+    int64_t rest = plog_size(log);
+    for (size_t i = 0; i < log->segments.count && cold->twins.count < DATES_AT_ONCE; i++) {
+        const struct segment *segment = log->segments.items[i];
+        rest -= segment->size;
+        bool goes_anyway = config->retention_bytes >= 0 && rest >= config->retention_bytes;
+        if (goes_anyway || segment->size == 0)
+            continue;
+        if ((segment->indexed || segment->dated) && segment->max_timestamp >= cold->old_ms)
+            break;
+        if (segment->age_warmed)
+            continue;
+        add_twin(log, segment, cold);
+        if (segment->indexed)
+            copy_indexes(segment, vec_last(&cold->twins));
+    }
+    return cold->twins.count > 0;
+}
+
+/* Up to the first that stays. What cannot be read is for the log to find out. */
+static void read_ages(struct cold *cold)
+{
+    size_t count = 0;
+    for (bool old = true; old && count < cold->twins.count; count++) {
+        struct segment *twin = cold->twins.items[count];
+        old = !segment_load_dates(twin, cold->index_interval) && twin->max_timestamp < cold->old_ms &&
+              !segment_check_age(twin, cold->index_interval);
+        segment_close_files(twin);
+        segment_forget_index(twin);
+    }
+    while (cold->twins.count > count)
+        segment_free(cold->twins.items[--cold->twins.count]);
+}
+
 static enum err read_range(struct file *file, struct cold_range range, struct buf *bytes)
 {
     enum err err = OK;
@@ -107,6 +158,10 @@ static enum err read_segment(struct segment *twin, struct buf *bytes)
 void cold_work(struct cold *cold)
 {
     struct buf bytes = {0};
+    if (cold->round == COLD_AGES) {
+        read_ages(cold);
+        return;
+    }
     for (size_t i = 0; i < cold->twins.count && !cold->err; i++) {
         struct segment *twin = cold->twins.items[i];
         cold->err = cold->round == COLD_DATES ? segment_load_dates(twin, cold->index_interval)
@@ -127,7 +182,10 @@ bool cold_take(const struct cold *cold, struct plog *log)
         struct segment *segment = log->segments.items[plog_segment_at(log, base)];
         if (segment->base != base)
             continue;
-        if (cold->round == COLD_DATES)
+        if (cold->round == COLD_AGES)
+            segment->age_warmed =
+                segment_load_dates(segment, cold->index_interval) || segment->max_timestamp < cold->old_ms;
+        else if (cold->round == COLD_DATES)
             err = segment_load_dates(segment, cold->index_interval);
         else if (!(err = segment_file(segment, false, &file)))
             err = segment_load_index(segment, cold->index_interval);

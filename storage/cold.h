@@ -17,9 +17,10 @@ struct cold_want {
 };
 
 struct cold {
-    enum { COLD_DATES, COLD_SEGMENT, COLD_RECORDS } round;
-    VEC(struct segment *) twins; /* Of the log's segments, for the first two: the helper's own. */
+    enum { COLD_AGES, COLD_DATES, COLD_SEGMENT, COLD_RECORDS } round;
+    VEC(struct segment *) twins; /* Of the log's segments, for all but the last: the helper's own. */
     int64_t index_interval;
+    int64_t old_ms;    /* For the first: retention takes what is older. */
     struct file *file; /* For the last. */
     struct cold_range {
         int64_t pos, end;
@@ -29,6 +30,7 @@ struct cold {
 
 /* false: nothing is known to be on the disk alone. Otherwise *cold has to be freed. */
 bool cold_find(struct plog *log, const struct cold_want *want, struct cold *cold);
+bool cold_find_old(struct plog *log, int64_t wall_ms, struct cold *cold); /* The same for plog_retain(). */
 void cold_work(struct cold *cold); /* On any thread, whatever becomes of the log. */
 /* The log loads what was read. false: that was the last round, or another one would be of no use. */
 bool cold_take(const struct cold *cold, struct plog *log);

@@ -89,8 +89,8 @@ void log_dir_trim_ballast(struct log_dir *dir); /* Takes or drops it. Now and th
 NODISCARD enum err log_dir_take_room(struct log_dir *dir, size_t size); /* ERR_FULL. For any shard. */
 /*
  * For who needs some room to make more, like compaction. He stops where records do, or they would be refused
- * for him; but once they are, he may use half of what they have left. ERR_FULL: there are no `size` bytes for
- * him.
+ * for him; but once they are, he may use half of what they have left, or most of the ballast. ERR_FULL: there
+ * are no `size` bytes for him.
  */
 NODISCARD enum err log_dir_lend_room(struct log_dir *dir, int64_t size);
 bool log_dir_is_gone(const struct log_dir *dir); /* Somebody has removed it, or unmounted its disk. */

@@ -98,6 +98,8 @@ enum err log_dir_take_room(struct log_dir *dir, size_t size)
 enum err log_dir_lend_room(struct log_dir *dir, int64_t size)
 {
     log_dir_measure(dir);
+    if (dir->ballast == BALLAST_DROPPED) /* That is all there is, and it was kept for this. */
+        return size <= dir->room + dir->reserve - ballast_size(dir) / 4 ? OK : ERR_FULL;
     /* A leader stops just short of full when his followers get there first. */
     bool is_tight = dir->full || dir->room <= dir->reserve / 8;
     return size <= dir->room + (is_tight ? dir->reserve / 2 : 0) ? OK : ERR_FULL;

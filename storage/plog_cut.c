@@ -230,11 +230,13 @@ void plog_cut_start(struct plog *log, int64_t offset)
         plog_save_epochs(log);
 }
 
-static bool is_old(const struct plog *log, const struct segment *segment, struct file *file, int64_t wall_ms)
+static bool is_old(const struct plog *log, struct segment *segment, int64_t wall_ms)
 {
-    /* Records need not have a time of their own. */
-    int64_t latest = segment->max_timestamp >= 0 ? segment->max_timestamp : file->ops->changed_ms(file);
-    return wall_ms - latest > log->config.retention_ms;
+    struct file *file;
+    if (segment->max_timestamp >= 0) /* Records need not have a time of their own. */
+        return wall_ms - segment->max_timestamp > log->config.retention_ms;
+    return !segment_file(segment, false, &file) &&
+           wall_ms - file->ops->changed_ms(file) > log->config.retention_ms;
 }
 
 static bool expired(struct plog *log, struct segment *segment, int64_t wall_ms)
@@ -242,8 +244,8 @@ static bool expired(struct plog *log, struct segment *segment, int64_t wall_ms)
     struct file *file;
     int64_t interval = log->config.index_interval_bytes;
     return log->config.retention_ms >= 0 && !segment_load_dates(segment, interval) &&
-           !segment_file(segment, false, &file) && is_old(log, segment, file, wall_ms) &&
-           !segment_check_age(segment, interval) && is_old(log, segment, file, wall_ms);
+           is_old(log, segment, wall_ms) && !segment_file(segment, false, &file) &&
+           !segment_check_age(segment, interval) && is_old(log, segment, wall_ms);
 }
 
 /* Of an empty one. Other replicas still have its records, and would follow. */

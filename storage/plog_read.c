@@ -265,12 +265,19 @@ static enum err blame(const struct segment *segment, enum err err, struct plog_t
     return err == ERR_UNSUPPORTED ? ERR_CORRUPT : err;
 }
 
+/* Where nothing can be read, any time may have stood. */
+static enum err load_dates(const struct plog *log, struct segment *segment)
+{
+    enum err err = segment_load_dates(segment, log->config.index_interval_bytes);
+    return !err && segment->flawed && segment->max_timestamp < 0 ? ERR_CORRUPT : err;
+}
+
 enum err plog_find_time(struct plog *log, int64_t timestamp, int64_t limit, struct plog_time *found)
 {
     *found = (struct plog_time){-1, -1, -1};
     for (size_t i = 0; i < log->segments.count && found->offset < 0; i++) {
         struct segment *segment = log->segments.items[i];
-        enum err err = segment_load_dates(segment, log->config.index_interval_bytes);
+        enum err err = load_dates(log, segment);
         if (!err && segment->max_timestamp >= timestamp && segment->base < limit)
             err = find_in_segment(log, i, timestamp, limit, found);
         if (err)
@@ -286,7 +293,7 @@ enum err plog_find_latest(struct plog *log, int64_t limit, struct plog_time *fou
     int64_t latest = -1;
     *found = (struct plog_time){-1, -1, -1};
     for (size_t i = 0; i < log->segments.count; i++) {
-        enum err err = segment_load_dates(log->segments.items[i], log->config.index_interval_bytes);
+        enum err err = load_dates(log, log->segments.items[i]);
         if (err)
             return blame(log->segments.items[i], err, found);
         if (log->segments.items[i]->max_timestamp > latest)

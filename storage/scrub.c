@@ -31,18 +31,29 @@ static int64_t first_pos(struct plog *log, struct segment *segment)
 }
 
 /*
- * A file of its own: the log's are kept open as long as they are in use, and there may be many. In the place
- * of an older one that is gone comes an empty one, as at a start: that is damaged, and can be mended.
+ * In the place of a file that is gone: this one is damaged, and can be mended. An empty one would pass for
+ * the work of compaction after a restart.
  */
+static enum err put_stump(struct plog *log, struct segment *segment)
+{
+    segment_close_files(segment);
+    enum err err = log->disk->ops->open(log->disk, segment->path, FILE_CREATE, &segment->file);
+    if (err)
+        return err;
+    log->names_unsynced = true;
+    vec_push(&log->dirty, file_ref(segment->file));
+    return segment->file->ops->truncate(segment->file, segment->size > 0);
+}
+
+/* A file of its own: the log's are kept open as long as they are in use, and there may be many. */
 static enum err open_segment(struct scrub *scrub, struct plog *log, struct segment *segment)
 {
     int flags = FILE_READ_ONLY | FILE_PASSING | (scrub->fresh ? FILE_FRESH : 0);
     enum err err = log->disk->ops->open(log->disk, segment->path, flags, &scrub->file);
-    if (err != ERR_MISSING || segment == plog_active(log))
-        return err;
-    segment_close_files(segment);
-    log->names_unsynced = true;
-    return log->disk->ops->open(log->disk, segment->path, flags | FILE_CREATE, &scrub->file);
+    if (err == ERR_MISSING && scrub->replicated && segment != plog_active(log) &&
+        !(err = put_stump(log, segment)))
+        err = log->disk->ops->open(log->disk, segment->path, flags, &scrub->file);
+    return err;
 }
 
 static bool take_segment(struct scrub *scrub, struct plog *log)

@@ -29,6 +29,7 @@ struct scrub {
     struct rot at;        /* Where the next batch stands... */
     struct rot before;    /* ...and the one before it, if there is a gap between the two. */
     bool rotten;          /* The one at `at` is. */
+    bool replicated;      /* An older file that is gone counts as damaged, as somebody can bring it back. */
     bool fresh;           /* Ask the disk, even for what is in memory. Set after scrub_begin(). */
     int64_t moved;        /* Bytes read by the last scrub_work(). */
     enum err err;

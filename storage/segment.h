@@ -52,6 +52,7 @@ struct segment {
     bool indexed;            /* The two lists below are loaded... */
     bool index_saved;        /* ...and the files have the same. */
     bool dated;              /* Without them the three times above are known all the same. */
+    bool age_warmed;         /* What segment_check_age() reads has been sent for: see cold.h. */
     bool flawed;             /* Records were found damaged when they were to be made anew. */
     VEC(struct index_entry) index;
     VEC(struct time_entry) times;

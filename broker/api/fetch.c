@@ -115,7 +115,7 @@ static void read_slot(struct fetch_session *session, struct slot *slot, int32_t 
     else
         partition_read(partition, &want, env_now(node->env), &part->read);
     if (part->read.cold && !session->follower)
-        part->awaited_ms = partition->warming.begun_ms + COLD_MS;
+        part->awaited_ms = partition->warmth[WARMTH_READERS].begun_ms + COLD_MS;
     if (session->follower && part->read.slice.size)
         partition_copied(partition, COPY_OUT, part->read.slice.size);
     if (!part->read.error && want.replica_id == -1)

@@ -73,9 +73,10 @@ struct finding {      /* In the request's arena. */
     struct list link; /* First: in node->findings. */
     struct request *request;
     struct list_offsets_response *response;
-    int32_t topic, partition; /* It goes on there. */
-    bool unsure;              /* A new leader does not know yet how much was committed. */
-    bool again;               /* It has waited for that. */
+    int32_t topic, partition;   /* It goes on there. */
+    bool unsure;                /* A new leader does not know yet how much was committed. */
+    bool again;                 /* It has waited for that. */
+    const struct log_dir *hung; /* It has waited for this one in vain. */
 };
 
 enum progress { FOUND_ALL, FOUND_SOME, FOUND_COLD };
@@ -109,8 +110,10 @@ static enum progress find_some(struct node *node, struct finding *finding)
             times += by_time;
             struct partition *searched = by_time ? in_hand(node, finding) : NULL;
             if (searched && partition_time_is_cold(searched, want->timestamp, env_now(node->env))) {
-                if (env_now(node->env) - searched->warming.begun_ms < DISK_MS)
+                int64_t waited_ms = env_now(node->env) - searched->warmth[WARMTH_SEARCHES].begun_ms;
+                if (waited_ms < DISK_MS && searched->dir != finding->hung)
                     return FOUND_COLD;
+                finding->hung = searched->dir;
                 result->error_code = KE_KAFKA_STORAGE_ERROR;
                 continue;
             }
@@ -142,7 +145,7 @@ static bool are_sure(const struct node *node, const struct request *request)
 static bool is_warm(const struct node *node, const struct request *request)
 {
     const struct partition *partition = in_hand(node, request->context);
-    return !partition || !partition->warming.at_work;
+    return !partition || !partition->warmth[WARMTH_SEARCHES].at_work;
 }
 
 static void await_turn(struct node *node, struct request *request)

@@ -91,6 +91,11 @@ static void replay_some(struct timer *timer)
     struct record_batch batch;
     if (shard->next_offset < log->start_offset)
         shard->next_offset = log->start_offset;
+    int64_t wait_ms = partition_cold_wait_ms(shard->partition, shard->next_offset, REPLAY_BYTES);
+    if (wait_ms) {
+        timer_set(coordinators->timers, timer, env_now(coordinators->env) + wait_ms);
+        return;
+    }
     bool alone = shard->partition->state.replicas.count == 1;
     struct plog_want want = {shard->next_offset, log->end_offset, REPLAY_BYTES, true, .careful = true};
     enum err err = alone ? plog_read_raw(log, &want, &bytes) : read_good(shard, &want, &bytes);

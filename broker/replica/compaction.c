@@ -44,7 +44,7 @@ static void on_failure(struct partition *partition, enum err err)
                   partition->topic, partition->index, err_text(err));
     } else if (err != ERR_CLOSED) { /* That one was cut, or is not to be compacted any more. */
         partition->compact_ms = env_now(replicas->env) + AFTER_DAMAGE_MS; /* Retention may take it away. */
-        if (err == ERR_CORRUPT && partition->log)
+        if ((err == ERR_CORRUPT || err == ERR_MISSING) && partition->log)
             partition_suspect(partition, 0, partition->log->end_offset);
         log_event(replicas->logger, LOG_ERROR, "compaction", "a log cannot be compacted and will grow",
                   "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));

@@ -204,6 +204,8 @@ static enum err read_piece(struct move *move)
     struct replicas *replicas = partition->replicas;
     struct plog *from = partition->log;
     int64_t wait_ms = partition_copy_wait_ms(partition, COPY_ASIDE, replicas->node_id);
+    if (wait_ms <= 0)
+        wait_ms = partition_cold_wait_ms(partition, move->log->end_offset, 0);
     if (wait_ms > 0) { /* The rate may change meanwhile. */
         timer_set(replicas->timers, &move->timer,
                   env_now(replicas->env) + (wait_ms < AGAIN_MS ? wait_ms : AGAIN_MS));

@@ -18,7 +18,6 @@
 #include "protocol/kafka_error.h"
 #include "protocol/record_iter.h"
 #include "protocol/wire.h"
-#include "storage/cold.h"
 #include "storage/log_dir.h"
 #include "storage/plog.h"
 
@@ -65,6 +64,16 @@ enum partition_role { PARTITION_IDLE, PARTITION_LEADER, PARTITION_FOLLOWER };
  * directory. */
 enum copying { COPY_OUT, COPY_IN, COPY_ASIDE, COPY_KINDS };
 
+/* Who waits for the disk: see warming.c. Chores are moves, and coordinators that load. */
+enum warmth_kind { WARMTH_READERS, WARMTH_SEARCHES, WARMTH_CHORES, WARMTH_RETENTION, WARMTH_KINDS };
+
+struct warmth {
+    bool at_work;
+    int64_t begun_ms;
+    int64_t tried,
+        until_ms; /* An offset or a time that is read at once so long, even if the cache has not kept it. */
+};
+
 struct partition {
     struct replicas *replicas;
     struct log_dir *dir;
@@ -99,12 +108,7 @@ struct partition {
     uint32_t stint;   /* Its place in the next round of the shards, plus one; 0: it has none. */
     int64_t seen_end; /* End of the log when watches were last woken. */
     int64_t seen_stable, seen_start;
-    struct { /* See warming.c. */
-        bool at_work;
-        int64_t begun_ms;
-        struct cold_want tried; /* This is read at once, even if the cache has not kept it... */
-        int64_t until_ms;       /* ...so long. */
-    } warming;
+    struct warmth warmth[WARMTH_KINDS];
     int64_t looked_end; /* Of the log at the last lookout_log(). */
     bool flushing;
     int64_t flush_ms;        /* Not before: there was no room for what a flush needs. */
@@ -208,8 +212,13 @@ void partition_wait(struct partition *partition, struct commit_wait *wait);
 
 /* ---- warming.c ---- */
 
-/* Would it take the disk to find that? Then a helper is at work. */
-bool partition_is_cold(struct partition *partition, struct cold_want want, int64_t now_ms);
+/* Would it take the disk to find `offset`, which is in the log, and to read `bytes` there? Then a helper is
+ * at work. */
+bool partition_is_cold(struct partition *partition, int64_t offset, int64_t bytes, int64_t now_ms);
+/* The same for who has a timer and no watch: when to ask again; 0: he can read. */
+int64_t partition_cold_wait_ms(struct partition *partition, int64_t offset, int64_t bytes);
+bool partition_ages_are_cold(struct partition *partition,
+                             int64_t wall_ms); /* Then partition_retain() follows. */
 /* The same for the timestamp of a struct offset_want. */
 bool partition_time_is_cold(struct partition *partition, int64_t timestamp, int64_t now_ms);
 

@@ -153,8 +153,8 @@ static bool is_put_off(struct partition *partition, const struct read_want *want
     if (!want->watches || want->offset < partition->log->start_offset)
         return false;
     bool has_room = want->max_bytes > 0 || want->whole_batch;
-    struct cold_want place = {.offset = want->offset, .bytes = want->inspects ? want->max_bytes : 0};
-    *cold = has_room && partition_is_cold(partition, place, now_ms);
+    *cold =
+        has_room && partition_is_cold(partition, want->offset, want->inspects ? want->max_bytes : 0, now_ms);
     return *cold || !has_room;
 }
 

@@ -152,6 +152,8 @@ void replicas_dir_failed(struct replicas *replicas, struct log_dir *dir, enum er
 /* Now and then, of what nobody else tells: a full disk and a broken one have their own words. */
 void replicas_complain(const struct partition *partition, enum err err);
 void replicas_flush(struct replicas *replicas, struct partition *partition, bool all);
+void partition_retain(
+    struct partition *partition); /* Applies retention, now or when the disk has answered. */
 void replicas_take_garbage(struct replicas *replicas, struct partition *partition);
 /*
  * ERR_FULL and others that may pass: some of it is as old as it was. A directory that fails is given up.

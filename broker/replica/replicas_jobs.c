@@ -139,6 +139,18 @@ void replicas_remove_later(struct replicas *replicas, const char *path, int64_t 
                                                    env_now(replicas->env) + span_of(delay_ms)}));
 }
 
+/* One for each disk, and not that of its flushes. */
+static const void *removal_lane(const struct replicas *replicas, const char *path)
+{
+    for (size_t i = 0; i < replicas->dirs.count; i++) {
+        const struct log_dir *dir = replicas->dirs.items[i];
+        size_t size = strlen(dir->path);
+        if (strncmp(path, dir->path, size) == 0 && path[size] == '/')
+            return &dir->id;
+    }
+    return &replicas->garbage;
+}
+
 static void remove_garbage(struct replicas *replicas, int64_t now)
 {
     size_t kept = 0;
@@ -150,7 +162,8 @@ static void remove_garbage(struct replicas *replicas, int64_t now)
         }
         struct removal *removal = mem_zalloc(sizeof *removal);
         /* With a topic a thousand of them come at once. */
-        removal->job = (struct job){.work = remove_work, .done = remove_done, .lane = &replicas->garbage};
+        removal->job = (struct job){
+            .work = remove_work, .done = remove_done, .lane = removal_lane(replicas, garbage->path)};
         removal->replicas = replicas;
         removal->path = garbage->path;
         replicas->env->ops->submit(replicas->env, &removal->job);
@@ -497,6 +510,15 @@ bool replicas_are_informed(const struct replicas *replicas)
 }
 
 /* A full disk is relieved by the settings that are known: it may be the reason why there is no controller. */
+void partition_retain(struct partition *partition)
+{
+    int64_t wall = replicas_wall(partition->replicas);
+    if ((replicas_are_informed(partition->replicas) || partition->dir->full) &&
+        !partition_ages_are_cold(partition, wall) &&
+        plog_retain(partition->log, wall, partition->isr.high_watermark))
+        partition_touch(partition);
+}
+
 static void apply_retention(struct timer *timer)
 {
     struct replicas *replicas = container_of(timer, struct replicas, retention);
@@ -511,9 +533,7 @@ static void apply_retention(struct timer *timer)
         if (!partition->log)
             continue;
         producers_expire(&partition->log->producers, wall - forget, now - forget);
-        if ((informed || partition->dir->full) &&
-            plog_retain(partition->log, wall, partition->isr.high_watermark))
-            partition_touch(partition);
+        partition_retain(partition);
     }
     int64_t pause_ms = span_of(config_int(replicas->settings->config, "log.retention.check.interval.ms"));
     timer_set(replicas->timers, timer,

@@ -135,6 +135,7 @@ static bool begin(struct scrubber *scrubber, struct scrub_turn *turn)
     scrubbing->turn = turn;
     scrubber->busy = turn->busy = scrubbing;
     scrub_begin(&scrubbing->scrub, partition->log, from, to);
+    scrubbing->scrub.replicated = partition->state.replicas.count > 1;
     return go_on(scrubbing);
 }
 

@@ -1,9 +1,12 @@
 /*
  * warming.c - who reads old records waits for the disk, and the node does not; see storage/cold.h.
  *
- * A partition has one helper at most, however many ask. When it comes back all readers look again.
+ * A partition has one helper at most for each kind of them, however many ask: so consumers that catch up keep
+ * nobody else from his turn. When it comes back they look again.
  */
 #include "broker/replica/replicas.h"
+
+#include "storage/cold.h"
 
 enum { WARM_MS = 1000 };
 
@@ -13,7 +16,8 @@ struct warming {
     struct log_dir *dir;
     struct uuid topic_id;
     int32_t index;
-    struct cold_want want;
+    enum warmth_kind kind;
+    int64_t sought; /* An offset or a time. */
     struct cold cold;
 };
 
@@ -22,15 +26,19 @@ static void work(struct job *job)
     cold_work(&((struct warming *)(void *)job)->cold);
 }
 
-static void wake_readers(struct partition *partition, const struct warming *warming)
+static void wake(struct partition *partition, const struct warming *warming)
 {
-    partition->warming.at_work = false;
+    struct warmth *warmth = &partition->warmth[warming->kind];
+    warmth->at_work = false;
     if (!partition->log || !cold_take(&warming->cold, partition->log)) {
-        partition->warming.tried = warming->want;
-        partition->warming.until_ms = env_now(partition->replicas->env) + WARM_MS;
+        warmth->tried = warming->sought;
+        warmth->until_ms = env_now(partition->replicas->env) + WARM_MS;
     }
-    list_each_safe(&partition->watches, link)
-        ((struct partition_watch *)(void *)link)->moved((struct partition_watch *)(void *)link, true);
+    if (warming->kind == WARMTH_RETENTION && partition->log)
+        partition_retain(partition);
+    if (warming->kind == WARMTH_READERS)
+        list_each_safe(&partition->watches, link)
+            ((struct partition_watch *)(void *)link)->moved((struct partition_watch *)(void *)link, true);
 }
 
 static void done(struct job *job)
@@ -40,40 +48,75 @@ static void done(struct job *job)
         replicas_dir_failed(warming->replicas, warming->dir, ERR_IO);
     struct partition *partition = replicas_find(warming->replicas, warming->topic_id, warming->index);
     if (partition)
-        wake_readers(partition, warming);
+        wake(partition, warming);
     cold_free(&warming->cold);
     mem_free(warming);
 }
 
-bool partition_is_cold(struct partition *partition, struct cold_want want, int64_t now_ms)
+/* Takes `cold` over. */
+static void send_for(struct partition *partition, enum warmth_kind kind, int64_t sought, struct cold *cold)
 {
     struct replicas *replicas = partition->replicas;
-    struct cold cold;
-    bool tried = now_ms < partition->warming.until_ms && want.offset == partition->warming.tried.offset &&
-                 want.timestamp == partition->warming.tried.timestamp;
-    if (tried || plog_is_fresh(partition->log, want.offset, now_ms) ||
-        !cold_find(partition->log, &want, &cold))
-        return false;
-    if (partition->warming.at_work) {
-        cold_free(&cold);
-        return true;
+    struct warmth *warmth = &partition->warmth[kind];
+    if (warmth->at_work) {
+        cold_free(cold);
+        return;
     }
     struct warming *warming = mem_alloc(sizeof *warming);
-    *warming = (struct warming){.job = {.work = work, .done = done, .lane = partition->dir->path},
+    /* Retention comes for all partitions at once, and is in no hurry. */
+    const void *lane = kind == WARMTH_RETENTION ? (const void *)&partition->dir->id : partition->dir->path;
+    *warming = (struct warming){.job = {.work = work, .done = done, .lane = lane},
                                 .replicas = replicas,
                                 .dir = partition->dir,
                                 .topic_id = partition->topic_id,
                                 .index = partition->index,
-                                .want = want,
-                                .cold = cold};
-    partition->warming.at_work = true;
-    partition->warming.begun_ms = now_ms;
+                                .kind = kind,
+                                .sought = sought,
+                                .cold = *cold};
+    warmth->at_work = true;
+    warmth->begun_ms = env_now(replicas->env);
     replicas->env->ops->submit(replicas->env, &warming->job);
+}
+
+static bool is_cold(struct partition *partition, enum warmth_kind kind, struct cold_want want, int64_t now_ms)
+{
+    struct cold cold;
+    const struct warmth *warmth = &partition->warmth[kind];
+    int64_t sought = want.offset < 0 ? want.timestamp : want.offset;
+    if (plog_is_fresh(partition->log, want.offset, now_ms) ||
+        (sought == warmth->tried && now_ms < warmth->until_ms) || !cold_find(partition->log, &want, &cold))
+        return false;
+    send_for(partition, kind, sought, &cold);
     return true;
+}
+
+bool partition_is_cold(struct partition *partition, int64_t offset, int64_t bytes, int64_t now_ms)
+{
+    return is_cold(partition, WARMTH_READERS, (struct cold_want){.offset = offset, .bytes = bytes}, now_ms);
+}
+
+int64_t partition_cold_wait_ms(struct partition *partition, int64_t offset, int64_t bytes)
+{
+    int64_t now = env_now(partition->replicas->env);
+    if (offset < partition->log->start_offset || offset >= partition->log->end_offset ||
+        !is_cold(partition, WARMTH_CHORES, (struct cold_want){.offset = offset, .bytes = bytes}, now))
+        return 0;
+    int64_t waited = env_now(partition->replicas->env) - partition->warmth[WARMTH_CHORES].begun_ms;
+    return 1 + (waited < WARM_MS ? waited : WARM_MS) / 4;
 }
 
 bool partition_time_is_cold(struct partition *partition, int64_t timestamp, int64_t now_ms)
 {
     return (timestamp >= 0 || timestamp == OFFSET_MAX_TIMESTAMP) && !partition_check_leader(partition, -1) &&
-           partition_is_cold(partition, (struct cold_want){.offset = -1, .timestamp = timestamp}, now_ms);
+           is_cold(partition, WARMTH_SEARCHES, (struct cold_want){.offset = -1, .timestamp = timestamp},
+                   now_ms);
+}
+
+bool partition_ages_are_cold(struct partition *partition, int64_t wall_ms)
+{
+    struct cold cold;
+    if (!cold_find_old(partition->log, wall_ms, &cold))
+        return false;
+    send_for(partition, WARMTH_RETENTION, wall_ms, &cold);
+    return true;
 }

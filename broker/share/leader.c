@@ -208,7 +208,9 @@ static void resolve(struct share_leader *leader)
     int64_t back_ms;
     if (!share_reset_parse(reset, &back_ms))
         back_ms = OFFSET_LATEST;
-    int64_t wall_ms = env_wall(coordinators->env);
+    if (!leader->reset_wall_ms)
+        leader->reset_wall_ms = env_wall(coordinators->env);
+    int64_t wall_ms = leader->reset_wall_ms;
     struct offset_want want = {.timestamp = back_ms < 0         ? back_ms
                                             : back_ms < wall_ms ? wall_ms - back_ms
                                                                 : 0,

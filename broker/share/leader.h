@@ -58,7 +58,8 @@ struct share_leader {
     struct share_post *post; /* NULL: there is none under way. */
     struct list waits;       /* For the next one. */
     struct list watches;
-    int64_t seen_next; /* Of the share, when watches were last woken. */
+    int64_t reset_wall_ms; /* From when by_duration counts back: each try looks for the same time. */
+    int64_t seen_next;     /* Of the share, when watches were last woken. */
     struct timer timer;
 };
 

@@ -284,6 +284,10 @@ static enum err disk_space(struct disk *disk, const char *path, int64_t *total, 
     (void)disk;
     if (statvfs(path, &status))
         return err_of(errno);
+    if (status.f_blocks == 0) { /* It has no limit, or does not tell: ramfs, some of FUSE. */
+        *total = *free_bytes = (int64_t)1 << 50;
+        return OK;
+    }
     *total = (int64_t)(status.f_blocks * status.f_frsize);
     *free_bytes = lacks_inodes(path, &status) ? 0 : (int64_t)(status.f_bavail * status.f_frsize);
     return OK;

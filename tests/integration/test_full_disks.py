@@ -9,7 +9,7 @@ import struct
 import pytest
 
 from bad_disk import break_disk, mend_disk
-from clients import Writer, ask, check_complete, delete_records, metric, move_replica, produce, read_all, text
+from clients import Writer, ask, check_complete, delete_records, kcat, metric, move_replica, produce, read_all, text
 from cluster import GUARD_S, PATIENT, wait_for
 from test_disks import home_of, layer, partitions_on, write_to_all  # noqa: F401
 from test_limits import batch_of
@@ -77,6 +77,20 @@ def test_records_can_be_deleted_when_another_program_has_taken_the_last_byte(clu
     wait_for(lambda: delete_records(node, "t", -1) == (0, 20), "all to be deleted")
     wait_for(lambda: produce(node, "t", batch, 7) == 0, "room")
     assert os.stat(node.disks[0] + "/.ballast").st_blocks > 0
+
+
+def test_compaction_makes_room_under_a_quota(clusters, layer):
+    cluster = with_small_disk(clusters, layer, "quota", nodes=1, log_cleaner_backoff_ms=100, log_segment_delete_delay_ms=0)
+    cluster.create("t", segment_bytes=100000)
+    node = cluster.nodes[1]
+    for _ in range(40):
+        kcat(cluster, "-P", "-t", "t", "-k", "key", text="x" * 90000)
+    node.stop()
+    take_last_byte(node.disks[0])
+    cluster.start()
+    assert "a disk is full" in node.log()
+    cluster.cairn("config", "set", "cleanup.policy=compact", "--topic", "t")
+    wait_for(lambda: "there is room again" in node.log(), "room")
 
 
 def test_a_leader_that_runs_out_of_inodes_hands_over(clusters, layer):

@@ -9,9 +9,9 @@ import pytest
 from kafka.protocol.fetch import FetchResponse
 
 from bad_disk import break_disk, mend_disk
-from clients import Writer, ask, check_complete, kcat, text
+from clients import Writer, ask, check_complete, commit, kcat, move_replica, text
 from cluster import PATIENT, wait_for
-from test_disks import layer, write_to_all  # noqa: F401
+from test_disks import home_of, layer, write_to_all  # noqa: F401
 
 
 def begin(clusters, layer, replicas, **settings):
@@ -54,7 +54,8 @@ def alone(cluster, node, read):
 @pytest.fixture(params=["unindexed", "indexed"])
 def old(clusters, layer, request):
     """A cluster and its node that has not written "t" in this life."""
-    cluster, node, writer = begin(clusters, layer, "1:2:3", offsets_topic_num_partitions=1, share_coordinator_state_topic_num_partitions=1)
+    cluster, node, writer = begin(clusters, layer, "1:2:3", offsets_topic_num_partitions=1, share_coordinator_state_topic_num_partitions=1,
+                                  log_retention_ms=-1, log_retention_check_interval_ms=100)
     forget_all(cluster, node)
     if request.param == "indexed":
         check_complete(cluster, "t", writer)
@@ -81,6 +82,56 @@ def test_a_share_group_waits_alone(old, reset):
     cluster.cairn("config", "set", "share.auto.offset.reset=" + reset, "--group", "g")
     said = alone(cluster, node, lambda: cluster.cairn("kafka-console-share-consumer", "--topic", "t", "--group", "g", "--max-messages", 2000))
     assert said.split() == ["before-%d" % number for number in range(2000)]
+
+
+def test_retention_waits_alone(old):
+    cluster, node = old
+
+    def expire():
+        cluster.cairn("config", "set", "retention.ms=1", "--topic", "t")
+        wait_for(lambda: not os.path.exists(node.disks[1] + "/t-0/%020d.log" % 0), "retention")
+
+    alone(cluster, node, expire)
+    assert cluster.cairn("kafka-get-offsets", "--topic", "t", "--time", -2).split() == ["t:0:2000"]
+
+
+def test_a_move_waits_alone(old):
+    cluster, node = old
+
+    def move():
+        move_replica(node, "t", node.disks[0])
+        wait_for(lambda: not os.path.exists(node.disks[1] + "/t-0"), "the move")
+
+    alone(cluster, node, move)
+    assert home_of(node, "t") == node.disks[0] and bytes_of(node) == bytes_of(cluster.nodes[2])
+
+
+def test_a_coordinator_that_loads_waits_alone(clusters, layer):
+    cluster = clusters(disks=2, environment=layer, log_scrub_interval_ms=-1, **PATIENT)
+    node = cluster.nodes[1]
+    cluster.place("other", "1", "min.insync.replicas=1")
+    cluster.place("__consumer_offsets", "1:2:3", "cleanup.policy=compact")
+    wait_for(lambda: commit(node, "g", "", -1, "other") == 0, "a commit")
+    assert node.stop() == 0
+    node.start()
+    cluster.wait_ready()
+    cluster.wait_in_sync("__consumer_offsets")
+
+    def take_over():
+        cluster.cairn("kafka-leader-election", "--election-type", "preferred", "--all-topic-partitions")
+        wait_for(lambda: commit(node, "g", "", -1, "other") == 0, "it to have loaded")
+
+    alone(cluster, node, take_over)
+
+
+def test_a_disk_that_removes_nothing_holds_up_no_other(clusters, layer):
+    cluster = clusters(nodes=1, disks=2, environment=layer, log_segment_delete_delay_ms=0)
+    good, bad = cluster.nodes[1].disks
+    cluster.create("t", partitions=40)  # More than there are helpers.
+    break_disk(bad, "remove")
+    cluster.cairn("topic", "delete", "t")
+    wait_for(lambda: os.path.exists(bad + ".fault.waits") and not glob.glob(good + "/t-*"), "the good one to be empty")
+    mend_disk(bad)
 
 
 def test_an_answer_that_has_waited_for_the_disk_keeps_its_order(clusters):
@@ -153,7 +204,11 @@ def test_a_log_that_is_removed_while_it_is_open_is_fetched_anew_after_a_restart(
 
 
 def bytes_of(node):
-    return b"".join(open(path, "rb").read() for disk in node.disks for path in sorted(glob.glob(disk + "/t-0/*.log")))
+    """Empty: its log is just being replaced."""
+    try:
+        return b"".join(open(path, "rb").read() for disk in node.disks for path in sorted(glob.glob(disk + "/t-0/*.log")))
+    except FileNotFoundError:
+        return b""
 
 
 @pytest.mark.parametrize("files", ["log", "*"])
@@ -165,3 +220,32 @@ def test_an_old_segment_that_is_removed_under_a_broker_comes_back(clusters, laye
     assert len(kcat(cluster, "-C", "-t", "t", "-c", 2000, "-q").split()) == 2000
     check_complete(cluster, "t", writer)
     assert bytes_of(node) == bytes_of(cluster.nodes[2])
+
+
+def test_who_looks_for_a_time_gets_what_was_removed(clusters, layer):
+    cluster, node, _ = begin(clusters, layer, "1:2:3", offsets_topic_num_partitions=1, share_coordinator_state_topic_num_partitions=1)
+    forget_all(cluster, node)
+    for path in glob.glob(node.disks[1] + "/t-0/%020d.*" % 0):
+        os.remove(path)
+    cluster.cairn("config", "set", "share.auto.offset.reset=by_duration:P1D", "--group", "g")
+    assert cluster.cairn("kafka-console-share-consumer", "--topic", "t", "--group", "g", "--max-messages", 1).split() == ["before-0"]
+
+
+def test_a_segment_that_was_removed_does_not_pass_for_compacted_after_a_restart(clusters):
+    cluster = clusters(log_cleaner_backoff_ms=100, log_scrub_interval_ms=-1, **PATIENT)
+    cluster.place("t", "1:2:3", "segment.bytes=2000", "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01")
+    node, writer = cluster.nodes[1], Writer(cluster, "t")
+    for key in range(10):
+        writer.write("%0800d" % key, key=str(key))
+        writer.finish()
+    wait_for(lambda: " to=8 " in node.log(), "compaction")
+    forget_all(cluster, node)
+    assert cluster.nodes[3].stop() == 0  # Too few are left for it to be fetched anew at once.
+    for path in glob.glob(node.disks[0] + "/t-0/%020d.*" % 2):
+        os.remove(path)
+    assert kcat(cluster, "-C", "-t", "t", "-c", 10, "-q", "-f", "%k") == "0123456789"
+    node.stop()
+    cluster.nodes[3].start()
+    node.start(log_scrub_interval_ms=100)
+    cluster.wait_ready()
+    wait_for(lambda: b"%0800d" % 2 in bytes_of(node), "the records to be back")
