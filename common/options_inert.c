@@ -61,7 +61,7 @@ const struct option inert_options[] = {
     INERT("group.consumer.regex.refresh.interval.ms", INT, "600000", "Patterns are matched again when topics change."),
     INERT("group.coordinator.append.linger.ms", INT, "10", "Groups are written at once."),
     INERT("control.plane.listener.name", STRING, NULL, "Controllers have listeners of their own."),
-    INERT("early.start.listeners", STRING, NULL, "Listeners open when there is something to serve."),
+    INERT("early.start.listeners", LIST, NULL, "Listeners open when there is something to serve."),
     INERT("initial.broker.registration.timeout.ms", INT, "60000", "A broker looks for its controller as long as it takes."),
     INERT("eligible.leader.replicas.enable", BOOLEAN, "false", "Always on."),
     INERT("controller.socket.timeout.ms", INT, "30000", "Time-out of requests to the controller."),

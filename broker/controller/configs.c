@@ -154,7 +154,7 @@ static int16_t check_broker_config(const struct controller *controller, struct s
                    STR_ARG(key));
         return KE_INVALID_REQUEST;
     }
-    if (option_is_key(key) && str_empty(name)) {
+    if ((option_is_key(key) || str_is(key, "cordoned.log.dirs")) && str_empty(name)) {
         buf_printf(why,
                    "Cannot update these configs at default cluster level, broker id must be specified: %.*s",
                    STR_ARG(key));
