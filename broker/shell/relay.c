@@ -468,17 +468,19 @@ void relay_init(struct relay *relay, struct shell *shell)
     mailbox_open(&relay->home, shell->base);
 }
 
-struct socket *relay_adopt(struct relay *relay, int fd, int threads, struct tls *tls)
+struct socket *relay_adopt(struct relay *relay, int fd, struct relay_pool *pool, struct tls *tls)
 {
-    unsigned number = relay->next++ % (unsigned)(threads < RELAY_THREADS_MAX ? threads : RELAY_THREADS_MAX);
-    if (!relay->threads[number] && has_descriptors(fd))
-        relay->threads[number] = thread_new();
-    if (!relay->threads[number])
+    verify(pool->size > 0);
+    unsigned number =
+        pool->next++ % (unsigned)(pool->size < RELAY_THREADS_MAX ? pool->size : RELAY_THREADS_MAX);
+    if (!pool->threads[number] && has_descriptors(fd))
+        pool->threads[number] = thread_new();
+    if (!pool->threads[number])
         return NULL;
     struct far_socket *self = mem_zalloc(sizeof *self);
     *self = (struct far_socket){.socket = {.ops = &far_ops},
                                 .relay = relay,
-                                .thread = relay->threads[number],
+                                .thread = pool->threads[number],
                                 .tls = tls,
                                 .order = {.done = on_order},
                                 .news = {.done = on_news},

@@ -19,14 +19,19 @@ enum { RELAY_THREADS_MAX = 64 };
 
 struct relay {
     struct mailbox home; /* For the node. */
+};
+
+/* Threads that take new connections in turn: of one listener, or of several. All zero at first. */
+struct relay_pool {
     struct relay_thread *threads[RELAY_THREADS_MAX];
+    int size; /* How many of them do so now. */
     unsigned next;
 };
 
 void relay_init(struct relay *relay, struct shell *shell);
-/* Takes over a connection that was accepted; one of the first `threads` threads looks after it. They are
+/* Takes over a connection that was accepted; a thread of the pool looks after it. They are
  * started when there is something for them to do. `tls`: the keys of its listener, or NULL. NULL: the thread
  * cannot be started now. */
-struct socket *relay_adopt(struct relay *relay, int fd, int threads, struct tls *tls);
+struct socket *relay_adopt(struct relay *relay, int fd, struct relay_pool *pool, struct tls *tls);
 
 #endif

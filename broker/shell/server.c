@@ -32,14 +32,16 @@ struct door {
     struct process *process;
     int number, fd; /* The former in the node's list of listeners; -1: it leads to the admin's. */
     struct event event;
-    bool shut;       /* Whoever comes waits outside... */
-    int64_t shut_ms; /* ...at least until then. */
-    struct tls *tls; /* NULL: this listener has none. */
+    bool shut;              /* Whoever comes waits outside... */
+    int64_t shut_ms;        /* ...at least until then. */
+    struct tls *tls;        /* NULL: this listener has none. */
+    struct relay_pool pool; /* If it has a number of network threads of its own. */
 };
 
 struct process {
     struct shell shell;
     struct relay relay;
+    struct relay_pool pool; /* For the doors that have none. */
     struct node *node;
     struct keys *keys;
     struct door doors[LISTENERS_MAX], admin_doors[ADMIN_LISTENERS_MAX];
@@ -284,15 +286,27 @@ static int network_threads(const struct process *process)
     return spare < 0 ? 0 : spare < most ? spare : most;
 }
 
-static struct socket *adopt_client(struct process *process, const struct door *door, int fd)
+static struct relay_pool *pool_of(struct process *process, struct door *door)
 {
+    const struct listener *listener = &process->node->listeners.list[door->number];
+    door->pool.size =
+        (int)listener_own_int(&process->node->settings, listener->name, "num.network.threads", 0);
     /* Voters among themselves need no more than a few bytes, and those at once. */
-    bool controller = process->node->listeners.list[door->number].controller;
-    int threads = controller ? 0 : network_threads(process);
-    struct socket *socket = threads ? relay_adopt(&process->relay, fd, threads, door->tls) : NULL;
+    if (door->pool.size || listener->controller)
+        return &door->pool;
+    process->pool.size = network_threads(process);
+    return &process->pool;
+}
+
+static struct socket *adopt_client(struct process *process, struct door *door, int fd)
+{
+    struct relay_pool *pool = pool_of(process, door);
+    if (process->node->listeners.list[door->number].controller)
+        fd = shell_prefer(fd, false);
+    struct socket *socket = pool->size ? relay_adopt(&process->relay, fd, pool, door->tls) : NULL;
     if (socket)
         return socket;
-    socket = shell_adopt(&process->shell, controller ? shell_prefer(fd, false) : fd);
+    socket = shell_adopt(&process->shell, fd);
     return door->tls ? tls_accept(door->tls, socket) : socket;
 }
 

@@ -1,4 +1,6 @@
 """Connections that other threads look after behave like all others."""
+import contextlib
+import glob
 import os
 import socket
 import struct
@@ -6,7 +8,8 @@ import struct
 import pytest
 
 from clients import Writer, check_complete
-from cluster import GUARD_S, wait_for
+from cluster import BROKER_PORT, CONTROLLER_PORT, GUARD_S, wait_for
+from test_limits import Peer
 
 MEGABYTE = 1000 * 1000
 
@@ -98,3 +101,24 @@ def test_more_threads_for_new_connections(node):
     wait_for(more, "more threads")
     for guest in guests:
         guest.close()
+
+
+def loops_after_visits(node, port):
+    """Each network thread has an event loop, and of the others only the node's own."""
+    assert all(Peer(node, port).asks().is_answered() for _ in range(8))
+    count = 0
+    for path in glob.glob("/proc/%d/fd/*" % node.process.pid):
+        with contextlib.suppress(FileNotFoundError):
+            count += "eventpoll" in os.readlink(path)
+    return count
+
+
+def test_a_listener_has_threads_of_its_own(clusters):
+    cluster = clusters(num_network_threads=1, listener_name_controller_num_network_threads=2)
+    node = cluster.controller()
+    loops_after_visits(node, CONTROLLER_PORT)
+    assert loops_after_visits(node, BROKER_PORT) == 1 + 2 + 1
+    for number, whom in (3, ["--all-brokers"]), (5, ["--broker", node.id]):
+        cluster.cairn("config", "set", "listener.name.plaintext.num.network.threads=%d" % number, *whom)
+        wait_for(lambda: loops_after_visits(node, BROKER_PORT) >= 4 + number, "its own threads")
+        assert loops_after_visits(node, BROKER_PORT) == loops_after_visits(node, CONTROLLER_PORT) == 4 + number

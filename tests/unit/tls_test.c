@@ -401,7 +401,8 @@ Test(tls, who_is_nobody_is_not_heard)
     cr_assert_eq(tls_open(&world.config, "SSL", TLS_SERVER, &owner, &tls, &why), OK);
     cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
     fcntl(fds[0], F_SETFL, O_NONBLOCK);
-    talker.socket = relay_adopt(&relay, fds[0], 1, tls);
+    static struct relay_pool pool = {.size = 1};
+    talker.socket = relay_adopt(&relay, fds[0], &pool, tls);
     talker.socket->owner = &talker;
     talker.socket->ready = on_ready;
     want(&talker, SOCKET_READ);
