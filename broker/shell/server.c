@@ -301,8 +301,10 @@ static struct relay_pool *pool_of(struct process *process, struct door *door)
 static struct socket *adopt_client(struct process *process, struct door *door, int fd)
 {
     struct relay_pool *pool = pool_of(process, door);
-    if (process->node->listeners.list[door->number].controller)
+    if (process->node->listeners.list[door->number].controller) {
         fd = shell_prefer(fd, false);
+        shell_probe(fd);
+    }
     struct socket *socket = pool->size ? relay_adopt(&process->relay, fd, pool, door->tls) : NULL;
     if (socket)
         return socket;

@@ -65,6 +65,11 @@ struct socket *shell_adopt(struct shell *shell, int fd); /* One that a listener 
  * yet.
  */
 int shell_prefer(int fd, bool most); /* `most`: and these before the others. */
+/*
+ * A node is at the other end: when its machine is gone, a silent connection breaks within 30 s. Not for
+ * clients, who are many and may be out of reach for a while: they have connections.max.idle.ms.
+ */
+void shell_probe(int fd);
 /* Descriptors from there on are not for clients: files and other nodes need some. */
 int shell_client_fds(void);
 /* The full one, if this machine can look it up itself; otherwise 127.0.0.1, as nobody else will either. */

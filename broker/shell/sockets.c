@@ -237,13 +237,32 @@ int shell_prefer(int fd, bool most)
     return fits ? higher : fd;
 }
 
+/*
+ * Many probes, close together: where 30 % of the packets are lost each way every second one fails, and all of
+ * these once in 2.7 million times. The kernel answers them for a process that is halted, too.
+ *
+ * None is sent while data is unacknowledged; then the time-out of the call counts (net/peer.h).
+ * TCP_USER_TIMEOUT would leave a lossy line seven tries, and end the connection of a node that only reads
+ * nothing for a while.
+ */
+void shell_probe(int fd)
+{
+    static const int idle_s = 5, interval_s = 1, count = 22;
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof idle_s);
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof interval_s);
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof count);
+}
+
 static void on_read(evutil_socket_t fd, short what, void *context);
 
 static void socket_prefer(struct socket *socket)
 {
     struct shell_socket *self = own(socket);
     int wanted = self->wanted;
-    if (self->fd < 0 || self->connecting || self->warming)
+    if (self->fd < 0 || self->connecting)
+        return;
+    shell_probe(self->fd);
+    if (self->warming)
         return;
     await_read(self, false);
     await_write(self, false, NULL);
@@ -350,6 +369,8 @@ static void go_on(struct shell_socket *self)
     }
     int error = self->fd < 0 ? errno : 0;
     prepare(self);
+    if (!error)
+        shell_probe(self->fd);
     set_port(address, lookup->port);
     if (!error && connect(self->fd, (const struct sockaddr *)&address->at, address->size) &&
         errno != EINPROGRESS)

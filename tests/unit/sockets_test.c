@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <criterion/criterion.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <unistd.h>
 
@@ -38,4 +39,25 @@ Test(sockets, one_that_is_reset_before_anybody_looks_was_connected)
     cr_expect(got == 0 || got == SOCKET_BROKEN);
     knock->ops->close(knock);
     shell_free(&shell);
+}
+
+static int option_of(int fd, int name)
+{
+    int value;
+    cr_assert(!getsockopt(fd, IPPROTO_TCP, name, &value, &(socklen_t){sizeof value}));
+    return value;
+}
+
+Test(sockets, probes_find_a_dead_machine_soon_and_spare_a_lossy_line)
+{
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    shell_probe(fd);
+    int count = option_of(fd, TCP_KEEPCNT);
+    double all_lost = 1;
+    for (int i = 0; i < count; i++)
+        all_lost *= 1 - 0.7 * 0.7;
+    cr_expect_lt(all_lost, 1e-6);
+    cr_expect_lt(option_of(fd, TCP_KEEPIDLE) + count * option_of(fd, TCP_KEEPINTVL), 30);
+    cr_expect_eq(option_of(fd, TCP_USER_TIMEOUT), 0);
+    close(fd);
 }
