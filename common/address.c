@@ -1,6 +1,7 @@
 /* address.c - see address.h. */
 #include "common/address.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 static int parse_v4(const char *text, const char *end, uint8_t bytes[4])
@@ -83,4 +84,16 @@ struct str address_spell(struct str text, char out[ADDRESS_TEXT])
 {
     struct address address = address_parse(text);
     return address_print(&address, out);
+}
+
+bool address_is_name(struct str name)
+{
+    bool letters = false;
+    for (int32_t i = 0; i < name.size; i++) {
+        unsigned char c = (unsigned char)name.data[i];
+        if (!isalnum(c) && c != '.' && c != '-' && c != '_')
+            return false;
+        letters |= isalpha(c) != 0;
+    }
+    return letters && name.size <= 255;
 }

@@ -18,5 +18,7 @@ struct address address_parse(struct str text);
 struct str address_print(const struct address *address, char text[ADDRESS_TEXT]);
 /* One of the many ways to write it, as address_print() has it; empty: it is no address. */
 struct str address_spell(struct str text, char out[ADDRESS_TEXT]);
+/* Can a host be called so? Digits and dots alone are an address, perhaps with a mistake in it. */
+bool address_is_name(struct str name);
 
 #endif

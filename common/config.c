@@ -122,7 +122,7 @@ static bool is_item(enum option_items items, struct str item, bool alone)
         return false;
     if (items == ITEMS_REPLICAS)
         return item_number(name, &first);
-    return address_parse(name).size > 0; /* There is nobody here to look up names of hosts. */
+    return address_parse(name).size > 0 || address_is_name(name);
 }
 
 static bool is_choice(const char *choices, struct str value)
@@ -213,7 +213,7 @@ static bool check_text(const struct option *option, const char *text, struct buf
     while (option->items != ITEMS_ANY && list_next(&at, &item))
         if (!is_item(option->items, item, item.data == text && !*at)) {
             buf_printf(why, "%s: '%.*s' is not %s", option->name, STR_ARG(item),
-                       option->items == ITEMS_REPLICAS ? "PARTITION:BROKER, nor * alone" : "ADDRESS:NUMBER");
+                       option->items == ITEMS_REPLICAS ? "PARTITION:BROKER, nor * alone" : "HOST:NUMBER");
             return false;
         }
     while (option->choices && (option->type != OPTION_LIST || list_next(&at, &item))) {

@@ -38,7 +38,7 @@ enum option_scope {
 enum option_items {
     ITEMS_ANY,
     ITEMS_REPLICAS,  /* "PARTITION:BROKER", or "*" alone. */
-    ITEMS_IP_LIMITS, /* "ADDRESS:NUMBER" */
+    ITEMS_IP_LIMITS, /* "HOST:NUMBER", by address or by name. */
 };
 
 struct option {

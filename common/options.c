@@ -334,7 +334,7 @@ const struct option broker_options[] = {
     {.name = "max.connections.per.ip", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "2147483647", .min = 0, .max = INT64_MAX,
      .doc = "Connections from one address. More are refused."},
     {.name = "max.connections.per.ip.overrides", .type = OPTION_STRING, .scope = OPTION_DYNAMIC, .items = ITEMS_IP_LIMITS,
-     .doc = "Other numbers for some addresses, as ADDRESS:CONNECTIONS,..."},
+     .doc = "Other numbers for some addresses, as HOST:CONNECTIONS,... A name stands for one address, of IPv4 if it has any, and is looked up at the start and when this changes. One that is not found is named in the log and tried again; until then the general number holds."},
     {.name = "max.connection.creation.rate", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "2147483647", .min = 0, .max = INT64_MAX, .per_listener = true,
      .doc = "New connections in a second. Whoever comes then waits."},
     {.name = "quota.window.num", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "11", .min = 2, .max = INT64_MAX,

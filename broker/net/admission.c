@@ -3,6 +3,7 @@
 
 #include "common/address.h"
 #include "common/check.h"
+#include "common/config.h"
 
 enum { SAVED_S = 10 };
 
@@ -11,6 +12,67 @@ void admission_set(struct admission_limit *limit, int64_t most, int64_t per_seco
     limit->most = most;
     /* As with Kafka one in a second gets in whatever is set, so that it can be set right again. */
     rate_set(&limit->rate, per_second > 1 ? (double)per_second : 1, SAVED_S, now_ms);
+}
+
+static void free_hosts(struct map *hosts)
+{
+    char *ip;
+    for (size_t at = 0; map_next(hosts, &at, &ip);)
+        mem_free(ip);
+    map_free(hosts);
+}
+
+static void apply_overrides(struct admission *admission)
+{
+    struct str item, host;
+    int32_t most;
+    char spelt[ADDRESS_TEXT];
+    map_free(&admission->ip_limits);
+    for (const char *at = admission->overrides; list_next(&at, &item);) {
+        if (!item_split(item, &host, &most))
+            continue;
+        const char *found = map_get_str(&admission->hosts, host);
+        struct str ip = address_spell(found ? str_of(found) : host, spelt);
+        if (!str_empty(ip))
+            map_put_str(&admission->ip_limits, ip, (void *)((intptr_t)most + 1));
+    }
+}
+
+bool admission_next_host(const char **at, struct str *host)
+{
+    struct str item;
+    int32_t most;
+    while (list_next(at, &item))
+        if (item_split(item, host, &most) && address_parse(*host).size == 0)
+            return true;
+    return false;
+}
+
+void admission_override(struct admission *admission, const char *overrides)
+{
+    const char *list = overrides ? overrides : "";
+    if (strcmp(list, admission->overrides ? admission->overrides : "") == 0)
+        return;
+    mem_free(admission->overrides);
+    admission->overrides = mem_copy_text(list, strlen(list));
+    /* A name that stays keeps its address until there is a newer one. */
+    struct map kept = {0};
+    struct str host;
+    while (admission_next_host(&list, &host)) {
+        char *ip = map_remove_str(&admission->hosts, host);
+        if (ip)
+            map_put_str(&kept, host, ip);
+    }
+    free_hosts(&admission->hosts);
+    admission->hosts = kept;
+    admission->hosts_changed = true;
+    apply_overrides(admission);
+}
+
+void admission_locate(struct admission *admission, struct str host, const char *ip)
+{
+    mem_free(map_put_str(&admission->hosts, host, mem_copy_text(ip, strlen(ip))));
+    apply_overrides(admission);
 }
 
 static int64_t wait_ms(struct admission_limit *limit, int64_t now_ms)
@@ -64,6 +126,9 @@ void admission_leave(struct admission *admission, int listener, struct str ip)
 
 void admission_free(struct admission *admission)
 {
+    mem_free(admission->overrides);
+    admission->overrides = NULL;
+    free_hosts(&admission->hosts);
     map_free(&admission->ips);
     map_free(&admission->ip_limits);
 }

@@ -38,9 +38,16 @@ struct admission {
     int64_t most_per_ip;  /* max.connections.per.ip */
     struct map ip_limits; /* Address -> the most from there, plus one, where it is another. */
     struct map ips;       /* Address -> how many come from there. */
+    char *overrides;      /* max.connections.per.ip.overrides */
+    struct map hosts;     /* Name in there -> its address as text, once it is known. */
+    bool hosts_changed;   /* The shell looks them up anew: see shell/hosts.h. */
 };
 
 void admission_set(struct admission_limit *limit, int64_t most, int64_t per_second, int64_t now_ms);
+void admission_override(struct admission *admission, const char *overrides); /* NULL: there are none. */
+/* Steps through the names in such a list, and passes over addresses. */
+bool admission_next_host(const char **at, struct str *host);
+void admission_locate(struct admission *admission, struct str host, const char *ip);
 /* For how long a listener is not served. 0: it is; INT64_MAX: until somebody leaves. */
 int64_t admission_wait_ms(struct admission *admission, int listener, int64_t now_ms);
 /* false: he has to go, since there are too many from his address. */

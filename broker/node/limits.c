@@ -1,6 +1,5 @@
 /* limits.c - how many may connect, as the settings have it; see net/admission.h. */
 #include "broker/node/node.h"
-#include "common/address.h"
 
 _Static_assert((int)ADMISSION_LISTENERS_MAX >= (int)LISTENERS_MAX, "each listener needs limits");
 
@@ -30,13 +29,6 @@ void limits_apply(struct node *node)
     }
     admission->reserved = for_clients > 1 ? listeners->inter_broker : -1;
     admission->most_per_ip = broker_setting_int(settings, "max.connections.per.ip");
-    map_free(&admission->ip_limits);
-    const char *at = broker_setting(settings, "max.connections.per.ip.overrides");
-    struct str item, ip;
-    int32_t most;
-    char spelt[ADDRESS_TEXT];
-    while (list_next(&at, &item))
-        if (item_split(item, &ip, &most))
-            map_put_str(&admission->ip_limits, address_spell(ip, spelt), (void *)((intptr_t)most + 1));
+    admission_override(admission, broker_setting(settings, "max.connections.per.ip.overrides"));
     server_make_room(&node->server);
 }

@@ -4,6 +4,7 @@
 
 #include "broker/admin/admin.h"
 #include "broker/node/node.h"
+#include "broker/shell/hosts.h"
 #include "broker/shell/keys.h"
 #include "broker/shell/log4j.h"
 #include "broker/shell/lookup.h"
@@ -44,6 +45,7 @@ struct process {
     struct relay_pool pool; /* For the doors that have none. */
     struct node *node;
     struct keys *keys;
+    struct hosts *hosts;
     struct door doors[LISTENERS_MAX], admin_doors[ADMIN_LISTENERS_MAX];
     struct event term, interrupt;
     bool open;      /* Clients may come in. */
@@ -205,17 +207,6 @@ static void tell_settings(const struct process *process, const struct config *co
 
 /* ---- doors ---- */
 
-static void print_address(const struct sockaddr_storage *address, char text[64])
-{
-    const void *at = address->ss_family == AF_INET
-                         ? (const void *)&((const struct sockaddr_in *)address)->sin_addr
-                         : (const void *)&((const struct sockaddr_in6 *)address)->sin6_addr;
-    if (!inet_ntop(address->ss_family, at, text, 64))
-        snprintf(text, 64, "?");
-    if (strncmp(text, "::ffff:", 7) == 0 && strchr(text, '.'))
-        memmove(text, text + 7, strlen(text + 7) + 1);
-}
-
 static int port_of(const struct sockaddr_storage *address)
 {
     return ntohs(address->ss_family == AF_INET ? ((const struct sockaddr_in *)address)->sin_port
@@ -336,13 +327,13 @@ static void on_door(evutil_socket_t fd, short what, void *context)
             return;
         }
         getsockname(accepted, (struct sockaddr *)&local, &local_size);
-        print_address(&peer, peer_text);
+        shell_print_address(&peer, peer_text);
         if (is_for_others(door, accepted)) {
             complain(process, peer_text);
             close(accepted);
             continue;
         }
-        print_address(&local, local_text);
+        shell_print_address(&local, local_text);
         struct socket *socket = adopt_client(process, door, accepted);
         socket->port = port_of(&peer);
         server_accept(&process->node->server, socket, door->number, controller, peer_text, local_text);
@@ -451,6 +442,7 @@ static void run(struct process *process)
     while (!node->failed && (end_ms == INT64_MAX || env_now(&process->shell.env) < end_ms)) {
         node_settle(node);
         keys_settle(process->keys);
+        hosts_settle(process->hosts);
         look_after_doors(process);
         if (!process->open && node_serves_clients(node)) {
             process->open = true;
@@ -529,6 +521,7 @@ int cli_server(int argc, char **argv)
     process.node->server.admission.most_apart = process.client_fds / 4;
     log4j_set_loggers(&process.node->logger, getenv("KAFKA_LOG4J_LOGGERS"));
     process.shell.logger = &process.node->logger;
+    process.hosts = hosts_new(&process.shell, &process.node->server.admission);
     keys_serve(process.keys, process.node);
     tell_settings(&process, &config);
     if (!place_doors(&process) || !open_doors(&process, true) ||

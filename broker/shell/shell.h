@@ -72,6 +72,8 @@ int shell_prefer(int fd, bool most); /* `most`: and these before the others. */
 void shell_probe(int fd);
 /* Descriptors from there on are not for clients: files and other nodes need some. */
 int shell_client_fds(void);
+/* One of IPv4 is written as such, even if it came by a socket of IPv6. */
+void shell_print_address(const struct sockaddr_storage *address, char text[64]);
 /* The full one, if this machine can look it up itself; otherwise 127.0.0.1, as nobody else will either. */
 void shell_host_name(struct env *env, char *name, size_t size);
 /*

@@ -6,6 +6,7 @@
 
 #include "common/mem.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -418,6 +419,17 @@ struct socket *shell_connect(struct env *env, const char *host, int port, enum r
     struct socket *socket = connect_to(shell, host, port);
     struct tls *tls = remote < REMOTE_KINDS ? shell->tls[remote] : NULL;
     return tls ? tls_connect(tls, socket, host) : socket;
+}
+
+void shell_print_address(const struct sockaddr_storage *address, char text[64])
+{
+    const void *at = address->ss_family == AF_INET
+                         ? (const void *)&((const struct sockaddr_in *)address)->sin_addr
+                         : (const void *)&((const struct sockaddr_in6 *)address)->sin6_addr;
+    if (!inet_ntop(address->ss_family, at, text, 64))
+        snprintf(text, 64, "?");
+    if (strncmp(text, "::ffff:", 7) == 0 && strchr(text, '.'))
+        memmove(text, text + 7, strlen(text + 7) + 1);
 }
 
 void shell_host_name(struct env *env, char *name, size_t size)

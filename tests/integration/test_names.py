@@ -7,6 +7,7 @@ import pytest
 
 from clients import Writer, check_complete
 from cluster import BROKER_PORT, CONTROLLER_PORT, ROOT, wait_for
+from test_limits import Peer
 
 PARTITIONS = 6
 PEER_PORT = 9094
@@ -82,3 +83,31 @@ def test_a_dead_name_server_costs_no_broker(clusters, tmp_path, fault):
     cluster.wait_ready()
     cluster.wait_in_sync("t")
     check_complete(cluster, "t", writer, PARTITIONS)
+
+
+@pytest.mark.parametrize("fault", ["fail", "hang"])
+def test_a_host_has_its_limit_of_connections_once_its_name_is_found(clusters, tmp_path, fault):
+    environment, broken = failing_names(str(tmp_path)), tmp_path / "fault"
+    broken.write_text(fault)
+    cluster = clusters(nodes=1, environment=environment, max_connections_per_ip_overrides="127-0-0-7.test:0,127.0.0.8:0")
+    node = cluster.nodes[1]
+
+    def refused():
+        return {last for last in (7, 8, 9) if Peer(node, source="127.0.0.%d" % last).asks().is_answered() is False}
+
+    def override(value):
+        cluster.cairn("config", "set", "max.connections.per.ip.overrides=" + value, "--broker", 1)
+
+    assert refused() == {8}
+    wait_for(lambda: fault == "hang" or "host=127-0-0-7.test" in node.log(), "a complaint")
+    broken.unlink()
+    wait_for(lambda: refused() == {7, 8}, "the name in the file to count")
+
+    broken.write_text(fault)
+    override("127-0-0-9.test:0,127-0-0-7.test:0")
+    wait_for(lambda: 8 not in refused(), "the change")
+    assert refused() == {7}, "what was found holds without a name server"
+    override("127-0-0-8.test:0,127-0-0-9.test:0")  # While the last list is being looked up.
+    wait_for(lambda: not refused(), "a name that is gone to count no more")
+    broken.unlink()
+    wait_for(lambda: refused() == {8, 9}, "the new names to count")
