@@ -319,6 +319,9 @@ void listings_free(struct node *node);
 
 /* ---- quotas.c ---- */
 struct rate *request_quota(struct node *node, const struct request *request, enum quota_kind kind);
+/* For one that may have lost its connection, and with it the name of its user. */
+struct rate *request_quota_as(struct node *node, const struct request *request, struct str user,
+                              enum quota_kind kind);
 /* Counts what a client used. Yields for how many milliseconds he has to pause: the answer has to say it. */
 int32_t throttle(struct node *node, const struct request *request, enum quota_kind kind, double amount);
 /* Of QUOTA_REQUEST: the time since `begin_ns`, by env_now_ns(). */

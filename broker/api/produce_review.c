@@ -95,8 +95,7 @@ static void on_reviewed(struct job *job)
     struct reviewing *reviewing = (struct reviewing *)(void *)job;
     struct producing *producing = reviewing->produced->producing;
     struct node *node = producing_node(producing);
-    struct rate *rate =
-        producing->request->conn ? request_quota(node, producing->request, QUOTA_REQUEST) : NULL;
+    struct rate *rate = request_quota_as(node, producing->request, producing->user, QUOTA_REQUEST);
     if (rate)
         charge_time(node, rate, reviewing->begin_ns);
     reviewing->state = REVIEW_DONE;
@@ -117,6 +116,8 @@ void reviewing_hand_over(struct produced *produced)
     struct producing *producing = produced->producing;
     struct node *node = producing_node(producing);
     produced->reviewing->job = (struct job){.work = work, .done = on_reviewed, .lane = &node->reviews};
+    if (!producing->user.data)
+        producing->user = arena_str(&producing->request->arena, request_user(producing->request));
     producing->waiting++;
     producing->reviews++;
     conn_hold(producing->request->conn);

@@ -45,6 +45,7 @@ struct producing {
     struct list behind;                  /* What came later on the same connection, and waits for those. */
     int64_t unpacked;                    /* Bytes so far, other than by helpers. Shards add to it. */
     const struct txn_guard *first_guard; /* NULL: none has asked a coordinator. */
+    struct str user;                     /* Who pays for helpers, even if he has gone by then. */
     bool lines_up;
     bool started; /* All partitions have been tried. */
     bool expired; /* It has waited too long, or the client is gone. */

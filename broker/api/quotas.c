@@ -6,11 +6,17 @@
 
 enum { SHORT_PAUSE_MS = 1000 };
 
-struct rate *request_quota(struct node *node, const struct request *request, enum quota_kind kind)
+struct rate *request_quota_as(struct node *node, const struct request *request, struct str user,
+                              enum quota_kind kind)
 {
     struct str client_id = request->client_id.size < 0 ? STR("") : request->client_id;
-    struct quota_user who = {request_user(request), client_id, STR_NULL};
+    struct quota_user who = {user, client_id, STR_NULL};
     return quota_of(&node->quotas, node->image, kind, &who, env_now(node->env));
+}
+
+struct rate *request_quota(struct node *node, const struct request *request, enum quota_kind kind)
+{
+    return request_quota_as(node, request, request_user(request), kind);
 }
 
 int32_t throttle(struct node *node, const struct request *request, enum quota_kind kind, double amount)

@@ -364,9 +364,9 @@ struct buf *lab_file(int node, const char *path)
     return (struct buf *)(uintptr_t)sim_disk_peek(&lab.places[node].machine.disk, path);
 }
 
-struct disk *lab_disk(int node)
+struct env *lab_env(int node)
 {
-    return lab.places[node].env.disk;
+    return &lab.places[node].env;
 }
 
 int64_t lab_most_reads(int node)

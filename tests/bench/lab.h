@@ -38,7 +38,12 @@ void lab_cut_power(int node,
 void lab_start(int node);          /* Another process finds what the last one left, and serves. */
 /* What programs find in a file of its disk, to be looked at or damaged; NULL: there is none. */
 struct buf *lab_file(int node, const char *path);
-struct disk *lab_disk(int node); /* For who wants some of its operations to fail. */
+/* For who wants some of their operations to fail, or to take long. */
+struct env *lab_env(int node);
+static inline struct disk *lab_disk(int node)
+{
+    return lab_env(node)->disk;
+}
 /* How often it read from its disk in the one of its turns in which it did so most, since the last call. */
 int64_t lab_most_reads(int node);
 /* Timers fire before sockets are looked at: one that is set then has to wait until the turn is over. */

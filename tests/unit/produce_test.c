@@ -1,5 +1,6 @@
 /* produce_test.c - times, sizes and transactions of what is written; see also api_test.c. */
-#include "broker/api/api.h"
+#include "broker/api/producing.h"
+#include "broker/net/header.h"
 #include "protocol/record_iter.h"
 #include "tests/bench/lab.h"
 
@@ -260,4 +261,78 @@ Test(produce, the_next_coordinator_knows_of_a_groups_first_offsets_in_an_open_tr
         &(struct offset_fetch_request){.group_id = STR("g"), .topics = {&wanted, 1}, .require_stable = true},
         take_fetched);
     cr_expect_eq(told.error, KE_UNSTABLE_OFFSET_COMMIT, "%d", told.error);
+}
+
+/* ---- the time of helpers ---- */
+
+static struct job *held;
+static int32_t pause_ms;
+
+static void hold(struct env *env, struct job *job)
+{
+    (void)env;
+    cr_assert_null(held);
+    held = job;
+}
+
+/* Sends what takes long to unpack; the helper does not begin. Yields the node's end of the connection. */
+static struct conn *occupy_helper(struct tube *tube)
+{
+    struct batch_meta meta = BATCH_META_NONE;
+    meta.attributes = CODEC_GZIP;
+    struct produce_request_partition batch = batch_of(meta, &NOW_MS, 1, 1 << 20);
+    struct produce_request_topic topic = {.name = STR("t"), .partitions = {&batch, 1}};
+    struct buf frame = {0};
+    buf_put(&frame, "size", 4);
+    header_put(&frame, &(struct request_header){.key = API_PRODUCE, .version = 7, .client_id = STR("c")});
+    wire_encode(wire_apis[API_PRODUCE].request, 7, &(struct produce_request){STR_NULL, 0, 10000, {&topic, 1}},
+                &frame, NULL);
+    put_be32(frame.data, (uint32_t)frame.size - 4);
+    const struct env_ops *usual = lab_env(1)->ops;
+    struct env_ops holding = *usual;
+    holding.submit = hold;
+    held = NULL;
+    lab_env(1)->ops = &holding;
+    lab_say(tube, frame.data, frame.size, 1, &frame);
+    lab_env(1)->ops = usual;
+    buf_free(&frame);
+    cr_assert_not_null(held);
+    return container_of(held, struct reviewing, job)->produced->producing->request->conn;
+}
+
+static void release_helper(void)
+{
+    lab_env(1)->ops->submit(lab_env(1), held);
+    lab_wait_ms(1);
+}
+
+static void take_pause(const void *body)
+{
+    pause_ms = ((const struct api_versions_response *)body)->throttle_time_ms;
+}
+
+static int32_t pause_of(const char *user)
+{
+    lab_be(user);
+    lab_ask(1, API_API_VERSIONS, 1, &(struct api_versions_request){0}, take_pause);
+    return pause_ms;
+}
+
+Test(produce, who_hangs_up_pays_for_the_helper_all_the_same, .fini = end)
+{
+    struct alter_client_quotas_request_entity each = {STR("user"), STR_NULL};
+    struct alter_client_quotas_request_op limit = {STR("request_percentage"), 1, false};
+    struct alter_client_quotas_request_entry entry = {{&each, 1}, {&limit, 1}};
+    begin(NULL, 0);
+    lab_ask(1, API_ALTER_CLIENT_QUOTAS, 1, &(struct alter_client_quotas_request){{&entry, 1}, false}, NULL);
+    struct tube *tube = lab_dial(LAB_CLIENTS);
+    conn_set_user(occupy_helper(tube), STR("alice")); /* The first is only to get at the connection. */
+    release_helper();
+    conn_close(occupy_helper(tube)); /* As when an earlier answer cannot be written. */
+    lab_hang_up(tube);
+    lab_wait_ms(500);
+    cr_expect_eq(pause_of("alice"), 0);
+    release_helper();
+    cr_expect_gt(pause_of("alice"), 0);
+    cr_expect_eq(pause_of("ANONYMOUS"), 0);
 }
