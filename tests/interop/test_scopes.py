@@ -39,8 +39,8 @@ DIFFERENCES = [
     ("broker", "read-only", "cluster-wide", "num.partitions default.replication.factor"),
     # It is taken as another name of node.id, and described as that.
     ("broker", "there", "absent", "broker.id"),
-    # Refused: see test_settings.py.
-    ("broker", "there", "absent", "config.providers"),
+    # No client shall make a node read files or variables.
+    ("broker", "cluster-wide", "read-only", "config.providers"),
     # Undocumented, for segments below a megabyte. Here segment.bytes can be that small.
     ("topic", "there", "absent", "internal.segment.bytes"),
 ]
