@@ -83,7 +83,7 @@ def test_compaction_makes_room_under_a_quota(clusters, layer):
     cluster = with_small_disk(clusters, layer, "quota", nodes=1, log_cleaner_backoff_ms=100, log_segment_delete_delay_ms=0)
     cluster.create("t", segment_bytes=100000)
     node = cluster.nodes[1]
-    for _ in range(40):
+    for _ in range(60):  # More than the ballast: there is room when that fits twice.
         kcat(cluster, "-P", "-t", "t", "-k", "key", text="x" * 90000)
     node.stop()
     take_last_byte(node.disks[0])
