@@ -37,22 +37,24 @@ static void find_ranges(const struct segment *segment, const struct cold_want *w
 {
     if (want->offset >= 0) { /* All headers between two entries stand close behind the first. */
         int64_t first = segment_floor(segment, want->offset), last = segment_ceiling(segment, want->offset);
-        out[0] = (struct cold_range){first, first + SCAN_WINDOW + want->bytes};
+        out[0] = (struct cold_range){segment->base, first, first + SCAN_WINDOW + want->bytes};
         if (last + BATCH_HEADER > out[0].end)
-            out[1] = (struct cold_range){last, last + SCAN_WINDOW};
+            out[1] = (struct cold_range){segment->base, last, last + SCAN_WINDOW};
         return;
     }
     int64_t timestamp = want->timestamp < 0 ? segment->max_timestamp : want->timestamp;
     int64_t first = segment_floor(segment, segment_search_from(segment, timestamp)), end = segment->size;
     for (size_t i = segment->index.count; i > 2 && segment->index.items[i - 3].pos > first; i--)
         end = segment->index.items[i - 1].pos; /* It is three entries from there at most. */
-    out[0] = (struct cold_range){first, least(end, first + SEARCH_BYTES_MAX) + SCAN_WINDOW};
+    out[0] = (struct cold_range){segment->base, first, least(end, first + SEARCH_BYTES_MAX) + SCAN_WINDOW};
 }
 
-static bool is_cold(const struct segment *segment, struct cold_range range)
+static bool is_cold(const struct segment *segment, struct cold_range range, struct cold_range read)
 {
     struct file *file = segment->file;
     int64_t end = least(range.end, segment->size);
+    if (range.base == read.base && range.pos >= read.pos && end <= read.end)
+        return false;
     return range.pos < end && (file->ops->is_cold(file, range.pos) || file->ops->is_cold(file, end - 1));
 }
 
@@ -72,9 +74,10 @@ bool cold_find(struct plog *log, const struct cold_want *want, struct cold *cold
         return true;
     }
     find_ranges(segment, want, cold->ranges);
-    if (!is_cold(segment, cold->ranges[0]) && !is_cold(segment, cold->ranges[1]))
+    if (!is_cold(segment, cold->ranges[0], want->read) && !is_cold(segment, cold->ranges[1], want->read))
         return false;
-    cold->ranges[0].end += want->bytes; /* Or who takes a little at a time would wait each time. */
+    /* Or who takes a little at a time would wait each time. */
+    cold->ranges[0].end += SCAN_WINDOW + want->bytes;
     cold->round = COLD_RECORDS;
     cold->file = file_ref(segment->file);
     return true;
@@ -88,6 +91,12 @@ static void copy_indexes(const struct segment *segment, struct segment *twin)
     twin->max_timestamp = segment->max_timestamp;
     twin->max_timestamp_offset = segment->max_timestamp_offset;
     twin->flawed = segment->flawed;
+}
+
+/* Records without a time go by their file's, which is left to retention. */
+static bool is_old(const struct cold *cold, const struct segment *segment)
+{
+    return segment->max_timestamp >= 0 && segment->max_timestamp < cold->old_ms;
 }
 
 bool cold_find_old(struct plog *log, int64_t wall_ms, struct cold *cold)
@@ -105,7 +114,7 @@ bool cold_find_old(struct plog *log, int64_t wall_ms, struct cold *cold)
         bool goes_anyway = config->retention_bytes >= 0 && rest >= config->retention_bytes;
         if (goes_anyway || segment->size == 0)
             continue;
-        if ((segment->indexed || segment->dated) && segment->max_timestamp >= cold->old_ms)
+        if ((segment->indexed || segment->dated) && !is_old(cold, segment))
             break;
         if (segment->age_warmed)
             continue;
@@ -122,7 +131,7 @@ static void read_ages(struct cold *cold)
     size_t count = 0;
     for (bool old = true; old && count < cold->twins.count; count++) {
         struct segment *twin = cold->twins.items[count];
-        old = !segment_load_dates(twin, cold->index_interval) && twin->max_timestamp < cold->old_ms &&
+        old = !segment_load_dates(twin, cold->index_interval) && is_old(cold, twin) &&
               !segment_check_age(twin, cold->index_interval);
         segment_close_files(twin);
         segment_forget_index(twin);
@@ -152,7 +161,7 @@ static enum err read_segment(struct segment *twin, struct buf *bytes)
         if (segment_read_beside(twin, segment_endings[i], bytes) == ERR_IO)
             break; /* Who loads it will find that out. */
     }
-    return read_range(file, (struct cold_range){0, BATCH_HEADER}, bytes);
+    return read_range(file, (struct cold_range){twin->base, 0, BATCH_HEADER}, bytes);
 }
 
 void cold_work(struct cold *cold)
@@ -173,6 +182,16 @@ void cold_work(struct cold *cold)
     buf_free(&bytes);
 }
 
+/* Of many segments in many logs at a time: none keeps a descriptor for it. */
+static enum err take_dates(const struct cold *cold, struct segment *segment)
+{
+    bool was_open = segment->file != NULL;
+    enum err err = segment_load_dates(segment, cold->index_interval);
+    if (!was_open)
+        segment_close_files(segment);
+    return err;
+}
+
 bool cold_take(const struct cold *cold, struct plog *log)
 {
     enum err err = cold->err;
@@ -183,10 +202,9 @@ bool cold_take(const struct cold *cold, struct plog *log)
         if (segment->base != base)
             continue;
         if (cold->round == COLD_AGES)
-            segment->age_warmed =
-                segment_load_dates(segment, cold->index_interval) || segment->max_timestamp < cold->old_ms;
+            segment->age_warmed = take_dates(cold, segment) || is_old(cold, segment);
         else if (cold->round == COLD_DATES)
-            err = segment_load_dates(segment, cold->index_interval);
+            err = take_dates(cold, segment);
         else if (!(err = segment_file(segment, false, &file)))
             err = segment_load_index(segment, cold->index_interval);
     }

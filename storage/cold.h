@@ -10,10 +10,16 @@
 
 #include "storage/plog.h"
 
+struct cold_range {
+    int64_t base;     /* Of a segment... */
+    int64_t pos, end; /* ...and in its file. */
+};
+
 struct cold_want {
-    int64_t offset;    /* In the log; -1: that of... */
-    int64_t timestamp; /* ...this time; negative: of the largest one. */
-    int64_t bytes;     /* So many are read from that offset on. */
+    int64_t offset;         /* In the log; -1: that of... */
+    int64_t timestamp;      /* ...this time; negative: of the largest one. */
+    int64_t bytes;          /* So many are read from that offset on. */
+    struct cold_range read; /* This was, a moment ago: to do that again would be no better. */
 };
 
 struct cold {
@@ -22,9 +28,7 @@ struct cold {
     int64_t index_interval;
     int64_t old_ms;    /* For the first: retention takes what is older. */
     struct file *file; /* For the last. */
-    struct cold_range {
-        int64_t pos, end;
-    } ranges[2];
+    struct cold_range ranges[2];
     enum err err; /* Of reading records. */
 };
 

@@ -18,6 +18,7 @@
 #include "protocol/kafka_error.h"
 #include "protocol/record_iter.h"
 #include "protocol/wire.h"
+#include "storage/cold.h"
 #include "storage/log_dir.h"
 #include "storage/plog.h"
 
@@ -70,8 +71,9 @@ enum warmth_kind { WARMTH_READERS, WARMTH_SEARCHES, WARMTH_CHORES, WARMTH_RETENT
 struct warmth {
     bool at_work;
     int64_t begun_ms;
-    int64_t tried,
-        until_ms; /* An offset or a time that is read at once so long, even if the cache has not kept it. */
+    int64_t until_ms;       /* So long these are read at once, even if the cache has not kept them: */
+    int64_t tried;          /* an offset or a time, */
+    struct cold_range read; /* and what came along with it. */
 };
 
 struct partition {
@@ -217,10 +219,10 @@ void partition_wait(struct partition *partition, struct commit_wait *wait);
 bool partition_is_cold(struct partition *partition, int64_t offset, int64_t bytes, int64_t now_ms);
 /* The same for who has a timer and no watch: when to ask again; 0: he can read. */
 int64_t partition_cold_wait_ms(struct partition *partition, int64_t offset, int64_t bytes);
-bool partition_ages_are_cold(struct partition *partition,
-                             int64_t wall_ms); /* Then partition_retain() follows. */
 /* The same for the timestamp of a struct offset_want. */
 bool partition_time_is_cold(struct partition *partition, int64_t timestamp, int64_t now_ms);
+/* Up to which offset retention needs no disk. For the rest partition_retain() is called again. */
+int64_t partition_warm_ages(struct partition *partition, int64_t wall_ms);
 
 /* ---- read.c ---- */
 

@@ -512,10 +512,11 @@ bool replicas_are_informed(const struct replicas *replicas)
 /* A full disk is relieved by the settings that are known: it may be the reason why there is no controller. */
 void partition_retain(struct partition *partition)
 {
-    int64_t wall = replicas_wall(partition->replicas);
-    if ((replicas_are_informed(partition->replicas) || partition->dir->full) &&
-        !partition_ages_are_cold(partition, wall) &&
-        plog_retain(partition->log, wall, partition->isr.high_watermark))
+    if (!replicas_are_informed(partition->replicas) && !partition->dir->full)
+        return;
+    int64_t wall = replicas_wall(partition->replicas), watermark = partition->isr.high_watermark;
+    int64_t warm = partition_warm_ages(partition, wall);
+    if (plog_retain(partition->log, wall, warm < watermark ? warm : watermark))
         partition_touch(partition);
 }
 

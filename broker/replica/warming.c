@@ -6,8 +6,6 @@
  */
 #include "broker/replica/replicas.h"
 
-#include "storage/cold.h"
-
 enum { WARM_MS = 1000 };
 
 struct warming {
@@ -32,6 +30,7 @@ static void wake(struct partition *partition, const struct warming *warming)
     warmth->at_work = false;
     if (!partition->log || !cold_take(&warming->cold, partition->log)) {
         warmth->tried = warming->sought;
+        warmth->read = warming->cold.ranges[0];
         warmth->until_ms = env_now(partition->replicas->env) + WARM_MS;
     }
     if (warming->kind == WARMTH_RETENTION && partition->log)
@@ -83,8 +82,11 @@ static bool is_cold(struct partition *partition, enum warmth_kind kind, struct c
     struct cold cold;
     const struct warmth *warmth = &partition->warmth[kind];
     int64_t sought = want.offset < 0 ? want.timestamp : want.offset;
-    if (plog_is_fresh(partition->log, want.offset, now_ms) ||
-        (sought == warmth->tried && now_ms < warmth->until_ms) || !cold_find(partition->log, &want, &cold))
+    bool lately = now_ms < warmth->until_ms;
+    if (lately)
+        want.read = warmth->read;
+    if (plog_is_fresh(partition->log, want.offset, now_ms) || (lately && sought == warmth->tried) ||
+        !cold_find(partition->log, &want, &cold))
         return false;
     send_for(partition, kind, sought, &cold);
     return true;
@@ -112,11 +114,12 @@ bool partition_time_is_cold(struct partition *partition, int64_t timestamp, int6
                    now_ms);
 }
 
-bool partition_ages_are_cold(struct partition *partition, int64_t wall_ms)
+int64_t partition_warm_ages(struct partition *partition, int64_t wall_ms)
 {
     struct cold cold;
     if (!cold_find_old(partition->log, wall_ms, &cold))
-        return false;
+        return INT64_MAX;
+    int64_t end = cold.twins.items[0]->base;
     send_for(partition, WARMTH_RETENTION, wall_ms, &cold);
-    return true;
+    return end;
 }

@@ -8,7 +8,8 @@
 enum { PAUSE_S_MAX = 30 };
 
 struct hosts {
-    struct asker asker; /* First. */
+    struct asker asker;        /* First. */
+    struct resolver *resolver; /* Its own: these names shall not take the place of those of other nodes. */
     struct shell *shell;
     struct admission *admission;
     const char *at; /* In its overrides, as long as they have not changed... */
@@ -34,7 +35,9 @@ static void go_on(struct hosts *hosts)
         if (hosts->pause_s && map_get_str(&hosts->admission->hosts, host))
             continue;
         snprintf(hosts->host, sizeof hosts->host, "%.*s", STR_ARG(host));
-        if (!resolver_ask(hosts->shell->resolver, hosts->host, &hosts->asker))
+        if (!hosts->resolver)
+            hosts->resolver = resolver_new(hosts->shell);
+        if (!resolver_ask(hosts->resolver, hosts->host, &hosts->asker))
             return;
         note_address(hosts);
     }
@@ -78,10 +81,10 @@ struct hosts *hosts_new(struct shell *shell, struct admission *admission)
 
 void hosts_settle(struct hosts *hosts)
 {
-    if (!hosts->admission->hosts_changed)
+    if (!hosts->admission->hosts_changed ||
+        hosts->asker.link.next) /* One at a time, however often it changes. */
         return;
     hosts->admission->hosts_changed = false;
-    list_unlink(&hosts->asker.link);
     event_del(&hosts->again);
     hosts->pause_s = 0;
     begin_round(hosts);

@@ -3,7 +3,7 @@
  *
  * WHY. They are looked up when the setting is read or changed, as in Kafka. But a name server that is dead
  * must keep no node from starting or serving: so nobody waits, and a name counts from when it is found. Those
- * that were not are tried again. One after the other, since the helpers are needed to find other nodes, too.
+ * that were not are tried again. One after the other, so that no list takes many threads.
  *
  * OWNER: the process, for life. THREAD: the node's.
  */

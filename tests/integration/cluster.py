@@ -110,6 +110,9 @@ class Node:
     def kill(self):
         """As a crash of the process: the page cache survives."""
         self.signal(KILL)
+        if KILL != signal.SIGKILL and self.process.returncode is None:  # One that is stopped cannot act on the other.
+            os.waitid(os.P_PID, self.process.pid, os.WEXITED | os.WSTOPPED | os.WNOWAIT)
+            self.signal(signal.SIGKILL)
         self.process.wait()
 
     def stop(self):

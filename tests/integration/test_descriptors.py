@@ -1,4 +1,5 @@
 """Descriptors run out under living brokers."""
+import glob
 import os
 import resource
 import socket
@@ -6,8 +7,9 @@ import struct
 import time
 
 import pytest
+from kafka.record.memory_records import MemoryRecordsBuilder
 
-from clients import Writer, check_complete, dropped, kcat
+from clients import Writer, check_complete, dropped, kcat, produce
 from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, wait_for
 
 
@@ -135,3 +137,26 @@ def test_a_broker_ends_in_order_with_few_descriptors_to_spare(clusters, at_last)
     resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (at_last, 300))
     assert node.stop() == 0
     assert os.path.exists(os.path.join(node.disks[0], ".kafka_cleanshutdown")), node.log()[-500:]
+
+
+@pytest.mark.parametrize("timestamp", [-1, 1])
+def test_retention_needs_no_descriptor_for_each_segment(clusters, timestamp):
+    cluster = clusters(nodes=1, log_retention_ms=-1, log_retention_check_interval_ms=100, log_scrub_interval_ms=-1)
+    node = cluster.nodes[1]
+    for topic, when in ("t", timestamp), ("witness", 1):
+        cluster.create(topic, segment_bytes=100)
+        builder = MemoryRecordsBuilder(2, 0, 100)
+        builder.append(when, None, b"x")
+        builder.close()
+        assert all(produce(node, topic, bytes(builder.buffer()), 7) == 0 for _ in range(200))
+    assert node.stop() == 0
+    cluster.start()
+    counts = [open_files(node)]
+
+    def is_done():
+        counts.append(open_files(node))
+        return len(glob.glob(node.disks[0] + "/*-0/*.log")) <= 3 + (199 if timestamp < 0 else 0)
+
+    cluster.cairn("config", "set", "log.retention.ms=86400000", "--broker", 1)
+    wait_for(is_done, "retention")
+    assert max(counts) < counts[0] + 100

@@ -67,7 +67,7 @@ def test_records_can_be_deleted_when_another_program_has_taken_the_last_byte(clu
     for _ in range(20):
         assert produce(node, "t", batch, 7) == 0
     node.process.send_signal(signal.SIGSTOP)
-    os.waitid(os.P_PID, node.process.pid, os.WSTOPPED)
+    os.waitid(os.P_PID, node.process.pid, os.WSTOPPED | os.WNOWAIT)
     take_last_byte(node.disks[0])
     if restart:
         node.kill()

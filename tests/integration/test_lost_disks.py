@@ -51,11 +51,16 @@ def alone(cluster, node, read):
         return reader.result()
 
 
+@pytest.fixture
+def settings():
+    return {}
+
+
 @pytest.fixture(params=["unindexed", "indexed"])
-def old(clusters, layer, request):
+def old(clusters, layer, request, settings):
     """A cluster and its node that has not written "t" in this life."""
     cluster, node, writer = begin(clusters, layer, "1:2:3", offsets_topic_num_partitions=1, share_coordinator_state_topic_num_partitions=1,
-                                  log_retention_ms=-1, log_retention_check_interval_ms=100)
+                                  **settings)
     forget_all(cluster, node)
     if request.param == "indexed":
         check_complete(cluster, "t", writer)
@@ -84,6 +89,7 @@ def test_a_share_group_waits_alone(old, reset):
     assert said.split() == ["before-%d" % number for number in range(2000)]
 
 
+@pytest.mark.parametrize("settings", [{"log_retention_ms": -1, "log_retention_check_interval_ms": 100}])
 def test_retention_waits_alone(old):
     cluster, node = old
 
@@ -204,11 +210,7 @@ def test_a_log_that_is_removed_while_it_is_open_is_fetched_anew_after_a_restart(
 
 
 def bytes_of(node):
-    """Empty: its log is just being replaced."""
-    try:
-        return b"".join(open(path, "rb").read() for disk in node.disks for path in sorted(glob.glob(disk + "/t-0/*.log")))
-    except FileNotFoundError:
-        return b""
+    return b"".join(open(path, "rb").read() for disk in node.disks for path in sorted(glob.glob(disk + "/t-0/*.log")))
 
 
 @pytest.mark.parametrize("files", ["log", "*"])
@@ -248,4 +250,6 @@ def test_a_segment_that_was_removed_does_not_pass_for_compacted_after_a_restart(
     cluster.nodes[3].start()
     node.start(log_scrub_interval_ms=100)
     cluster.wait_ready()
+    wait_for(lambda: "fetching a damaged replica anew" in node.log(), "it to begin anew")
+    cluster.wait_in_sync("t")
     wait_for(lambda: b"%0800d" % 2 in bytes_of(node), "the records to be back")

@@ -277,6 +277,8 @@ void plan_print(const struct plan *plan, struct buf *out)
             buf_printf(out, " %s", fault_name((enum fault)i));
     if (plan->compact)
         buf_printf(out, "; compacted with %d keys every %d ms", plan->keys, plan->cleaner_ms);
+    if (plan->cold_percent)
+        buf_printf(out, "; %d %% cold", plan->cold_percent);
     if (plan->uneven)
         buf_printf(out, "; uneven files");
     if (plan->garbage)
