@@ -59,3 +59,21 @@ def test_levels_of_the_log_decide_what_is_written_until_the_process_ends(cluster
     assert node.stop() == 0
     cluster.start()
     assert heard() == {"controller", "config"}
+
+
+def test_what_a_listener_reads_only_at_the_start_is_refused_under_its_prefix_too(clusters):
+    """Kafka stores these and goes on as before. Nobody shall believe in a protection that is not in force."""
+    cluster = clusters(nodes=1, **PATIENT)
+    for setting in ("ssl.client.auth=required", "ssl.enabled.protocols=TLSv1.3", "ssl.cipher.suites=TLS_AES_128_GCM_SHA256",
+                    "ssl.endpoint.identification.algorithm=https", "sasl.enabled.mechanisms=PLAIN",
+                    "plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required;"):
+        said = cluster.cairn("config", "set", "listener.name.plaintext." + setting, "--broker", 1, status=1)
+        assert "Cannot update these configs dynamically" in said, said
+
+
+def test_a_cordon_for_all_brokers_is_refused_but_not_its_deletion(clusters):
+    """An older version may have stored one."""
+    cluster = clusters(nodes=1, **PATIENT)
+    said = cluster.cairn("config", "set", "cordoned.log.dirs=*", "--all-brokers", status=1)
+    assert "broker id must be specified" in said, said
+    cluster.cairn("config", "unset", "cordoned.log.dirs", "--all-brokers")
