@@ -134,6 +134,29 @@ def test_of_unequal_partitions_the_smallest_move(clusters):
     check_complete(cluster, "t", writer, 6)
 
 
+def test_brokers_with_as_many_replicas_are_balanced_by_bytes(clusters):
+    """Up to 64 MiB from the average is balance: with three brokers, that is 96 MiB on one and nothing on the others."""
+    cluster = clusters(**PATIENT)
+    cluster.place("t", "1,1,2,2,3,3", "min.insync.replicas=1")
+    writer = Writer(cluster, "t")
+
+    def fill(partition, megabytes):
+        for _ in range(2 * megabytes):
+            writer.write(b"." * (1 << 19), partition=partition)
+        writer.finish()
+
+    fill(0, 85)
+    fill(1, 9)
+    assert cluster.ask("rebalance", "--dry-run")["moves"] == []
+    fill(1, 4)
+    cluster.cairn("rebalance", "--execute")
+    homes = [row["replicas"] for row in cluster.ask("topic", "describe", "t")]
+    assert homes[0] == [1] and homes[1] != [1], "the smaller one is enough"
+    assert sorted(homes) == [[1], [1], [2], [2], [3], [3]]
+    assert cluster.ask("rebalance", "--dry-run")["moves"] == []
+    check_complete(cluster, "t", writer, 6)
+
+
 def test_a_broker_is_not_called_empty_while_it_has_a_topic_that_the_user_cannot_see(clusters):
     login = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="n" password="p" user_n="p";'
     cluster = clusters(authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer", super_users="User:n",
