@@ -125,9 +125,10 @@ const struct incremental_alter_configs_response_response *admin_alter(struct adm
                                                                       int32_t count)
 {
     enum { BROKER = 4, BROKER_LOGGER = 8 };
-    /* Only it can judge some. Settings of one that is down can still be changed. */
-    bool own = !str_empty(name) &&
-               (type == BROKER_LOGGER || (type == BROKER && client_peer(admin->client, atoi(name.data))));
+    /* Only it can judge some. Settings of one that is down can still be changed. Controllers pass nothing on:
+     * the active one is asked. */
+    bool own = !str_empty(name) && (type == BROKER_LOGGER || (type == BROKER && admin->anyone == ANY_BROKER &&
+                                                              client_peer(admin->client, atoi(name.data))));
     const struct incremental_alter_configs_response *response =
         admin_ask(admin, own ? atoi(name.data) : ANY_BROKER, API_INCREMENTAL_ALTER_CONFIGS, 1,
                   config_request(&admin->arena, type, name, changes, count));
