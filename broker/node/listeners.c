@@ -164,10 +164,13 @@ static enum err find_special(const struct config *config, struct roles roles, st
 {
     const char *wanted = config_given(config, "inter.broker.listener.name");
     const char *protocol = config_text(config, "security.inter.broker.protocol");
+    const char *names = config_text(config, "controller.listener.names");
+    struct str first = STR_NULL; /* Nodes speak to each other as this one wants it, wherever it stands. */
+    list_next(&names, &first);
     listeners->inter_broker = listeners->controller = -1;
     for (int i = 0; i < listeners->count; i++) {
         const struct listener *listener = &listeners->list[i];
-        if (listener->controller && listeners->controller < 0)
+        if (listener->controller && (listeners->controller < 0 || str_is_any_case(first, listener->name)))
             listeners->controller = i;
         if (!listener->controller && listeners->inter_broker < 0 &&
             (wanted ? strcasecmp(listener->name, wanted) == 0

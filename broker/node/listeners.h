@@ -31,7 +31,7 @@ struct listeners {
     struct listener list[LISTENERS_MAX];
     int count;
     int inter_broker; /* Number of the one that brokers use; -1: this node is no broker. */
-    int controller;   /* Of the first one for controllers; -1: none. */
+    int controller;   /* Of the one that the quorum uses; -1: none. */
     struct way ways[REMOTE_KINDS];
 };
 
