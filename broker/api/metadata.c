@@ -1,6 +1,7 @@
 /* metadata.c - Metadata, DescribeCluster and DescribeTopicPartitions: where everything is. */
 #include "broker/api/api.h"
 
+#include "broker/controller/roster.h"
 #include "common/bugs.h"
 
 #include <stdlib.h>
@@ -293,6 +294,55 @@ void handle_metadata(struct node *node, struct request *request)
 
 /* ---- DescribeCluster ---- */
 
+/* Where it listens for those who come like `conn`. false: nowhere that is known. */
+static bool find_controller(struct node *node, const struct conn *conn, int32_t id,
+                            struct describe_cluster_response_broker *out)
+{
+    const struct listener *listener = &node->listeners.list[conn->listener];
+    const struct quorum_server *place = quorum_server_of(&node->quorum, id);
+    struct raft *raft = &node->quorum.raft;
+    *out = (struct describe_cluster_response_broker){.broker_id = id, .rack = STR_NULL};
+    if (conn->listener == node->listeners.controller && place &&
+        (raft_voter_of(raft, id) || id == raft->durable.leader_id)) {
+        out->host = str_of(place->host);
+        out->port = place->port;
+        return true;
+    }
+    if (id != node->id)
+        return roster_find(node->image, id, listener->name, &out->host, &out->port);
+    out->host = str_of(!*listener->advertised && *conn->local ? conn->local : node_host(node, listener));
+    out->port = listener->advertised_port;
+    return true;
+}
+
+/* Yields how many. The active one is named only if it is among them, or clients would look for it in vain. */
+static int32_t list_controllers(struct node *node, struct request *request,
+                                struct describe_cluster_response *response)
+{
+    struct quorum *quorum = &node->quorum;
+    VEC(int32_t) ids = {0};
+    int32_t id, count = 0;
+    for (size_t i = 0; i < quorum->peers.count; i++)
+        if (quorum->peers.items[i]->place.id >= 0)
+            vec_push(&ids, quorum->peers.items[i]->place.id);
+    if (node->roles.controller && !quorum_server_of(quorum, node->id))
+        vec_push(&ids, node->id);
+    for (size_t at = 0; roster_next(node->image, &at, &id);)
+        if (id != node->id && !quorum_server_of(quorum, id))
+            vec_push(&ids, id);
+    wire_array(&request->arena, &response->brokers, describe_cluster_response_broker, (int32_t)ids.count);
+    response->controller_id = -1;
+    for (size_t i = 0; i < ids.count; i++) {
+        if (!find_controller(node, request->conn, ids.items[i], &response->brokers.items[count]))
+            continue;
+        count++;
+        if (ids.items[i] == quorum->raft.durable.leader_id)
+            response->controller_id = ids.items[i];
+    }
+    vec_free(&ids);
+    return count;
+}
+
 void handle_describe_cluster(struct node *node, struct request *request)
 {
     struct arena *arena = &request->arena;
@@ -321,18 +371,7 @@ void handle_describe_cluster(struct node *node, struct request *request)
     }
     int32_t count = 0;
     if (controllers) {
-        const struct quorum *quorum = &node->quorum;
-        wire_array(arena, &response->brokers, describe_cluster_response_broker, (int32_t)quorum->peers.count);
-        for (size_t i = 0; i < quorum->peers.count; i++) {
-            const struct quorum_server *place = &quorum->peers.items[i]->place;
-            if (place->id >= 0)
-                response->brokers.items[count++] =
-                    (struct describe_cluster_response_broker){.broker_id = place->id,
-                                                              .host = str_of(place->host),
-                                                              .port = place->port,
-                                                              .rack = STR_NULL};
-        }
-        response->controller_id = quorum->raft.durable.leader_id;
+        count = list_controllers(node, request, response);
     } else {
         struct image_broker *broker;
         wire_array(arena, &response->brokers, describe_cluster_response_broker,

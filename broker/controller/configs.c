@@ -1,5 +1,5 @@
 /* configs.c - settings that are changed while the cluster runs (KIP-226, KIP-339). */
-#include "broker/controller/controller.h"
+#include "broker/controller/roster.h"
 #include "broker/telemetry/subscriptions.h"
 #include "common/providers.h"
 
@@ -227,7 +227,7 @@ static int16_t check_resource(const struct controller *controller, int32_t type,
         }
         /* What one has left behind can be taken away. */
         if (image_broker(controller->image, id) || ids_has(&controller->voters, id) ||
-            image_config_set(controller->image, type, name))
+            roster_has(controller->image, id) || image_config_set(controller->image, type, name))
             return KE_NONE;
         buf_printf(why, "No node with id %d found.", id);
         return KE_BROKER_ID_NOT_REGISTERED;

@@ -5,7 +5,7 @@
  * only when that is asked for, and the level of the metadata only as long as no record would become
  * unreadable. What a level does stands where it is read: image_feature() finds the places.
  */
-#include "broker/controller/controller.h"
+#include "broker/controller/roster.h"
 
 #include <stdio.h>
 
@@ -69,6 +69,9 @@ int16_t controller_register_voter(struct controller *controller,
     char name[16], text[16];
     if (request->controller_id < 0 || request->features.count > BROKER_FEATURES_MAX)
         return KE_INVALID_REQUEST;
+    int16_t error = roster_enter(controller, request);
+    if (error)
+        return error;
     snprintf(name, sizeof name, "%d", request->controller_id);
     for (size_t f = 0; f < feature_count; f++) {
         struct controller_registration_request_feature said = {0};

@@ -43,7 +43,7 @@ enum resource_type {
     RESOURCE_SCRAM =
         101, /* The same: a user, and for each mechanism what sasl/scram.h needs of his password. */
     RESOURCE_SECRET = 103,       /* The same: what only nodes may know. It has no name. */
-    RESOURCE_CONTROLLER = 104,   /* The same: what one that is no broker can do, see controller/features.c. */
+    RESOURCE_CONTROLLER = 104,   /* The same: see controller/features.c and controller/roster.h. */
     RESOURCE_UNREGISTERED = 105, /* The same: the disks that a broker had, see controller/brokers.c. */
     RESOURCE_CLIENT = 102,       /* Nowhere but in DescribeConfigs: see api/telemetry.c. */
 };

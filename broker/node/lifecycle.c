@@ -5,7 +5,7 @@
  * RUNNING --SIGTERM--> LEAVING --others lead what they can--> STOPPED
  * Whenever the controller does not know it any more, it registers again.
  *
- * A node that is only a controller is RUNNING at once. It registers just to say which features it has.
+ * A node that is only a controller is RUNNING at once. What it says of itself is in enrol.c.
  */
 #include "broker/node/node.h"
 
@@ -86,46 +86,6 @@ static void register_broker(struct node *node)
                                 .timeout_ms = CALL_TIMEOUT_MS},
                  request);
     arena_free(&arena);
-}
-
-static void on_controller_registered(void *context, enum err err, void *body, struct arena *arena)
-{
-    enum { AGAIN_MS = 1000 };
-    struct node *node = context;
-    (void)err, (void)body, (void)arena; /* The metadata will tell. */
-    node->registering = false;
-    if (node->state == NODE_RUNNING)
-        again_in(node, AGAIN_MS);
-}
-
-static void register_controller(struct node *node)
-{
-    struct arena arena = {0};
-    struct controller_registration_request *request = wire_new(&arena, controller_registration_request);
-    request->controller_id = node->id;
-    request->incarnation_id = node->incarnation;
-    wire_array(&arena, &request->listeners, controller_registration_request_listener, node->listeners.count);
-    for (int i = 0; i < node->listeners.count; i++) {
-        const struct listener *listener = &node->listeners.list[i];
-        request->listeners.items[i] = (struct controller_registration_request_listener){
-            str_of(listener->name), str_of(node_host(node, listener)), (uint16_t)listener->advertised_port,
-            (int16_t)listener->security};
-    }
-    wire_array(&arena, &request->features, controller_registration_request_feature, (int32_t)feature_count);
-    for (size_t i = 0; i < feature_count; i++)
-        request->features.items[i] = (struct controller_registration_request_feature){
-            str_of(features[i].name), features[i].min, features[i].max};
-    node->registering = true;
-    channel_call(
-        node, &(struct call){on_controller_registered, node, API_CONTROLLER_REGISTRATION, 0, CALL_TIMEOUT_MS},
-        request);
-    arena_free(&arena);
-}
-
-static bool has_to_register(const struct node *node)
-{
-    return node->state == NODE_RUNNING && !node->registering &&
-           !features_are_registered(node->image, node->id);
 }
 
 /* ---- heartbeats ---- */
@@ -284,11 +244,6 @@ static void on_timer(struct timer *timer)
         node->state = NODE_STOPPED;
         return;
     }
-    if (!node->roles.broker) {
-        if (has_to_register(node))
-            register_controller(node);
-        return;
-    }
     if (node->state == NODE_LEAVING && now - node->leaving_ms > LEAVE_WITHOUT_WORD_MS) {
         finish(node); /* There is no controller to hand anything over. */
         return;
@@ -337,7 +292,7 @@ void lifecycle_applied(struct node *node)
     bool asked = node->state == NODE_RUNNING && !node->reporting && node->replicas.logs_untold;
     bool waiting = (node->state == NODE_STARTING && !node->registering && node->image->cluster_id) ||
                    (node->state == NODE_FENCED && !node->published) || mistaken || asked;
-    if (node->roles.broker ? waiting : !timer_is_set(&node->heartbeat) && has_to_register(node))
+    if (node->roles.broker && waiting)
         again_in(node, 0);
 }
 

@@ -144,6 +144,12 @@ struct node {
     bool cordons_untold; /* The heartbeat under way tells what was so before. */
     bool dirs_untold;    /* The next heartbeat tells again which replicas are offline. */
     bool published;      /* The replicas have heard of the metadata, and of every change since. */
+    struct {
+        int64_t look_ms, ask_ms; /* Not before. */
+        int64_t listening_ms;    /* Since when it leads... */
+        int32_t epoch;           /* ...in this epoch... */
+        size_t voter_count;      /* ...so many. */
+    } enrol;
     struct timer heartbeat;
     struct timer first_topics;            /* While some that the configuration names are missing... */
     struct map topics_met;                /* ...and those that were there: who deletes one wants it gone. */
@@ -230,6 +236,9 @@ void lifecycle_start(struct node *node);
 void lifecycle_leave(struct node *node);
 void lifecycle_applied(struct node *node); /* More metadata is there. */
 void lifecycle_report_soon(struct node *node);
+
+/* ---- enrol.c ---- */
+void enrol_settle(struct node *node); /* It may append metadata. */
 
 /* ---- first_topics.c ---- */
 NODISCARD enum err first_topics_check(const struct config *config, struct buf *why);

@@ -473,6 +473,7 @@ void quorum_settle(struct quorum *quorum)
         return;
     node_note_vote(quorum->node);
     voters_complete(quorum);
+    enrol_settle(quorum->node);
     quorum_flush(quorum);
     apply_committed(quorum);
     start_controller(quorum);
