@@ -102,7 +102,7 @@ static void read_slot(struct fetch_session *session, struct slot *slot, int32_t 
                              .committed_only = asked->isolation_level == 1,
                              .full = session->follower && slot->max_bytes == 0};
     want.whole_batch = first && !want.full;
-    want.watches = want.replica_id != -2; /* Who mends his log would take no records for a no. */
+    want.watches = true;
     int64_t wait_ms = session->follower ? partition_copy_wait_ms(partition, COPY_OUT, want.replica_id) : 0;
     if (wait_ms > 0) { /* It says what it has, but gets nothing. */
         int64_t again_ms = env_now(node->env) + wait_ms;
@@ -114,7 +114,9 @@ static void read_slot(struct fetch_session *session, struct slot *slot, int32_t 
         part->read = no_records(KE_UNSUPPORTED_COMPRESSION_TYPE);
     else
         partition_read(partition, &want, env_now(node->env), &part->read);
-    if (part->read.cold && !session->follower)
+    /* A follower comes again at once. Who mends his log has no session, and would take no records for a no.
+     */
+    if (part->read.cold && (!session->follower || asked->session_epoch == -1))
         part->awaited_ms = partition->warmth[WARMTH_READERS].begun_ms + COLD_MS;
     if (session->follower && part->read.slice.size)
         partition_copied(partition, COPY_OUT, part->read.slice.size);

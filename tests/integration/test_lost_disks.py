@@ -253,3 +253,16 @@ def test_a_segment_that_was_removed_does_not_pass_for_compacted_after_a_restart(
     wait_for(lambda: "fetching a damaged replica anew" in node.log(), "it to begin anew")
     cluster.wait_in_sync("t")
     wait_for(lambda: b"%0800d" % 2 in bytes_of(node), "the records to be back")
+
+
+def test_who_mends_his_log_waits_for_the_disks_of_the_others(clusters, layer):
+    cluster, node, _ = begin(clusters, layer, "1:2:3")
+    for other in cluster.nodes[2], cluster.nodes[3]:
+        assert other.stop() == 0
+        other.start()
+        cluster.wait_ready()
+        cluster.wait_in_sync("t")
+    forget_all(cluster, node)
+    os.remove(sorted(glob.glob(node.disks[1] + "/t-0/*.log"))[1])
+    assert len(kcat(cluster, "-C", "-t", "t", "-c", 2000, "-q").split()) == 2000
+    assert "no other replica can replace" not in node.log()
