@@ -40,6 +40,14 @@ void proof_free(struct proof *proof)
     epochs_free(&proof->epochs);
 }
 
+bool proof_is_light(const struct proof *proof)
+{
+    struct file *file = proof->file;
+    int64_t end = proof->behind + SCAN_WINDOW < proof->size ? proof->behind + SCAN_WINDOW : proof->size;
+    return proof->end - proof->behind <= SCAN_WINDOW / 2 && !file->ops->is_cold(file, proof->behind) &&
+           !file->ops->is_cold(file, end - 1);
+}
+
 static enum err verdict(enum err err)
 {
     return !err || err == ERR_IO ? err : ERR_CORRUPT;

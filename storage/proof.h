@@ -32,6 +32,8 @@ void proof_begin(struct proof *proof, const struct plog *log, int64_t offset, co
  * more. A last batch that is cut short passes, as nobody can use it.
  */
 bool proof_work(struct proof *proof, int64_t *bytes);
+/* Is all that it reads little, and in memory? Only for a disk that may_wait: others do not tell. */
+bool proof_is_light(const struct proof *proof);
 /* The first step alone, which needs a few headers: does the first batch fit between its neighbours? */
 NODISCARD enum err proof_check_place(const struct proof *proof);
 void proof_free(struct proof *proof);

@@ -102,7 +102,6 @@ static void read_slot(struct fetch_session *session, struct slot *slot, int32_t 
                              .committed_only = asked->isolation_level == 1,
                              .full = session->follower && slot->max_bytes == 0};
     want.whole_batch = first && !want.full;
-    want.watches = true;
     int64_t wait_ms = session->follower ? partition_copy_wait_ms(partition, COPY_OUT, want.replica_id) : 0;
     if (wait_ms > 0) { /* It says what it has, but gets nothing. */
         int64_t again_ms = env_now(node->env) + wait_ms;

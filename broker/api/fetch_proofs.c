@@ -86,6 +86,16 @@ static void answer(struct fetch_proofs *proofs)
         conn_release(conn);
 }
 
+static void end_parts(struct fetch_proofs *proofs)
+{
+    for (size_t i = 0; i < proofs->parts.count; i++) {
+        if (proofs->request && proofs->parts.items[i].proof.err)
+            take_out_damage(proofs->node, &proofs->parts.items[i]);
+        proof_free(&proofs->parts.items[i].proof);
+    }
+    vec_free(&proofs->parts);
+}
+
 static void done(struct job *job)
 {
     struct fetch_proofs *proofs = (struct fetch_proofs *)(void *)job;
@@ -93,18 +103,13 @@ static void done(struct job *job)
         go_on(proofs);
         return;
     }
-    for (size_t i = 0; i < proofs->parts.count; i++) {
-        if (proofs->request && proofs->parts.items[i].proof.err)
-            take_out_damage(proofs->node, &proofs->parts.items[i]);
-        proof_free(&proofs->parts.items[i].proof);
-    }
+    end_parts(proofs);
     if (proofs->request)
         answer(proofs);
     if (proofs->next && proofs->next->request && proofs->next->request->conn)
         go_on(proofs->next);
     else if (proofs->next)
         done(&proofs->next->job);
-    vec_free(&proofs->parts);
     mem_free(proofs);
 }
 
@@ -125,6 +130,13 @@ static size_t memory_of(const struct fetch_proofs *proofs)
     return bytes;
 }
 
+/* Then it need not wait for a helper, behind those who really need the disk. */
+static bool is_light(const struct fetch_proofs *proofs)
+{
+    const struct proved *part = proofs->parts.items;
+    return proofs->parts.count == 1 && part->dir->disk->may_wait && proof_is_light(&part->proof);
+}
+
 void fetch_proofs_begin(struct fetch_proofs *proofs, struct request *request,
                         const struct fetch_response *response)
 {
@@ -132,6 +144,14 @@ void fetch_proofs_begin(struct fetch_proofs *proofs, struct request *request,
     proofs->job = (struct job){.work = work, .done = done};
     proofs->request = request;
     proofs->response = response;
+    if (!before && is_light(proofs)) {
+        work(&proofs->job);
+        verify(proofs->done == 1);
+        end_parts(proofs);
+        mem_free(proofs);
+        request_reply(request, response);
+        return;
+    }
     list_push(&proofs->node->sessions->proofs, &proofs->link);
     timer_cancel(&proofs->node->timers, &request->timer);
     request->apart_bytes = memory_of(proofs);

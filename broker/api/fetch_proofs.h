@@ -18,7 +18,8 @@ struct fetch_proofs;
 /* `slice` was read for `slot` in this turn, and stands in `out`. *proofs is NULL before the first one. */
 void fetch_proofs_add(struct fetch_proofs **proofs, const struct slot *slot, const struct plog_slice *slice,
                       struct fetch_response_partition *out);
-/* Takes over `proofs`, and replies later. `response` must point to nothing that ends before the request. */
+/* Takes over `proofs`, and replies, mostly later. `response` must point to nothing that ends before the
+ * request. */
 void fetch_proofs_begin(struct fetch_proofs *proofs, struct request *request,
                         const struct fetch_response *response);
 void fetch_proofs_free(struct node *node); /* When all connections are closed. */

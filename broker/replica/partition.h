@@ -238,7 +238,6 @@ struct read_want {
     bool committed_only; /* read_committed */
     bool whole_batch;
     bool full;     /* A follower without room: he only tells and hears where logs begin. */
-    bool watches;  /* He can be put off while the disk is at work: see read_result.cold. */
     bool inspects; /* The node itself is going to read what he gets. */
     bool bare;     /* Without a list of aborted transactions: see partition_aborted(). */
 };

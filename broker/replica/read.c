@@ -150,7 +150,7 @@ enum err partition_aborted(struct partition *partition, int64_t from, int64_t to
 /* He has no room for records, or they have to come from the disk first. */
 static bool is_put_off(struct partition *partition, const struct read_want *want, int64_t now_ms, bool *cold)
 {
-    if (!want->watches || want->offset < partition->log->start_offset)
+    if (want->offset < partition->log->start_offset)
         return false;
     bool has_room = want->max_bytes > 0 || want->whole_batch;
     *cold =

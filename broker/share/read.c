@@ -88,7 +88,7 @@ static bool read_at(struct share_leader *leader, struct read_want want, struct r
     want.leader_epoch = leader->leader_epoch;
     want.replica_epoch = want.replica_id = want.last_epoch = -1;
     want.committed_only = reads_committed(leader);
-    want.watches = want.bare = true;
+    want.bare = true;
     if (want.inspects && want.max_bytes > OLD_BYTES && partition->log &&
         !plog_is_fresh(partition->log, want.offset, now))
         want.max_bytes = OLD_BYTES;
