@@ -11,6 +11,7 @@
 #include "broker/node/node.h"
 
 enum { LOOK_MS = 100, AGAIN_MS = 1000, REFUSED_AGAIN_MS = 10000, CALL_TIMEOUT_MS = 4000 };
+enum { VAIN_TRIES = 5, VAIN_AGAIN_MS = 30000 };
 
 /* Only the metadata tells whether it is done: a leader of an older version agrees, and keeps no listeners. */
 static void on_registered(void *context, enum err err, void *body, struct arena *arena)
@@ -22,7 +23,18 @@ static void on_registered(void *context, enum err err, void *body, struct arena 
     if (refused)
         log_event(&node->logger, LOG_WARN, "controller", "the active controller refuses to register this one",
                   "error=%s", kafka_error_name(response->error_code));
-    node->enrol.ask_ms = env_now(node->env) + (refused ? REFUSED_AGAIN_MS : AGAIN_MS);
+    int64_t now = env_now(node->env);
+    if (!err && !response->error_code) {
+        node->enrol.in_a_row = now - node->enrol.agreed_ms < 2 * VAIN_AGAIN_MS ? node->enrol.in_a_row + 1 : 1;
+        node->enrol.agreed_ms = now;
+    }
+    bool in_vain = !err && !response->error_code && node->enrol.in_a_row >= VAIN_TRIES &&
+                   roster_has(node->image, node->id);
+    if (in_vain)
+        log_event(&node->logger, LOG_WARN, "controller",
+                  "this controller has to register again and again: has another one the same node.id?",
+                  "times=%d", node->enrol.in_a_row);
+    node->enrol.ask_ms = now + (in_vain ? VAIN_AGAIN_MS : refused ? REFUSED_AGAIN_MS : AGAIN_MS);
 }
 
 static bool has_to_register(struct node *node, const struct controller_registration_request *request)

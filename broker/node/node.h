@@ -146,6 +146,8 @@ struct node {
     bool published;      /* The replicas have heard of the metadata, and of every change since. */
     struct {
         int64_t look_ms, ask_ms; /* Not before. */
+        int64_t agreed_ms;       /* When it was last registered... */
+        int in_a_row;            /* ...and how often, each soon after the other. */
         int64_t listening_ms;    /* Since when it leads... */
         int32_t epoch;           /* ...in this epoch... */
         size_t voter_count;      /* ...so many. */

@@ -100,7 +100,10 @@ static void save_done(struct job *job)
 {
     struct saving *saving = (struct saving *)(void *)job;
     saving->dir->saving = false;
-    replicas_note_failure(saving->replicas, saving->dir, saving->err);
+    if (saving->err == ERR_MISSING) /* A log was removed since the lookout was there. */
+        replicas_dir_failed(saving->replicas, saving->dir, saving->err);
+    else
+        replicas_note_failure(saving->replicas, saving->dir, saving->err);
     mem_free(saving);
 }
 

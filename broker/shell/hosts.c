@@ -10,7 +10,6 @@ enum { PAUSE_S_MAX = 30 };
 struct hosts {
     struct asker asker;        /* First. */
     struct resolver *resolver; /* Its own: these names shall not take the place of those of other nodes. */
-    struct shell *shell;
     struct admission *admission;
     const char *at; /* In its overrides, as long as they have not changed... */
     char host[256]; /* ...and behind this name. */
@@ -35,8 +34,6 @@ static void go_on(struct hosts *hosts)
         if (hosts->pause_s && map_get_str(&hosts->admission->hosts, host))
             continue;
         snprintf(hosts->host, sizeof hosts->host, "%.*s", STR_ARG(host));
-        if (!hosts->resolver)
-            hosts->resolver = resolver_new(hosts->shell);
         if (!resolver_ask(hosts->resolver, hosts->host, &hosts->asker))
             return;
         note_address(hosts);
@@ -74,7 +71,7 @@ static void on_again(evutil_socket_t fd, short what, void *context)
 struct hosts *hosts_new(struct shell *shell, struct admission *admission)
 {
     struct hosts *hosts = mem_alloc(sizeof *hosts);
-    *hosts = (struct hosts){.asker.found = on_found, .shell = shell, .admission = admission};
+    *hosts = (struct hosts){.asker.found = on_found, .resolver = resolver_new(shell), .admission = admission};
     event_assign(&hosts->again, shell->base, -1, 0, on_again, hosts);
     return hosts;
 }

@@ -74,9 +74,12 @@ def test_records_can_be_deleted_when_another_program_has_taken_the_last_byte(clu
         cluster.start()
     node.process.send_signal(signal.SIGCONT)
     wait_for(lambda: produce(node, "t", batch, 7) == 56 and "a disk is full" in node.log(), "the disk to be full")
+    wait_for(lambda: not os.path.exists(node.disks[0] + "/.ballast"), "the ballast to go")
+    cluster.run("topic", "create", "new", "--partitions", 100)
     wait_for(lambda: delete_records(node, "t", -1) == (0, 20), "all to be deleted")
     wait_for(lambda: produce(node, "t", batch, 7) == 0, "room")
     assert os.stat(node.disks[0] + "/.ballast").st_blocks > 0
+    wait_for(lambda: produce(node, "new", batch, 7) == 0, "the new topic to have its logs")
 
 
 def test_compaction_makes_room_under_a_quota(clusters, layer):

@@ -266,3 +266,13 @@ def test_who_mends_his_log_waits_for_the_disks_of_the_others(clusters, layer):
     os.remove(sorted(glob.glob(node.disks[1] + "/t-0/*.log"))[1])
     assert len(kcat(cluster, "-C", "-t", "t", "-c", 2000, "-q").split()) == 2000
     assert "no other replica can replace" not in node.log()
+
+
+def test_a_node_does_not_end_in_order_when_a_log_has_gone_that_it_has_written(clusters):
+    cluster = clusters(nodes=1)
+    cluster.create("t")
+    node = cluster.nodes[1]
+    kcat(cluster, "-P", "-t", "t", text="lost")
+    os.rename(node.disks[0] + "/t-0", cluster.directory + "/t-0")
+    assert node.stop() == 1 and "level=error" in node.log()
+    cluster.start()
