@@ -114,7 +114,8 @@ def loops_after_visits(node, port):
 
 
 def test_a_listener_has_threads_of_its_own(clusters):
-    cluster = clusters(num_network_threads=1, listener_name_controller_num_network_threads=2)
+    # By the environment, which wins over the file, and has another number in some runs.
+    cluster = clusters(environment={"KAFKA_NUM_NETWORK_THREADS": "1"}, listener_name_controller_num_network_threads=2)
     node = cluster.controller()
     loops_after_visits(node, CONTROLLER_PORT)
     assert loops_after_visits(node, BROKER_PORT) == 1 + 2 + 1
