@@ -165,7 +165,8 @@ void partition_begin_log(struct partition *partition, bool anew)
     partition->damaged = partition->waiting = false;
     bool is_new = anew || partition->is_new;
     enum err err = is_new ? make_way(partition, name) : OK;
-    if (!err && is_new && dir->ballast == BALLAST_DROPPED) /* What is left is for deleting. */
+    /* What is left is for deleting. A damaged log can go only when there is one in its place. */
+    if (!err && is_new && dir->ballast == BALLAST_DROPPED && !partition->former)
         err = ERR_FULL;
     if (!err && is_new)
         err = replicas_forget_name(partition->replicas, dir, name);
