@@ -2,6 +2,7 @@
 
 Between the two the load has to go on: the others take over. A fault that leaves nobody to take over ends by itself.
 """
+import contextlib
 import glob
 import json
 import os
@@ -13,11 +14,14 @@ import subprocess
 import tempfile
 import time
 
+from kafka.errors import RequestTimedOutError
+from kafka.record import MemoryRecordsBuilder
+
 import loads
 import net
 from bad_clock import SkewedCluster
 from bad_disk import break_disk, failing_disks, mend_disk
-from clients import coordinator_of, metric
+from clients import coordinator_of, metric, produce
 from cluster import CAIRN, GUARD_S, Cluster, wait_for
 
 FAULTS = {}
@@ -218,6 +222,17 @@ def clock_txn(cluster, load):
 
 # ---- links ----
 
+@contextlib.contextmanager
+def nobody_deposed(cluster):
+    def offices():
+        shrinks = [metric(node, "kafka_server_replicamanager_isrshrinks_total") for node in cluster.nodes.values()]
+        return {row["epoch"] for row in cluster.ask("quorum", "describe") if row["role"] == "leader"}, shrinks
+
+    before = offices()
+    yield
+    assert offices() == before, "a controller was elected, or a replica fell out of sync"
+
+
 @fault("links mended", aim_ms=3000, cluster_class=net.FarCluster)
 def cut(cluster, load):
     """the links between a node and the others are cut"""
@@ -269,12 +284,44 @@ def loss_txn(cluster, load):
 
 
 @fault("links mended", cluster_class=net.FarCluster)
+def drizzle(cluster, load):
+    """for 10 s one in a hundred gets lost: that is no reason for an election, or for anybody to fall out of sync"""
+    with nobody_deposed(cluster):
+        cluster.lose(0.01)
+        time.sleep(10)
+    return cluster.mend_links
+
+
+@fault("links mended", cluster_class=net.FarCluster)
+def deadlines(cluster, load):
+    """30 in a hundred get lost until three writes have timed out: each of them gives 0.5 s, and is answered within 1 s"""
+    batch = MemoryRecordsBuilder(2, 0, 1 << 20)
+    batch.append(int(time.time() * 1000), None, bytes(100000))
+    batch.close()
+    cluster.cairn("kafka-topics", "--create", "--if-not-exists", "--topic", "urgent")
+    errors = []
+
+    def write_to_all():
+        for node in cluster.nodes.values():
+            begin = time.monotonic()
+            errors.append(produce(node, "urgent", bytes(batch.buffer()), 7, acks=-1, timeout_ms=500))
+            took = time.monotonic() - begin
+            assert took < 1, "node %d answered %d after %.1f s" % (node.id, errors[-1], took)
+        return errors.count(RequestTimedOutError.errno) >= 3
+
+    cluster.lose(0.3)
+    wait_for(write_to_all, "writes to time out")
+    cluster.mend_links()
+    return nothing
+
+
+@fault("links mended", cluster_class=net.FarCluster)
 def storm(cluster, load):
     """for 10 s 30 in a hundred get lost: TCP then carries much less than is written, between any two nodes"""
     cluster.lose(0.3)
     time.sleep(10)
     cluster.mend_links()
-    return lambda: None
+    return nothing
 
 
 @fault("line wide again", cluster_class=net.FarCluster)
@@ -297,14 +344,9 @@ def slow(cluster, load):
 @fault("links fast again", cluster_class=net.SlowCluster)
 def far(cluster, load):
     """for 10 s an answer takes 300 ms: that is no reason for an election, or for anybody to fall out of sync"""
-    def offices():
-        shrinks = [metric(node, "kafka_server_replicamanager_isrshrinks_total") for node in cluster.nodes.values()]
-        return {row["epoch"] for row in cluster.ask("quorum", "describe") if row["role"] == "leader"}, shrinks
-
-    before = offices()
-    cluster.delay(150)
-    time.sleep(10)
-    assert offices() == before, "a controller was elected, or a replica fell out of sync"
+    with nobody_deposed(cluster):
+        cluster.delay(150)
+        time.sleep(10)
     return lambda: cluster.delay(0)
 
 

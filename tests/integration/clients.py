@@ -135,9 +135,9 @@ def text(value):
     return struct.pack(">h", -1) if value is None else struct.pack(">h", len(value)) + value.encode()
 
 
-def produce(node, topic, batch, version, acks=1):
+def produce(node, topic, batch, version, acks=1, timeout_ms=GUARD_S * 1000):
     """The error code that a batch gets."""
-    request = struct.pack(">hhii", -1, acks, GUARD_S * 1000, 1) + text(topic) + struct.pack(">iii", 1, 0, len(batch)) + batch
+    request = struct.pack(">hhii", -1, acks, timeout_ms, 1) + text(topic) + struct.pack(">iii", 1, 0, len(batch)) + batch
     return struct.unpack_from(">h", ask(node, 0, version, request), 4 + len(text(topic)) + 8)[0]
 
 
