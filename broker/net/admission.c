@@ -71,6 +71,9 @@ void admission_override(struct admission *admission, const char *overrides)
 
 void admission_locate(struct admission *admission, struct str host, const char *ip)
 {
+    const char *known = map_get_str(&admission->hosts, host);
+    if (known && strcmp(known, ip) == 0)
+        return;
     mem_free(map_put_str(&admission->hosts, host, mem_copy_text(ip, strlen(ip))));
     apply_overrides(admission);
 }

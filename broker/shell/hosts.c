@@ -14,7 +14,7 @@ struct hosts {
     const char *at; /* In its overrides, as long as they have not changed... */
     char host[256]; /* ...and behind this name. */
     bool missed;    /* Some name was not found in this round. */
-    int pause_s;    /* Before this round; 0: it is the first, in which all are asked for. */
+    int pause_s;    /* Before this round. */
     struct event again;
 };
 
@@ -30,13 +30,10 @@ static void go_on(struct hosts *hosts)
     struct str host;
     if (hosts->admission->hosts_changed)
         return; /* The list is gone; hosts_settle() begins with the new one. */
-    while (admission_next_host(&hosts->at, &host)) {
-        if (hosts->pause_s && map_get_str(&hosts->admission->hosts, host))
-            continue;
+    if (admission_next_host(&hosts->at, &host)) {
         snprintf(hosts->host, sizeof hosts->host, "%.*s", STR_ARG(host));
-        if (!resolver_ask(hosts->resolver, hosts->host, &hosts->asker))
-            return;
-        note_address(hosts);
+        resolver_ask(hosts->resolver, hosts->host, &hosts->asker);
+        return;
     }
     if (!hosts->missed)
         return;
@@ -71,7 +68,8 @@ static void on_again(evutil_socket_t fd, short what, void *context)
 struct hosts *hosts_new(struct shell *shell, struct admission *admission)
 {
     struct hosts *hosts = mem_alloc(sizeof *hosts);
-    *hosts = (struct hosts){.asker.found = on_found, .resolver = resolver_new(shell), .admission = admission};
+    *hosts = (struct hosts){
+        .asker.found = on_found, .resolver = resolver_new(shell, true), .admission = admission};
     event_assign(&hosts->again, shell->base, -1, 0, on_again, hosts);
     return hosts;
 }

@@ -33,6 +33,7 @@ struct resolver {
     struct job_pool *pool; /* There before it is needed: then there may be no descriptors left. */
     struct map known;      /* Host -> struct name. */
     int asking;
+    bool patient;
 };
 
 bool resolver_numeric(const char *host, struct address *address)
@@ -133,8 +134,8 @@ static void answered(struct job *job)
     } else if (!name->scarce) {
         complain(name, gai_strerror(name->error));
     }
-    struct address last = name->last;
-    answer_all(name, &last, last.size ? OK : name->scarce ? ERR_SCARCE : ERR_MISSING);
+    struct address best = name->resolver->patient ? name->answer : name->last;
+    answer_all(name, &best, best.size ? OK : name->scarce ? ERR_SCARCE : ERR_MISSING);
 }
 
 /* Machines come and go for years, and take their names with them. */
@@ -176,7 +177,7 @@ static void ask_for(struct name *name)
     name->is_late = false;
     resolver->asking++;
     job_pool_submit(resolver->pool, &name->job);
-    if (name->last.size)
+    if (name->last.size && !resolver->patient)
         event_add(&name->late, &patience);
 }
 
@@ -200,10 +201,11 @@ bool resolver_ask(struct resolver *resolver, const char *host, struct asker *ask
     return false;
 }
 
-struct resolver *resolver_new(struct shell *shell)
+struct resolver *resolver_new(struct shell *shell, bool patient)
 {
     struct resolver *resolver = mem_zalloc(sizeof *resolver);
     resolver->shell = shell;
+    resolver->patient = patient;
     resolver->pool = job_pool_new(shell->base, THREADS);
     return resolver;
 }

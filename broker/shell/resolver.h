@@ -31,9 +31,11 @@ struct asker {        /* Whoever asks; owned by him. He may leave any time by li
     void (*found)(struct asker *asker, enum err err);
 };
 
-struct resolver *resolver_new(struct shell *shell);
+/* `patient`: those who ask keep former addresses themselves, and get the name server's answer or an error. */
+struct resolver *resolver_new(struct shell *shell, bool patient);
 void resolver_free(struct resolver *resolver);
-/* true: asker->address is there at once. Otherwise found() is called later. */
+/* true: asker->address is there at once, which a patient one never says. Otherwise found() is called later.
+ */
 bool resolver_ask(struct resolver *resolver, const char *host, struct asker *asker);
 /* It may be asked for later, when nobody can tell any more. */
 void resolver_meet(struct resolver *resolver, const char *host);

@@ -253,7 +253,7 @@ void shell_init(struct shell *shell)
     event_assign(&shell->alarm, shell->base, alarm_fd, EV_READ | EV_PERSIST, on_alarm, shell);
     event_add(&shell->alarm, NULL);
     shell->pool = job_pool_new(shell->base, DISK_THREADS);
-    shell->resolver = resolver_new(shell);
+    shell->resolver = resolver_new(shell, false);
 }
 
 void shell_free(struct shell *shell)

@@ -1,8 +1,10 @@
 /*
  * bad_names.c - a layer below a process that plays its name server, which can fail while it runs.
  *
- * It knows names like 127-1-2-3.test. As long as the file $BAD_NAMES has one of these words in it, it does
- * not: fail   there is an error at once hang   there is no answer at all
+ * It knows names like 127-1-2-3.test, but for as long as the file $BAD_NAMES has one of these words in it:
+ *   fail   there is an error at once
+ *   hang   there is no answer at all
+ *   moved  each host has the next address, and the answer takes half a second
  *
  * Usage: BAD_NAMES=FILE LD_PRELOAD=bad_names.so cairn server ...
  */
@@ -40,6 +42,10 @@ int getaddrinfo(const char *host, const char *service, const struct addrinfo *hi
         return EAI_AGAIN;
     while (fault() == 'h')
         usleep(10000);
+    if (fault() == 'm') {
+        usleep(500000);
+        d++;
+    }
     snprintf(address, sizeof address, "%u.%u.%u.%u", a, b, c, d);
     return REAL(getaddrinfo)(address, service, hints, found);
 }

@@ -111,3 +111,11 @@ def test_a_host_has_its_limit_of_connections_once_its_name_is_found(clusters, tm
     wait_for(lambda: not refused(), "a name that is gone to count no more")
     broken.unlink()
     wait_for(lambda: refused() == {8, 9}, "the new names to count")
+
+    broken.write_text("fail" if fault == "fail" else "moved")
+    override("127-0-0-8.test:0")
+    if fault == "fail":
+        wait_for(lambda: 'has to do" host=127-0-0-8.test' in node.log(), "a complaint")
+        (tmp_path / "next").write_text("moved")
+        (tmp_path / "next").rename(broken)
+    wait_for(lambda: refused() == {9}, "a host that has moved to be found")
