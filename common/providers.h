@@ -42,5 +42,6 @@ NODISCARD enum err providers_settle(const struct draft *draft, const struct prov
                                     struct config *config, struct buf *why);
 /* Does `value` refer to one of `names`, a list like config.providers? */
 bool providers_are_meant(const char *names, struct str value);
+#define PROVIDERS_TOO_LATE "${...} is looked up only when a node starts; give the value"
 
 #endif

@@ -7,6 +7,8 @@
  */
 #include "broker/api/api.h"
 
+#include "common/providers.h"
+
 #include <stdio.h>
 #include <strings.h>
 
@@ -174,6 +176,19 @@ static int16_t check_keys(const struct request *request, const resource *asked, 
     return good ? KE_NONE : KE_INVALID_REQUEST;
 }
 
+/* The controller need not have the same providers. */
+static int16_t check_references(const struct node *node, const resource *asked, struct arena *arena,
+                                struct str *why)
+{
+    for (int32_t i = 0; i < asked->configs.count; i++)
+        if (providers_are_meant(config_text(node->config, "config.providers"),
+                                asked->configs.items[i].value)) {
+            *why = arena_printf(arena, "%.*s: " PROVIDERS_TOO_LATE, STR_ARG(asked->configs.items[i].name));
+            return KE_INVALID_CONFIG;
+        }
+    return KE_NONE;
+}
+
 static int32_t count_own(const struct node *node, const resource *list, int32_t count)
 {
     char id[16];
@@ -195,7 +210,9 @@ static int16_t check_own(const struct request *request, const resource *asked, i
         *why = STR("Duplicate resource.");
         return KE_INVALID_REQUEST;
     }
-    int16_t error = check_dirs(node, asked, arena, why);
+    int16_t error = check_references(node, asked, arena, why);
+    if (!error)
+        error = check_dirs(node, asked, arena, why);
     return error ? error : check_keys(request, asked, arena, why);
 }
 

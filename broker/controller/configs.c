@@ -167,7 +167,7 @@ static int16_t check_broker_config(const struct controller *controller, struct s
         return KE_INVALID_CONFIG;
     }
     if (providers_are_meant(config_text(controller->settings.config, "config.providers"), value)) {
-        buf_printf(why, "%.*s: ${...} is looked up only when a node starts; give the value", STR_ARG(key));
+        buf_printf(why, "%.*s: " PROVIDERS_TOO_LATE, STR_ARG(key));
         return KE_INVALID_CONFIG;
     }
     return value.size < 0 ? KE_NONE : check_broker_value(controller, name, key, value, why);

@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from cluster import CAIRN, CONTROLLER_PORT, GUARD_S
+from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, Node
 
 SECRET = "hush-4711"
 CLASS = "org.apache.kafka.common.config.provider.%sConfigProvider"
@@ -106,3 +106,13 @@ def test_formatting_reads_the_same_file(clusters, vault, tmp_path):
     subprocess.run([CAIRN, "kafka-storage", "format", "--config", path, "--cluster-id", "q1Sh-9_ISia_zwGINzRvyQ"], check=True, cwd=tmp_path,
                    env={**os.environ, "MY_DIR": str(tmp_path / "data")})
     assert (tmp_path / "data" / "meta.properties").exists()
+
+
+def test_a_reference_is_refused_although_the_controller_has_no_providers(clusters, vault):
+    cluster = clusters(nodes=1)
+    first, second = cluster.nodes[1], cluster.nodes.setdefault(2, Node(cluster, 2))
+    second.start(process_roles="broker", listeners="PLAINTEXT://" + second.address,
+                 controller_quorum_voters="1@%s:%d" % (first.host, CONTROLLER_PORT), **providers(vault))
+    cluster.wait_ready()
+    done = cluster.run("kafka-configs", "--alter", "--broker", 2, "--add-config", "listener.name.plaintext.ssl.key.password=${env:MY_WORD}")
+    assert done.returncode == 1 and "only when a node starts" in done.stdout + done.stderr
