@@ -12,6 +12,7 @@
  *   bounded N  the disk has N MiB, less what the directory really takes
  *   quota N    the same, but the disk does not say so when it is asked
  *   inodes the disk says that it has few of them left
+ *   zero   the disk says that it has no size, as ramfs does
  *   cold   nothing is in memory, and no read ends before the word is gone; DIR.fault.waits shows one
  *   unreadable  nothing is in memory, and reading fails
  *   mute   only sending a file fails
@@ -215,6 +216,8 @@ int statvfs(const char *path, struct statvfs *status)
         status->f_files = 100000;
         status->f_favail = 10;
     }
+    if (fault == 'z')
+        status->f_blocks = status->f_bavail = 0;
     if (fault == 'l')
         status->f_bavail = (1 << 20) / status->f_frsize - 1;
     return result;

@@ -182,3 +182,13 @@ def test_a_limit_on_the_size_of_files_fails_the_directory_and_loses_nothing(clus
     cluster.start()
     cluster.cairn("produce", topic, text="last\n")
     assert read_all(cluster, topic)[0] == list(enumerate([b"first", *values[:3], b"last"]))
+
+
+def test_a_disk_that_tells_no_size_is_not_full(clusters, layer):
+    cluster = clusters(nodes=1, environment=layer, start=False)
+    os.makedirs(cluster.nodes[1].directory)
+    break_disk(cluster.nodes[1].disks[0], "zero")
+    cluster.start().create("t")
+    writer = Writer(cluster, "t")
+    writer.write("x")
+    check_complete(cluster, "t", writer)

@@ -127,3 +127,11 @@ def test_registrations_are_bounded(clusters):
     assert [register(number) for number in range(2, 67)] == [0] * 64 + [POLICY_VIOLATION]
     assert register(2) == register(1) == 0, "who is in there, and who votes"
     assert described(node) == (1, [(1, node.host, CONTROLLER_PORT)] + [(number, "::1", 1) for number in range(2, 66)])
+
+
+def test_two_controllers_with_one_id_say_so(clusters):
+    cluster = clusters(nodes=1, **PATIENT)
+    twins = [cluster.nodes.setdefault(number, Node(cluster, number)) for number in (2, 3)]
+    for node in twins:
+        node.start(node_id=2, process_roles="controller", listeners="CONTROLLER://%s:%d" % (node.host, CONTROLLER_PORT), **without_vote(cluster))
+    wait_for(lambda: any("has another one the same node.id?" in node.log() for node in twins), "a warning")
