@@ -78,6 +78,11 @@ struct disk {
     uint32_t denials; /* How often anything but hold() has ended with ERR_FULL. Atomic. */
 };
 
+static inline bool path_is_gone(struct disk *disk, const char *path)
+{
+    return disk->ops->lacks && disk->ops->lacks(disk, path);
+}
+
 static inline struct file *file_ref(struct file *file)
 {
     __atomic_add_fetch(&file->refs, 1, __ATOMIC_RELAXED);

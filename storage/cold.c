@@ -16,13 +16,20 @@ static void add_twin(const struct plog *log, const struct segment *segment, stru
     vec_push(&cold->twins, twin);
 }
 
+static bool has_dates(const struct segment *segment)
+{
+    return segment->indexed || segment->dated;
+}
+
 /* Where a search by time ends. NULL: nowhere, or cold->twins have to tell first. */
 static struct segment *find_by_time(const struct plog *log, int64_t timestamp, struct cold *cold)
 {
     struct segment *latest = NULL;
     for (size_t i = 0; i < log->segments.count && cold->twins.count < DATES_AT_ONCE; i++) {
         struct segment *segment = log->segments.items[i];
-        if (!segment->indexed && !segment->dated)
+        if (!has_dates(segment) && segment->unreadable)
+            return NULL;
+        if (!has_dates(segment))
             add_twin(log, segment, cold);
         else if (segment->max_timestamp >= timestamp &&
                  (!latest || segment->max_timestamp > latest->max_timestamp))
@@ -69,6 +76,8 @@ bool cold_find(struct plog *log, const struct cold_want *want, struct cold *cold
     if (!segment || segment->size == 0)
         return cold->twins.count > 0;
     if (!segment->file || !segment->indexed) {
+        if (segment->unreadable) /* Each who asks gets his error at once. */
+            return false;
         cold->round = COLD_SEGMENT;
         add_twin(log, segment, cold);
         return true;
@@ -81,6 +90,20 @@ bool cold_find(struct plog *log, const struct cold_want *want, struct cold *cold
     cold->round = COLD_RECORDS;
     cold->file = file_ref(segment->file);
     return true;
+}
+
+bool cold_find_dirty(struct plog *log, struct cold *cold)
+{
+    const struct plog_config *config = &log->config;
+    if (!log->disk->may_wait ||
+        (config->min_compaction_lag_ms == 0 && config->max_compaction_lag_ms == INT64_MAX))
+        return false;
+    *cold = (struct cold){.round = COLD_DATES, .index_interval = config->index_interval_bytes};
+    size_t first = plog_segment_at(log, log->clean_offset);
+    for (size_t i = first; i < log->segments.count && cold->twins.count < DATES_AT_ONCE; i++)
+        if (!has_dates(log->segments.items[i]) && !log->segments.items[i]->unreadable)
+            add_twin(log, log->segments.items[i], cold);
+    return cold->twins.count > 0;
 }
 
 /* The last segment's indexes are in no file. */
@@ -114,7 +137,7 @@ bool cold_find_old(struct plog *log, int64_t wall_ms, struct cold *cold)
         bool goes_anyway = config->retention_bytes >= 0 && rest >= config->retention_bytes;
         if (goes_anyway || segment->size == 0)
             continue;
-        if ((segment->indexed || segment->dated) && !is_old(cold, segment))
+        if (has_dates(segment) && !is_old(cold, segment))
             break;
         if (segment->age_warmed)
             continue;
@@ -173,8 +196,10 @@ void cold_work(struct cold *cold)
     }
     for (size_t i = 0; i < cold->twins.count && !cold->err; i++) {
         struct segment *twin = cold->twins.items[i];
-        cold->err = cold->round == COLD_DATES ? segment_load_dates(twin, cold->index_interval)
-                                              : read_segment(twin, &bytes);
+        enum err err = cold->round == COLD_DATES ? segment_load_dates(twin, cold->index_interval)
+                                                 : read_segment(twin, &bytes);
+        twin->unreadable = err != OK;
+        cold->err = err == ERR_IO ? err : OK;
         segment_close_files(twin);
     }
     for (size_t i = 0; cold->file && i < countof(cold->ranges) && !cold->err; i++)
@@ -192,23 +217,27 @@ static enum err take_dates(const struct cold *cold, struct segment *segment)
     return err;
 }
 
+static enum err take_segment(const struct cold *cold, struct segment *segment)
+{
+    struct file *file;
+    enum err err = segment_file(segment, false, &file);
+    return err ? err : segment_load_index(segment, cold->index_interval);
+}
+
 bool cold_take(const struct cold *cold, struct plog *log)
 {
-    enum err err = cold->err;
-    for (size_t i = 0; i < cold->twins.count && !err; i++) {
-        struct file *file;
-        int64_t base = cold->twins.items[i]->base;
-        struct segment *segment = log->segments.items[plog_segment_at(log, base)];
-        if (segment->base != base)
+    for (size_t i = 0; i < cold->twins.count && !cold->err; i++) {
+        const struct segment *twin = cold->twins.items[i];
+        struct segment *segment = log->segments.items[plog_segment_at(log, twin->base)];
+        if (segment->base != twin->base)
             continue;
         if (cold->round == COLD_AGES)
             segment->age_warmed = take_dates(cold, segment) || is_old(cold, segment);
-        else if (cold->round == COLD_DATES)
-            err = take_dates(cold, segment);
-        else if (!(err = segment_file(segment, false, &file)))
-            err = segment_load_index(segment, cold->index_interval);
+        else
+            segment->unreadable =
+                twin->unreadable || (cold->round == COLD_DATES ? take_dates : take_segment)(cold, segment);
     }
-    return !err && cold->round != COLD_RECORDS;
+    return !cold->err && cold->round != COLD_RECORDS;
 }
 
 void cold_free(struct cold *cold)

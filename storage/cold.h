@@ -35,6 +35,7 @@ struct cold {
 /* false: nothing is known to be on the disk alone. Otherwise *cold has to be freed. */
 bool cold_find(struct plog *log, const struct cold_want *want, struct cold *cold);
 bool cold_find_old(struct plog *log, int64_t wall_ms, struct cold *cold); /* The same for plog_retain(). */
+bool cold_find_dirty(struct plog *log, struct cold *cold);                /* And for cleaner_look(). */
 void cold_work(struct cold *cold); /* On any thread, whatever becomes of the log. */
 /* The log loads what was read. false: that was the last round, or another one would be of no use. */
 bool cold_take(const struct cold *cold, struct plog *log);

@@ -342,7 +342,7 @@ bool log_dir_is_gone(const struct log_dir *dir)
 {
     char path[SEGMENT_PATH_MAX];
     path_in(dir, "meta.properties", path);
-    return dir->disk->ops->lacks && dir->disk->ops->lacks(dir->disk, path);
+    return path_is_gone(dir->disk, path);
 }
 
 enum err log_dir_mark_clean(struct log_dir *dir, int64_t broker_epoch)

@@ -377,6 +377,8 @@ enum err plog_aborted(struct plog *log, int64_t from, int64_t to, aborted_list *
 /* One that had to be made anew is written first, or that would have to be done again. */
 static void forget_index(struct plog *log, struct segment *segment)
 {
+    if (segment->flawed && segment->next < 0)
+        return; /* Made of damaged records. From its files it would pass for a good one. */
     if (segment->indexed && !segment->index_saved && plog_save_index(log, segment))
         return; /* No room. It stays in memory for now. */
     segment_forget_index(segment);

@@ -30,6 +30,11 @@ static int64_t first_pos(struct plog *log, struct segment *segment)
                : pos;
 }
 
+bool scrub_seeks_start(const struct scrub *scrub, const struct plog *log)
+{
+    return !scrub->file && log->start_offset > log->segments.items[plog_segment_at(log, scrub->next)]->base;
+}
+
 /*
  * In the place of a file that is gone: this one is damaged, and can be mended. An empty one would pass for
  * the work of compaction after a restart.

@@ -42,6 +42,8 @@ void scrub_begin(struct scrub *scrub, const struct plog *log, int64_t from, int6
  * batch that was good the last time; NULL: none. It stays valid until the log changes.
  */
 bool scrub_next(struct scrub *scrub, struct plog *log, const struct rot **found);
+/* Will the first scrub_next() read a segment, to find where in it the log starts? */
+bool scrub_seeks_start(const struct scrub *scrub, const struct plog *log);
 void scrub_work(struct scrub *scrub);
 void scrub_free(struct scrub *scrub);
 

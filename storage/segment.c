@@ -44,6 +44,7 @@ enum err segment_file(struct segment *segment, bool create, struct file **file)
         enum err err = segment->disk->ops->open(segment->disk, segment->path, flags, &segment->file);
         if (err)
             return err;
+        segment->unreadable = false;
     }
     segment->used = true;
     *file = segment->file;

@@ -53,6 +53,7 @@ struct segment {
     bool index_saved;        /* ...and the files have the same. */
     bool dated;              /* Without them the three times above are known all the same. */
     bool age_warmed;         /* What segment_check_age() reads has been sent for: see cold.h. */
+    bool unreadable;         /* A helper has tried in vain, and it has not been opened since. */
     bool flawed;             /* Records were found damaged when they were to be made anew. */
     VEC(struct index_entry) index;
     VEC(struct time_entry) times;

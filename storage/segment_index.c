@@ -278,6 +278,17 @@ static bool take_indexes(struct segment *segment, const struct buf *index, const
     return (timed || digest.max_timestamp < 0) && err != ERR_IO && !err_may_pass(err);
 }
 
+/* Behind damage no times can be read. Searches and retention must not take it that there are no later ones.
+ */
+static enum err replace_indexes(struct segment *segment, int64_t index_interval)
+{
+    struct digest digest;
+    enum err err = segment_rebuild_index(segment, index_interval);
+    if (segment->flawed && read_digest(segment, &digest) && digest.max_timestamp > segment->max_timestamp)
+        segment->max_timestamp = digest.max_timestamp;
+    return err;
+}
+
 enum err segment_load_index(struct segment *segment, int64_t index_interval)
 {
     if (segment->indexed)
@@ -289,7 +300,7 @@ enum err segment_load_index(struct segment *segment, int64_t index_interval)
     buf_free(&index);
     buf_free(&times);
     if (!good)
-        return segment_rebuild_index(segment, index_interval);
+        return replace_indexes(segment, index_interval);
     if (segment->times.count)
         take_latest(segment, vec_last(&segment->times));
     segment->indexed = segment->index_saved = true;

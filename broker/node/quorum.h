@@ -64,7 +64,9 @@ struct quorum_scrubber {
     struct map given;   /* Node id -> the offset from which on it last got records, plus one. */
     size_t damaged;     /* Places that were found and are not mended yet... */
     bool snapshot_rotten;
-    bool made_way; /* ...and for which another node leads. */
+    bool made_way;      /* ...and for which another node leads. */
+    int64_t lookout_ms; /* When to look next whether the files are there. */
+    int64_t gone_below; /* The last segment that was not began just in front of this offset; 0: none. */
 };
 
 struct quorum {

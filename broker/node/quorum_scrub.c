@@ -10,7 +10,7 @@
 #include "broker/node/node.h"
 #include "storage/scrub.h"
 
-enum { LOOK_MS = 60000, SUSPECT_MS = 1000, PIECE_BYTES = 1024 * 1024 };
+enum { LOOK_MS = 60000, SUSPECT_MS = 1000, LOOKOUT_MS = 1000, PIECE_BYTES = 1024 * 1024 };
 
 struct look {
     struct job job;        /* First. */
@@ -203,19 +203,65 @@ void quorum_scrub_stop(struct quorum *quorum)
     map_free(&quorum->scrubber.given);
 }
 
+/* ---- what somebody removes: see replica/lookout.c ---- */
+
+static void miss(struct quorum *quorum, const char *path)
+{
+    quorum->node->replicas.rot_found++;
+    quorum->scrubber.damaged++;
+    log_event(&quorum->node->logger, LOG_ERROR, "storage",
+              "somebody has removed metadata; it is written anew", "file=%s", path);
+}
+
+/* Such a segment does not count as rotten: while it is open, followers can still get from it what they lack.
+ */
+static void look_out(struct quorum *quorum)
+{
+    struct quorum_scrubber *scrubber = &quorum->scrubber;
+    const struct plog *log = quorum->log;
+    char path[SEGMENT_PATH_MAX];
+    if (path_is_gone(log->disk, log->dir)) { /* With it how this node has voted. */
+        dirs_metadata_failed(quorum->node, ERR_MISSING);
+        return;
+    }
+    for (size_t i = 0; i < log->segments.count; i++) {
+        const struct segment *segment = log->segments.items[i];
+        if (segment->size && segment->base >= scrubber->gone_below &&
+            path_is_gone(log->disk, segment->path)) {
+            scrubber->gone_below = segment->base + 1;
+            miss(quorum, segment->path);
+        }
+    }
+    snapshot_path(quorum, quorum->snapshot, path);
+    if (quorum->snapshot.offset && !scrubber->snapshot_rotten && path_is_gone(log->disk, path)) {
+        scrubber->snapshot_rotten = true;
+        miss(quorum, path);
+    }
+}
+
+static bool has_hole(const struct quorum *quorum)
+{
+    return quorum->log->segments.items[0]->base < quorum->scrubber.gone_below;
+}
+
 /* ---- mending ---- */
+
+/* Where the segment behind that of `offset` begins, or `least`. INT64_MAX: there is none yet. */
+static int64_t behind(const struct plog *log, int64_t offset, int64_t least)
+{
+    size_t next = plog_segment_at(log, offset) + 1;
+    int64_t base = next < log->segments.count ? log->segments.items[next]->base : INT64_MAX;
+    return base > least ? base : least;
+}
 
 /* Only whole segments go, so the snapshot has to reach behind those with damage. */
 static int64_t first_good(const struct quorum *quorum)
 {
     const struct plog *log = quorum->log;
     int64_t least = quorum->snapshot.offset;
-    for (size_t i = 0; i < log->rotten.count; i++) {
-        size_t next = plog_segment_at(log, log->rotten.items[i].base) + 1;
-        int64_t base = next < log->segments.count ? log->segments.items[next]->base : INT64_MAX;
-        least = base > least ? base : least;
-    }
-    return least;
+    for (size_t i = 0; i < log->rotten.count; i++)
+        least = behind(log, log->rotten.items[i].base, least);
+    return has_hole(quorum) ? behind(log, quorum->scrubber.gone_below - 1, least) : least;
 }
 
 bool quorum_wants_snapshot(const struct quorum *quorum)
@@ -227,10 +273,14 @@ void quorum_scrub_settle(struct quorum *quorum)
 {
     struct quorum_scrubber *scrubber = &quorum->scrubber;
     struct node *node = quorum->node;
-    size_t left = quorum->log->rotten.count + scrubber->snapshot_rotten;
+    int64_t now = env_now(node->env);
+    if (now >= scrubber->lookout_ms) {
+        scrubber->lookout_ms = now + LOOKOUT_MS;
+        look_out(quorum);
+    }
     if (!scrubber->damaged)
         return;
-    if (left == 0) {
+    if (!quorum->log->rotten.count && !scrubber->snapshot_rotten && !has_hole(quorum)) {
         node->replicas.rot_mended += scrubber->damaged;
         log_event(&node->logger, LOG_INFO, "raft", "repaired damaged metadata", "places=%zu snapshot=%lld",
                   scrubber->damaged, (long long)quorum->snapshot.offset);
@@ -243,7 +293,7 @@ void quorum_scrub_settle(struct quorum *quorum)
         scrubber->made_way = true;
         log_event(&node->logger, LOG_WARN, "raft", "another controller should lead: metadata is damaged here",
                   "%s", "");
-        raft_resign(&quorum->raft, env_now(node->env));
+        raft_resign(&quorum->raft, now);
         return;
     }
     if (first_good(quorum) == INT64_MAX && plog_roll(quorum->log))

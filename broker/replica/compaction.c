@@ -179,7 +179,7 @@ static struct partition *find_dirtiest(struct replicas *replicas, struct clean_n
         struct clean_need need;
         /* One that moves is copied: what compaction takes away would be there again, and seem compacted. */
         if (!partition->log || !partition->log->config.compact || partition->compaction || partition->move ||
-            partition->compact_ms > now)
+            partition->compact_ms > now || partition_dirt_is_cold(partition))
             continue;
         enum err err = cleaner_look(partition->log, partition_stable_offset(partition), wall, &need);
         if (err)

@@ -24,15 +24,25 @@ void lookout_dirs(struct replicas *replicas)
         look_at_dir(replicas, replicas->dir_apart);
 }
 
+/* Of the files that have got records from `offset` on. NULL: none. */
+static const char *find_missing(const struct plog *log, int64_t offset)
+{
+    for (size_t i = plog_segment_at(log, offset); i < log->segments.count; i++) {
+        const struct segment *segment = log->segments.items[i];
+        /* Without room or descriptors a log that has begun anew has no file yet. */
+        const char *path = segment->size ? segment->path : log->dir;
+        if (path_is_gone(log->disk, path))
+            return path;
+    }
+    return NULL;
+}
+
 /* All of the directory fails, as with Kafka: so the next start trusts nothing in it. */
 void lookout_log(struct partition *partition)
 {
-    const struct segment *last = plog_active(partition->log);
-    struct disk *disk = partition->dir->disk;
-    /* Without room or descriptors a log that has begun anew has no file yet. */
-    const char *path = last->size ? last->path : partition->log->dir;
+    const char *path = partition->dir->failed ? NULL : find_missing(partition->log, partition->looked_end);
     partition->looked_end = partition->log->end_offset;
-    if (partition->dir->failed || !disk->ops->lacks || !disk->ops->lacks(disk, path))
+    if (!path)
         return;
     log_event(partition->replicas->logger, LOG_ERROR, "replica", "somebody has removed a log that is in use",
               "file=%s", path);
@@ -46,4 +56,14 @@ void lookout_if_written(struct partition *partition, int64_t second)
     if (partition->looked_end != partition->log->end_offset &&
         ((uint64_t)second + partition->number) % seconds == 0)
         lookout_log(partition);
+}
+
+void lookout_oldest(struct partition *partition)
+{
+    const struct plog *log = partition->log;
+    size_t first = 0, last = log->segments.count - 1;
+    while (first < last && log->segments.items[first]->size == 0)
+        first++;
+    if (first < last && path_is_gone(log->disk, log->segments.items[first]->path))
+        partition_suspect(partition, log->segments.items[first]->base, log->segments.items[first + 1]->base);
 }

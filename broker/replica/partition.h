@@ -65,8 +65,15 @@ enum partition_role { PARTITION_IDLE, PARTITION_LEADER, PARTITION_FOLLOWER };
  * directory. */
 enum copying { COPY_OUT, COPY_IN, COPY_ASIDE, COPY_KINDS };
 
-/* Who waits for the disk: see warming.c. Chores are moves, and coordinators that load. */
-enum warmth_kind { WARMTH_READERS, WARMTH_SEARCHES, WARMTH_CHORES, WARMTH_RETENTION, WARMTH_KINDS };
+/* Who waits for the disk: see warming.c. Chores are moves, scrubbing, and coordinators that load. */
+enum warmth_kind {
+    WARMTH_READERS,
+    WARMTH_SEARCHES,
+    WARMTH_CHORES,
+    WARMTH_RETENTION,
+    WARMTH_COMPACTION,
+    WARMTH_KINDS
+};
 
 struct warmth {
     bool at_work;
@@ -137,6 +144,7 @@ struct partition {
 
     struct scrub_turn scrub_turns[SCRUB_KINDS];
     int64_t scrubbed_ms;              /* When all was read through last, plus one; 0: not by this process. */
+    int64_t scrub_quiet_ms;           /* Until then it is not told again that it cannot be. */
     int64_t suspect_from, suspect_to; /* Offsets that are to be read at once; the same: none. */
 };
 
@@ -221,6 +229,8 @@ bool partition_is_cold(struct partition *partition, int64_t offset, int64_t byte
 int64_t partition_cold_wait_ms(struct partition *partition, int64_t offset, int64_t bytes);
 /* The same for the timestamp of a struct offset_want. */
 bool partition_time_is_cold(struct partition *partition, int64_t timestamp, int64_t now_ms);
+/* The same for the times by which compaction is due. */
+bool partition_dirt_is_cold(struct partition *partition);
 /* Up to which offset retention needs no disk. For the rest partition_retain() is called again. */
 int64_t partition_warm_ages(struct partition *partition, int64_t wall_ms);
 

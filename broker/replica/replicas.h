@@ -179,8 +179,9 @@ void replicas_start_jobs(struct replicas *replicas);
 void replicas_stop_jobs(struct replicas *replicas);
 /* lookout.c */
 void lookout_dirs(struct replicas *replicas);  /* Are they there, and is there room? */
-void lookout_log(struct partition *partition); /* Is the file there that is written to? */
+void lookout_log(struct partition *partition); /* Are the files there that were just written to? */
 void lookout_if_written(struct partition *partition, int64_t second); /* The same, when it is its turn. */
+void lookout_oldest(struct partition *partition); /* Has retention stopped at a file that is gone? */
 /* expiry.c */
 void expiry_note_ids(struct replicas *replicas, int64_t now);
 void expiry_measure(struct replicas *replicas, size_t producers, int64_t now); /* So many are known. */

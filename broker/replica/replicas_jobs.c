@@ -518,6 +518,7 @@ void partition_retain(struct partition *partition)
     int64_t warm = partition_warm_ages(partition, wall);
     if (plog_retain(partition->log, wall, warm < watermark ? warm : watermark))
         partition_touch(partition);
+    lookout_oldest(partition);
 }
 
 static void apply_retention(struct timer *timer)

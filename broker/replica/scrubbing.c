@@ -33,6 +33,17 @@ static void tell(struct partition *partition, const struct rot *rot)
         replicas->on_rot(replicas, partition);
 }
 
+/* Each reader who fails has it looked at again. */
+static void complain(struct partition *partition, enum err err)
+{
+    int64_t now = env_now(partition->replicas->env);
+    if (now < partition->scrub_quiet_ms)
+        return;
+    partition->scrub_quiet_ms = now + LOOK_MS;
+    log_event(partition->replicas->logger, LOG_WARN, "storage", "cannot look for damaged records",
+              "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
+}
+
 static void finish(struct scrubbing *scrubbing)
 {
     struct partition *partition = scrubbing->turn ? scrubbing->turn->partition : NULL;
@@ -48,8 +59,7 @@ static void finish(struct scrubbing *scrubbing)
     if (partition && err == ERR_IO)
         replicas_dir_failed(partition->replicas, partition->dir, err);
     else if (partition && err)
-        log_event(partition->replicas->logger, LOG_WARN, "storage", "cannot look for damaged records",
-                  "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
+        complain(partition, err);
 }
 
 /* The next piece of the log in hand; false: that was all of it. */
@@ -57,6 +67,13 @@ static bool go_on(struct scrubbing *scrubbing)
 {
     struct partition *partition = scrubbing->turn ? scrubbing->turn->partition : NULL;
     struct env *env = scrubbing->scrubber->replicas->env;
+    if (partition && scrub_seeks_start(&scrubbing->scrub, partition->log)) {
+        int64_t wait_ms = partition_cold_wait_ms(partition, partition->log->start_offset, 0);
+        if (wait_ms) {
+            timer_set(partition->replicas->timers, &scrubbing->scrubber->timer, env_now(env) + wait_ms);
+            return true;
+        }
+    }
     const struct rot *found = NULL;
     bool more = partition && scrub_next(&scrubbing->scrub, partition->log, &found);
     if (found)

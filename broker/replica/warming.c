@@ -35,6 +35,8 @@ static void wake(struct partition *partition, const struct warming *warming)
     }
     if (warming->kind == WARMTH_RETENTION && partition->log)
         partition_retain(partition);
+    if (warming->kind == WARMTH_COMPACTION && partition->log && !warming->cold.err)
+        partition_dirt_is_cold(partition); /* The next round. */
     if (warming->kind == WARMTH_READERS)
         list_each_safe(&partition->watches, link)
             ((struct partition_watch *)(void *)link)->moved((struct partition_watch *)(void *)link, true);
@@ -62,8 +64,9 @@ static void send_for(struct partition *partition, enum warmth_kind kind, int64_t
         return;
     }
     struct warming *warming = mem_alloc(sizeof *warming);
-    /* Retention comes for all partitions at once, and is in no hurry. */
-    const void *lane = kind == WARMTH_RETENTION ? (const void *)&partition->dir->id : partition->dir->path;
+    /* These come for all partitions at once, and are in no hurry. */
+    bool idle = kind == WARMTH_RETENTION || kind == WARMTH_COMPACTION;
+    const void *lane = idle ? (const void *)&partition->dir->id : partition->dir->path;
     *warming = (struct warming){.job = {.work = work, .done = done, .lane = lane},
                                 .replicas = replicas,
                                 .dir = partition->dir,
@@ -122,4 +125,13 @@ int64_t partition_warm_ages(struct partition *partition, int64_t wall_ms)
     int64_t end = cold.twins.items[0]->base;
     send_for(partition, WARMTH_RETENTION, wall_ms, &cold);
     return end;
+}
+
+bool partition_dirt_is_cold(struct partition *partition)
+{
+    struct cold cold;
+    if (!cold_find_dirty(partition->log, &cold))
+        return false;
+    send_for(partition, WARMTH_COMPACTION, -1, &cold);
+    return true;
 }

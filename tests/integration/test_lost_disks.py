@@ -3,15 +3,18 @@ import concurrent.futures
 import glob
 import os
 import shutil
+import signal
 import struct
 
 import pytest
 from kafka.protocol.fetch import FetchResponse
 
 from bad_disk import break_disk, mend_disk
-from clients import Writer, ask, check_complete, commit, kcat, move_replica, text
+from clients import Writer, ask, check_complete, commit, delete_records, kcat, metric, move_replica, text
 from cluster import PATIENT, wait_for
 from test_disks import home_of, layer, write_to_all  # noqa: F401
+
+STORAGE_ERROR = 56
 
 
 def begin(clusters, layer, replicas, **settings):
@@ -99,6 +102,79 @@ def test_retention_waits_alone(old):
 
     alone(cluster, node, expire)
     assert cluster.cairn("kafka-get-offsets", "--topic", "t", "--time", -2).split() == ["t:0:2000"]
+
+
+def test_compaction_waits_alone(clusters, layer):
+    cluster, node, _ = begin(clusters, layer, "1:2:3", log_retention_ms=-1, log_cleaner_backoff_ms=100)
+    forget_all(cluster, node)
+
+    def compact():
+        cluster.cairn("config", "set", "cleanup.policy=compact", "min.compaction.lag.ms=1", "--topic", "t")
+        wait_for(lambda: "compacted a log" in node.log(), "compaction")
+
+    alone(cluster, node, compact)
+
+
+def test_scrubbing_waits_alone_for_where_a_log_starts(clusters, layer):
+    cluster, node, _ = begin(clusters, layer, "1:2:3")
+    assert delete_records(node, "t", 100) == (0, 100)
+    forget_all(cluster, node)
+
+    def scrub():
+        cluster.cairn("config", "set", "log.scrub.interval.ms=3600000", "--broker", 1)
+        cluster.place("new", "1")  # It would look at its settings within a minute.
+        wait_for(lambda: metric(node, "cairn_log_scrubbed_bytes_total") > 20000, "scrubbing")
+
+    alone(cluster, node, scrub)
+
+
+def offset_at(node, timestamp):
+    """ListOffsets: error and offset."""
+    answer = ask(node, 2, 1, struct.pack(">ii", -1, 1) + text("t") + struct.pack(">iiq", 1, 0, timestamp))
+    return struct.unpack(">h8xq", answer[-18:])
+
+
+def test_a_search_gives_up_on_a_disk_that_hangs(clusters, layer):
+    cluster, node, _ = begin(clusters, layer, "1:2:3")
+    forget_all(cluster, node)
+    break_disk(node.disks[1], "cold")
+    assert offset_at(node, 1) == (STORAGE_ERROR, -1)
+    mend_disk(node.disks[1])
+    wait_for(lambda: offset_at(node, 1) == (0, 0), "the disk to answer")
+
+
+@pytest.fixture
+def lone(clusters):
+    """A node with the only replica of "t", unread as yet, and its first segment. The records have the times 10, 20, ..."""
+    cluster = clusters(nodes=1, log_scrub_interval_ms=-1, log_retention_ms=-1, **PATIENT)
+    cluster.create("t", segment_bytes=100000)
+    writer = Writer(cluster, "t", batch_num_messages=1)
+    for offset in range(200):
+        writer.write(bytes(1000), timestamp=10 * offset + 10)
+    writer.finish()
+    forget_all(cluster, cluster.nodes[1])
+    return cluster.nodes[1], "%s/t-0/%020d" % (cluster.nodes[1].disks[0], 0)
+
+
+def test_many_who_look_into_a_segment_that_is_gone_are_all_answered(lone):
+    node, segment = lone
+    os.remove(segment + ".log")
+    with concurrent.futures.ThreadPoolExecutor(500) as pool:
+        node.signal(signal.SIGSTOP)  # So that they come at once.
+        answers = pool.map(lambda timestamp: offset_at(node, timestamp), range(500))
+        node.signal(signal.SIGCONT)
+        assert set(answers) == {(STORAGE_ERROR, -1)}
+    assert wait_for(lambda: node.log().count("cannot look for damaged records"), "a complaint") == 1
+
+
+def test_no_search_passes_over_damage_when_the_index_is_lost_too(lone):
+    node, segment = lone
+    with open(segment + ".log", "r+b") as file:
+        file.seek(30000)
+        file.write(bytes(2000))
+    os.remove(segment + ".timeindex")
+    assert [offset_at(node, 600) for _ in range(3)] == [(STORAGE_ERROR, -1)] * 3
+    assert offset_at(node, 100) == (0, 9) and offset_at(node, 1500) == (0, 149)
 
 
 def test_a_move_waits_alone(old):
@@ -276,3 +352,43 @@ def test_a_node_does_not_end_in_order_when_a_log_has_gone_that_it_has_written(cl
     os.rename(node.disks[0] + "/t-0", cluster.directory + "/t-0")
     assert node.stop() == 1 and "level=error" in node.log()
     cluster.start()
+
+
+def test_a_roll_does_not_hide_that_a_log_was_removed(clusters, layer):
+    cluster, node, writer = begin(clusters, layer, "1:2:3")
+    os.remove(max(glob.glob(node.disks[1] + "/t-0/*.log")))
+    write_to_all(writer, 1, 2000, "after")
+    wait_for(lambda: cluster.partition("t")["offline"] == [1], "its replica to be offline")
+    check_complete(cluster, "t", writer)
+
+
+@pytest.mark.parametrize("files", ["log", "*"])
+def test_retention_gets_past_a_segment_that_was_removed(clusters, layer, files):
+    cluster, node, _ = begin(clusters, layer, "1:2:3", log_retention_ms=-1, log_retention_check_interval_ms=100)
+    forget_all(cluster, node)
+    for path in glob.glob(sorted(glob.glob(node.disks[1] + "/t-0/*.log"))[1][:-3] + files):
+        os.remove(path)
+    cluster.cairn("config", "set", "retention.ms=1", "--topic", "t")
+    wait_for(lambda: [path[-8:] for path in glob.glob(node.directory + "/*/t-0/*.log")] == ["2000.log"], "retention")
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_metadata_that_is_removed_on_all_nodes_is_written_anew(clusters, nodes):
+    """As a job does that tidies up old logs."""
+    cluster = clusters(nodes=nodes, **PATIENT)
+    for times, ending in enumerate(("log", "checkpoint"), 1):
+        for path in glob.glob("%s/*/data/__cluster_metadata-0/*.%s" % (cluster.directory, ending)):
+            os.remove(path)
+        cluster.create(ending)
+        wait_for(lambda: all(node.log().count("repaired damaged metadata") == times for node in cluster.nodes.values()), "snapshots")
+    for node in cluster.nodes.values():
+        node.kill()
+    cluster.start()
+    assert {row["topic"] for row in cluster.ask("topic", "list")} == {"log", "checkpoint"}
+
+
+def test_a_node_ends_when_the_directory_of_its_metadata_is_removed(clusters):
+    node = clusters(nodes=1).nodes[1]
+    os.rename(node.disks[0] + "/__cluster_metadata-0", node.directory + "/away")
+    assert wait_for(node.process.poll, "its end") == 1 and "level=error" in node.log()
+    node.process = None

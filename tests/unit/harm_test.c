@@ -218,7 +218,11 @@ static void harm_records(enum harm harm)
             bool hindered = ask_records(&world);
             cr_assert_eq(scrub_all(&world, NULL) > 0, hindered, "seed %d", seed);
             ask_times(&world);
-            plog_close_files(world.log); /* Indexes that were made of damaged records are written. */
+            /* Indexes that were made of damaged records are written, as a start does. */
+            for (size_t i = 0; i + 1 < world.log->segments.count; i++)
+                if (!world.log->segments.items[i]->index_saved)
+                    cr_assert_eq(plog_save_index(world.log, world.log->segments.items[i]), OK);
+            plog_close_files(world.log);
         }
         if (open)
             check_retention(&world);

@@ -419,3 +419,29 @@ Test(scrub, sees_no_damage_where_the_log_has_changed)
         end_world(&world);
     }
 }
+
+Test(scrub, times_of_a_removed_segment_stay_unknown_while_nobody_asks)
+{
+    struct world world;
+    struct plog_time found;
+    begin_world(&world, 1);
+    while (world.log->segments.count < 2)
+        write_some(&world, 10);
+    plog_close_files(world.log);
+    struct segment *first = world.log->segments.items[0];
+    struct disk *disk = &world.disk.disk;
+    for (int i = 1; i < SEGMENT_FILES; i++) {
+        char path[SEGMENT_PATH_MAX];
+        segment_path(first, segment_endings[i], path);
+        disk->ops->remove(disk, path);
+    }
+    struct file *stump;
+    cr_assert_eq(segment_file(first, false, &stump), OK);
+    cr_assert_eq(stump->ops->truncate(stump, 1), OK);
+    for (int i = 0; i < 3; i++) {
+        cr_assert_neq(segment_load_index(first, 1), ERR_IO);
+        cr_assert_eq(plog_find_time(world.log, 0, INT64_MAX, &found), ERR_CORRUPT, "round %d", i);
+        plog_close_files(world.log);
+    }
+    end_world(&world);
+}
