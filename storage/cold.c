@@ -199,7 +199,7 @@ void cold_work(struct cold *cold)
         enum err err = cold->round == COLD_DATES ? segment_load_dates(twin, cold->index_interval)
                                                  : read_segment(twin, &bytes);
         twin->unreadable = err != OK;
-        cold->err = err == ERR_IO ? err : OK;
+        cold->err = err == ERR_IO || err_may_pass(err) ? err : OK;
         segment_close_files(twin);
     }
     for (size_t i = 0; cold->file && i < countof(cold->ranges) && !cold->err; i++)
@@ -224,18 +224,24 @@ static enum err take_segment(const struct cold *cold, struct segment *segment)
     return err ? err : segment_load_index(segment, cold->index_interval);
 }
 
-bool cold_take(const struct cold *cold, struct plog *log)
+bool cold_take(struct cold *cold, struct plog *log)
 {
     for (size_t i = 0; i < cold->twins.count && !cold->err; i++) {
         const struct segment *twin = cold->twins.items[i];
         struct segment *segment = log->segments.items[plog_segment_at(log, twin->base)];
         if (segment->base != twin->base)
             continue;
-        if (cold->round == COLD_AGES)
+        if (cold->round == COLD_AGES) {
             segment->age_warmed = take_dates(cold, segment) || is_old(cold, segment);
+            continue;
+        }
+        enum err err = twin->unreadable            ? ERR_CORRUPT
+                       : cold->round == COLD_DATES ? take_dates(cold, segment)
+                                                   : take_segment(cold, segment);
+        if (err_may_pass(err))
+            cold->err = err;
         else
-            segment->unreadable =
-                twin->unreadable || (cold->round == COLD_DATES ? take_dates : take_segment)(cold, segment);
+            segment->unreadable = err != OK;
     }
     return !cold->err && cold->round != COLD_RECORDS;
 }

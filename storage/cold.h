@@ -29,7 +29,7 @@ struct cold {
     int64_t old_ms;    /* For the first: retention takes what is older. */
     struct file *file; /* For the last. */
     struct cold_range ranges[2];
-    enum err err; /* Of reading records. */
+    enum err err; /* ERR_IO, or what may pass. What is wrong with one segment, that remembers. */
 };
 
 /* false: nothing is known to be on the disk alone. Otherwise *cold has to be freed. */
@@ -38,7 +38,7 @@ bool cold_find_old(struct plog *log, int64_t wall_ms, struct cold *cold); /* The
 bool cold_find_dirty(struct plog *log, struct cold *cold);                /* And for cleaner_look(). */
 void cold_work(struct cold *cold); /* On any thread, whatever becomes of the log. */
 /* The log loads what was read. false: that was the last round, or another one would be of no use. */
-bool cold_take(const struct cold *cold, struct plog *log);
+bool cold_take(struct cold *cold, struct plog *log);
 void cold_free(struct cold *cold);
 
 #endif

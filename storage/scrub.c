@@ -278,3 +278,42 @@ enum err plog_mend(struct plog *log, const struct rot *rot, const uint8_t *data,
     }
     return err == ERR_IO ? err : OK; /* More damage is for scrubbing to find. */
 }
+
+static enum err copy_file(struct file *from, int64_t size, struct file *to)
+{
+    struct buf bytes = {0};
+    size_t got = 0;
+    enum err err = to->ops->truncate(to, 0);
+    buf_reserve(&bytes, SCAN_WINDOW);
+    for (int64_t pos = 0; pos < size && !err; pos += (int64_t)got) {
+        err = from->ops->read(from, pos, bytes.data,
+                              size - pos < SCAN_WINDOW ? (size_t)(size - pos) : SCAN_WINDOW, &got);
+        if (!err)
+            err = got ? to->ops->write(to, pos, bytes.data, got) : ERR_CORRUPT;
+    }
+    buf_free(&bytes);
+    return err ? err : to->ops->sync(to);
+}
+
+enum err plog_put_back(struct plog *log, struct segment *segment)
+{
+    struct disk *disk = log->disk;
+    struct file *copy;
+    char path[SEGMENT_PATH_MAX];
+    segment_path(segment, ".log.cleaned", path); /* Half of one would pass for a log that ends there. */
+    enum err err = disk->ops->open(disk, path, FILE_CREATE, &copy);
+    if (err)
+        return err;
+    err = copy_file(segment->file, segment->size, copy);
+    if (!err)
+        err = disk->ops->rename(disk, path, segment->path);
+    if (err) {
+        file_unref(copy);
+        disk->ops->remove(disk, path);
+        return err;
+    }
+    file_unref(segment->file);
+    segment->file = copy;
+    log->names_unsynced = true;
+    return disk->ops->sync_dir(disk, log->dir);
+}

@@ -57,4 +57,8 @@ void scrub_free(struct scrub *scrub);
 NODISCARD enum err plog_mend(struct plog *log, const struct rot *rot, const uint8_t *data, size_t size,
                              bool *all);
 
+/* Somebody has removed the file of a segment that is still open: a copy takes its place. Waits for the disk.
+ */
+NODISCARD enum err plog_put_back(struct plog *log, struct segment *segment);
+
 #endif

@@ -382,6 +382,8 @@ void node_save(struct node *node)
     enum { END_MS = 9000, LEAST_MS = 1000 };
     int64_t left = node->leaving_ms + END_MS - env_now(node->env);
     replicas_save(&node->replicas, left > LEAST_MS ? left : LEAST_MS);
+    if (!quorum_look_out(&node->quorum))
+        dirs_metadata_failed(node, ERR_MISSING);
 }
 
 void node_destroy(struct node *node)

@@ -66,7 +66,6 @@ struct quorum_scrubber {
     bool snapshot_rotten;
     bool made_way;      /* ...and for which another node leads. */
     int64_t lookout_ms; /* When to look next whether the files are there. */
-    int64_t gone_below; /* The last segment that was not began just in front of this offset; 0: none. */
 };
 
 struct quorum {
@@ -228,6 +227,8 @@ void snapshot_fetch(struct quorum *quorum, struct metadata_snapshot id);
 void quorum_scrub_start(struct quorum *quorum);
 void quorum_scrub_stop(struct quorum *quorum);
 void quorum_scrub_settle(struct quorum *quorum);
+bool quorum_look_out(
+    struct quorum *quorum); /* Puts back what was removed. false: some file is still missing. */
 void quorum_scrub_given(struct quorum *quorum, int32_t id, int64_t offset); /* Another node gets records. */
 bool quorum_wants_snapshot(const struct quorum *quorum); /* In the place of what is damaged, and now. */
 enum err quorum_replay(struct image *image, const struct record_batch *batch,

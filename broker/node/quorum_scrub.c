@@ -205,63 +205,50 @@ void quorum_scrub_stop(struct quorum *quorum)
 
 /* ---- what somebody removes: see replica/lookout.c ---- */
 
-static void miss(struct quorum *quorum, const char *path)
+/* The log is small and all of it is open, so nothing has to be lost: not even what is not committed yet. */
+static enum err put_back(struct quorum *quorum, struct segment *segment)
 {
-    quorum->node->replicas.rot_found++;
-    quorum->scrubber.damaged++;
+    enum err err = plog_put_back(quorum->log, segment);
     log_event(&quorum->node->logger, LOG_ERROR, "storage",
-              "somebody has removed metadata; it is written anew", "file=%s", path);
+              err ? "somebody has removed metadata, and it cannot be put back"
+                  : "somebody has removed metadata; it is put back",
+              "file=%s result=\"%s\"", segment->path, err_text(err));
+    if (err && !err_may_pass(err))
+        dirs_metadata_failed(quorum->node, err);
+    return err;
 }
 
-/* Such a segment does not count as rotten: while it is open, followers can still get from it what they lack.
- */
-static void look_out(struct quorum *quorum)
+bool quorum_look_out(struct quorum *quorum)
 {
-    struct quorum_scrubber *scrubber = &quorum->scrubber;
     const struct plog *log = quorum->log;
     char path[SEGMENT_PATH_MAX];
-    if (path_is_gone(log->disk, log->dir)) { /* With it how this node has voted. */
-        dirs_metadata_failed(quorum->node, ERR_MISSING);
-        return;
-    }
     for (size_t i = 0; i < log->segments.count; i++) {
-        const struct segment *segment = log->segments.items[i];
-        if (segment->size && segment->base >= scrubber->gone_below &&
-            path_is_gone(log->disk, segment->path)) {
-            scrubber->gone_below = segment->base + 1;
-            miss(quorum, segment->path);
-        }
+        struct segment *segment = log->segments.items[i];
+        if (segment->file && path_is_gone(log->disk, segment->path) && put_back(quorum, segment))
+            return false;
     }
     snapshot_path(quorum, quorum->snapshot, path);
-    if (quorum->snapshot.offset && !scrubber->snapshot_rotten && path_is_gone(log->disk, path)) {
-        scrubber->snapshot_rotten = true;
-        miss(quorum, path);
-    }
-}
-
-static bool has_hole(const struct quorum *quorum)
-{
-    return quorum->log->segments.items[0]->base < quorum->scrubber.gone_below;
+    if (!quorum->snapshot.offset || !path_is_gone(log->disk, path))
+        return true;
+    if (!quorum->scrubber.snapshot_rotten)
+        found(quorum, path, quorum->snapshot.offset, 0);
+    quorum->scrubber.snapshot_rotten = true;
+    return false;
 }
 
 /* ---- mending ---- */
-
-/* Where the segment behind that of `offset` begins, or `least`. INT64_MAX: there is none yet. */
-static int64_t behind(const struct plog *log, int64_t offset, int64_t least)
-{
-    size_t next = plog_segment_at(log, offset) + 1;
-    int64_t base = next < log->segments.count ? log->segments.items[next]->base : INT64_MAX;
-    return base > least ? base : least;
-}
 
 /* Only whole segments go, so the snapshot has to reach behind those with damage. */
 static int64_t first_good(const struct quorum *quorum)
 {
     const struct plog *log = quorum->log;
     int64_t least = quorum->snapshot.offset;
-    for (size_t i = 0; i < log->rotten.count; i++)
-        least = behind(log, log->rotten.items[i].base, least);
-    return has_hole(quorum) ? behind(log, quorum->scrubber.gone_below - 1, least) : least;
+    for (size_t i = 0; i < log->rotten.count; i++) {
+        size_t next = plog_segment_at(log, log->rotten.items[i].base) + 1;
+        int64_t base = next < log->segments.count ? log->segments.items[next]->base : INT64_MAX;
+        least = base > least ? base : least;
+    }
+    return least;
 }
 
 bool quorum_wants_snapshot(const struct quorum *quorum)
@@ -274,13 +261,14 @@ void quorum_scrub_settle(struct quorum *quorum)
     struct quorum_scrubber *scrubber = &quorum->scrubber;
     struct node *node = quorum->node;
     int64_t now = env_now(node->env);
-    if (now >= scrubber->lookout_ms) {
+    if (now >= scrubber->lookout_ms && !node->failed) {
         scrubber->lookout_ms = now + LOOKOUT_MS;
-        look_out(quorum);
+        quorum_look_out(quorum);
     }
+    size_t left = quorum->log->rotten.count + scrubber->snapshot_rotten;
     if (!scrubber->damaged)
         return;
-    if (!quorum->log->rotten.count && !scrubber->snapshot_rotten && !has_hole(quorum)) {
+    if (left == 0) {
         node->replicas.rot_mended += scrubber->damaged;
         log_event(&node->logger, LOG_INFO, "raft", "repaired damaged metadata", "places=%zu snapshot=%lld",
                   scrubber->damaged, (long long)quorum->snapshot.offset);

@@ -98,7 +98,7 @@ enum err partition_take_log(struct partition *partition, struct opened_log opene
     partition->log->logger = partition->replicas->logger;
     partition->isr.high_watermark = opened.watermark;
     partition->old_watermark = opened.old_watermark;
-    partition->looked_end = partition->log->end_offset;
+    partition->looked_base = plog_active(partition->log)->base;
     partition->flushed_end = partition->log->recovery_point;
     return OK;
 }
@@ -312,7 +312,7 @@ enum err partition_change_dir(struct partition *partition, struct log_dir *dir, 
     left->partition_count--;
     dir->partition_count++;
     partition->log = log;
-    partition->looked_end = log->end_offset;
+    partition->looked_base = plog_active(log)->base;
     partition->dir = dir;
     partition->number = ++replicas->next_number; /* A flush of the old log says nothing of this one. */
     partition->flushing = false;

@@ -24,7 +24,7 @@ void lookout_dirs(struct replicas *replicas)
         look_at_dir(replicas, replicas->dir_apart);
 }
 
-/* Of the files that have got records from `offset` on. NULL: none. */
+/* Of the segments from `offset` on. NULL: none. */
 static const char *find_missing(const struct plog *log, int64_t offset)
 {
     for (size_t i = plog_segment_at(log, offset); i < log->segments.count; i++) {
@@ -40,7 +40,8 @@ static const char *find_missing(const struct plog *log, int64_t offset)
 /* All of the directory fails, as with Kafka: so the next start trusts nothing in it. */
 void lookout_log(struct partition *partition)
 {
-    const char *path = partition->dir->failed ? NULL : find_missing(partition->log, partition->looked_end);
+    const char *path = partition->dir->failed ? NULL : find_missing(partition->log, partition->looked_base);
+    partition->looked_base = plog_active(partition->log)->base;
     partition->looked_end = partition->log->end_offset;
     if (!path)
         return;

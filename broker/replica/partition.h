@@ -77,6 +77,7 @@ enum warmth_kind {
 
 struct warmth {
     bool at_work;
+    bool failed; /* The last helper had no descriptor: up to `until_ms` no other is sent. */
     int64_t begun_ms;
     int64_t until_ms;       /* So long these are read at once, even if the cache has not kept them: */
     int64_t tried;          /* an offset or a time, */
@@ -118,7 +119,7 @@ struct partition {
     int64_t seen_end; /* End of the log when watches were last woken. */
     int64_t seen_stable, seen_start;
     struct warmth warmth[WARMTH_KINDS];
-    int64_t looked_end; /* Of the log at the last lookout_log(). */
+    int64_t looked_base, looked_end; /* Of the last segment at the last lookout_log(). */
     bool flushing;
     int64_t flush_ms;        /* Not before: there was no room for what a flush needs. */
     int64_t flushed_end;     /* On disk, when `durable`. */

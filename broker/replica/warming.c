@@ -24,11 +24,12 @@ static void work(struct job *job)
     cold_work(&((struct warming *)(void *)job)->cold);
 }
 
-static void wake(struct partition *partition, const struct warming *warming)
+static void wake(struct partition *partition, struct warming *warming)
 {
     struct warmth *warmth = &partition->warmth[warming->kind];
     warmth->at_work = false;
     if (!partition->log || !cold_take(&warming->cold, partition->log)) {
+        warmth->failed = warming->cold.err != OK;
         warmth->tried = warming->sought;
         warmth->read = warming->cold.ranges[0];
         warmth->until_ms = env_now(partition->replicas->env) + WARM_MS;
@@ -88,8 +89,8 @@ static bool is_cold(struct partition *partition, enum warmth_kind kind, struct c
     bool lately = now_ms < warmth->until_ms;
     if (lately)
         want.read = warmth->read;
-    if (plog_is_fresh(partition->log, want.offset, now_ms) || (lately && sought == warmth->tried) ||
-        !cold_find(partition->log, &want, &cold))
+    if (plog_is_fresh(partition->log, want.offset, now_ms) ||
+        (lately && (warmth->failed || sought == warmth->tried)) || !cold_find(partition->log, &want, &cold))
         return false;
     send_for(partition, kind, sought, &cold);
     return true;

@@ -1,17 +1,21 @@
 """Disks that cannot be read, or are not there any more."""
 import concurrent.futures
+import contextlib
 import glob
 import os
+import resource
 import shutil
 import signal
+import socket
 import struct
+import time
 
 import pytest
 from kafka.protocol.fetch import FetchResponse
 
 from bad_disk import break_disk, mend_disk
 from clients import Writer, ask, check_complete, commit, delete_records, kcat, metric, move_replica, text
-from cluster import PATIENT, wait_for
+from cluster import GUARD_S, PATIENT, wait_for
 from test_disks import home_of, layer, write_to_all  # noqa: F401
 
 STORAGE_ERROR = 56
@@ -79,7 +83,7 @@ def test_a_consumer_waits_alone_for_a_read_that_hangs(old):
 def test_who_looks_for_a_time_waits_alone(old, when):
     cluster, node = old
     said = alone(cluster, node, lambda: cluster.cairn("kafka-get-offsets", "--topic", "t", "--time", when))
-    times = [int(time) for time in kcat(cluster, "-C", "-t", "t", "-e", "-q", "-f", "%T ").split()]
+    times = [int(word) for word in kcat(cluster, "-C", "-t", "t", "-e", "-q", "-f", "%T ").split()]
     assert said.split() == ["t:0:%d" % (0 if when > 0 else times.index(max(times)))]
 
 
@@ -141,6 +145,21 @@ def test_a_search_gives_up_on_a_disk_that_hangs(clusters, layer):
     assert offset_at(node, 1) == (STORAGE_ERROR, -1)
     mend_disk(node.disks[1])
     wait_for(lambda: offset_at(node, 1) == (0, 0), "the disk to answer")
+
+
+def test_a_search_waits_alone_although_one_has_lacked_descriptors(clusters, layer):
+    cluster, node, _ = begin(clusters, layer, "1:2:3")
+    forget_all(cluster, node)
+    search = struct.pack(">hhihii", 2, 1, 7, -1, -1, 1) + text("t") + struct.pack(">iiq", 1, 0, 1)
+    with socket.create_connection((node.host, node.port), GUARD_S) as connection:
+        ask(node, 18, 0, b"")  # Who came before has been let in then.
+        limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+        connection.sendall(struct.pack(">i", len(search)) + search)
+        assert struct.unpack(">h16x", connection.recv(100)[-18:]) == (STORAGE_ERROR,)
+        resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)
+    time.sleep(1.1)  # For a second it sends no other helper.
+    assert alone(cluster, node, lambda: cluster.cairn("kafka-get-offsets", "--topic", "t", "--time", 1)).split() == ["t:0:0"]
 
 
 @pytest.fixture
@@ -372,19 +391,48 @@ def test_retention_gets_past_a_segment_that_was_removed(clusters, layer, files):
     wait_for(lambda: [path[-8:] for path in glob.glob(node.directory + "/*/t-0/*.log")] == ["2000.log"], "retention")
 
 
-@pytest.mark.parametrize("nodes", [1, 3])
-def test_metadata_that_is_removed_on_all_nodes_is_written_anew(clusters, nodes):
-    """As a job does that tidies up old logs."""
-    cluster = clusters(nodes=nodes, **PATIENT)
-    for times, ending in enumerate(("log", "checkpoint"), 1):
-        for path in glob.glob("%s/*/data/__cluster_metadata-0/*.%s" % (cluster.directory, ending)):
-            os.remove(path)
-        cluster.create(ending)
-        wait_for(lambda: all(node.log().count("repaired damaged metadata") == times for node in cluster.nodes.values()), "snapshots")
+def metadata_files(node, ending):
+    return glob.glob("%s/__cluster_metadata-0/*.%s" % (node.disks[0], ending))
+
+
+def tidy_up(cluster, ending):
+    """As a job does that takes them for the logs of some program."""
     for node in cluster.nodes.values():
-        node.kill()
-    cluster.start()
-    assert {row["topic"] for row in cluster.ask("topic", "list")} == {"log", "checkpoint"}
+        for path in metadata_files(node, ending):
+            with contextlib.suppress(FileNotFoundError):
+                os.remove(path)
+
+
+def topics_of(cluster):
+    return {row["topic"] for row in cluster.ask("topic", "list")}
+
+
+@pytest.mark.parametrize("crash", [False, True])
+def test_the_metadata_log_is_put_back_when_it_is_removed_on_all_nodes(clusters, crash):
+    cluster = clusters(**PATIENT)
+    cluster.create("before")
+    tidy_up(cluster, "log")
+    cluster.create("after")
+    for node in cluster.nodes.values():
+        if crash:
+            wait_for(lambda: "it is put back" in node.log(), "it to be missed")
+            node.kill()
+        else:
+            node.process.terminate()
+    assert crash or [node.process.wait() for node in cluster.nodes.values()] == [0] * 3
+    assert topics_of(cluster.start()) == {"before", "after"}
+
+
+@pytest.mark.parametrize("ending", ["log", "checkpoint"])
+def test_a_snapshot_and_the_empty_log_behind_it_come_back(clusters, ending):
+    cluster = clusters(nodes=1, metadata_log_max_record_bytes_between_snapshots=1, **PATIENT)
+    node = cluster.nodes[1]
+    cluster.create("t")
+    wait_for(lambda: len(metadata_files(node, "log")) == len(metadata_files(node, "checkpoint")) == 1, "a snapshot")
+    tidy_up(cluster, ending)
+    wait_for(lambda: metadata_files(node, ending), "it to be back")
+    node.kill()
+    assert topics_of(cluster.start()) == {"t"}
 
 
 def test_a_node_ends_when_the_directory_of_its_metadata_is_removed(clusters):
