@@ -106,7 +106,9 @@ static int16_t alter_dir(struct node *node, struct map *seen, struct str path, s
     struct log_dir *dir = dirs_named(node, path);
     if (!dir)
         return KE_LOG_DIR_NOT_FOUND;
-    if (dir->cordoned)
+    struct partition *partition = topic ? replicas_find(&node->replicas, topic->id, index) : NULL;
+    bool calls_off = partition && partition->move && partition->dir == dir;
+    if (dir->cordoned && !calls_off)
         return KE_INVALID_REPLICA_ASSIGNMENT;
     if (dir->failed)
         return KE_KAFKA_STORAGE_ERROR;
@@ -116,7 +118,6 @@ static int16_t alter_dir(struct node *node, struct map *seen, struct str path, s
         return KE_INVALID_REQUEST;
     snprintf(name, sizeof name, "%s-%d", topic->name, index);
     replicas_want_dir(&node->replicas, name, dir);
-    struct partition *partition = replicas_find(&node->replicas, topic->id, index);
     if (!partition)
         return KE_REPLICA_NOT_AVAILABLE; /* When it comes, it comes there. */
     if (!partition->log)

@@ -264,12 +264,26 @@ const struct plog *partition_moving_to(const struct partition *partition, const 
     return partition->move && partition->move->dir == dir ? partition->move->log : NULL;
 }
 
+/* A start takes up what is named -future, and the removal may come too late for that. */
+static void call_off(struct move *move)
+{
+    char to[SEGMENT_PATH_MAX];
+    struct str stem = {move->path, (int32_t)(strrchr(move->path, '-') - move->path)};
+    size_t size = text_join(to, sizeof to, stem, "-delete");
+    if (!move->dir->failed && !move->dir->disk->ops->rename(move->dir->disk, move->path, to)) {
+        mem_free(move->path);
+        move->path = mem_copy_text(to, size);
+    }
+    partition_stop_move(move->partition);
+}
+
 void partition_start_move(struct partition *partition, struct log_dir *dir)
 {
     struct replicas *replicas = partition->replicas;
     if (partition_moving_to(partition, dir))
         return;
-    partition_stop_move(partition); /* It was on its way to somewhere else. */
+    if (partition->move) /* It was on its way to somewhere else. */
+        call_off(partition->move);
     if (partition->dir == dir)
         return;
     char path[SEGMENT_PATH_MAX];

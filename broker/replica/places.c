@@ -13,7 +13,7 @@ struct log_dir *replicas_wanted_dir(const struct replicas *replicas, const char 
     char name[PARTITION_NAME];
     snprintf(name, sizeof name, "%s-%d", topic, index);
     struct log_dir *dir = map_get_str(&replicas->wanted_dirs, str_of(name));
-    return dir && !dir->failed ? dir : NULL;
+    return dir && !dir->failed && !dir->cordoned ? dir : NULL;
 }
 
 /* The controller places nothing where all are cordoned; but an operator may have told it to. */

@@ -11,7 +11,7 @@ from bad_disk import break_disk, failing_disks, mend_disk
 from clients import Writer, ask, check_complete, delete_records, describe_dirs, kcat, move_replica, packed, read_all
 from cluster import GUARD_S, wait_for
 
-INVALID_REPLICA_ASSIGNMENT = 39
+REPLICA_NOT_AVAILABLE, INVALID_REPLICA_ASSIGNMENT = 9, 39
 
 
 @pytest.fixture(scope="session")
@@ -427,6 +427,39 @@ def test_cordoned_directories_get_no_new_replicas(clusters):
     cluster.cairn("config", "set", "cordoned.log.dirs=", *broker)
     wait_for(finds_three, "it to be open again")
     assert move_replica(node, "new", closed) == 0
+
+
+def cordon(cluster, node, disk):
+    cluster.cairn("config", "set", "cordoned.log.dirs=" + disk, "--broker", node.id)
+    wait_for(lambda: move_replica(node, "none", disk) == INVALID_REPLICA_ASSIGNMENT, "the cordon")
+
+
+@pytest.mark.parametrize("cordoned", [False, True])
+def test_a_move_that_is_called_off_stays_so_after_a_restart(clusters, cordoned):
+    cluster = clusters(nodes=1, disks=2)
+    node = cluster.nodes[1]
+    cluster.cairn("config", "set", "replica.alter.log.dirs.io.max.bytes.per.second=1000", "--broker", 1)
+    cluster.create("t")
+    cluster.cairn("produce", "t", text=("x" * 100000 + "\n") * 50)
+    home = home_of(node, "t")
+    other, = set(node.disks) - {home}
+    assert move_replica(node, "t", other) == 0 and other in describe_dirs(node, "t")
+    if cordoned:
+        cordon(cluster, node, home)
+    assert move_replica(node, "t", home) == 0
+    node.kill()
+    cluster.start()
+    assert list(describe_dirs(node, "t")) == [home]
+
+
+def test_a_cordon_goes_before_an_older_wish_for_a_directory(clusters):
+    cluster = clusters(nodes=2, disks=2)
+    node = cluster.nodes[2]
+    cluster.place("t", "1")
+    wait_for(lambda: move_replica(node, "t", node.disks[1]) == REPLICA_NOT_AVAILABLE, "the wish to be noted")
+    cordon(cluster, node, node.disks[1])
+    cluster.move("t", 2)
+    assert list(wait_for(lambda: describe_dirs(node, "t"), "the replica")) == [node.disks[0]]
 
 
 def test_cordoned_directories_are_described_as_such(clusters):
