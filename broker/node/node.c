@@ -380,10 +380,9 @@ void node_save(struct node *node)
 {
     /* Who stops containers kills them after 10 s. To hand over what this node led has taken up to 4. */
     enum { END_MS = 9000, LEAST_MS = 1000 };
+    quorum_last_look(&node->quorum);
     int64_t left = node->leaving_ms + END_MS - env_now(node->env);
     replicas_save(&node->replicas, left > LEAST_MS ? left : LEAST_MS);
-    if (!quorum_look_out(&node->quorum))
-        dirs_metadata_failed(node, ERR_MISSING);
 }
 
 void node_destroy(struct node *node)

@@ -8,7 +8,7 @@
  *   quorum.c        the turn: write down, send, apply what is committed, start and end a controller
  *   quorum_rpc.c    Vote, BeginQuorumEpoch, EndQuorumEpoch and DescribeQuorum, both ways
  *   quorum_fetch.c  the follower's fetches and the leader's answers
- *   snapshot.c      metadata as a file, so that the log can be cut
+ *   snapshot.c      metadata as a file, so that the log can be cut; snapshot_fetch.c gets the leader's
  *   quorum_seek.c   finding the quorum again when its members were replaced meanwhile
  *   quorum_scrub.c  what has rotted of all that on the disk
  */
@@ -223,12 +223,18 @@ void snapshot_make_if_due(struct quorum *quorum);
 void snapshot_note_fetch(struct quorum *quorum, const struct raft_fetch *fetch,
                          const struct raft_fetch_answer *answer);
 void snapshot_path(const struct quorum *quorum, struct metadata_snapshot id, char path[SEGMENT_PATH_MAX]);
+void snapshot_make_now(struct quorum *quorum); /* Waits for the disk. Not while another one is under way. */
+/* An empty file for one that is to come, which the caller owns. NULL: the log says why not. */
+struct file *snapshot_open_part(struct quorum *quorum, struct metadata_snapshot id);
+/* All of it is in that file, and takes the place of this node's log and image. */
+NODISCARD enum err snapshot_install(struct quorum *quorum, struct metadata_snapshot id, struct file *file);
+enum { SNAPSHOT_PART_MS = 10000 }; /* So long a piece may take. */
 void snapshot_fetch(struct quorum *quorum, struct metadata_snapshot id);
 void quorum_scrub_start(struct quorum *quorum);
 void quorum_scrub_stop(struct quorum *quorum);
 void quorum_scrub_settle(struct quorum *quorum);
-bool quorum_look_out(
-    struct quorum *quorum); /* Puts back what was removed. false: some file is still missing. */
+void quorum_last_look(
+    struct quorum *quorum); /* At the end: what was removed is put back, or the node fails. */
 void quorum_scrub_given(struct quorum *quorum, int32_t id, int64_t offset); /* Another node gets records. */
 bool quorum_wants_snapshot(const struct quorum *quorum); /* In the place of what is damaged, and now. */
 enum err quorum_replay(struct image *image, const struct record_batch *batch,

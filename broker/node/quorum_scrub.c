@@ -205,35 +205,60 @@ void quorum_scrub_stop(struct quorum *quorum)
 
 /* ---- what somebody removes: see replica/lookout.c ---- */
 
-/* The log is small and all of it is open, so nothing has to be lost: not even what is not committed yet. */
-static enum err put_back(struct quorum *quorum, struct segment *segment)
+static bool is_given_up(const struct plog *log, const struct segment *segment)
 {
-    enum err err = plog_put_back(quorum->log, segment);
+    for (size_t i = 0; i < log->rotten.count; i++)
+        if (log->rotten.items[i].base == segment->base)
+            return true;
+    return false;
+}
+
+/* The log is small and all of it is open, so nothing has to be lost: not even what is not committed yet. */
+static bool put_back(struct quorum *quorum, struct segment *segment)
+{
+    struct plog *log = quorum->log;
+    enum err err = plog_put_back(log, segment);
     log_event(&quorum->node->logger, LOG_ERROR, "storage",
               err ? "somebody has removed metadata, and it cannot be put back"
                   : "somebody has removed metadata; it is put back",
               "file=%s result=\"%s\"", segment->path, err_text(err));
     if (err && !err_may_pass(err))
         dirs_metadata_failed(quorum->node, err);
-    return err;
+    if (err == ERR_FULL && segment->size) { /* A snapshot is much smaller. */
+        int64_t offset = segment->base > log->start_offset ? segment->base : log->start_offset;
+        vec_push(&log->rotten, ((struct rot){.base = segment->base, .offset = offset}));
+        found(quorum, segment->path, offset, 0);
+    }
+    return !err;
 }
 
-bool quorum_look_out(struct quorum *quorum)
+/* false: some file is still missing. */
+static bool look_out(struct quorum *quorum)
 {
     const struct plog *log = quorum->log;
     char path[SEGMENT_PATH_MAX];
+    bool whole = true;
     for (size_t i = 0; i < log->segments.count; i++) {
         struct segment *segment = log->segments.items[i];
-        if (segment->file && path_is_gone(log->disk, segment->path) && put_back(quorum, segment))
-            return false;
+        if (segment->file && path_is_gone(log->disk, segment->path))
+            whole &= !is_given_up(log, segment) && put_back(quorum, segment);
     }
     snapshot_path(quorum, quorum->snapshot, path);
     if (!quorum->snapshot.offset || !path_is_gone(log->disk, path))
-        return true;
+        return whole;
     if (!quorum->scrubber.snapshot_rotten)
         found(quorum, path, quorum->snapshot.offset, 0);
     quorum->scrubber.snapshot_rotten = true;
     return false;
+}
+
+void quorum_last_look(struct quorum *quorum)
+{
+    if (look_out(quorum))
+        return;
+    snapshot_make_now(quorum);
+    if (!look_out(quorum))
+        dirs_metadata_failed(quorum->node, ERR_MISSING);
 }
 
 /* ---- mending ---- */
@@ -263,7 +288,7 @@ void quorum_scrub_settle(struct quorum *quorum)
     int64_t now = env_now(node->env);
     if (now >= scrubber->lookout_ms && !node->failed) {
         scrubber->lookout_ms = now + LOOKOUT_MS;
-        quorum_look_out(quorum);
+        look_out(quorum);
     }
     size_t left = quorum->log->rotten.count + scrubber->snapshot_rotten;
     if (!scrubber->damaged)

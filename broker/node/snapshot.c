@@ -18,9 +18,8 @@
 #include <stdlib.h>
 
 enum { BATCH_BYTES = 512 * 1024, FETCH_BYTES = 1024 * 1024 };
-enum { MAKE_AGAIN_MS = 10000 }; /* After a failure: all metadata is written each time. */
-/* A piece may take the first. Who asks for nothing for the second does not catch up any more. */
-enum { PART_MS = 10000, SILENT_MS = PART_MS + 5000 };
+enum { MAKE_AGAIN_MS = 10000 };               /* After a failure: all metadata is written each time. */
+enum { SILENT_MS = SNAPSHOT_PART_MS + 5000 }; /* Who asks for nothing so long does not catch up any more. */
 
 static void path_of(const struct quorum *quorum, struct metadata_snapshot id, const char *ending,
                     char path[SEGMENT_PATH_MAX])
@@ -303,20 +302,10 @@ static void write_done(struct job *job)
     mem_free(making);
 }
 
-void snapshot_make_if_due(struct quorum *quorum)
+static struct job *begin_making(struct quorum *quorum)
 {
     struct node *node = quorum->node;
     const struct image *image = node->image;
-    bool due = image->next_offset > quorum->snapshot.offset &&
-               plog_size(quorum->log) >= quorum->snapshot_bytes && !is_put_off(quorum);
-    if (quorum->making_snapshot || quorum->incoming || !(due || quorum_wants_snapshot(quorum)) ||
-        env_now(node->env) < quorum->snapshot_ms)
-        return;
-    if (due && quorum->latecomers.count)
-        log_event(&node->logger, LOG_WARN, "raft",
-                  "the metadata log has outgrown metadata.max.retention.bytes; nodes that still catch up "
-                  "begin anew",
-                  "bytes=%lld", (long long)plog_size(quorum->log));
     struct making *making = mem_zalloc(sizeof *making);
     making->job = (struct job){.work = write_work, .done = write_done};
     making->quorum = quorum;
@@ -340,7 +329,33 @@ void snapshot_make_if_due(struct quorum *quorum)
     if (plog_roll(quorum->log))
         log_event(&node->logger, LOG_WARN, "raft", "cannot begin a new segment of the metadata log", "%s",
                   "");
-    node->env->ops->submit(node->env, &making->job);
+    return &making->job;
+}
+
+void snapshot_make_now(struct quorum *quorum)
+{
+    if (quorum->making_snapshot || quorum->node->image->next_offset == 0)
+        return;
+    struct job *job = begin_making(quorum);
+    write_work(job);
+    write_done(job);
+}
+
+void snapshot_make_if_due(struct quorum *quorum)
+{
+    struct node *node = quorum->node;
+    const struct image *image = node->image;
+    bool due = image->next_offset > quorum->snapshot.offset &&
+               plog_size(quorum->log) >= quorum->snapshot_bytes && !is_put_off(quorum);
+    if (quorum->making_snapshot || quorum->incoming || !(due || quorum_wants_snapshot(quorum)) ||
+        env_now(node->env) < quorum->snapshot_ms)
+        return;
+    if (due && quorum->latecomers.count)
+        log_event(&node->logger, LOG_WARN, "raft",
+                  "the metadata log has outgrown metadata.max.retention.bytes; nodes that still catch up "
+                  "begin anew",
+                  "bytes=%lld", (long long)plog_size(quorum->log));
+    node->env->ops->submit(node->env, begin_making(quorum));
 }
 
 /* ---- giving it to a follower ---- */
@@ -401,45 +416,34 @@ void quorum_on_fetch_snapshot(struct node *node, struct request *request)
     request_reply(request, response);
 }
 
-/* ---- taking it ---- */
+/* ---- taking one from the leader ---- */
 
-struct incoming {
-    struct quorum *quorum;
-    struct file *file;
-    struct metadata_snapshot id;
-    int64_t size; /* So much of it is here. */
-    int64_t asked_ms;
-};
-
-static void fetch_part(struct incoming *incoming);
-
-static void drop(struct incoming *incoming)
+struct file *snapshot_open_part(struct quorum *quorum, struct metadata_snapshot id)
 {
-    file_unref(incoming->file);
-    mem_free(incoming);
+    char part[SEGMENT_PATH_MAX];
+    path_of(quorum, id, ".part", part);
+    struct disk *disk = quorum->node->env->disk;
+    struct file *file = NULL;
+    enum err err = quorum->making_snapshot ? OK : disk->ops->list(disk, quorum->dir, drop_part, quorum);
+    if (!err)
+        err = disk->ops->open(disk, part, FILE_CREATE, &file);
+    if (!err)
+        err = file->ops->truncate(file, 0);
+    if (err) {
+        log_event(&quorum->node->logger, LOG_ERROR, "raft", "cannot write a metadata snapshot",
+                  "file=%s error=\"%s\"", part, err_text(err));
+        file_unref(file);
+    }
+    return err ? NULL : file;
 }
 
-static void give_up(struct quorum *quorum)
-{
-    drop(quorum->incoming);
-    quorum->incoming = NULL;
-}
-
-/* What went wrong will not be over in a moment. The leader must hear of this node in time all the same. */
-static void rest(struct quorum *quorum)
-{
-    timer_set(&quorum->node->timers, &quorum->fetch_timer,
-              env_now(quorum->node->env) + quorum->raft.config.fetch_ms / 4);
-}
-
-static enum err install(struct quorum *quorum)
+enum err snapshot_install(struct quorum *quorum, struct metadata_snapshot id, struct file *file)
 {
     struct disk *disk = quorum->node->env->disk;
     char part[SEGMENT_PATH_MAX], path[SEGMENT_PATH_MAX];
-    struct metadata_snapshot id = quorum->incoming->id;
     path_of(quorum, id, ".part", part);
     path_of(quorum, id, "", path);
-    enum err err = quorum->incoming->file->ops->sync(quorum->incoming->file);
+    enum err err = file->ops->sync(file);
     if (!err) /* Once it has its name the old log goes, be it at the next start: see open_log(). */
         err = quorum_lower_flushed(quorum, id.offset);
     if (!err)
@@ -467,119 +471,4 @@ static enum err install(struct quorum *quorum)
     log_event(&quorum->node->logger, LOG_INFO, "raft", "took the metadata from a snapshot", "offset=%lld",
               (long long)id.offset);
     return OK;
-}
-
-static int16_t error_in(const struct fetch_snapshot_response *response)
-{
-    if (response->error_code)
-        return response->error_code;
-    if (response->topics.count != 1 || response->topics.items[0].partitions.count != 1)
-        return KE_UNKNOWN_SERVER_ERROR;
-    return response->topics.items[0].partitions.items[0].error_code;
-}
-
-static void on_part(void *context, enum err err, void *body, struct arena *arena)
-{
-    struct incoming *incoming = context;
-    struct quorum *quorum = incoming->quorum;
-    const struct fetch_snapshot_response *response = body;
-    (void)arena;
-    if (quorum->incoming != incoming) { /* Another one leads meanwhile, and his snapshot is another file. */
-        drop(incoming);
-        return;
-    }
-    if (quorum->raft.durable.epoch != quorum->seen_epoch || quorum->raft.role != quorum->seen_role) {
-        give_up(quorum); /* The same, since a moment ago. */
-        return;
-    }
-    int16_t error = err ? KE_NETWORK_EXCEPTION : error_in(response);
-    if (error) {
-        give_up(quorum);
-        if (error == KE_SNAPSHOT_NOT_FOUND) /* He has made a newer one since he named it. */
-            quorum_pause_fetching(quorum);
-        else if (!err) /* Otherwise the next question tells whether the leader is gone. */
-            rest(quorum);
-        return;
-    }
-    const struct fetch_snapshot_response_partition *part = &response->topics.items[0].partitions.items[0];
-    if (part->position != incoming->size || part->unaligned_records.size < 0) {
-        give_up(quorum);
-        return;
-    }
-    raft_on_fetched(&quorum->raft, env_now(quorum->node->env), quorum->raft.durable.leader_id,
-                    quorum->raft.high_watermark);
-    quorum_note_portion(quorum, part->unaligned_records.size, incoming->asked_ms);
-    size_t size = (size_t)part->unaligned_records.size;
-    err = incoming->file->ops->write(incoming->file, incoming->size, part->unaligned_records.data, size);
-    incoming->size += (int64_t)size;
-    if (!err && incoming->size < part->size && size > 0) {
-        fetch_part(incoming);
-        return;
-    }
-    if (!err)
-        err = install(quorum);
-    if (err)
-        log_event(&quorum->node->logger, LOG_ERROR, "raft", "cannot take a metadata snapshot", "error=\"%s\"",
-                  err_text(err));
-    if (err == ERR_IO)
-        dirs_metadata_failed(quorum->node, err);
-    give_up(quorum);
-    if (err)
-        rest(quorum);
-}
-
-static void fetch_part(struct incoming *incoming)
-{
-    struct quorum *quorum = incoming->quorum;
-    struct quorum_peer *peer = quorum_peer_of(quorum, quorum->raft.durable.leader_id);
-    if (!peer) {
-        give_up(quorum);
-        return;
-    }
-    struct arena arena = {0};
-    struct fetch_snapshot_request *request = wire_new(&arena, fetch_snapshot_request);
-    request->cluster_id = str_of(node_cluster_id(quorum->node));
-    request->replica_id = quorum->node->id;
-    request->max_bytes = quorum_portion(quorum, "controller.quorum.fetch.snapshot.max.bytes");
-    wire_array(&arena, &request->topics, fetch_snapshot_request_topic, 1);
-    request->topics.items[0].name = STR(METADATA_TOPIC);
-    wire_array(&arena, &request->topics.items[0].partitions, fetch_snapshot_request_partition, 1);
-    struct fetch_snapshot_request_partition *part = &request->topics.items[0].partitions.items[0];
-    part->current_leader_epoch = quorum->raft.durable.epoch;
-    part->snapshot_id.end_offset = incoming->id.offset;
-    part->snapshot_id.epoch = incoming->id.epoch;
-    part->position = incoming->size;
-    part->replica_directory_id = quorum->raft.config.directory;
-    incoming->asked_ms = env_now(quorum->node->env);
-    peer_call(&peer->peer,
-              &(struct call){.on_reply = on_part,
-                             .context = incoming,
-                             .key = API_FETCH_SNAPSHOT,
-                             .version = 1,
-                             .timeout_ms = PART_MS},
-              request);
-    arena_free(&arena);
-}
-
-void snapshot_fetch(struct quorum *quorum, struct metadata_snapshot id)
-{
-    char part[SEGMENT_PATH_MAX];
-    path_of(quorum, id, ".part", part);
-    struct disk *disk = quorum->node->env->disk;
-    struct file *file = NULL;
-    enum err err = quorum->making_snapshot ? OK : disk->ops->list(disk, quorum->dir, drop_part, quorum);
-    if (!err)
-        err = disk->ops->open(disk, part, FILE_CREATE, &file);
-    if (!err)
-        err = file->ops->truncate(file, 0);
-    if (err) {
-        log_event(&quorum->node->logger, LOG_ERROR, "raft", "cannot write a metadata snapshot",
-                  "file=%s error=\"%s\"", part, err_text(err));
-        file_unref(file);
-        rest(quorum);
-        return;
-    }
-    quorum->incoming = mem_alloc(sizeof *quorum->incoming);
-    *quorum->incoming = (struct incoming){.quorum = quorum, .file = file, .id = id};
-    fetch_part(quorum->incoming);
 }

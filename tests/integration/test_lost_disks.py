@@ -435,6 +435,22 @@ def test_a_snapshot_and_the_empty_log_behind_it_come_back(clusters, ending):
     assert topics_of(cluster.start()) == {"t"}
 
 
+def test_a_snapshot_stands_in_for_a_removed_log_that_has_no_room(clusters, layer):
+    cluster = clusters(nodes=1, environment=layer, **PATIENT)
+    node = cluster.nodes[1]
+    cluster.create("t")
+    for number in range(100):
+        cluster.cairn("config", "set", "leader.replication.throttled.replicas=" + ",".join("%d:%d" % (at, number) for at in range(3000)), "--topic", "t")
+    break_disk(node.disks[0], "bounded 1")
+    wait_for(lambda: "a disk is full" in node.log(), "the ballast to go")
+    tidy_up(cluster, "log")
+    wait_for(lambda: "repaired damaged metadata" in node.log(), "a snapshot")
+    mend_disk(node.disks[0])
+    tidy_up(cluster, "checkpoint")  # That too, in the last moment.
+    assert node.stop() == 0
+    assert topics_of(cluster.start()) == {"t"}
+
+
 def test_a_node_ends_when_the_directory_of_its_metadata_is_removed(clusters):
     node = clusters(nodes=1).nodes[1]
     os.rename(node.disks[0] + "/__cluster_metadata-0", node.directory + "/away")

@@ -1,0 +1,135 @@
+/* snapshot_fetch.c - a follower gets the leader's snapshot, piece by piece (FetchSnapshot, KIP-630). */
+#include "broker/node/node.h"
+
+struct incoming {
+    struct quorum *quorum;
+    struct file *file;
+    struct metadata_snapshot id;
+    int64_t size; /* So much of it is here. */
+    int64_t asked_ms;
+};
+
+static void fetch_part(struct incoming *incoming);
+
+static void drop(struct incoming *incoming)
+{
+    file_unref(incoming->file);
+    mem_free(incoming);
+}
+
+static void give_up(struct quorum *quorum)
+{
+    drop(quorum->incoming);
+    quorum->incoming = NULL;
+}
+
+/* What went wrong will not be over in a moment. The leader must hear of this node in time all the same. */
+static void rest(struct quorum *quorum)
+{
+    timer_set(&quorum->node->timers, &quorum->fetch_timer,
+              env_now(quorum->node->env) + quorum->raft.config.fetch_ms / 4);
+}
+
+static int16_t error_in(const struct fetch_snapshot_response *response)
+{
+    if (response->error_code)
+        return response->error_code;
+    if (response->topics.count != 1 || response->topics.items[0].partitions.count != 1)
+        return KE_UNKNOWN_SERVER_ERROR;
+    return response->topics.items[0].partitions.items[0].error_code;
+}
+
+static void on_part(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct incoming *incoming = context;
+    struct quorum *quorum = incoming->quorum;
+    const struct fetch_snapshot_response *response = body;
+    (void)arena;
+    if (quorum->incoming != incoming) { /* Another one leads meanwhile, and his snapshot is another file. */
+        drop(incoming);
+        return;
+    }
+    if (quorum->raft.durable.epoch != quorum->seen_epoch || quorum->raft.role != quorum->seen_role) {
+        give_up(quorum); /* The same, since a moment ago. */
+        return;
+    }
+    int16_t error = err ? KE_NETWORK_EXCEPTION : error_in(response);
+    if (error) {
+        give_up(quorum);
+        if (error == KE_SNAPSHOT_NOT_FOUND) /* He has made a newer one since he named it. */
+            quorum_pause_fetching(quorum);
+        else if (!err) /* Otherwise the next question tells whether the leader is gone. */
+            rest(quorum);
+        return;
+    }
+    const struct fetch_snapshot_response_partition *part = &response->topics.items[0].partitions.items[0];
+    if (part->position != incoming->size || part->unaligned_records.size < 0) {
+        give_up(quorum);
+        return;
+    }
+    raft_on_fetched(&quorum->raft, env_now(quorum->node->env), quorum->raft.durable.leader_id,
+                    quorum->raft.high_watermark);
+    quorum_note_portion(quorum, part->unaligned_records.size, incoming->asked_ms);
+    size_t size = (size_t)part->unaligned_records.size;
+    err = incoming->file->ops->write(incoming->file, incoming->size, part->unaligned_records.data, size);
+    incoming->size += (int64_t)size;
+    if (!err && incoming->size < part->size && size > 0) {
+        fetch_part(incoming);
+        return;
+    }
+    if (!err)
+        err = snapshot_install(quorum, incoming->id, incoming->file);
+    if (err)
+        log_event(&quorum->node->logger, LOG_ERROR, "raft", "cannot take a metadata snapshot", "error=\"%s\"",
+                  err_text(err));
+    if (err == ERR_IO)
+        dirs_metadata_failed(quorum->node, err);
+    give_up(quorum);
+    if (err)
+        rest(quorum);
+}
+
+static void fetch_part(struct incoming *incoming)
+{
+    struct quorum *quorum = incoming->quorum;
+    struct quorum_peer *peer = quorum_peer_of(quorum, quorum->raft.durable.leader_id);
+    if (!peer) {
+        give_up(quorum);
+        return;
+    }
+    struct arena arena = {0};
+    struct fetch_snapshot_request *request = wire_new(&arena, fetch_snapshot_request);
+    request->cluster_id = str_of(node_cluster_id(quorum->node));
+    request->replica_id = quorum->node->id;
+    request->max_bytes = quorum_portion(quorum, "controller.quorum.fetch.snapshot.max.bytes");
+    wire_array(&arena, &request->topics, fetch_snapshot_request_topic, 1);
+    request->topics.items[0].name = STR(METADATA_TOPIC);
+    wire_array(&arena, &request->topics.items[0].partitions, fetch_snapshot_request_partition, 1);
+    struct fetch_snapshot_request_partition *part = &request->topics.items[0].partitions.items[0];
+    part->current_leader_epoch = quorum->raft.durable.epoch;
+    part->snapshot_id.end_offset = incoming->id.offset;
+    part->snapshot_id.epoch = incoming->id.epoch;
+    part->position = incoming->size;
+    part->replica_directory_id = quorum->raft.config.directory;
+    incoming->asked_ms = env_now(quorum->node->env);
+    peer_call(&peer->peer,
+              &(struct call){.on_reply = on_part,
+                             .context = incoming,
+                             .key = API_FETCH_SNAPSHOT,
+                             .version = 1,
+                             .timeout_ms = SNAPSHOT_PART_MS},
+              request);
+    arena_free(&arena);
+}
+
+void snapshot_fetch(struct quorum *quorum, struct metadata_snapshot id)
+{
+    struct file *file = snapshot_open_part(quorum, id);
+    if (!file) {
+        rest(quorum);
+        return;
+    }
+    quorum->incoming = mem_alloc(sizeof *quorum->incoming);
+    *quorum->incoming = (struct incoming){.quorum = quorum, .file = file, .id = id};
+    fetch_part(quorum->incoming);
+}
