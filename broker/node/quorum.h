@@ -10,7 +10,7 @@
  *   quorum_fetch.c  the follower's fetches and the leader's answers
  *   snapshot.c      metadata as a file, so that the log can be cut; snapshot_fetch.c gets the leader's
  *   quorum_seek.c   finding the quorum again when its members were replaced meanwhile
- *   quorum_scrub.c  what has rotted of all that on the disk
+ *   quorum_scrub.c  what of all that has rotted on the disk, or was removed
  */
 #ifndef BROKER_NODE_QUORUM_H
 #define BROKER_NODE_QUORUM_H
@@ -233,8 +233,8 @@ void snapshot_fetch(struct quorum *quorum, struct metadata_snapshot id);
 void quorum_scrub_start(struct quorum *quorum);
 void quorum_scrub_stop(struct quorum *quorum);
 void quorum_scrub_settle(struct quorum *quorum);
-void quorum_last_look(
-    struct quorum *quorum); /* At the end: what was removed is put back, or the node fails. */
+/* At the end: what was removed is put back, or the node fails. */
+void quorum_last_look(struct quorum *quorum);
 void quorum_scrub_given(struct quorum *quorum, int32_t id, int64_t offset); /* Another node gets records. */
 bool quorum_wants_snapshot(const struct quorum *quorum); /* In the place of what is damaged, and now. */
 enum err quorum_replay(struct image *image, const struct record_batch *batch,
