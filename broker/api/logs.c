@@ -120,9 +120,8 @@ static int16_t alter_dir(struct node *node, struct map *seen, struct str path, s
     replicas_want_dir(&node->replicas, name, dir);
     if (!partition)
         return KE_REPLICA_NOT_AVAILABLE; /* When it comes, it comes there. */
-    if (!partition->log)
+    if (!partition->log || partition_start_move(partition, dir))
         return KE_KAFKA_STORAGE_ERROR;
-    partition_start_move(partition, dir);
     return KE_NONE;
 }
 

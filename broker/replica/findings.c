@@ -121,7 +121,7 @@ static void note_name(void *context, const char *name)
         char wanted[PARTITION_NAME];
         snprintf(wanted, sizeof wanted, "%.*s", (int)(strrchr(name, '.') - name), name);
         replicas_want_dir(replicas, wanted, shelf->dir);
-        replicas_remove_later(replicas, path, 0);
+        vec_push(&replicas->futures, mem_copy_text(path, strlen(path)));
         return;
     }
     long index = strtol(dash + 1, &end, 10);
@@ -319,4 +319,5 @@ void replicas_drop_strays(struct replicas *replicas)
         if (dir && partition->log)
             partition_start_move(partition, dir);
     }
+    replicas_drop_futures(replicas);
 }

@@ -264,28 +264,56 @@ const struct plog *partition_moving_to(const struct partition *partition, const 
     return partition->move && partition->move->dir == dir ? partition->move->log : NULL;
 }
 
+/* ---- beginning, and calling off ---- */
+
 /* A start takes up what is named -future, and the removal may come too late for that. */
-static void call_off(struct move *move)
+static enum err rename_to_delete(struct disk *disk, char **path)
 {
     char to[SEGMENT_PATH_MAX];
-    struct str stem = {move->path, (int32_t)(strrchr(move->path, '-') - move->path)};
+    struct str stem = {*path, (int32_t)(strrchr(*path, '-') - *path)};
     size_t size = text_join(to, sizeof to, stem, "-delete");
-    if (!move->dir->failed && !move->dir->disk->ops->rename(move->dir->disk, move->path, to)) {
-        mem_free(move->path);
-        move->path = mem_copy_text(to, size);
+    enum err err = disk->ops->rename(disk, *path, to);
+    if (!err) {
+        mem_free(*path);
+        *path = mem_copy_text(to, size);
     }
-    partition_stop_move(move->partition);
+    return err;
 }
 
-void partition_start_move(struct partition *partition, struct log_dir *dir)
+void replicas_drop_futures(struct replicas *replicas)
+{
+    for (size_t i = 0; i < replicas->futures.count; i++) {
+        char *path = replicas->futures.items[i];
+        rename_to_delete(replicas->env->disk, &path); /* Or it goes under the name that it has. */
+        replicas_remove_later(replicas, path, 0);
+        mem_free(path);
+    }
+    vec_free(&replicas->futures);
+}
+
+/*
+ * It ends in any case. An error: the next start may take it up again. The new name is synced by the removal,
+ * on a helper thread: a disk that hangs is a good reason to call a move off, and must not hold up the node.
+ */
+static enum err call_off(struct move *move)
+{
+    struct log_dir *dir = move->dir;
+    enum err err = dir->failed ? ERR_IO : rename_to_delete(dir->disk, &move->path);
+    if (err)
+        give_up(move, dir, err);
+    else
+        partition_stop_move(move->partition);
+    return err;
+}
+
+enum err partition_start_move(struct partition *partition, struct log_dir *dir)
 {
     struct replicas *replicas = partition->replicas;
     if (partition_moving_to(partition, dir))
-        return;
-    if (partition->move) /* It was on its way to somewhere else. */
-        call_off(partition->move);
-    if (partition->dir == dir)
-        return;
+        return OK;
+    enum err err = partition->move ? call_off(partition->move) : OK; /* It was bound for somewhere else. */
+    if (err || partition->dir == dir)
+        return err;
     char path[SEGMENT_PATH_MAX];
     uint64_t random;
     replicas->env->ops->random(replicas->env, &random, sizeof random);
@@ -300,11 +328,12 @@ void partition_start_move(struct partition *partition, struct log_dir *dir)
     partition->move = move;
     struct plog_how how = {
         .disk = dir->disk, .logger = replicas->logger, .dir = path, .config = &partition->log->config};
-    enum err err = plog_open(&how, &move->log);
+    err = plog_open(&how, &move->log);
     if (!err)
         err = partition_metadata_write(dir->disk, path, partition->topic_id);
     if (err)
         give_up(move, dir, err);
     else
         go_on(move);
+    return err;
 }

@@ -53,7 +53,8 @@ struct replicas {
     struct list touched;
     struct list isr_queue; /* Partitions whose ISR should change. */
     struct map
-        wanted_dirs; /* "NAME-N" -> the directory where that replica should be, if anybody has said so. */
+        wanted_dirs;     /* "NAME-N" -> the directory where that replica should be, if anybody has said so. */
+    VEC(char *) futures; /* Until it is settled: paths of half-made copies, all that tells of their moves. */
     struct timer regular, retention;
     struct timer compaction; /* Looks for logs that should be compacted. */
     struct list compactions; /* That are under way. */
@@ -240,8 +241,10 @@ void partition_salvage(struct partition *partition);
 /* Is it offline for the damage in its log, not for its disk, and does the controller count on it? */
 bool partition_is_unreadable(const struct partition *partition);
 bool partition_damage_is_news(const struct partition *partition); /* The metadata says something else. */
-/* move.c: replicas change their directory. */
-void partition_start_move(struct partition *partition, struct log_dir *dir); /* Its own: ends another move. */
+/* move.c: replicas change their directory. To name its own ends another move. An error, which is logged: it
+ * stays where it is, but the next start may take up a move that was under way. */
+enum err partition_start_move(struct partition *partition, struct log_dir *dir);
+void replicas_drop_futures(struct replicas *replicas); /* Their moves have begun anew. */
 void partition_stop_move(struct partition *partition);
 /* The log that is being filled there; NULL: none. */
 const struct plog *partition_moving_to(const struct partition *partition, const struct log_dir *dir);

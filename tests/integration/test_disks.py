@@ -11,7 +11,7 @@ from bad_disk import break_disk, failing_disks, mend_disk
 from clients import Writer, ask, check_complete, delete_records, describe_dirs, kcat, move_replica, packed, read_all
 from cluster import GUARD_S, wait_for
 
-REPLICA_NOT_AVAILABLE, INVALID_REPLICA_ASSIGNMENT = 9, 39
+REPLICA_NOT_AVAILABLE, INVALID_REPLICA_ASSIGNMENT, KAFKA_STORAGE_ERROR = 9, 39, 56
 
 
 @pytest.fixture(scope="session")
@@ -434,21 +434,55 @@ def cordon(cluster, node, disk):
     wait_for(lambda: move_replica(node, "none", disk) == INVALID_REPLICA_ASSIGNMENT, "the cordon")
 
 
-@pytest.mark.parametrize("cordoned", [False, True])
-def test_a_move_that_is_called_off_stays_so_after_a_restart(clusters, cordoned):
-    cluster = clusters(nodes=1, disks=2)
-    node = cluster.nodes[1]
-    cluster.cairn("config", "set", "replica.alter.log.dirs.io.max.bytes.per.second=1000", "--broker", 1)
-    cluster.create("t")
+def too_large_to_move_soon(cluster, node):
+    """The topic "t", on that node only. Yields the disk where it lies, and the other one."""
+    cluster.cairn("config", "set", "replica.alter.log.dirs.io.max.bytes.per.second=1000", "--broker", node.id)
+    cluster.place("t", str(node.id))
     cluster.cairn("produce", "t", text=("x" * 100000 + "\n") * 50)
     home = home_of(node, "t")
     other, = set(node.disks) - {home}
+    return home, other
+
+
+@pytest.mark.parametrize("before", ["nothing", "cordon", "restart"])
+def test_a_move_that_is_called_off_stays_so_after_a_restart(clusters, before):
+    cluster = clusters(nodes=1, disks=2)
+    node = cluster.nodes[1]
+    home, other = too_large_to_move_soon(cluster, node)
     assert move_replica(node, "t", other) == 0 and other in describe_dirs(node, "t")
-    if cordoned:
+    if before == "cordon":
         cordon(cluster, node, home)
+    if before == "restart":
+        node.kill()
+        cluster.start()
+        assert other in describe_dirs(node, "t")
     assert move_replica(node, "t", home) == 0
     node.kill()
     cluster.start()
+    assert list(describe_dirs(node, "t")) == [home]
+
+
+def test_a_move_outlasts_a_start_that_finds_no_quorum(clusters):
+    cluster = clusters(nodes=2, disks=2)
+    node = cluster.nodes[1]
+    _, other = too_large_to_move_soon(cluster, node)
+    assert move_replica(node, "t", other) == 0
+    for each in cluster.nodes.values():
+        each.kill()
+    os.mkdir(other + "/z-0.1-delete")
+    node.start()
+    wait_for(lambda: not os.path.exists(other + "/z-0.1-delete"), "it to tidy up")
+    node.stop()
+    cluster.start()
+    assert other in describe_dirs(node, "t")
+
+
+def test_a_move_that_cannot_begin_is_no_success(clusters, layer):
+    cluster = clusters(nodes=1, disks=2, environment=layer)
+    node = cluster.nodes[1]
+    home, other = too_large_to_move_soon(cluster, node)
+    break_disk(other, "full")
+    assert move_replica(node, "t", other) == KAFKA_STORAGE_ERROR
     assert list(describe_dirs(node, "t")) == [home]
 
 

@@ -143,6 +143,20 @@ Test(move, takes_along_what_no_file_tells)
     end();
 }
 
+Test(move, that_cannot_be_called_off_for_good_says_so)
+{
+    struct log_dir *next;
+    struct partition *partition = begin(&next);
+    struct log_dir *home = partition->dir;
+    write_txn(partition->log);
+    cr_assert_eq(partition_start_move(partition, next), OK);
+    disk_die_after(1);
+    cr_expect_eq(partition_start_move(partition, home), ERR_IO);
+    work();
+    cr_expect(!partition->move && partition->dir == home && next->failed && !home->failed);
+    end();
+}
+
 /* ---- beside compaction ---- */
 
 static void write_key(struct plog *log, char key)
