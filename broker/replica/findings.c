@@ -118,10 +118,7 @@ static void note_name(void *context, const char *name)
         return;
     }
     if (strcmp(dash, "-future") == 0 && strchr(name, '.')) { /* It begins anew once its log is known. */
-        char wanted[PARTITION_NAME];
-        snprintf(wanted, sizeof wanted, "%.*s", (int)(strrchr(name, '.') - name), name);
-        replicas_want_dir(replicas, wanted, shelf->dir);
-        vec_push(&replicas->futures, mem_copy_text(path, strlen(path)));
+        replicas_found_future(replicas, shelf->dir, name);
         return;
     }
     long index = strtol(dash + 1, &end, 10);

@@ -266,44 +266,51 @@ const struct plog *partition_moving_to(const struct partition *partition, const 
 
 /* ---- beginning, and calling off ---- */
 
-/* A start takes up what is named -future, and the removal may come too late for that. */
-static enum err rename_to_delete(struct disk *disk, char **path)
+/* Its room is wanted at once. An empty directory keeps its name, should this start not get far. */
+void replicas_found_future(struct replicas *replicas, struct log_dir *dir, const char *name)
 {
-    char to[SEGMENT_PATH_MAX];
-    struct str stem = {*path, (int32_t)(strrchr(*path, '-') - *path)};
-    size_t size = text_join(to, sizeof to, stem, "-delete");
-    enum err err = disk->ops->rename(disk, *path, to);
-    if (!err) {
-        mem_free(*path);
-        *path = mem_copy_text(to, size);
-    }
-    return err;
+    char replica[PARTITION_NAME], path[SEGMENT_PATH_MAX], aside[SEGMENT_PATH_MAX];
+    snprintf(replica, sizeof replica, "%.*s", (int)(strrchr(name, '.') - name), name);
+    snprintf(path, sizeof path, "%s/%s", dir->path, name);
+    replicas_want_dir(replicas, replica, dir);
+    enum err err = replicas_rename_aside(replicas, dir, name, "delete", aside);
+    replicas_remove_later(replicas, err ? path : aside, 0);
+    if (!err && !dir->disk->ops->make_dir(dir->disk, path))
+        map_put_str(&replicas->futures, str_of(path), dir);
 }
 
 void replicas_drop_futures(struct replicas *replicas)
 {
-    for (size_t i = 0; i < replicas->futures.count; i++) {
-        char *path = replicas->futures.items[i];
-        rename_to_delete(replicas->env->disk, &path); /* Or it goes under the name that it has. */
-        replicas_remove_later(replicas, path, 0);
-        mem_free(path);
+    struct str key;
+    struct log_dir *dir;
+    for (size_t at = 0; map_next_key(&replicas->futures, &at, &key, &dir);) {
+        char path[SEGMENT_PATH_MAX];
+        text_join(path, sizeof path, key, "");
+        if (!dir->failed && dir->disk->ops->remove(dir->disk, path))
+            replicas_remove_later(replicas, path, 0);
     }
-    vec_free(&replicas->futures);
+    map_free(&replicas->futures);
 }
 
 /*
- * It ends in any case. An error: the next start may take it up again. The new name is synced by the removal,
- * on a helper thread: a disk that hangs is a good reason to call a move off, and must not hold up the node.
+ * A start takes up what is named -future, and the removal may come too late for that. It is the removal that
+ * syncs the new name, on a helper thread: a disk that hangs is a good reason to call a move off.
  */
 static enum err call_off(struct move *move)
 {
+    char to[SEGMENT_PATH_MAX];
     struct log_dir *dir = move->dir;
-    enum err err = dir->failed ? ERR_IO : rename_to_delete(dir->disk, &move->path);
-    if (err)
+    struct str stem = {move->path, (int32_t)(strrchr(move->path, '-') - move->path)};
+    size_t size = text_join(to, sizeof to, stem, "-delete");
+    enum err err = dir->failed ? ERR_IO : dir->disk->ops->rename(dir->disk, move->path, to);
+    if (err) {
         give_up(move, dir, err);
-    else
-        partition_stop_move(move->partition);
-    return err;
+        return err;
+    }
+    mem_free(move->path);
+    move->path = mem_copy_text(to, size);
+    partition_stop_move(move->partition);
+    return OK;
 }
 
 enum err partition_start_move(struct partition *partition, struct log_dir *dir)

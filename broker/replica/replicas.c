@@ -27,9 +27,7 @@ void replicas_free(struct replicas *replicas)
     shards_free(&replicas->shards);
     map_free(&replicas->partitions);
     map_free(&replicas->wanted_dirs);
-    for (size_t i = 0; i < replicas->futures.count; i++)
-        mem_free(replicas->futures.items[i]);
-    vec_free(&replicas->futures);
+    map_free(&replicas->futures);
     map_free(&replicas->gone);
     map_free(&replicas->missing);
     map_free(&replicas->traffics.topics);

@@ -53,8 +53,8 @@ struct replicas {
     struct list touched;
     struct list isr_queue; /* Partitions whose ISR should change. */
     struct map
-        wanted_dirs;     /* "NAME-N" -> the directory where that replica should be, if anybody has said so. */
-    VEC(char *) futures; /* Until it is settled: paths of half-made copies, all that tells of their moves. */
+        wanted_dirs;    /* "NAME-N" -> the directory where that replica should be, if anybody has said so. */
+    struct map futures; /* Path -> directory: what tells of a move until it has begun anew. */
     struct timer regular, retention;
     struct timer compaction; /* Looks for logs that should be compacted. */
     struct list compactions; /* That are under way. */
@@ -244,6 +244,8 @@ bool partition_damage_is_news(const struct partition *partition); /* The metadat
 /* move.c: replicas change their directory. To name its own ends another move. An error, which is logged: it
  * stays where it is, but the next start may take up a move that was under way. */
 enum err partition_start_move(struct partition *partition, struct log_dir *dir);
+/* A start has found half a copy in `dir`, called NAME-N.RANDOM-future. */
+void replicas_found_future(struct replicas *replicas, struct log_dir *dir, const char *name);
 void replicas_drop_futures(struct replicas *replicas); /* Their moves have begun anew. */
 void partition_stop_move(struct partition *partition);
 /* The log that is being filled there; NULL: none. */

@@ -1,4 +1,5 @@
 """Disks fail under living brokers (bad_disk.c says how)."""
+import glob
 import itertools
 import os
 import shutil
@@ -469,9 +470,9 @@ def test_a_move_outlasts_a_start_that_finds_no_quorum(clusters):
     assert move_replica(node, "t", other) == 0
     for each in cluster.nodes.values():
         each.kill()
-    os.mkdir(other + "/z-0.1-delete")
+    half, = glob.glob(other + "/t-0.*-future")
     node.start()
-    wait_for(lambda: not os.path.exists(other + "/z-0.1-delete"), "it to tidy up")
+    wait_for(lambda: not glob.glob(half + "/*") and not glob.glob(other + "/*-delete"), "the room to be given back")
     node.stop()
     cluster.start()
     assert other in describe_dirs(node, "t")
