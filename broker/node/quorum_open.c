@@ -378,6 +378,9 @@ static enum err read_all(struct quorum *quorum, struct raft_durable *durable, bo
     bool votes = quorum->node->roles.controller;
     enum err err = quorum_load_state(quorum, durable);
     *formed = !err;
+    if (err == ERR_CORRUPT)
+        log_event(&quorum->node->logger, LOG_ERROR, "raft", "what tells how this node has voted is damaged",
+                  "file=%s/quorum-state", quorum->dir);
     for (size_t i = 0; err && i < quorum->peers.count; i++) /* There is only the configuration to tell. */
         quorum->has_others |=
             quorum->peers.items[i]->id >= 0 && quorum->peers.items[i]->id != quorum->node->id;

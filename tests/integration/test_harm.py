@@ -3,11 +3,12 @@ import glob
 import os
 import re
 import shutil
+from pathlib import Path
 
 import pytest
 
-from clients import Writer, check_complete, delete_records, read_all
-from cluster import PATIENT, wait_for
+from clients import Writer, ask, check_complete, delete_records, read_all
+from cluster import GUARD_S, PATIENT, wait_for
 from test_scrub import batches, fill, read
 
 
@@ -140,3 +141,35 @@ def test_the_only_replica_goes_on_without_its_first_segment(clusters, ending):
         cluster.cairn("topic", "offsets", "t")
         delete_records(node, "t", start)
     assert read_all(cluster, "t")[0] == [(offset, value) for _, offset, value in writer.finish()[start:]]
+
+
+# By whether a node starts without them: it does not guess who it is, or how it has voted.
+CUT = {"__cluster_metadata-0/*.checkpoint": True, "__cluster_metadata-0/*.log": True, "*-offset-checkpoint": True,
+       "__cluster_metadata-0/quorum-state": False, "meta.properties": False}
+
+
+@pytest.mark.parametrize("files", CUT)
+def test_a_node_whose_own_files_are_cut_short_mends_them_or_says_so(clusters, files):
+    cluster = clusters(metadata_log_max_record_bytes_between_snapshots=1000, **PATIENT)
+    cluster.place("t", "1:2:3", "segment.bytes=20000")
+    node, writer, names = cluster.nodes[1], fill(cluster, "t"), []
+    for part in 0.9, 0.5, 0.1, 0:
+        names.append("cut-%s" % part)
+        cluster.create(names[-1], partitions=10)
+        wait_for(lambda: glob.glob(node.disks[0] + "/" + files), "such a file")
+        assert node.stop() == 0
+        whole, said = {path: read(path) for path in glob.glob(node.disks[0] + "/" + files)}, len(node.log())
+        for path, data in whole.items():
+            os.truncate(path, int(len(data) * part))
+        if not CUT[files]:
+            assert node.start().process.wait(GUARD_S) == 1 and files in node.log()[said:], part
+            for path, data in whole.items():
+                Path(path).write_bytes(data)
+        node.start()
+        cluster.wait_ready()
+        cluster.wait_in_sync("t")
+        cluster.cairn("kafka-leader-election", "--election-type", "preferred", "--topic", "t", "--partition", 0)
+        wait_for(lambda: cluster.leader("t") is node, "it to lead again")
+        check_complete(cluster, "t", writer)
+        known = ask(node, 3, 0, bytes(4))  # Metadata of all topics.
+        assert all(name.encode() in known for name in names)
