@@ -4,8 +4,8 @@ import time
 
 import pytest
 
-from clients import Writer, check_complete, kcat, produce
-from cluster import GUARD_S, wait_for
+from clients import Writer, check_complete, kcat, metric, produce, read_all
+from cluster import GUARD_S, PATIENT, OneController, wait_for
 
 PARTITIONS = 3
 NOT_LEADER_OR_FOLLOWER = 6
@@ -70,3 +70,23 @@ def test_a_command_passes_over_a_first_server_that_hangs(cluster):
     begun = time.monotonic()
     assert "t" in cluster.cairn("topic", "list").split()
     assert time.monotonic() - begun < 30, "so long it waits for the answer to a request"
+
+
+@pytest.mark.parametrize("cluster_class", [OneController])
+def test_what_only_a_leader_has_acknowledged_is_counted_when_it_is_lost(clusters):
+    cluster = clusters(replica_lag_time_max_ms=GUARD_S * 1000, **PATIENT)
+    cluster.place("t", "1:2")
+    leader, follower, _ = cluster.nodes.values()
+    kcat(cluster, "-P", "-t", "t", text="safe\n")
+    with open(leader.disks[0] + "/t-0/00000000000000000000.log", "rb") as file:
+        batch = file.read()
+    follower.signal(signal.SIGSTOP)
+    assert [produce(leader, "t", batch, 8, acks=1) for _ in range(10)] == [0] * 10
+    leader.kill()
+    follower.signal(signal.SIGCONT)
+    wait_for(lambda: cluster.leader("t") is follower, "the other one to lead")
+    leader.start()
+    cluster.wait_ready()
+    cluster.wait_in_sync("t")
+    lost = 11 - len(read_all(cluster, "t")[0])  # A fetch that was waiting has taken some along.
+    assert 0 < lost <= 10 and metric(leader, "cairn_log_truncated_records_total") == lost

@@ -1,6 +1,7 @@
 """Memory runs out under living brokers."""
 import contextlib
 import http.client
+import itertools
 import mmap
 import os
 import random
@@ -13,7 +14,7 @@ import threading
 import confluent_kafka
 import pytest
 
-from clients import Writer, check_complete, read_committed
+from clients import Writer, check_complete, move_replica, read_committed
 from cluster import CAIRN, GUARD_S, ROOT, wait_for
 
 ROUNDS = int(os.environ.get("ROUNDS", 6))  # How many allocations fail.
@@ -106,7 +107,7 @@ class Supervisor(threading.Thread):
         self.node, self.ends, self.wrong = node, 0, []
 
     def run(self):
-        seen = 0
+        seen = len(self.node.log()) if self.node.process else 0
         while len(self.wrong) < 20 and (status := self.node.start().process.wait()) != 0:
             self.ends += 1
             said = self.node.log()[seen:]  # Another thread may have had the last word.
@@ -168,3 +169,59 @@ def test_each_place_that_allocates_fails_once(clusters, memory):
     cluster.wait_ready()
     check_complete(cluster, "t", writer, 2)
     assert read_committed(cluster, "txn", 1) == [b"whole"]
+
+
+@has_own_heap
+def test_each_place_that_allocates_fails_once_in_one_of_three(clusters, memory):
+    """It is behind and needs a snapshot, follows, moves its replica to another disk, leads, and is needed for an election."""
+    cluster = clusters(disks=2, metadata_log_max_record_bytes_between_snapshots=2000)
+    cluster.place("t", "3:1:2", "segment.bytes=5000")
+    *others, node = cluster.nodes.values()
+    writer, numbers = Writer(cluster, "t", batch_num_messages=5, reconnect_backoff_max_ms=100), itertools.count(10 ** 9)
+    supervisor = Supervisor(node)
+
+    def write_after(condition, what):
+        def asks():
+            assert not supervisor.wrong
+            with contextlib.suppress(AssertionError, OSError, struct.error):  # It has ended instead of answering.
+                return condition()
+
+        wait_for(asks, what)
+        for _ in range(100):
+            writer.write("%0200d" % next(numbers))
+        writer.finish()
+
+    def decide():
+        return cluster.run("config", "set", "retention.ms=%d" % next(numbers), "--topic", "t").returncode == 0
+
+    def segments(of):
+        return sorted(name for name in os.listdir(of.disks[0] + "/__cluster_metadata-0") if name.endswith(".log"))
+
+    def leads():
+        cluster.run("kafka-leader-election", "--election-type", "preferred", "--all-topic-partitions")
+        return cluster.leader("t") is node
+
+    wait_for(lambda: any(os.path.exists(disk + "/t-0") for disk in node.disks), "its replica")
+    assert node.stop() == 0
+    free, = (disk for disk in node.disks if not os.path.exists(disk + "/t-0"))
+    wait_for(decide, "a decision that it has missed")
+    newest = max(segments(other)[-1] for other in others)
+    write_after(lambda: decide() and all(segments(other)[0] > newest for other in others), "that to be in snapshots only")
+    cluster.environment = memory.environment
+    memory.fail(stride=STRIDE)
+    supervisor.start()
+    write_after(lambda: len(cluster.partition("t")["isr"]) == 3, "it to catch up")
+    write_after(lambda: move_replica(node, "t", free) == 0 and os.path.exists(free + "/t-0"), "the move")
+    write_after(leads, "it to lead")
+    gone = max(others, key=lambda other: other is cluster.controller())
+    gone.kill()
+    write_after(decide, "the two to decide")
+    wait_for(supervisor.ends_it, "a stop in good order")
+    print("%d places have failed, and the node has ended %d times" % (memory.failed_places(), supervisor.ends))
+    assert supervisor.ends and not supervisor.wrong
+    memory.fail()
+    gone.start()
+    node.start()
+    cluster.wait_ready()
+    write_after(leads, "it to serve what it has")
+    check_complete(cluster, "t", writer)
