@@ -6,9 +6,11 @@ a row when the node took more memory than the attack may cost, or the good clien
 longer than 100 ms for one record in a hundred.
 """
 import functools
+import itertools
 import multiprocessing
 import os
 import random
+import select
 import signal
 import socket
 import struct
@@ -20,9 +22,12 @@ import zlib
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "integration"))
 
-from cluster import GUARD_S, Cluster  # noqa: E402
+from bad_disk import break_disk, failing_disks  # noqa: E402
+from clients import move_replica  # noqa: E402
+from cluster import CONTROLLER_PORT, GUARD_S, Cluster, wait_for  # noqa: E402
 
 TOPIC = "good"
+RECORD = b"\x18\0\0\0\x01\x0cgood!!\0"
 EVERY_S, QUIET_S, ATTACK_S = 0.01, 2, 5
 MB = 1 << 20
 came = multiprocessing.Value("i", 0)  # Connections since the attack began.
@@ -45,12 +50,12 @@ def crc32c(data):
     return crc ^ 0xFFFFFFFF
 
 
-def produce(records, codec=0):
+def produce(records, codec=0, topic=TOPIC):
     """A request with a batch of one record."""
     now = int(time.time() * 1000)
     rest = struct.pack(">hiqqqhii", codec, 0, now, now, -1, -1, -1, 1) + records
     batch = struct.pack(">qiibI", 0, len(rest) + 9, 0, 2, crc32c(rest)) + rest
-    body = struct.pack(">hhiih", -1, -1, 30000, 1, len(TOPIC)) + TOPIC.encode() + struct.pack(">iii", 1, 0, len(batch)) + batch
+    body = struct.pack(">hhiih", -1, -1, 30000, 1, len(topic)) + topic.encode() + struct.pack(">iii", 1, 0, len(batch)) + batch
     return struct.pack(">ihhih", len(body) + 10, 0, 7, 0, -1) + body
 
 
@@ -73,7 +78,7 @@ def connect(address):
 
 def work(address, pipe):
     """Yields, whenever it is asked, how long its records took since the last time, and what went wrong."""
-    request = produce(b"\x18\0\0\0\x01\x0cgood!!\0")
+    request = produce(RECORD)
     times, errors, lock = [], [], threading.Lock()
     due = []
     connection = connect(address)
@@ -200,6 +205,13 @@ def knock(address):
             connection.recv(1000)
 
 
+def flood(address):
+    """connections come and are reset, on both ports"""
+    for port in itertools.cycle((address[1], CONTROLLER_PORT)):
+        with connect((address[0], port)) as connection:
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+
+
 def babble(address):
     """garbage of every kind"""
     dice = random.Random(1)
@@ -255,7 +267,7 @@ def never_read(address):
 
 
 ATTACKS = [(announce, 64), (idle, 64), (never_read, 160), (slow_loris, 16), (knock, 16), (babble, 16), (ask_dear_things, 160),
-           (ask_middling_things, 16)]
+           (ask_middling_things, 16), (flood, 16)]
 
 
 # ---- the table ----
@@ -300,29 +312,53 @@ def play(name, limit_mb, attack, node, pipe):
     return good
 
 
-def main():
-    cluster = Cluster(nodes=3)
+def hostile_clients(cluster):
+    """Yields the node, and (name, MiB that it may cost, attack) of each."""
+    cluster.start().create(TOPIC, compression_type="uncompressed")  # So it has to unpack what comes.
+    attacks = [(attack.__doc__, limit, attack) for attack, limit in ATTACKS]
+    for codec, (number, pack, size) in BOMBS.items():
+        bomb = produce(pack(), number)
+        limit = 96 if codec == "snappy" else 16  # It is no larger than some records that are really sent.
+        attacks.append(("%d KB of %s that are %d MB" % (len(bomb) // 1000, codec, size), limit, functools.partial(throw, request=bomb)))
+    return cluster.leader(TOPIC), attacks
+
+
+def slow_neighbour(cluster):
+    """The same, for a client that means no harm: its partition lies on another disk of the node, which is slow."""
+    cluster.environment = failing_disks(cluster.directory)
+    node = cluster.start().nodes[1]
+    for topic, disk, *config in (TOPIC, node.disks[0]), ("slow", node.disks[1], "flush.messages=1"):
+        cluster.place(topic, "1:2:3", *config)
+        wait_for(lambda: move_replica(node, topic, disk) == 0 and os.path.exists("%s/%s-0" % (disk, topic)), "its place")
+
+    def wait_for_the_disk(address):
+        break_disk(node.disks[1], "tardy 5000")
+        held = [connect(address) for _ in range(100)]
+        for connection in held:
+            connection.sendall(produce(RECORD, topic="slow"))
+        assert not select.select(held, [], [], 1)[0], "they do not wait"
+        signal.pause()
+
+    return node, [("100 clients wait for a disk whose syncs take 5 s", 16, wait_for_the_disk)]
+
+
+def play_all(cluster, prepare):
     good = False
     try:
-        cluster.start()
-        cluster.create(TOPIC, compression_type="uncompressed")  # So it has to unpack what comes.
-        node = cluster.leader(TOPIC)
-        attacks = [(attack.__doc__, limit, attack) for attack, limit in ATTACKS]
-        for codec, (number, pack, size) in BOMBS.items():
-            bomb = produce(pack(), number)
-            limit = 96 if codec == "snappy" else 16  # It is no larger than some records that are really sent.
-            attacks.append(("%d KB of %s that are %d MB" % (len(bomb) // 1000, codec, size), limit, functools.partial(throw, request=bomb)))
+        node, attacks = prepare(cluster)
         pipe, far = multiprocessing.Pipe()
-        client = multiprocessing.Process(target=work, args=((node.host, node.port), far), daemon=True)
-        client.start()
-        print("%-52s%7s%7s%7s  %-23s  %-23s" % ("", "", "MEMORY", "FILES", "  BEFORE: MILLISECONDS", "  DURING: MILLISECONDS"))
-        print("%-52s%7s%7s%7s  %7s %7s %7s  %7s %7s %7s%7s" % ("ATTACK", "CAME", "+ MIB", "+", *("P50", "P99", "WORST") * 2, "ERRORS"),
-              flush=True)
+        multiprocessing.Process(target=work, args=((node.host, node.port), far), daemon=True).start()
         good = all([play(name, limit, attack, node, pipe) for name, limit, attack in attacks])
         pipe.send(None)
     finally:
         cluster.close(keep=not good)
-    sys.exit(not good)
+    return good
+
+
+def main():
+    print("%-52s%7s%7s%7s  %-23s  %-23s" % ("", "", "MEMORY", "FILES", "  BEFORE: MILLISECONDS", "  DURING: MILLISECONDS"))
+    print("%-52s%7s%7s%7s  %7s %7s %7s  %7s %7s %7s%7s" % ("ATTACK", "CAME", "+ MIB", "+", *("P50", "P99", "WORST") * 2, "ERRORS"), flush=True)
+    sys.exit(not all([play_all(Cluster(), hostile_clients), play_all(Cluster(disks=2), slow_neighbour)]))
 
 
 if __name__ == "__main__":

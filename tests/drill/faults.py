@@ -4,6 +4,7 @@ Between the two the load has to go on: the others take over. A fault that leaves
 """
 import contextlib
 import glob
+import itertools
 import json
 import os
 import random
@@ -148,6 +149,15 @@ def pause(cluster, load):
     return nothing
 
 
+@fault("by itself")
+def blink(cluster, load):
+    """for half a second: that is no reason for an election, or for anybody to fall out of sync"""
+    with nobody_deposed(cluster):
+        hang(some_node(cluster), 0.5)()
+        time.sleep(1)  # For what comes of it.
+    return nothing
+
+
 def hang(node, seconds=LONG_S):
     node.signal(signal.SIGSTOP)
     time.sleep(seconds)
@@ -265,6 +275,27 @@ def ring(cluster, load):
     cluster.part(*random.sample(list(cluster.nodes.values()), 2))
     time.sleep(LONG_S)
     return cluster.mend_links
+
+
+SIEGES = itertools.cycle([net.FarNode.mute, net.FarNode.deafen,
+                          lambda node: node.cluster.part(node, node.cluster.nodes[node.id % 3 + 1])])
+
+
+@fault("links mended", cluster_class=net.FarCluster)
+def siege(cluster, load):
+    """those three in turn, at the leader of the quorum and for a minute: there are three elections at most"""
+    def epoch():
+        return wait_for(lambda: next((row["epoch"] for row in cluster.quorum() if row["role"] == "leader"), None), "a controller")
+
+    def mend():
+        cluster.mend_links()
+        wait_for(lambda: is_whole(cluster), "the cluster to be whole again")
+        assert epoch() - before <= 3, "%d elections" % (epoch() - before)
+
+    before = epoch()
+    next(SIEGES)(cluster.controller())
+    time.sleep(60)
+    return mend
 
 
 @fault("links mended", cluster_class=net.FarCluster)
