@@ -138,7 +138,7 @@ enum err plog_cut_aborted(struct plog *log, struct segment *segment, int64_t end
 /* Which transactions ended a moment ago no snapshot tells: see plog_find_unreplicated(). */
 static void keep_unreplicated(const struct producers *old, int64_t end, struct producers *producers)
 {
-    producers->unreplicated.count = 0;
+    producers->ends_known = false;
     for (size_t i = 0; i < old->unreplicated.count && old->unreplicated.items[i].last_offset < end; i++)
         vec_push(&producers->unreplicated, old->unreplicated.items[i]);
 }
@@ -161,7 +161,7 @@ enum err plog_cut_end(struct plog *log, int64_t offset)
     if (!err && end < log->start_offset)
         return plog_restart(log, log->start_offset);
     /* The producers of the new end come first: if they cannot be had, the log stays as it is. */
-    struct producers producers = {0};
+    struct producers producers = {.ends_known = true};
     if (!err)
         err = plog_replay_producers(log, has_bug(BUG_PRODUCERS_UNCUT) ? log->end_offset : end, INT64_MAX,
                                     &producers);

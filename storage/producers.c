@@ -165,8 +165,21 @@ bool producers_note(struct producers *producers, const struct record_batch *batc
     /* Those that ended before are listed already, and can be a million when a log is replayed. */
     int64_t unstable = producers->open.count ? producers->open.items[0].first_offset : INT64_MAX;
     ended->stable_offset = unstable < batch->base_offset ? unstable : batch->base_offset + 1;
-    vec_push(&producers->unreplicated, *ended);
+    if (!producers->ends_known)
+        vec_push(&producers->unreplicated, *ended);
     return true;
+}
+
+/* The replay at a start, or a long wait for replicas, may have taken megabytes. */
+static void give_room_back(struct producers *producers)
+{
+    enum { SPARE = 64 };
+    size_t enough = producers->unreplicated.count + SPARE;
+    if (producers->unreplicated.cap <= 4 * enough)
+        return;
+    producers->unreplicated.items =
+        mem_realloc(producers->unreplicated.items, enough * sizeof(struct ended_txn));
+    producers->unreplicated.cap = enough;
 }
 
 void producers_replicated(struct producers *producers, int64_t high_watermark)
@@ -179,6 +192,7 @@ void producers_replicated(struct producers *producers, int64_t high_watermark)
         producers->unreplicated.count -= gone;
         memmove(producers->unreplicated.items, producers->unreplicated.items + gone,
                 producers->unreplicated.count * sizeof producers->unreplicated.items[0]);
+        give_room_back(producers);
     }
 }
 

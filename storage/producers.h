@@ -60,6 +60,7 @@ struct producers {
     int64_t gap_end;           /* Of the last gap in what this process has copied from a compacted log. */
     VEC(struct open_txn) open; /* By first_offset. */
     VEC(struct ended_txn) unreplicated; /* Ended above the high watermark, by last_offset. */
+    bool ends_known; /* To whoever replays a log into this: they are not listed once more. */
 };
 
 struct producer *producers_find(const struct producers *producers, int64_t id);
