@@ -124,6 +124,12 @@ class Supervisor(threading.Thread):
         self.join(0.5)
         return not self.is_alive()
 
+    def finish(self, memory):
+        wait_for(self.ends_it, "a stop in good order")
+        print("%d places have failed, and the node has ended %d times" % (memory.failed_places(), self.ends))
+        assert self.ends and not self.wrong
+        memory.fail()
+
 
 def insist(action):
     def once():
@@ -161,10 +167,7 @@ def test_each_place_that_allocates_fails_once(clusters, memory):
     wait_for(lambda: (record := consumer.poll(0.1)) is not None and not record.error(), "a record")
     consumer.close()
     insist(lambda: node.get("/metrics"))
-    wait_for(supervisor.ends_it, "a stop in good order")
-    print("%d places have failed, and the node has ended %d times" % (memory.failed_places(), supervisor.ends))
-    assert supervisor.ends and not supervisor.wrong
-    memory.fail()
+    supervisor.finish(memory)
     node.start()
     cluster.wait_ready()
     check_complete(cluster, "t", writer, 2)
@@ -216,10 +219,7 @@ def test_each_place_that_allocates_fails_once_in_one_of_three(clusters, memory):
     gone = max(others, key=lambda other: other is cluster.controller())
     gone.kill()
     write_after(decide, "the two to decide")
-    wait_for(supervisor.ends_it, "a stop in good order")
-    print("%d places have failed, and the node has ended %d times" % (memory.failed_places(), supervisor.ends))
-    assert supervisor.ends and not supervisor.wrong
-    memory.fail()
+    supervisor.finish(memory)
     gone.start()
     node.start()
     cluster.wait_ready()
