@@ -1,6 +1,7 @@
 """Kafka Connect in distributed mode against three brokers: a file goes into a topic and comes out as a file."""
 import json
 import os
+import subprocess
 import urllib.error
 import urllib.request
 
@@ -36,7 +37,7 @@ class Worker:
         with open(path, "w") as file:
             for item in {**WORKER, "bootstrap.servers": cluster.bootstrap, "listeners": "http://" + self.id}.items():
                 file.write("%s=%s\n" % item)
-        self.process = java("org.apache.kafka.connect.cli.ConnectDistributed", path)
+        self.process = java("ConnectWorker", path)
 
     def ask(self, path, body=None):
         """The answer; nothing while the worker starts or its group is being balanced."""
@@ -60,7 +61,11 @@ class Worker:
 
     def stop(self):
         self.process.terminate()
-        self.process.wait(GUARD_S)
+        try:
+            self.process.wait(GUARD_S)
+        except subprocess.TimeoutExpired:
+            subprocess.run(["jstack", str(self.process.pid)], timeout=GUARD_S)  # Does it wait for us, or for itself?
+            raise
 
 
 class Lines:
