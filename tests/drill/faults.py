@@ -158,6 +158,15 @@ def blink(cluster, load):
     return nothing
 
 
+@fault("by itself", broker_hang_timeout_ms=0)
+def doze(cluster, load):
+    """nor are 3 s of a node that does not lead the quorum, with broker.hang.timeout.ms=0: clients wait for it instead"""
+    with nobody_deposed(cluster):
+        long_pause(cluster, load)()
+        time.sleep(1)
+    return nothing
+
+
 def hang(node, seconds=LONG_S):
     node.signal(signal.SIGSTOP)
     time.sleep(seconds)
