@@ -33,6 +33,9 @@ enum lifecycle {
 /* This node as a client of the active controller, whoever that is. */
 struct channel {
     struct peer peer;
+    bool at_home; /* Should that be this node, it is called by this machine's name, not as the quorum has it.
+                   */
+    bool told_of_move; /* In the log. */
 };
 
 /* A certificate that a node shows, with all that lead from it to one that others trust. */
