@@ -87,6 +87,8 @@ const struct command commands[] = {
     {"quorum describe", cli_quorum_describe, "", "Show the controllers and how far each one is"},
     {"quorum add", cli_quorum_add, "ID@HOST:PORT",
      "Give a vote to a controller that follows the quorum and listens there"},
+    {"quorum update", cli_quorum_update, "ID@HOST:PORT",
+     "Say where a voter listens now, if its own settings name no host; talks to the controllers' listeners"},
     {"quorum remove", cli_quorum_remove, "ID", "Take a controller out of the quorum"},
     {"certs dev", cli_certs_dev, "[--dir DIR] [--host HOST]... [--user NAME]...",
      "Make keys, certificates and settings for trying TLS and passwords out"},

@@ -73,6 +73,7 @@ int cli_rebalance(const struct args *args);
 int cli_cluster_describe(const struct args *args);
 int cli_quorum_describe(const struct args *args);
 int cli_quorum_add(const struct args *args);
+int cli_quorum_update(const struct args *args);
 int cli_quorum_remove(const struct args *args);
 
 #endif

@@ -1,4 +1,4 @@
-/* cluster.c - `cairn cluster describe`, `cairn quorum describe` and `cairn ready`; see cluster.h. */
+/* cluster.c - `cairn cluster describe` and `cairn ready`; see cluster.h. */
 #include "broker/cli/cluster.h"
 
 #include "broker/cli/cli.h"
@@ -21,6 +21,15 @@ void cluster_sort_brokers(const struct describe_cluster_response *cluster)
     if (cluster->brokers.count > 1)
         qsort(cluster->brokers.items, (size_t)cluster->brokers.count, sizeof *cluster->brokers.items,
               compare_brokers);
+}
+
+const struct describe_cluster_response_broker *cluster_broker(const struct describe_cluster_response *cluster,
+                                                              int32_t id)
+{
+    for (int32_t i = 0; i < cluster->brokers.count; i++)
+        if (cluster->brokers.items[i].broker_id == id)
+            return &cluster->brokers.items[i];
+    return NULL;
 }
 
 const struct describe_cluster_response *cluster_brokers(struct client *client, bool fenced,
@@ -140,7 +149,7 @@ int cli_cluster_describe(const struct args *args)
     return 0;
 }
 
-static const struct describe_quorum_request *quorum_request(struct arena *arena)
+const struct describe_quorum_request *quorum_request(struct arena *arena)
 {
     struct describe_quorum_request *request = wire_new(arena, describe_quorum_request);
     wire_array(arena, &request->topics, describe_quorum_request_topic, 1);
@@ -149,7 +158,7 @@ static const struct describe_quorum_request *quorum_request(struct arena *arena)
     return request;
 }
 
-static const struct describe_quorum_response_partition *
+const struct describe_quorum_response_partition *
 quorum_partition(const struct describe_quorum_response *response)
 {
     if (response->error_code == KE_CLUSTER_AUTHORIZATION_FAILED) {
@@ -180,155 +189,6 @@ int32_t cluster_controller(struct client *client)
     return leader;
 }
 
-static struct str voter_address(const struct describe_quorum_response *response, int32_t id,
-                                struct arena *arena)
-{
-    for (int32_t i = 0; i < response->nodes.count; i++) {
-        const struct describe_quorum_response_node *node = &response->nodes.items[i];
-        if (node->node_id == id && node->listeners.count > 0)
-            return arena_printf(arena, "%.*s:%d", STR_ARG(node->listeners.items[0].host),
-                                node->listeners.items[0].port);
-    }
-    return STR_NULL;
-}
-
-int cli_quorum_describe(const struct args *args)
-{
-    struct arena arena = {0};
-    struct client *client = client_open(args);
-    const struct describe_quorum_response *response =
-        client_must_ask(client, ANY_BROKER, API_DESCRIBE_QUORUM, 2, quorum_request(&arena), &arena);
-    const struct describe_quorum_response_partition *quorum = quorum_partition(response);
-    client_close(client);
-    if (!quorum) {
-        fprintf(stderr, "cairn: the quorum has no leader at the moment\n");
-        return 1;
-    }
-    struct table table = table_of(args, "node role epoch end lag directory address");
-    for (int32_t i = 0; i < quorum->current_voters.count; i++) {
-        const struct describe_quorum_response_current_voter *voter = &quorum->current_voters.items[i];
-        char id[UUID_TEXT];
-        table_int(&table, voter->replica_id);
-        table_text(&table, voter->replica_id == quorum->leader_id ? STR("leader") : STR("voter"));
-        table_int(&table, quorum->leader_epoch);
-        table_int(&table, voter->log_end_offset);
-        table_int(&table, quorum->high_watermark > voter->log_end_offset
-                              ? quorum->high_watermark - voter->log_end_offset
-                              : 0);
-        table_text(&table, str_of(uuid_print(voter->replica_directory_id, id)));
-        table_text(&table, voter_address(response, voter->replica_id, &arena));
-    }
-    for (int32_t i = 0; i < quorum->observers.count; i++) {
-        const struct describe_quorum_response_observer *observer = &quorum->observers.items[i];
-        char id[UUID_TEXT];
-        table_int(&table, observer->replica_id);
-        table_text(&table, STR("observer"));
-        table_int(&table, quorum->leader_epoch);
-        table_int(&table, observer->log_end_offset);
-        table_int(&table, quorum->high_watermark > observer->log_end_offset
-                              ? quorum->high_watermark - observer->log_end_offset
-                              : 0);
-        table_text(&table, str_of(uuid_print(observer->replica_directory_id, id)));
-        table_text(&table, STR_NULL);
-    }
-    table_print(&table);
-    arena_free(&arena);
-    return 0;
-}
-
-/* Of an observer; zero: none with this number follows the quorum. */
-static struct uuid observer_directory(const struct describe_quorum_response_partition *quorum, int32_t id)
-{
-    for (int32_t i = 0; quorum && i < quorum->observers.count; i++)
-        if (quorum->observers.items[i].replica_id == id)
-            return quorum->observers.items[i].replica_directory_id;
-    return UUID_ZERO;
-}
-
-static void print_voter(const struct args *args, bool changed, int32_t id, struct uuid directory)
-{
-    struct table table = table_of(args, "node directory");
-    char text[UUID_TEXT];
-    if (changed) {
-        table_int(&table, id);
-        table_text(&table, str_of(uuid_print(directory, text)));
-    }
-    table_print_if_json(&table);
-}
-
-int cli_quorum_add(const struct args *args)
-{
-    struct arena arena = {0};
-    const char *who = arg_operand(args, &(int){0}), *at = strchr(who, '@'), *colon = strrchr(who, ':');
-    char *end;
-    long id = strtol(who, &end, 10), port = colon ? strtol(colon + 1, NULL, 10) : 0;
-    if (!at || end != at || end == who || id < 0 || id > INT32_MAX || !colon || colon <= at + 1 ||
-        port <= 0 || port > UINT16_MAX) {
-        fprintf(stderr, "cairn: '%s' is not ID@HOST:PORT\n", who);
-        return 2;
-    }
-    struct str host = {at + 1, (int32_t)(colon - at - 1)};
-    if (host.size > 2 && host.data[0] == '[' && host.data[host.size - 1] == ']') /* A number of IPv6. */
-        host = (struct str){host.data + 1, host.size - 2};
-    struct client *client = client_open(args);
-    struct add_raft_voter_request *request = wire_new(&arena, add_raft_voter_request);
-    request->cluster_id = STR_NULL;
-    request->timeout_ms = 30000;
-    request->ack_when_committed = true;
-    request->voter_id = (int32_t)id;
-    request->voter_directory_id = observer_directory(cluster_quorum(client, &arena), request->voter_id);
-    if (uuid_is_zero(request->voter_directory_id)) {
-        fprintf(
-            stderr,
-            "cairn: cannot add %s: no controller %ld without a vote follows the quorum. Start it first, and "
-            "see `cairn quorum describe`\n",
-            who, id);
-        exit(1);
-    }
-    wire_array(&arena, &request->listeners, add_raft_voter_request_listener, 1);
-    request->listeners.items[0] =
-        (struct add_raft_voter_request_listener){STR("CONTROLLER"), host, (uint16_t)port};
-    const struct add_raft_voter_response *response =
-        client_must_ask(client, ANY_BROKER, API_ADD_RAFT_VOTER, 1, request, &arena);
-    int status =
-        client_complain("cannot add the voter", str_of(who), response->error_code, response->error_message);
-    print_voter(args, !status, request->voter_id, request->voter_directory_id);
-    client_close(client);
-    arena_free(&arena);
-    return status;
-}
-
-int cli_quorum_remove(const struct args *args)
-{
-    struct arena arena = {0};
-    const char *id = arg_operand(args, &(int){0});
-    int32_t number = (int32_t)arg_number("ID", id, 0, INT32_MAX);
-    struct client *client = client_open(args);
-    struct remove_raft_voter_request *request = wire_new(&arena, remove_raft_voter_request);
-    const struct describe_quorum_response_partition *quorum = quorum_partition(
-        client_must_ask(client, ANY_BROKER, API_DESCRIBE_QUORUM, 2, quorum_request(&arena), &arena));
-    request->cluster_id = STR_NULL;
-    request->voter_id = number;
-    bool known = false;
-    for (int32_t i = 0; quorum && i < quorum->current_voters.count; i++)
-        if (quorum->current_voters.items[i].replica_id == request->voter_id) {
-            request->voter_directory_id = quorum->current_voters.items[i].replica_directory_id;
-            known = true;
-        }
-    if (quorum && !known) {
-        fprintf(stderr, "cairn: there is no voter %s; `cairn quorum describe` shows them\n", id);
-        exit(1);
-    }
-    const struct remove_raft_voter_response *response =
-        client_must_ask(client, ANY_BROKER, API_REMOVE_RAFT_VOTER, 0, request, &arena);
-    int status =
-        client_complain("cannot remove the voter", str_of(id), response->error_code, response->error_message);
-    print_voter(args, !status, request->voter_id, request->voter_directory_id);
-    client_close(client);
-    arena_free(&arena);
-    return status;
-}
-
 /* ---- ready ---- */
 
 /* Those that are not fenced; -1 if the answer does not tell. */
@@ -338,15 +198,6 @@ static int32_t count_in_service(const struct describe_cluster_response *cluster)
     for (int32_t i = 0; i < cluster->brokers.count; i++)
         count += !cluster->brokers.items[i].is_fenced;
     return cluster->error_code ? -1 : count;
-}
-
-static const struct describe_cluster_response_broker *
-find_broker(const struct describe_cluster_response *cluster, int32_t id)
-{
-    for (int32_t i = 0; i < cluster->brokers.count; i++)
-        if (cluster->brokers.items[i].broker_id == id)
-            return &cluster->brokers.items[i];
-    return NULL;
 }
 
 /*
@@ -360,7 +211,7 @@ static int32_t awaited_voter(const struct describe_quorum_response_partition *qu
     bool combined = false;
     for (int32_t i = 0; quorum && i < quorum->current_voters.count; i++) {
         const struct describe_quorum_response_current_voter *voter = &quorum->current_voters.items[i];
-        combined |= find_broker(cluster, voter->replica_id) != NULL;
+        combined |= cluster_broker(cluster, voter->replica_id) != NULL;
         if (voter->log_end_offset < 0 && unheard < 0)
             unheard = voter->replica_id;
     }

@@ -10,6 +10,9 @@
 const struct describe_cluster_response *cluster_brokers(struct client *client, bool fenced,
                                                         struct arena *arena);
 void cluster_sort_brokers(const struct describe_cluster_response *cluster);
+/* NULL: it is not among them. */
+const struct describe_cluster_response_broker *cluster_broker(const struct describe_cluster_response *cluster,
+                                                              int32_t id);
 /*
  * Topics page by page, a large one in several pieces: `count` names, or all with count 0. Yields 1 if one of
  * them is not there.
@@ -19,6 +22,10 @@ int cluster_topics(struct client *client, const struct str *names, int32_t count
                    void *context);
 /* NULL: it has no leader at the moment. Whoever may not see it is told so, and the command ends. */
 const struct describe_quorum_response_partition *cluster_quorum(struct client *client, struct arena *arena);
+/* The same in two halves, for who needs the whole answer to DescribeQuorum. */
+const struct describe_quorum_request *quorum_request(struct arena *arena);
+const struct describe_quorum_response_partition *
+quorum_partition(const struct describe_quorum_response *response);
 enum coordinator_of { COORDINATOR_OF_GROUP, COORDINATOR_OF_TRANSACTIONS }; /* As in the request. */
 /* Asks once who coordinates a group or a transactional id, and learns that broker. Yields Kafka's error. */
 int16_t cluster_coordinator(struct client *client, enum coordinator_of what, const char *name,

@@ -1,15 +1,17 @@
 """The quorum on the move: controllers come, go, and come back without their disks."""
 import glob
+import ipaddress
 import os
 import re
 import shutil
 import signal
+import subprocess
 import time
 
 import pytest
 
 from clients import Writer, check_complete
-from cluster import CONTROLLER_PORT, GUARD_S, Node, own_address, wait_for
+from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, Node, free_port, own_address, wait_for
 
 
 def voters(cluster):
@@ -156,6 +158,105 @@ def test_a_voter_moves_and_only_it_knows(cluster):
     wait_for(lambda: addresses(cluster) == {node.id: home(node) for node in cluster.nodes.values()}, "all to know it")
     cluster.controller().kill()  # The other two have to find each other.
     wait_for(lambda: [row["role"] for row in cluster.quorum()].count("leader") == 1, "the next controller")
+
+
+def move_unawares(cluster, node):
+    """To another port of all addresses: it cannot know by which of them the others find it. Yields one."""
+    port = free_port()
+    node.stop()
+    node.start(listeners="PLAINTEXT://%s,CONTROLLER://:%d" % (node.address, port), controller_quorum_voters="",
+               controller_quorum_bootstrap_servers=",".join(home(other) for other in cluster.nodes.values() if other is not node))
+    cluster.wait_ready()
+    return "%s:%d" % (node.host, port)
+
+
+def update(cluster, node, address, *options, via=None):
+    """How the command ends when no election comes in between."""
+    def attempt():
+        done = subprocess.run([CAIRN, "quorum", "update", "%d@%s" % (node.id, address), "--bootstrap-server", via or cluster.bootstrap, *options],
+                              capture_output=True, text=True, timeout=GUARD_S)
+        return "try again" not in done.stderr and (done.returncode, done.stderr)
+    return wait_for(attempt, "a quorum at rest")
+
+
+def test_a_single_node_finds_itself_after_a_move(clusters):
+    cluster = clusters(nodes=1)
+    node = cluster.nodes[1]
+    cluster.create("t")
+    writer = Writer(cluster, "t")
+    writer.write(b"before")
+    move_unawares(cluster, node)
+    writer.write(b"after")
+    check_complete(cluster, "t", writer)
+    assert node.log().count("not found where the quorum has it") == 1
+    assert addresses(cluster) == {1: home(node)}  # What others should call it, it cannot know.
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_the_quorum_is_told_where_a_voter_is(clusters, nodes):
+    cluster = clusters(nodes=nodes)
+    leader = cluster.controller()
+    moved = cluster.nodes[leader.id % nodes + 1]
+    address = move_unawares(cluster, moved)
+    assert update(cluster, moved, address) == (0, "")
+    if moved is not leader:  # Whichever of the other two comes next, they need the new address for it.
+        leader.kill()
+    wait_for(lambda: cluster.run("topic", "create", "t", "--replication-factor", 1).returncode == 0, "a decision")
+    wait_for(lambda: addresses(cluster).get(moved.id) == address, "the new address")
+
+
+def test_an_address_that_is_not_committed_is_no_success(clusters):
+    cluster = clusters(nodes=4)
+    leader = cluster.controller()
+    moved, *others = (node for node in cluster.nodes.values() if node is not leader)
+    address = move_unawares(cluster, moved)
+    for node in others:
+        node.kill()
+    assert "try again" in cluster.cairn("quorum", "update", "%d@%s" % (moved.id, address), status=1)
+
+
+def test_a_voter_is_not_put_where_it_is_not(clusters):
+    cluster, stranger = clusters(start=False), clusters(nodes=1).nodes[1]
+    port = free_port()
+    for node in cluster.nodes.values():
+        node.start(listeners="PLAINTEXT://%s,CONTROLLER://%s,TOOLS://%s:%d" % (node.address, home(node), node.host, port),
+                   controller_listener_names="CONTROLLER,TOOLS",
+                   listener_security_protocol_map="PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,TOOLS:PLAINTEXT")
+    cluster.wait_ready()
+    node = cluster.nodes[1]
+    for address, complaint in ((node.host + ":1", "nobody listens"), (node.address, "listener of a broker"),
+                               (home(cluster.nodes[2]), "another node"), (home(stranger), "another cluster"),
+                               ("%s:%d" % (node.host, port), "not the first of")):
+        status, said = update(cluster, node, address)
+        assert status == 1 and complaint in said
+    assert update(cluster, node, home(node) + "x")[0] == 2
+    assert update(cluster, node, home(node)) == (0, "")
+    assert not any("a voter has moved" in node.log() for node in cluster.nodes.values())
+
+
+def test_only_who_has_the_rights_of_a_node_moves_a_voter(clusters, tmp_path):
+    login = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="%s" password="p"%s;'
+    cluster = clusters(authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer", super_users="User:node;User:ANONYMOUS",
+                       listener_security_protocol_map="PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+                       sasl_enabled_mechanisms="PLAIN", sasl_mechanism_controller_protocol="PLAIN",
+                       listener_name_controller_plain_sasl_jaas_config=login % ("node", ' user_node="p" user_guest="p"'))
+    address = move_unawares(cluster, cluster.nodes[1])
+
+    def update_as(user):
+        (tmp_path / user).write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=" + login % (user, ""))
+        return update(cluster, cluster.nodes[1], address, "--command-config", tmp_path / user, via=home(cluster.nodes[2]))
+
+    assert "CLUSTER_AUTHORIZATION_FAILED" in update_as("guest")[1]
+    assert update_as("node") == (0, "")
+    wait_for(lambda: addresses(cluster).get(1) == address, "the new address")
+
+
+def test_the_settings_of_a_voter_count_more_than_a_command(cluster):
+    leader = cluster.controller()
+    for node in leader, cluster.nodes[leader.id % 3 + 1]:
+        status, said = update(cluster, node, "%d:%d" % (int(ipaddress.ip_address(node.host)), CONTROLLER_PORT))  # The same, as one number.
+        assert status == 1 and "its own settings say " + home(node) in said
+        wait_for(lambda node=node: addresses(cluster).get(node.id) == home(node), "it to be taken back")
 
 
 def test_the_whole_quorum_moves(cluster):
