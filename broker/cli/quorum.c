@@ -201,6 +201,16 @@ static _Noreturn void give_up(const struct update *update, const char *why)
     exit(1);
 }
 
+/* A quorum that needs this very voter may never get so far. */
+static _Noreturn void give_up_for_now(struct update *update, const char *why)
+{
+    give_up(update, arena_printf(&update->arena,
+                                 "%s; try again. If that lasts, name the address in the voter's "
+                                 "advertised.listeners and restart it",
+                                 why)
+                        .data);
+}
+
 static void give_up_on(const struct update *update, int16_t error, struct str message)
 {
     if (client_complain("cannot update the voter", str_of(update->who), error, message))
@@ -254,8 +264,22 @@ static struct place visit_voter(struct update *update)
         give_up(update, "a node of another cluster listens there");
     check_node_id(update);
     if (found->controller_id < 0)
-        give_up(update, "it knows no leader of the quorum at the moment; try again");
+        give_up_for_now(update, "it knows no leader of the quorum at the moment");
     return controller_place(found, found->controller_id);
+}
+
+/* It answers here. But on other machines some addresses mean those machines. */
+static void check_reach(struct update *update, const struct describe_quorum_response *response)
+{
+    const char *host = arena_str(&update->arena, update->place.host).data;
+    bool apart = false;
+    for (int32_t i = 0; i < response->nodes.count; i++) {
+        struct place other = voter_place(response, response->nodes.items[i].node_id);
+        apart |=
+            other.id != update->place.id && !host_is_loopback(arena_str(&update->arena, other.host).data);
+    }
+    if (host_is_everywhere(host) || (apart && host_is_loopback(host)))
+        give_up(update, "name the address by which other machines find it");
 }
 
 static void visit_leader(struct update *update, struct place leader)
@@ -266,9 +290,10 @@ static void visit_leader(struct update *update, struct place leader)
         ask(update, leader.id, API_DESCRIBE_QUORUM, 2, quorum_request(&update->arena));
     const struct describe_quorum_response_partition *quorum = quorum_partition(response);
     if (!quorum)
-        give_up(update, "the leader of the quorum has changed; try again");
+        give_up_for_now(update, "the leader of the quorum has changed");
     if (voter_place(response, leader.id).port != leader.port) /* Each listener tells of those of its name. */
         give_up(update, "that is not the first of its controller.listener.names, which the quorum uses");
+    check_reach(update, response);
     update->leader_id = leader.id;
     update->epoch = quorum->leader_epoch;
     update->directory = find_voter(quorum, update->place.id)->replica_directory_id;
@@ -291,7 +316,7 @@ static void tell_leader(struct update *update)
     int16_t error = response->error_code;
     if (error == KE_REQUEST_TIMED_OUT || error == KE_NOT_LEADER_OR_FOLLOWER ||
         error == KE_FENCED_LEADER_EPOCH)
-        give_up(update, "an election or another change is under way; try again");
+        give_up_for_now(update, "an election or another change is under way");
     give_up_on(update, error, STR_NULL);
 }
 
@@ -309,7 +334,7 @@ static void await_commit(struct update *update)
         if (quorum->high_watermark >= end && find_voter(quorum, update->place.id)->log_end_offset >= end)
             return;
     }
-    give_up(update, "the change was not confirmed, and may or may not hold; try again");
+    give_up_for_now(update, "the change was not confirmed, and may or may not hold");
 }
 
 /* Having read of the change, it goes by it, or else by its settings. */

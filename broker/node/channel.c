@@ -17,7 +17,8 @@ static void on_lost(struct peer *peer)
 {
     struct node *node = peer->owner;
     int64_t next_try_ms = peer->next_try_ms;
-    if (!peer->refused || !may_have_moved(node))
+    /* Any end counts against the machine's name: the certificate may lack it. */
+    if (!may_have_moved(node) || !(peer->refused || node->channel.at_home))
         return;
     if (!node->channel.told_of_move)
         log_event(&node->logger, LOG_WARN, "raft",

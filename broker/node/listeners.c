@@ -96,7 +96,12 @@ static struct listener *find_listener(struct listeners *listeners, const char *n
     return NULL;
 }
 
-static bool is_everywhere(const char *host)
+bool host_is_loopback(const char *host)
+{
+    return strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0 || strcmp(host, "::1") == 0;
+}
+
+bool host_is_everywhere(const char *host)
 {
     return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
 }
@@ -126,7 +131,7 @@ static enum err parse_advertised(const struct config *config, struct listeners *
                        STR_ARG(item));
             return ERR_INVALID;
         }
-        if (is_everywhere(host)) {
+        if (host_is_everywhere(host)) {
             buf_printf(why, "advertised.listeners: nobody can connect to %s; name an address of this machine",
                        host);
             return ERR_INVALID;
@@ -219,7 +224,7 @@ enum err listeners_parse(const struct config *config, struct roles roles, struct
             buf_printf(why, "listeners: '%.*s' has the name or the port of another one", STR_ARG(item));
             return ERR_INVALID;
         }
-        if (!is_everywhere(listener->host))
+        if (!host_is_everywhere(listener->host))
             memcpy(listener->advertised, listener->host, HOST_MAX);
         if (listener->security < 0) {
             buf_printf(why, "listener.security.protocol.map: no known protocol for the listener %s",

@@ -70,4 +70,8 @@ NODISCARD enum err quorum_servers_parse(const struct config *config, struct quor
                                         int *count, struct buf *why);
 struct roles roles_parse(const struct config *config);
 
+/* By their usual spellings; no name is looked up. */
+bool host_is_loopback(const char *host);
+bool host_is_everywhere(const char *host);
+
 #endif

@@ -139,7 +139,7 @@ bool quorum_is_fresh(const struct quorum *quorum);
 
 struct quorum_server *quorum_server_of(struct quorum *quorum, int32_t id);
 struct quorum_peer *quorum_peer_of(struct quorum *quorum, int32_t id);
-/* Learns where a controller listens. */
+/* Learns where a controller listens; not where this node does, if its settings say that. */
 void quorum_learn(struct quorum *quorum, int32_t id, struct str host, int port);
 /* Of controllers that have left. At the end of a turn only: nobody may be in the middle of a reply of theirs.
  */

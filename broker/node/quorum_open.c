@@ -88,6 +88,8 @@ void quorum_learn(struct quorum *quorum, int32_t id, struct str host, int port)
     if (id < 0 || port <= 0 || str_empty(host) || host.size >= HOST_MAX)
         return;
     struct quorum_server *server = quorum_server_of(quorum, id);
+    if (server && id == quorum->node->id && quorum->place_known)
+        return;
     if (server) { /* It may have moved. */
         if (server->port != port || !str_is(host, server->host)) {
             server->port = port;
@@ -156,11 +158,6 @@ static enum err open_log(struct quorum *quorum, int64_t recovery_point)
     return err;
 }
 
-static bool is_loopback(const char *host)
-{
-    return strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0 || strcmp(host, "::1") == 0;
-}
-
 /*
  * The file that comes with Kafka names the node itself as the only place to ask for the quorum. Nobody else
  * could found one then. A node that belongs to a cluster has had its quorum, and must not get another, in
@@ -173,8 +170,9 @@ static bool is_on_its_own(const struct node *node, const struct listener *own,
     bool belongs = node->metadata_dir->cluster_id != NULL;
     for (size_t i = 0; i < node->dirs.count; i++)
         belongs |= node->dirs.items[i]->cluster_id != NULL;
-    bool on_loopback = !*own->host || strcmp(own->host, "0.0.0.0") == 0 || is_loopback(own->host);
-    bool here = strcmp(only->host, node_host(node, own)) == 0 || (on_loopback && is_loopback(only->host));
+    bool on_loopback = !*own->host || strcmp(own->host, "0.0.0.0") == 0 || host_is_loopback(own->host);
+    bool here =
+        strcmp(only->host, node_host(node, own)) == 0 || (on_loopback && host_is_loopback(only->host));
     return count == 0 || (count == 1 && only->port == own->advertised_port && here && !belongs);
 }
 

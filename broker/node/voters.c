@@ -49,8 +49,7 @@ static void apply_last(struct quorum *quorum)
         return;
     const struct voter_set *set = &vec_last(&quorum->voter_sets);
     for (size_t i = 0; i < set->count; i++)
-        if (set->voters[i].id != quorum->node->id || !quorum->place_known)
-            quorum_learn(quorum, set->voters[i].id, str_of(set->places[i].host), set->places[i].port);
+        quorum_learn(quorum, set->voters[i].id, str_of(set->places[i].host), set->places[i].port);
     raft_set_voters(&quorum->raft, set->voters, set->count, env_now(quorum->node->env));
 }
 

@@ -160,13 +160,14 @@ def test_a_voter_moves_and_only_it_knows(cluster):
     wait_for(lambda: [row["role"] for row in cluster.quorum()].count("leader") == 1, "the next controller")
 
 
-def move_unawares(cluster, node):
+def move_unawares(cluster, node, wait=True):
     """To another port of all addresses: it cannot know by which of them the others find it. Yields one."""
     port = free_port()
     node.stop()
     node.start(listeners="PLAINTEXT://%s,CONTROLLER://:%d" % (node.address, port), controller_quorum_voters="",
                controller_quorum_bootstrap_servers=",".join(home(other) for other in cluster.nodes.values() if other is not node))
-    cluster.wait_ready()
+    if wait:
+        cluster.wait_ready()
     return "%s:%d" % (node.host, port)
 
 
@@ -205,14 +206,46 @@ def test_the_quorum_is_told_where_a_voter_is(clusters, nodes):
     wait_for(lambda: addresses(cluster).get(moved.id) == address, "the new address")
 
 
+def test_a_node_does_not_cling_to_a_name_that_its_certificate_lacks(clusters, tmp_path):
+    pem, how = tmp_path / "node.pem", tmp_path / "client.properties"
+    cluster = clusters(nodes=1, start=False, listener_security_protocol_map="PLAINTEXT:PLAINTEXT,CONTROLLER:SSL",
+                       ssl_keystore_location=pem, ssl_truststore_location=pem)
+    node = cluster.nodes[1]
+    pem.write_bytes(subprocess.check_output(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", "-",
+                                             "-subj", "/CN=only-by-number", "-addext", "subjectAltName=IP:" + node.host]))
+    how.write_text("security.protocol=SSL\nssl.truststore.location=%s\n" % pem)
+    address = move_unawares(cluster.start(), node, wait=False)
+    wait_for(lambda: "not found where the quorum has it" in node.log(), "it to try the machine's name")
+    assert update(cluster, node, address, "--command-config", how, via=address) == (0, "")
+    cluster.wait_ready()
+
+
 def test_an_address_that_is_not_committed_is_no_success(clusters):
     cluster = clusters(nodes=4)
-    leader = cluster.controller()
-    moved, *others = (node for node in cluster.nodes.values() if node is not leader)
+    moved = cluster.nodes[cluster.controller().id % 4 + 1]
     address = move_unawares(cluster, moved)
-    for node in others:
+    for node in set(cluster.nodes.values()) - {moved, cluster.controller()}:
         node.kill()
     assert "try again" in cluster.cairn("quorum", "update", "%d@%s" % (moved.id, address), status=1)
+
+
+def test_a_moved_voter_that_the_quorum_needs_is_helped_by_its_settings(cluster):
+    leader = cluster.controller()
+    moved = cluster.nodes[leader.id % 3 + 1]
+    address = move_unawares(cluster, moved)
+    leader.kill()
+    moved.kill()
+    moved.launch(moved.process.args + ["--override", "advertised.listeners=PLAINTEXT://%s,CONTROLLER://%s" % (moved.address, address)])
+    wait_for(lambda: addresses(cluster).get(moved.id) == address, "the new address")
+    wait_for(lambda: cluster.run("topic", "create", "t", "--replication-factor", 1).returncode == 0, "a decision")
+
+
+def test_a_voter_is_not_put_where_only_its_own_machine_finds_it(cluster):
+    node = cluster.nodes[1]
+    address = move_unawares(cluster, node)
+    for host in "0.0.0.0", "localhost":
+        status, said = update(cluster, node, address.replace(node.host, host))
+        assert status == 1 and "other machines" in said
 
 
 def test_a_voter_is_not_put_where_it_is_not(clusters):
