@@ -15,7 +15,7 @@ import subprocess
 import time
 
 from cluster import CAIRN, GUARD_S, ROOT, wait_for
-from jvm import FLAGS, class_path
+from jvm import QUIET, class_path
 
 LOAD, CROWD = (os.path.join(ROOT, "build", "release", name) for name in ("load", "crowd"))
 QUEUE = {"queue.buffering.max.kbytes": 1000000}
@@ -174,7 +174,7 @@ def p6(cluster):
 
 
 def java_tool(name, cluster, *arguments):
-    command = ["java", "-Xmx1g", *FLAGS[-1:], "-cp", class_path(hosted=False), "org.apache.kafka.tools." + name,
+    command = ["java", "-Xmx1g", *QUIET, "-cp", class_path(hosted=False), "org.apache.kafka.tools." + name,
                "--bootstrap-server", cluster.bootstrap, *map(str, arguments)]
     return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=900).stdout.splitlines()[-1]
 

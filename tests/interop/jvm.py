@@ -8,7 +8,9 @@ import threading
 from cluster import GUARD_S, ROOT
 
 BUILT = os.path.join(ROOT, "build", "interop")
-FLAGS = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-Xmx1g", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
+# A JVM puts its own warnings on the standard output, which tests read: as when another that starts has locked its counters.
+QUIET = ["-Xlog:disable", "-Xlog:all=warning:stderr", "-XX:+DisplayVMOutputToStderr", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
+FLAGS = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-Xmx1g", *QUIET]
 HOSTED = ("kafka-tools-", "kafka_2.13-")  # Loaded afresh for each command.
 NEXT, NEW, OLD = "4.4.0", "4.3.0", ("2.1.1", "2.8.2", "3.9.2")  # As in pom.xml.
 
@@ -74,11 +76,16 @@ class Jvm:
         threading.Thread(target=self._listen, daemon=True).start()
 
     def _listen(self):
+        why = "the JVM has ended\n"
         for line in self.process.stdout:
+            if not line.startswith("{"):
+                why = "the JVM has said %a\n" % line
+                self.process.kill()
+                break
             answer = json.loads(line)
             self.commands[answer["id"]]._hear(answer)
         for command in self.commands.values():
-            command._hear({"err": "the JVM has ended\n", "status": command.status if command.status is not None else -1})
+            command._hear({"err": why, "status": command.status if command.status is not None else -1})
 
     def say(self, ask):
         self.process.stdin.write(json.dumps(ask) + "\n")

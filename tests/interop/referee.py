@@ -4,7 +4,7 @@ import os
 import subprocess
 
 from cluster import Cluster, Node
-from jvm import FLAGS, class_path
+from jvm import FLAGS, QUIET, class_path
 
 
 class KafkaNode(Node):
@@ -33,7 +33,7 @@ class SwiftKafkaNode(KafkaNode):
     """With the JVM as Kafka's own scripts start it, for measuring."""
 
     flags = ["-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
-             "-XX:+ExplicitGCInvokesConcurrent", "-Xmx1g", "-Xms1g", *FLAGS[-1:]]
+             "-XX:+ExplicitGCInvokesConcurrent", "-Xmx1g", "-Xms1g", *QUIET]
 
     def configure(self, **settings):
         return super().configure(**{"log.initial.task.delay.ms": 500, **settings})  # It cleans up from the beginning, as ours does.
