@@ -120,6 +120,8 @@ struct socket_ops {
     /* If this process is killed, the other side hears of it before those who were not preferred. May be NULL.
      */
     void (*prefer)(struct socket *socket);
+    /* How many of the packets that it has sent seem lost, modulo 2^32. It can fall. NULL: nobody counts. */
+    uint32_t (*losses)(struct socket *socket);
 };
 
 struct socket {

@@ -101,7 +101,7 @@ struct client *client_of(const char *servers)
     struct client *client = mem_zalloc(sizeof *client);
     client->name = "cairn-cli";
     shell_init(&client->shell);
-    client->shell.quiet = true;
+    client->shell.is_client = true;
     secure_apply(client);
     for (const char *at = servers; *at; at += strspn(at, ", ")) {
         size_t size = strcspn(at, ", ");

@@ -137,6 +137,8 @@ void controller_pardon(struct controller *controller, int64_t now_ms);
 void controller_slept(struct controller *controller, int64_t now_ms);
 /* Who is to be asked whether he is there, once each; -1: nobody, any more. */
 int32_t controller_whom_to_ask(struct controller *controller, int64_t now_ms);
+/* He was asked, and will be fenced unless he is heard. */
+bool controller_awaits_answer(const struct controller *controller, int32_t id);
 void controller_fence_hanging(struct controller *controller, int64_t now_ms);
 int64_t controller_silence_deadline(const struct controller *controller); /* INT64_MAX: none. */
 

@@ -95,6 +95,12 @@ int32_t controller_whom_to_ask(struct controller *controller, int64_t now_ms)
     return -1;
 }
 
+bool controller_awaits_answer(const struct controller *controller, int32_t id)
+{
+    const struct live_broker *live = map_get_int(&controller->live, id);
+    return live && live->asked && is_watched(controller, live);
+}
+
 void controller_fence_hanging(struct controller *controller, int64_t now_ms)
 {
     struct live_broker *live;

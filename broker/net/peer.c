@@ -67,6 +67,7 @@ static void give_up(struct peer *peer)
     stream_close(&peer->stream);
     peer->connected = peer->introduced = false;
     peer->sender.given_up++;
+    nudges_note_end(&peer->nudges);
 }
 
 static void forget_greeting(struct peer *peer)
@@ -107,6 +108,49 @@ static bool is_sent(const struct list *link)
     return ((const struct pending *)(const void *)link)->bytes.size == 0;
 }
 
+/* ---- lossy lines ---- */
+
+/* Only nodes do, and only for an answer; and not while they have to say who they are. */
+static bool may_nudge(const struct peer *peer, int64_t now_ms)
+{
+    return peer->sender.id && peer->connected && !peer->broken && !list_empty(&peer->waiting) &&
+           peer->greeting == PEER_GREETED && now_ms < peer->greet_again_ms;
+}
+
+/* Something has just come or gone. */
+static void begin_silence(struct peer *peer, int64_t now_ms)
+{
+    int64_t due_ms =
+        may_nudge(peer, now_ms) ? nudges_due_ms(&peer->nudges, peer->stream.socket, now_ms) : INT64_MAX;
+    if (due_ms == INT64_MAX)
+        timer_cancel(peer->timers, &peer->silence);
+    else
+        timer_set(peer->timers, &peer->silence, due_ms);
+}
+
+static void on_silence(struct timer *timer)
+{
+    struct peer *peer = container_of(timer, struct peer, silence);
+    int64_t now = env_now(peer->env);
+    struct buf nudge = {0};
+    if (!may_nudge(peer, now))
+        return;
+    buf_put_u32(&nudge, 0);
+    header_put(&nudge, &(struct request_header){
+                           API_API_VERSIONS, NUDGE_VERSION, NUDGE_ID, str_of(peer->client_id), {0}});
+    put_be32(nudge.data, (uint32_t)(nudge.size - 4));
+    nudges_note_sent(&peer->nudges);
+    stream_send(&peer->stream, &nudge, NULL);
+    begin_silence(peer, now);
+}
+
+static bool answers_nudge(struct peer *peer, struct cursor in)
+{
+    return header_take_answer(&in, API_API_VERSIONS, 0) == NUDGE_ID && nudges_note_answer(&peer->nudges);
+}
+
+/* ---- calls ---- */
+
 /* A step towards being heard is done. Far away all of them together outlast a call, at each attempt. */
 static void renew_unsent(struct peer *peer)
 {
@@ -133,6 +177,10 @@ static void on_frame(struct stream *stream, struct frame *frame)
 {
     struct peer *peer = peer_of(stream);
     struct cursor in = cursor_of(frame->data, frame->size);
+    if (answers_nudge(peer, in)) {
+        frame_free(frame);
+        return;
+    }
     struct pending *pending =
         list_empty(&peer->waiting) ? NULL : (struct pending *)(void *)peer->waiting.next;
     if (!pending || header_take_answer(&in, pending->call.key, pending->call.version) != pending->id) {
@@ -210,6 +258,9 @@ static void on_ready(struct socket *socket, int events)
     stream_ready(&peer->stream, events);
     if (peer->stream.partial && peer->stream.moved > before)
         note_arriving(peer, peer->stream.moved - before);
+    if (peer->stream.moved > before)
+        peer->nudges.in_vain = 0;
+    begin_silence(peer, env_now(peer->env));
 }
 
 static void connect_now(struct peer *peer)
@@ -253,6 +304,7 @@ void peer_init(struct peer *peer, struct env *env, struct timers *timers, struct
                           .port = port,
                           .client_id = client_id};
     peer->timer.fire = on_timer;
+    peer->silence.fire = on_silence;
     list_init(&peer->waiting);
 }
 
@@ -281,12 +333,13 @@ void peer_move(struct peer *peer, const char *host, int port)
 void peer_free(struct peer *peer)
 {
     peer->on_lost = NULL;
-    stream_close(&peer->stream);
+    give_up(peer);
     forget_greeting(peer);
     fail_all(peer, ERR_CLOSED);
     while (!list_empty(&peer->waiting)) /* Asked anew while failing: told at once. */
         fail_all(peer, ERR_CLOSED);
     timer_cancel(peer->timers, &peer->timer);
+    timer_cancel(peer->timers, &peer->silence);
     mem_free(peer->host);
     peer->host = NULL;
 }
@@ -328,6 +381,7 @@ void peer_call(struct peer *peer, const struct call *call, const void *request)
     list_push(&peer->waiting, &pending->link);
     if (stands && !peer->broken && peer->greeting == PEER_GREETED)
         send_now(peer, pending);
+    begin_silence(peer, env_now(peer->env));
     arm(peer);
 }
 

@@ -7,10 +7,13 @@
  *
  * NARROW LINES. What is given up for its size would take just as long the next time, for ever. So a large
  * request has more time, and no call runs out of it while an answer is arriving at 1 kB a second or more.
+ *
+ * LOSSY LINES. A node that waits for an answer keeps them busy: see nudges.h.
  */
 #ifndef BROKER_NET_PEER_H
 #define BROKER_NET_PEER_H
 
+#include "broker/net/nudges.h"
 #include "broker/net/senders.h"
 #include "broker/net/stream.h"
 #include "common/list.h"
@@ -62,6 +65,8 @@ struct peer {
     enum greeting greeting;
     int64_t greet_again_ms; /* INT64_MAX: never. While it greets: when it last said who it is. */
     struct timer timer;     /* The next time-out. */
+    struct nudges nudges;
+    struct timer silence; /* Until the next of them. */
     /* Told when a connection that stood has broken, or an attempt failed. May be NULL. */
     void (*on_lost)(struct peer *peer);
     /* Asked about calls that had to wait for a connection. false: it ends with ERR_CLOSED. May be NULL. */

@@ -10,6 +10,9 @@
  * An open port proves only that the machine is alive. Of a broker that is too quiet (see
  * controller/silence.c) we therefore want to hear something: over a connection of its own, where no slow
  * answer stands before it.
+ *
+ * LOSSY LINES. That question and its answer take four packets, and TCP does not send the first two again in
+ * time. Where 30 % are lost three of four come to nothing. So it is repeated, each time on a new connection.
  */
 #include "broker/node/node.h"
 
@@ -20,6 +23,8 @@
 /* Clients have a turn of 10 ms (net/turns.c). A node that is later by more than this lacks a processor, or
  * slept. */
 enum { LATE_MS = 25, SLEPT_MS = 1000 };
+/* Only the first question stays, for a long way. Or a rack without power would take all descriptors. */
+enum { QUESTIONS = 20, REPEATS_OPEN = 9 };
 
 struct knock {
     struct list link; /* First: in node->knocks. */
@@ -30,6 +35,8 @@ struct knock {
     struct timer timer;
     struct buf question; /* What is to be said, if anything, and how much of it was. */
     size_t said;
+    struct timer repeat; /* Of a first question, */
+    int repeats;         /* and how often that was done. */
 };
 
 static void knock_at(struct node *node, const struct meta_broker *broker);
@@ -38,6 +45,7 @@ static void free_knock(struct knock *knock)
 {
     knock->socket->ops->close(knock->socket);
     timer_cancel(&knock->node->timers, &knock->timer);
+    timer_cancel(&knock->node->timers, &knock->repeat);
     list_unlink(&knock->link);
     buf_free(&knock->question);
     mem_free(knock);
@@ -137,10 +145,8 @@ static void on_reaction(struct socket *socket, int events)
 }
 
 /* A mere controller does not know how brokers speak to each other: it says it plainly at their first door. */
-static void ask(struct node *node, const struct meta_broker *broker)
+static struct knock *ask(struct node *node, const struct meta_broker *broker)
 {
-    if (broker->endpoint_count == 0)
-        return;
     const struct endpoint *endpoint = &broker->endpoints[0];
     enum remote remote = REMOTE_PORT;
     for (int32_t i = 0; node->roles.broker && i < broker->endpoint_count; i++)
@@ -154,6 +160,37 @@ static void ask(struct node *node, const struct meta_broker *broker)
     header_put(&knock->question,
                &(struct request_header){API_API_VERSIONS, 0, 0, STR("cairn-watchman"), {0}});
     put_be32(knock->question.data, (uint32_t)(knock->question.size - 4));
+    return knock;
+}
+
+static int64_t repeat_ms(const struct controller *controller)
+{
+    return controller->hang_ms / 2 / QUESTIONS + 1;
+}
+
+static void on_repeat(struct timer *timer)
+{
+    struct knock *first = container_of(timer, struct knock, repeat);
+    struct node *node = first->node;
+    struct controller *controller = node->controller;
+    if (!controller || !controller_awaits_answer(controller, first->broker_id))
+        return;
+    const struct meta_broker *broker = image_broker(controller->image, first->broker_id);
+    if (broker->epoch != first->broker_epoch)
+        return;
+    int64_t now = env_now(node->env);
+    timer_set(&node->timers, &ask(node, broker)->timer, now + REPEATS_OPEN * repeat_ms(controller));
+    if (++first->repeats < QUESTIONS - 1)
+        timer_set(&node->timers, timer, now + repeat_ms(controller));
+}
+
+static void begin_asking(struct node *node, const struct meta_broker *broker)
+{
+    if (broker->endpoint_count == 0)
+        return;
+    struct knock *first = ask(node, broker);
+    first->repeat.fire = on_repeat;
+    timer_set(&node->timers, &first->repeat, env_now(node->env) + repeat_ms(node->controller));
 }
 
 void watchman_listen(struct node *node, int64_t late_ms)
@@ -167,7 +204,7 @@ void watchman_listen(struct node *node, int64_t late_ms)
     if (late_ms > SLEPT_MS)
         controller_slept(controller, now);
     while ((id = controller_whom_to_ask(controller, now)) >= 0)
-        ask(node, image_broker(controller->image, id));
+        begin_asking(node, image_broker(controller->image, id));
 }
 
 void watchman_free(struct node *node)

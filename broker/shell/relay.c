@@ -397,8 +397,8 @@ static void far_prefer(struct socket *socket)
     pthread_mutex_unlock(&self->lock);
 }
 
-static const struct socket_ops far_ops = {far_read, far_write, far_send_file,
-                                          far_want, far_close, far_prefer};
+static const struct socket_ops far_ops = {far_read,  far_write,  far_send_file, far_want,
+                                          far_close, far_prefer, NULL};
 
 static void forget(struct far_socket *self)
 {

@@ -9,6 +9,7 @@
 #include "broker/shell/log4j.h"
 #include "broker/shell/lookup.h"
 #include "broker/shell/relay.h"
+#include "broker/shell/tcp.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -294,7 +295,7 @@ static struct socket *adopt_client(struct process *process, struct door *door, i
     struct relay_pool *pool = pool_of(process, door);
     if (process->node->listeners.list[door->number].controller) {
         fd = shell_prefer(fd, false);
-        shell_probe(fd);
+        tcp_tune_for_node(fd);
     }
     struct socket *socket = pool->size ? relay_adopt(&process->relay, fd, pool, door->tls) : NULL;
     if (socket)

@@ -79,7 +79,7 @@ static bool is_read(const struct shell *shell)
 static void log_line(struct env *env, const char *line, size_t size)
 {
     struct shell *shell = (struct shell *)(void *)env;
-    if (shell->quiet)
+    if (shell->is_client)
         return;
     bool is_back = shell->lines_lost && shell->logger && is_read(shell);
     int64_t lost = is_back ? atomic_exchange(&shell->lines_lost, 0) : 0;

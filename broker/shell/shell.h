@@ -34,7 +34,7 @@ struct shell {
     struct tls *tls[REMOTE_KINDS]; /* For connections that are opened here; NULL: without. */
     int64_t start_ms;              /* Since 1970. */
     int cores;                     /* 0: nobody has asked yet. */
-    bool quiet;                    /* No log: for commands that are clients. */
+    bool is_client;                /* A command, not a node: it has no log. */
     _Atomic int64_t lines_lost;    /* Of the log, as nobody has read them. */
 };
 
@@ -65,11 +65,6 @@ struct socket *shell_adopt(struct shell *shell, int fd); /* One that a listener 
  * yet.
  */
 int shell_prefer(int fd, bool most); /* `most`: and these before the others. */
-/*
- * A node is at the other end: when its machine is gone, a silent connection breaks within 30 s. Not for
- * clients, who are many and may be out of reach for a while: they have connections.max.idle.ms.
- */
-void shell_probe(int fd);
 /* Descriptors from there on are not for clients: files and other nodes need some. */
 int shell_client_fds(void);
 /* One of IPv4 is written as such, even if it came by a socket of IPv6. */

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/resolver.h"
 #include "broker/shell/shell.h"
+#include "broker/shell/tcp.h"
 #include "broker/shell/tls.h"
 
 #include "common/mem.h"
@@ -238,22 +239,6 @@ int shell_prefer(int fd, bool most)
     return fits ? higher : fd;
 }
 
-/*
- * Many probes, close together: where 30 % of the packets are lost each way every second one fails, and all of
- * these once in 2.7 million times. The kernel answers them for a process that is halted, too.
- *
- * None is sent while data is unacknowledged; then the time-out of the call counts (net/peer.h).
- * TCP_USER_TIMEOUT would leave a lossy line seven tries, and end the connection of a node that only reads
- * nothing for a while.
- */
-void shell_probe(int fd)
-{
-    static const int idle_s = 5, interval_s = 1, count = 22;
-    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof idle_s);
-    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof interval_s);
-    setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof count);
-}
-
 static void on_read(evutil_socket_t fd, short what, void *context);
 
 static void socket_prefer(struct socket *socket)
@@ -262,7 +247,7 @@ static void socket_prefer(struct socket *socket)
     int wanted = self->wanted;
     if (self->fd < 0 || self->connecting)
         return;
-    shell_probe(self->fd);
+    tcp_tune_for_node(self->fd);
     if (self->warming)
         return;
     await_read(self, false);
@@ -273,8 +258,13 @@ static void socket_prefer(struct socket *socket)
     await_write(self, wanted & SOCKET_WRITE, NULL);
 }
 
-static const struct socket_ops socket_ops = {socket_read, socket_write, socket_send_file,
-                                             socket_want, socket_close, socket_prefer};
+static uint32_t socket_losses(struct socket *socket)
+{
+    return tcp_losses(own(socket)->fd);
+}
+
+static const struct socket_ops socket_ops = {socket_read,  socket_write,  socket_send_file, socket_want,
+                                             socket_close, socket_prefer, socket_losses};
 
 static void on_read(evutil_socket_t fd, short what, void *context)
 {
@@ -370,8 +360,10 @@ static void go_on(struct shell_socket *self)
     }
     int error = self->fd < 0 ? errno : 0;
     prepare(self);
-    if (!error)
-        shell_probe(self->fd);
+    if (!error && self->shell->is_client)
+        tcp_probe(self->fd);
+    else if (!error)
+        tcp_tune_for_node(self->fd);
     set_port(address, lookup->port);
     if (!error && connect(self->fd, (const struct sockaddr *)&address->at, address->size) &&
         errno != EINPROGRESS)

@@ -409,8 +409,14 @@ static void tls_prefer(struct socket *socket)
         below->ops->prefer(below);
 }
 
-static const struct socket_ops tls_ops = {tls_read, tls_write, tls_send_file,
-                                          tls_want, tls_close, tls_prefer};
+static uint32_t tls_losses(struct socket *socket)
+{
+    struct socket *below = own(socket)->below;
+    return below->ops->losses ? below->ops->losses(below) : 0;
+}
+
+static const struct socket_ops tls_ops = {tls_read,  tls_write,  tls_send_file, tls_want,
+                                          tls_close, tls_prefer, tls_losses};
 
 SSL *tls_session(struct socket *socket)
 {

@@ -122,7 +122,8 @@ static void tube_close(struct socket *socket)
 
 static struct tube *tube_new(struct place *place)
 {
-    static const struct socket_ops ops = {tube_read, tube_write, tube_send_file, tube_want, tube_close, NULL};
+    static const struct socket_ops ops = {tube_read, tube_write, tube_send_file, tube_want, tube_close,
+                                          NULL,      NULL};
     struct tube *tube = mem_zalloc(sizeof *tube);
     tube->socket.ops = &ops;
     list_push(&place->tubes, &tube->link);

@@ -6,8 +6,10 @@ import pytest
 
 from clients import Writer, check_complete, kcat, metric, produce, read_all
 from cluster import GUARD_S, PATIENT, OneController, wait_for
+from test_keepalive import spell
 
 PARTITIONS = 3
+LISTENS = "0A"
 NOT_LEADER_OR_FOLLOWER = 6
 
 
@@ -42,6 +44,22 @@ def test_others_take_over_long_before_a_session_is_over(clusters, controller):
     leader.signal(signal.SIGCONT)
     cluster.wait_in_sync("t")
     check_complete(cluster, "t", writer, PARTITIONS)
+
+
+@pytest.mark.parametrize("cluster_class", [OneController])
+def test_who_is_silent_is_asked_many_times(clusters):
+    """Questions can get lost. His kernel keeps the connection of each for him, even one that was given up."""
+    cluster = clusters(nodes=2, broker_hang_timeout_ms=6000, broker_session_timeout_ms=GUARD_S * 1000)
+    silent = cluster.nodes[1]
+    silent.signal(signal.SIGSTOP)
+
+    def backlog():
+        with open("/proc/net/tcp") as file:
+            door, = (row for row in map(str.split, file) if row[1] == spell(silent.host, silent.port) and row[3] == LISTENS)
+        return int(door[4].partition(":")[2], 16)
+
+    wait_for(lambda: "it hangs: " in cluster.nodes[2].log(), "the verdict")
+    assert backlog() >= 5
 
 
 def test_a_leader_that_is_left_alone_sends_writers_elsewhere(clusters):

@@ -1,4 +1,4 @@
-"""The kernel probes silent connections between nodes, and leaves those of clients alone."""
+"""The kernel probes silent connections between nodes and resends sooner on them; those of clients it leaves alone."""
 import os
 import socket
 import struct
@@ -9,18 +9,36 @@ from cluster import BROKER_PORT, CONTROLLER_PORT, wait_for
 from test_limits import Peer
 
 KEEPALIVE, SOON_S = "02", 6
+TCP_RTO_MIN_US, USUAL_RESEND_S = 45, 0.2
+TICKS = os.sysconf("SC_CLK_TCK")
 
 
 def spell(host, port):
     return "%08X:%04X" % (struct.unpack("=I", socket.inet_aton(host))[0], port)
 
 
-def next_probes(own=None, other=None):
-    """In seconds, of the sockets with these ends. One whose data is under way has none."""
+def silent(own=None, other=None):
+    """The sockets with these ends, unless their data is under way."""
     with open("/proc/net/tcp") as file:
         rows = [line.split() for line in file]
-    return [int(row[5][3:], 16) / os.sysconf("SC_CLK_TCK") for row in rows
-            if row[5].startswith(KEEPALIVE) and own in (None, row[1]) and other in (None, row[2])]
+    return [row for row in rows if row[5].startswith(KEEPALIVE) and own in (None, row[1]) and other in (None, row[2])]
+
+
+def next_probes(*ends, **named):
+    """In seconds."""
+    return [int(row[5][3:], 16) / TICKS for row in silent(*ends, **named)]
+
+
+def resend_times(*ends, **named):
+    return [int(row[12]) / TICKS for row in silent(*ends, **named)]
+
+
+def kernel_takes_resend_times():
+    with socket.socket() as one:
+        try:
+            return one.getsockopt(socket.IPPROTO_TCP, TCP_RTO_MIN_US) > 0
+        except OSError:
+            return False
 
 
 @pytest.mark.parametrize("threads", ["", 1])
@@ -36,3 +54,21 @@ def test_nodes_are_probed_soon_and_clients_are_not(clusters, threads):
         assert peer.is_answered()
         probes = wait_for(lambda: next_probes(spell(leader.host, port), spell(*peer.socket.getsockname())), "silence")
         assert (probes[0] < SOON_S) == soon
+
+
+@pytest.mark.skipif(not kernel_takes_resend_times(), reason="Linux before 6.15")
+@pytest.mark.parametrize("threads", ["", 1])
+def test_nodes_resend_soon_and_clients_do_not(clusters, threads):
+    cluster = clusters(num_network_threads=threads)
+    cluster.create("t")
+    leader = cluster.leader("t")
+    door = spell(leader.host, BROKER_PORT)
+
+    def are_quick():
+        cluster.cairn("produce", "t", text="each round trip teaches the kernel\n")
+        return all(sum(s < USUAL_RESEND_S for s in resend_times(**{end: door})) >= 2 for end in ("own", "other"))
+
+    wait_for(are_quick, "short times between followers and their leader")
+    peer = Peer(leader, BROKER_PORT).asks()
+    assert peer.is_answered()
+    assert wait_for(lambda: resend_times(door, spell(*peer.socket.getsockname())), "silence")[0] >= USUAL_RESEND_S

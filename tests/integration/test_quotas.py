@@ -80,6 +80,19 @@ def test_time_has_a_quota(clusters):
     assert times[0] == 0 and 0 < max(times) <= 1000
 
 
+def test_the_nudges_of_a_node_do_not_wait_for_the_debts_of_clients(clusters):
+    """They are one user where nobody logs in. If each paused for its second, they would outlast the guard."""
+    cluster = clusters(nodes=1, quota_window_num=2)
+    assert set_quota(cluster, [("user", None)], "request_percentage", 0.000001) == 0
+    configs = 32, 1, struct.pack(">ib", 1, 4) + text("1") + struct.pack(">i?", -1, True)
+    list(converse(cluster.nodes[1], configs))
+    *_, (_, of_client) = converse(cluster.nodes[1], *[(18, 32767, b"\0")] * 2)
+    assert of_client > 0.9
+    sender = b"\1\xb4\x7e\x10" + struct.pack(">qq", 1, 0)  # The tag of net/senders.h.
+    for answer, then in converse(cluster.nodes[1], *[(18, 32767, sender)] * (2 * GUARD_S)):
+        assert answer[:2] == b"\0\x23" and then < GUARD_S
+
+
 def test_the_time_that_helpers_take_to_unpack_counts(clusters):
     cluster = clusters(nodes=1, quota_window_num=2)
     cluster.create("t")

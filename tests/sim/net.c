@@ -42,6 +42,7 @@ struct sim_socket {
     bool orphan;             /* The far machine lost its power and does not know this connection. */
     bool wrote;              /* Since then. */
     int64_t begun_us, retry_us;
+    uint32_t losses; /* How often what it sent has met a cut link. */
     int port;
 };
 
@@ -179,6 +180,8 @@ static void on_arrival(struct timer *timer)
     struct sim_socket *socket = container_of(timer, struct sim_socket, arrival);
     struct world *world = world_of(socket);
     if (world->links[socket->far->number][socket->process->machine->number].cut) {
+        if (socket->peer)
+            socket->peer->losses++;
         socket->retry_us = socket->retry_us ? socket->retry_us * 2 : RETRY_MIN_US;
         if (socket->retry_us > RETRY_MAX_US)
             socket->retry_us = RETRY_MAX_US;
@@ -313,8 +316,13 @@ static void socket_close(struct socket *socket)
     free_socket(own(socket));
 }
 
-static const struct socket_ops socket_ops = {socket_read, socket_write, socket_send_file,
-                                             socket_want, socket_close, NULL};
+static uint32_t socket_losses(struct socket *socket)
+{
+    return own(socket)->losses;
+}
+
+static const struct socket_ops socket_ops = {socket_read,  socket_write, socket_send_file, socket_want,
+                                             socket_close, NULL,         socket_losses};
 
 /* ---- connecting ---- */
 

@@ -96,8 +96,13 @@ void net_begin(int64_t idle_ms, int64_t memory)
     admission_set(&net.server.admission.listeners[0], countof(net.peers), INT32_MAX, 0);
 }
 
+static uint32_t far_losses(struct socket *socket)
+{
+    return far_of(socket)->losses;
+}
+
 static const struct socket_ops far_ops = {
-    .read = far_read, .write = far_write, .want = far_want, .close = far_close};
+    .read = far_read, .write = far_write, .want = far_want, .close = far_close, .losses = far_losses};
 
 struct far *far_comes(bool deaf)
 {

@@ -23,6 +23,7 @@ struct far {
     int64_t lost_ns;   /* The machine does something else for so long amid each of its requests. */
     int64_t taken;
     int writes;
+    uint32_t losses; /* What its socket says of them. */
 };
 
 struct net_world {

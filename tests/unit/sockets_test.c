@@ -1,5 +1,6 @@
 /* sockets_test.c - what the shell makes of the kernel's answers. */
 #include "broker/shell/shell.h"
+#include "broker/shell/tcp.h"
 
 #include <arpa/inet.h>
 #include <criterion/criterion.h>
@@ -51,7 +52,7 @@ static int option_of(int fd, int name)
 Test(sockets, probes_find_a_dead_machine_soon_and_spare_a_lossy_line)
 {
     int fd = socket(AF_INET, SOCK_STREAM, 0);
-    shell_probe(fd);
+    tcp_tune_for_node(fd);
     int count = option_of(fd, TCP_KEEPCNT);
     double all_lost = 1;
     for (int i = 0; i < count; i++)
