@@ -315,9 +315,17 @@ def loss(cluster, load):
     return cluster.mend_links
 
 
+@fault("links mended", cluster_class=net.FarCluster)
+def downpour(cluster, load):
+    """always 30 of them"""
+    cluster.lose(0.3)
+    time.sleep(LONG_S)
+    return cluster.mend_links
+
+
 @fault("links mended", load=loads.Transactions, cluster_class=net.FarCluster)
 def loss_txn(cluster, load):
-    """30 in a hundred get lost until two more transactions are committed: a load that TCP can still carry"""
+    """30 in a hundred get lost until two more transactions are committed"""
     cluster.lose(0.3)
     time.sleep(LONG_S)
     return cluster.mend_links
@@ -357,7 +365,7 @@ def deadlines(cluster, load):
 
 @fault("links mended", cluster_class=net.FarCluster)
 def storm(cluster, load):
-    """for 10 s 30 in a hundred get lost: TCP then carries much less than is written, between any two nodes"""
+    """for 10 s 30 in a hundred get lost, whether or not the load goes on meanwhile"""
     cluster.lose(0.3)
     time.sleep(10)
     cluster.mend_links()

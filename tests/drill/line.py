@@ -1,4 +1,4 @@
-"""make drill W=line: what plain TCP carries through the links of the row `loss`. No broker takes part.
+"""make drill W=line: what plain TCP carries through the links of the row `loss`. No broker takes part, and nobody nudges.
 
 Six connections, as many as the followers of three nodes have, fetch for SECONDS at each rate of loss.
 """
