@@ -266,6 +266,51 @@ def test_the_cluster_describes_itself(on):
     assert sorted(row[0] for row in rows[1:]) == ["1", "2", "3"] and sorted(row[-1] for row in rows[1:]) == ["Follower", "Follower", "Leader"]
 
 
+def name_ids(on):
+    """Ids are drawn by lot. Those that stand on the nodes' disks get names, so a wrong one still shows."""
+    for node in on.cluster.nodes.values():
+        with open(os.path.join(node.disks[0], "meta.properties")) as file:
+            ids = dict(re.findall(r"(?m)^(\w+)\.id=(.+)$", file.read()))
+        on.lines = [line.replace(ids["cluster"], "CLUSTER").replace(ids["directory"], "DIRECTORY%d" % node.id) for line in on.lines]
+
+
+def test_the_quorum_describes_itself(on):
+    def all_are_heard():
+        """A leader that is new says -1 of those who have not fetched from it yet."""
+        on.lines = []
+        numbers = [r"(?<=^LeaderId: )[123]$", *(r"(?<=^%s: )\d+$" % name for name in ("LeaderEpoch", "HighWatermark", "MaxFollowerLag", "MaxFollowerLagTimeMs"))]
+        said = on.tool("kafka-metadata-quorum", "describe", "--status", hide=numbers)
+        said += on.tool("kafka-metadata-quorum", "describe", "--replication")
+        return not re.search(r"\s-\d+\s", said)
+
+    wait_for(all_are_heard, "a leader who has heard of all")
+    name_ids(on)
+    # Any may lead, so a row loses the number of its node, unless it has another's directory.
+    rows = [(r"^([123]) DIRECTORY\1 \d+ \d+ ", "# DIRECTORY# # # "), (r"^[123] (A{22}) \d+ \d+ ", r"# \1 # # ")]
+    for pattern, instead in rows:
+        on.lines = [re.sub(pattern, instead, line) for line in on.lines]
+    on.check("metadata-quorum")
+
+
+def test_versions_of_apis(on):
+    on.tool("kafka-broker-api-versions")
+    # Kafka's tool takes the brokers in any order.
+    on.lines[1:] = "".join(sorted(re.split(r"(?m)^(?=host\d)", "\n".join(on.lines[1:]) + "\n"))).splitlines()
+    on.check("broker-api-versions")
+
+
+def test_storage_is_described(on):
+    """The directory of a running node, one that is empty, and one that is not there."""
+    empty = os.path.join(on.cluster.directory, "empty")
+    os.mkdir(empty)
+    for directory in on.cluster.nodes[1].disks[0], empty, os.path.join(on.cluster.directory, "none"):
+        path = file_of(on, "info.properties", "node.id=1\nprocess.roles=broker,controller\ncontroller.listener.names=CONTROLLER\n"
+                       "listeners=PLAINTEXT://:1,CONTROLLER://:2\ncontroller.quorum.voters=1@localhost:2\nlog.dirs=%s\n" % directory)
+        on.tool("kafka-storage", "info", "--config", path, bootstrap=False)
+    name_ids(on)
+    on.check("storage")
+
+
 def test_features(jvm, cluster):
     on = Transcript(jvm, cluster)
     hide = [r"(?<=Epoch: )\d+", r"(?<=Local controller )\d"]
@@ -480,3 +525,6 @@ def test_replica_verification(on):
         process.kill()
         process.wait()
     assert [line for line in lines if not line.startswith("max lag is ")] == ["verification process is started"]
+    # How many reports come before it has caught up is a matter of time.
+    on.lines = [on.plain("$ " + " ".join([name, *words])), *(line for line in lines[:-1] if not line.startswith("max lag is ")), lines[-1]]
+    on.check("replica-verification")

@@ -1,12 +1,13 @@
 """What Kafka's tools print against Cairn, beside what they print against Apache Kafka.
 
 The second stands in golden/. `REFEREE=kafka make interop` runs the tests on Apache Kafka and writes it anew.
-The commands that Cairn has under the same names (names.py) have to print it as well.
+The commands that Cairn has under the same names (names.py) have to print it as well. differences.py says where Cairn departs from it.
 """
 import difflib
 import os
 import re
 
+import differences
 import names
 from referee import KafkaCluster
 
@@ -46,20 +47,9 @@ TOOLS = {
 }
 
 
-# What is another in each run, and the words that explain an error: which one it is counts.
+# What is another in each run, and the words that explain an error.
 DIFFERS = [(r"\b1[6-9]\d{11}\b", "TIME"), (r"(TopicId: |Cluster ID: )\S+", r"\1ID"), (r"-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "-UUID"),
-           (r"(Exception|(?<=executing topic command)) ?: (?!org\.|java\.).*", r"\1"),
-           (r"(Could not \S+ \S+ to \S+\.) .*", r"\1"), (r"[ \t]+", " ")]
-# Where Cairn differs on purpose.
-ALLOWED = [
-    # Kafka writes each broker's min.insync.replicas into the cluster's metadata, where the file no longer counts.
-    (r"DYNAMIC_DEFAULT_BROKER_CONFIG:min.insync.replicas=2, ", ""),
-    (r"\n min.insync.replicas=2 sensitive=false synonyms={DYNAMIC_DEFAULT_BROKER_CONFIG:min.insync.replicas=2}", ""),
-]
-# What Java prints below an error.
-TRACE = re.compile(r"^ ?(java\.util\.concurrent\.ExecutionException|Caused by|Suppressed|org\.apache\.kafka\.tools\.\w+Exception\b).*\n", re.M)
-# The shared JVM repeats what a command said when it ended itself.
-TWICE = re.compile(r"^(?!\$ )(.+)\n\1$", re.M)
+           *((one.pattern, one.instead) for one in differences.WORDS), (r"[ \t]+", " ")]
 # What the clients log, stack traces, and groups of consumers that asked for none.
 NOISE = re.compile(r"\s+at |\[.*\] (WARN|ERROR) |The consumer rebalance protocol|console-consumer-\d+ ")
 
@@ -102,12 +92,11 @@ class Transcript:
     def ask(self, name, *arguments, status=0, **how):
         return self.start(name, *arguments, **how).wait(status)
 
-    def check(self, name, on_purpose=()):
-        """`on_purpose`: what Kafka says, and what Cairn has to say instead."""
+    def check(self, name):
         path = os.path.join(GOLDEN, name + ".txt")
         text = "\n".join(self.lines) + "\n"
         if self.ours:
-            text = TWICE.sub(r"\1", TRACE.sub("", text))
+            text = differences.without(differences.JAVA, text)
         if RECORD:
             assert isinstance(self.cluster, KafkaCluster)
             os.makedirs(GOLDEN, exist_ok=True)
@@ -115,11 +104,8 @@ class Transcript:
                 file.write(text)
             return
         with open(path) as file:
-            expected = file.read()
-        for theirs, ours in on_purpose:
-            assert expected.count(theirs) == 1, theirs
-            expected = expected.replace(theirs, ours)
-        for pattern, instead in ALLOWED + ([(TRACE, ""), (TWICE, r"\1")] if self.ours else []):
-            expected = re.sub(pattern, instead, expected)
+            expected = differences.expected(name, file.read())
+        if self.ours:
+            expected = differences.without(differences.JAVA, expected)
         difference = "\n".join(difflib.unified_diff(expected.splitlines(), text.splitlines(), "Apache Kafka", "Cairn", n=1, lineterm=""))
         assert not difference, "\n" + difference
