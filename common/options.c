@@ -201,6 +201,8 @@ const struct option broker_options[] = {
      .doc = "The longest transaction a producer may ask for."},
     {.name = "transactional.id.expiration.ms", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "604800000", .min = 1, .max = INT64_MAX,
      .doc = "When an unused transactional id is forgotten."},
+    {.name = "transaction.partition.verification.enable", .type = OPTION_BOOLEAN, .scope = OPTION_DYNAMIC, .value = "true",
+     .doc = "Whether a leader asks the coordinator before it takes the first records of a transaction. If not, a late one can open a transaction that never ends. It is always asked for clients of transaction.version 2, and for the offsets of groups."},
     {.name = "producer.id.expiration.ms", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "86400000", .min = 1, .max = INT64_MAX,
      .doc = "When a partition forgets an idempotent producer that is silent."},
     {.name = "log.retention.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .min = -1, .max = INT64_MAX,

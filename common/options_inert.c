@@ -42,7 +42,6 @@ const struct option inert_options[] = {
     INERT("offsets.commit.timeout.ms", INT, "5000", "Time-out of a commit."),
     INERT("offsets.topic.compression.codec", INT, "0", "Compression of __consumer_offsets."),
     INERT("transaction.abort.timed.out.transaction.cleanup.interval.ms", INT, "10000", "Time-outs fire when they are due."),
-    DYNAMIC("transaction.partition.verification.enable", BOOLEAN, "true", "Verification of transactions is always on."),
     INERT("transaction.state.log.load.buffer.size", INT, "5242880", "Buffer for loading transactions."),
     INERT("group.coordinator.rebalance.protocols", LIST, "classic,consumer", "All protocols that are built are on."),
     INERT("controlled.shutdown.max.retries", INT, "3", "Retries of Kafka's older shutdown."),

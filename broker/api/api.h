@@ -348,9 +348,12 @@ struct txn_guard {    /* A write that waits until the coordinator has the partit
     struct str txn_id;
     bool add;
 };
-/* Must this write ask first? Not when the transaction is open here and nobody stands in line. */
+/*
+ * Must this write ask first? Not when the transaction is open here and nobody stands in line.
+ * `optional`: it need not be open either, if transaction.partition.verification.enable is off.
+ */
 bool txn_guard_needed(const struct node *node, const struct partition *partition,
-                      struct txn_producer_id producer);
+                      struct txn_producer_id producer, bool optional);
 /* May call back at once. */
 void txn_guard(struct node *node, struct partition *partition, const struct txn_guard_how *how,
                struct txn_guard *guard);

@@ -245,7 +245,7 @@ void handle_txn_offset_commit(struct node *node, struct request *request)
     if (!error)
         error = str_empty(how.txn_id) || how.producer.id < 0 ? KE_INVALID_REQUEST
                                                              : find_groups(node, body->group_id, &groups);
-    if (error || !txn_guard_needed(node, groups->shard->partition, how.producer)) {
+    if (error || !txn_guard_needed(node, groups->shard->partition, how.producer, false)) {
         commit_in_txn(node, request, error);
         return;
     }

@@ -304,12 +304,19 @@ static int16_t check_for_txn(const struct produce_request *body)
                                                : KE_NONE;
 }
 
+/* Older clients add partitions to their transactions themselves. */
+static bool adds_to_txn(const struct request *request)
+{
+    return request->version >= 12;
+}
+
 bool produced_needs_guard(const struct produced *produced, const struct partition *partition)
 {
+    const struct request *request = produced->producing->request;
     struct txn_producer_id producer;
     return partition->log && view_writer(produced, &producer) &&
-           (check_for_txn(produced->producing->request->body) ||
-            txn_guard_needed(producing_node(produced->producing), partition, producer));
+           (check_for_txn(request->body) || txn_guard_needed(producing_node(produced->producing), partition,
+                                                             producer, !adds_to_txn(request)));
 }
 
 /* The transaction's coordinator is asked first. */
@@ -317,7 +324,7 @@ static void guard(struct produced *produced, struct partition *partition)
 {
     const struct request *request = produced->producing->request;
     const struct produce_request *body = request->body;
-    struct txn_guard_how how = {.txn_id = body->transactional_id, .add = request->version >= 12};
+    struct txn_guard_how how = {.txn_id = body->transactional_id, .add = adds_to_txn(request)};
     produced->result->error_code = check_for_txn(body);
     if (produced->result->error_code)
         return;

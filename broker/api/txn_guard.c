@@ -10,6 +10,9 @@
  * THE RACE that this must win: the coordinator says yes, then ends the transaction, and its marker overtakes
  * the answer. A marker therefore makes an open question stale, and it is asked again. So does another leader
  * meanwhile, who may have got the marker.
+ *
+ * AN OPERATOR may do without the check, as with Kafka, but not without the adding: nobody else does that.
+ * Nor for the offsets of groups: the log takes a coordinator's batch whatever its epoch, so only this fences.
  */
 #include "broker/api/api.h"
 
@@ -39,13 +42,15 @@ static void make_key(const struct partition *partition, int64_t producer_id, uin
 }
 
 bool txn_guard_needed(const struct node *node, const struct partition *partition,
-                      struct txn_producer_id producer)
+                      struct txn_producer_id producer, bool optional)
 {
     uint8_t key[KEY_SIZE];
     const struct producer *known = producers_find(&partition->log->producers, producer.id);
     make_key(partition, producer.id, key);
     bool open = known && known->txn_first_offset >= 0 && known->epoch == producer.epoch;
-    return !open || map_get(&node->txn_questions, key, sizeof key);
+    bool trusted = open || (optional && !broker_setting_bool(partition->replicas->settings,
+                                                             "transaction.partition.verification.enable"));
+    return !trusted || map_get(&node->txn_questions, key, sizeof key);
 }
 
 static int16_t result_of(enum err err, const struct add_partitions_to_txn_response *response)

@@ -1,13 +1,15 @@
 """Transactions: all of it or nothing, once, whatever dies."""
 import glob
 import os
+import struct
 
 import confluent_kafka
 import pytest
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource
+from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from clients import committed_offsets, kcat, read_all, read_committed, wear_out
-from cluster import GUARD_S, wait_for
+from clients import ask, committed_offsets, kcat, packed, read_all, read_committed, wear_out
+from cluster import GUARD_S, PATIENT, wait_for
 
 COMMITTED = {"isolation_level": "read_committed"}
 ALL = {"isolation_level": "read_uncommitted"}
@@ -187,3 +189,43 @@ def test_no_setting_of_the_cluster_lets_a_stale_replica_coordinate(clusters):
     confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "x"}).init_transactions(GUARD_S)
     row, = cluster.ask("config", "get", "unclean.leader.election.enable", "--topic", "__transaction_state")
     assert row["value"] == "false"
+
+
+def test_an_operator_may_do_without_verification_but_not_without_the_adding_of_partitions(clusters):
+    not_enough_replicas, invalid_txn_state, name = 19, 48, "transaction.partition.verification.enable"
+    cluster = clusters(nodes=1, transaction_state_log_num_partitions=1, **PATIENT)
+    node = cluster.nodes[1]
+    for topic in "unasked", "added", "refused":
+        cluster.create(topic)
+        cluster.cairn("topic", "offsets", topic)  # It has a leader now.
+    producer_of(cluster, "x")
+    producer_id = wear_out(node, "x", 1)
+
+    def write(topic, version):
+        """To a partition that the client has not added; yields the error code."""
+        builder = DefaultRecordBatchBuilder(2, 0, True, producer_id, 1, 0, 1000)
+        builder.append(0, None, None, b"x", [])
+        batch = bytes(builder.build())
+        partition = struct.pack(">iB", 0, len(batch) + 1) + batch + b"\0"
+        body = b"\0" + packed("x") + struct.pack(">hi", -1, GUARD_S * 1000)
+        body += packed([packed(topic) + packed([partition]) + b"\0"]) + b"\0"
+
+        def answer():
+            error, = struct.unpack_from(">h", ask(node, 0, version, body), 7 + len(packed(topic)))
+            return error != not_enough_replicas and [error]  # Said when the coordinator takes too long.
+
+        return wait_for(answer, "the coordinator")[0]
+
+    def verify(value):
+        cluster.cairn("kafka-configs", "--alter", "--broker", 1, "--add-config", "%s=%s" % (name, value))
+        wait_for(lambda: cluster.ask("config", "get", name, "--broker", 1)[0]["value"] == value, "the broker to know")
+
+    def state():
+        return cluster.ask("txn", "list")[0]["state"]
+
+    assert write("unasked", 10) == invalid_txn_state
+    verify("false")
+    assert write("unasked", 11) == 0 and state() == "Empty"
+    assert write("added", 12) == 0 and state() == "Ongoing"
+    verify("true")
+    assert write("refused", 10) == invalid_txn_state
