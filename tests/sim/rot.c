@@ -149,18 +149,17 @@ static struct partition *any_partition(struct world *world, const struct node *n
     return NULL;
 }
 
-/* Somewhere in the log below `end`; or in the snapshot, if there is one. */
-static void strike(struct world *world, struct machine *machine, const struct plog *log, int64_t end,
-                   struct inode *snapshot, struct place place)
+/* Somewhere in the log between `from` and `end`; or in the snapshot, if there is one. */
+static void strike(struct world *world, struct machine *machine, const struct plog *log, int64_t from,
+                   int64_t end, struct inode *snapshot, struct place place)
 {
     struct inode *inode = snapshot;
     int64_t pos = snapshot ? (int64_t)world_draw(world, snapshot->cache.size) : 0;
     struct log_walk walk = {0};
     if (!snapshot) {
-        if (end <= log->start_offset)
+        if (end <= from)
             return;
-        log_walk_init(&walk, machine, log,
-                      log->start_offset + (int64_t)world_draw(world, (uint64_t)(end - log->start_offset)));
+        log_walk_init(&walk, machine, log, from + (int64_t)world_draw(world, (uint64_t)(end - from)));
         if (!log_walk_next(&walk) || batch_next_offset(&walk.batch) > end || walk.batch.size == BATCH_HEADER)
             return;
         inode =
@@ -192,12 +191,53 @@ static bool strike_and_kill(struct world *world, struct machine *machine, const 
     const struct quorum *quorum = &node->quorum;
     if (world->plan.controllers < 3)
         return false;
-    strike(world, machine, quorum->log, lesser(node->image->next_offset, quorum->log->recovery_point),
+    strike(world, machine, quorum->log, quorum->log->start_offset,
+           lesser(node->image->next_offset, quorum->log->recovery_point),
            world_draw(world, 2) ? snapshot_of(machine, quorum) : NULL, (struct place){METADATA_TOPIC_ID, 0});
     if (world->truth->rot.machine == 0)
         return false;
     process_kill(machine);
     return true;
+}
+
+/* Has another replica something else at its offset, which is no larger? */
+static bool has_rival(const struct world *world, const struct partition *own,
+                      const struct record_batch *batch)
+{
+    for (int i = 1; i <= world->plan.nodes; i++) {
+        const struct node *node = broker_node(&world->machines[i]);
+        const struct partition *other =
+            node ? replicas_find(&node->replicas, own->topic_id, own->index) : NULL;
+        struct log_walk walk;
+        if (!other || !other->log || other->log->start_offset > batch->base_offset)
+            continue;
+        log_walk_init(&walk, &world->machines[i], other->log, batch->base_offset);
+        if (log_walk_next(&walk) && walk.batch.crc != batch->crc && walk.batch.size <= batch->size)
+            return true;
+    }
+    return false;
+}
+
+/* Where compaction has made replicas differ a wrong repair would fit, and chance seldom gets there. */
+static bool strike_where_replicas_differ(struct world *world, struct machine *machine,
+                                         const struct node *node)
+{
+    const struct partition *partition;
+    for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);) {
+        const struct plog *log = partition->log;
+        struct log_walk walk;
+        if (!log || topic_is_internal(str_of(partition->topic)))
+            continue;
+        int64_t end = lesser(partition->isr.high_watermark, log->recovery_point);
+        log_walk_init(&walk, machine, log, log->start_offset);
+        while (log_walk_next(&walk) && batch_next_offset(&walk.batch) <= end)
+            if (walk.batch.size > BATCH_HEADER && has_rival(world, partition, &walk.batch)) {
+                strike(world, machine, log, walk.batch.base_offset, batch_next_offset(&walk.batch), NULL,
+                       (struct place){partition->topic_id, partition->index});
+                return true;
+            }
+    }
+    return false;
 }
 
 void rot_strike(struct world *world, struct machine *machine)
@@ -212,10 +252,13 @@ void rot_strike(struct world *world, struct machine *machine)
         return;
     if (!truth_is_redundant(world))
         return;
+    if (world->plan.compact && world_draw(world, 4) && strike_where_replicas_differ(world, machine, node))
+        return;
     if (world_draw(world, 3) == 0) {
         const struct quorum *quorum = &node->quorum;
         int64_t safe = lesser(node->image->next_offset, quorum->log->recovery_point);
-        strike(world, machine, quorum->log, safe, world_draw(world, 2) ? snapshot_of(machine, quorum) : NULL,
+        strike(world, machine, quorum->log, quorum->log->start_offset, safe,
+               world_draw(world, 2) ? snapshot_of(machine, quorum) : NULL,
                (struct place){METADATA_TOPIC_ID, 0});
         return;
     }
@@ -224,5 +267,6 @@ void rot_strike(struct world *world, struct machine *machine)
         return;
     const struct plog *log = partition->log;
     int64_t end = lesser(partition->isr.high_watermark, log->recovery_point);
-    strike(world, machine, log, end, NULL, (struct place){partition->topic_id, partition->index});
+    strike(world, machine, log, log->start_offset, end, NULL,
+           (struct place){partition->topic_id, partition->index});
 }
