@@ -177,8 +177,8 @@ void api_on_request(struct request *request)
     if (request->conn->sasl && !sasl_admits(request))
         return;
     if (request->key == API_API_VERSIONS && request->version > api->max) {
-        request->of_broker =
-            is_of_node(request);            /* A nudge (net/nudges.h): a pause would hold up its line. */
+        /* That is a nudge (net/nudges.h), and a pause would hold up all that stands behind it. */
+        request->of_broker = is_of_node(request);
         handle_api_versions(node, request); /* Answers in version 0 what it could have asked. */
         return;
     }

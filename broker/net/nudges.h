@@ -10,9 +10,9 @@
  * It tells the other side what has arrived, and it and its answer are that "something later" in both
  * directions. They are ordinary bytes: the kernel's congestion control still decides what leaves.
  *
- * COST. Each packet that was lost pays for some nudges, and nothing else does. So a good
- * line has none, and they soon die out where less than one in NUDGES_A_LOSS is lost. No quota counts
- * them; the metrics of requests do, with the time for which their answers stood behind another.
+ * COST. Each packet that was lost pays for some nudges, and nothing else does. So a good line has none, and
+ * they soon die out where less than one in NUDGES_A_LOSS is lost. No quota counts them; the metrics of
+ * requests do, with the time for which their answers stood behind another.
  *
  * PURE arithmetic; peer.c sends them.
  */

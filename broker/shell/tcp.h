@@ -9,8 +9,7 @@
 
 #include <stdint.h>
 
-/* When the machine at the other end is gone, a silent connection breaks within 30 s. Commands want that too.
- */
+/* When the machine at the other end is gone, a silent connection breaks within 30 s. For commands too. */
 void tcp_probe(int fd);
 /* That, and from Linux 6.15 on what is lost is sent again sooner, and at least every 2 s. */
 void tcp_tune_for_node(int fd);
