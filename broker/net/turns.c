@@ -3,6 +3,7 @@
 
 enum { TURN_NS = 10000000, SHARE_NS = 1000000 };
 enum { MIDDLING_NS = SHARE_NS / 16, DEAR_NS = SHARE_NS / 4 }; /* Where these ranks begin, by conn->cost_ns. */
+enum { REQUEST_NS = 4000 }; /* At least: to read one and to send its answer is not measured, and not free. */
 /* Many cheap requests at once cost as much as one that takes such a part of them. */
 enum { VISIT_PARTS = 3 };
 enum { MEMORY = 8 }; /* The latest visit is one in so many, and counts as a share at most. */
@@ -61,7 +62,9 @@ void turns_answer(struct conn *conn, int64_t now_ns)
     struct turns *turns = &conn->server->turns;
     if (conn != turns->speaker || !turns->asked_ns)
         return;
-    turns->spent_ns += now_ns - turns->asked_ns;
+    int64_t ns = now_ns - turns->asked_ns > REQUEST_NS ? now_ns - turns->asked_ns : REQUEST_NS;
+    turns->spent_ns += ns;
+    turns->longest_ns = ns > turns->longest_ns ? ns : turns->longest_ns;
     turns->asked_ns = 0;
 }
 
@@ -70,7 +73,12 @@ void turns_check(struct conn *conn)
     struct turns *turns = &conn->server->turns;
     if (turns->asked_ns) /* The answer comes later. */
         turns_answer(conn, env_now_ns(conn->server->env));
-    if (turns->spent_ns > SHARE_NS && !conn_is_free(conn))
+    /* The longest request may have been interrupted; for the others there is no excuse. */
+    bool immodest = turns->spent_ns - turns->longest_ns > VISIT_PARTS * MIDDLING_NS &&
+                    rank_of(conn->cost_ns) == RANK_MODEST;
+    if (immodest)
+        conn->cost_ns = MIDDLING_NS;
+    if ((immodest || turns->spent_ns > SHARE_NS) && !conn_is_free(conn))
         stand_in_line(conn);
 }
 
@@ -94,7 +102,7 @@ void turns_end(struct conn *conn)
         int64_t ns = turns->spent_ns / (turns->asked_count < VISIT_PARTS ? turns->asked_count : VISIT_PARTS);
         note_visit(conn, ns < SHARE_NS ? (int32_t)ns : SHARE_NS);
     }
-    turns->spent_ns = turns->asked_count = 0;
+    turns->spent_ns = turns->longest_ns = turns->asked_count = 0;
     turns->speaker = NULL;
 }
 

@@ -9,8 +9,10 @@
  * EACH AMONG HIS LIKE. There is a line for each rank of what a visit has lately cost, and each line has time
  * of its own in every turn. So a modest request waits for one share of each dearer line, however many clients
  * stand there; and who makes himself cheap enough to stand beside it has little time left to take from it.
- * With two ranks only, a crowd just below the border would hold up the modest for all its shares. What is
- * left: ranks go by the past, so who asks for one dear thing among many cheap ones is heard as a modest one.
+ * With two ranks only, a crowd just below the border would hold up the modest for all its shares. So would
+ * one that was modest and then asks for much at a time: such a visit is ended early, and goes on a rank
+ * lower. What is left: ranks go by the past, so who asks for one dear thing among many cheap ones is heard as
+ * a modest one.
  *
  * The time of a single request says little, as the machine may have turned to something else meanwhile. It
  * likes to do so when an answer is sent, which is why that is not counted. And who is cheap as a rule is
@@ -39,6 +41,7 @@ struct turns {
     int64_t asked_ns;     /* ...when his request came; 0: he has the answer... */
     int64_t spent_ns;     /* ...and what was spent on those before... */
     int asked_count;      /* ...together with this one. */
+    int64_t longest_ns;   /* Of one of them. */
     /* Who came when the turn was over, had more to say than fits into a share, or is dear. */
     struct list lines[RANKS];
 };

@@ -33,6 +33,7 @@ MB = 1 << 20
 came = multiprocessing.Value("i", 0)  # Connections since the attack began.
 API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, -1)
 ALL_SETTINGS = struct.pack(">ihhihibh1si??", 24, 32, 3, 1, -1, 1, 4, 1, b"1", -1, True, True)  # Half a millisecond each.
+OTHERS_SETTINGS = ALL_SETTINGS.replace(b"\1" b"1", b"\1" b"2")  # Node 1 is attacked, and refuses that at once.
 TOPIC_SETTINGS = struct.pack(">ihhihibh4si??", 27, 32, 3, 1, -1, 1, 2, 4, TOPIC.encode(), -1, True, True)
 
 # ---- requests by hand ----
@@ -232,17 +233,26 @@ def babble(address):
                     pass
 
 
-def ask_dear_things(address):
-    """100 clients ask for all settings, without a pause"""
+def pester(address, request):
     held = [connect(address) for _ in range(100)]
     while True:
         for connection in held:
             connection.setblocking(False)
             try:
-                connection.send(ALL_SETTINGS * 10)
+                connection.send(request * 10)
                 connection.recv(MB)
             except BlockingIOError:
                 pass
+
+
+def ask_dear_things(address):
+    """100 clients ask for all settings, without a pause"""
+    pester(address, ALL_SETTINGS)
+
+
+def ask_cheap_things(address):
+    """100 clients ask for what is refused, without a pause"""
+    pester(address, OTHERS_SETTINGS)
 
 
 def ask_middling_things(address):
@@ -267,7 +277,7 @@ def never_read(address):
 
 
 ATTACKS = [(announce, 64), (idle, 64), (never_read, 160), (slow_loris, 16), (knock, 16), (babble, 16), (ask_dear_things, 160),
-           (ask_middling_things, 16), (flood, 16)]
+           (ask_middling_things, 16), (ask_cheap_things, 160), (flood, 16)]
 
 
 # ---- the table ----
@@ -314,7 +324,7 @@ def play(name, limit_mb, attack, node, pipe):
 
 def hostile_clients(cluster):
     """Yields the node, and (name, MiB that it may cost, attack) of each."""
-    cluster.start().create(TOPIC, compression_type="uncompressed")  # So it has to unpack what comes.
+    cluster.start().place(TOPIC, "1:2:3", "compression.type=uncompressed")  # So it has to unpack what comes.
     attacks = [(attack.__doc__, limit, attack) for attack, limit in ATTACKS]
     for codec, (number, pack, size) in BOMBS.items():
         bomb = produce(pack(), number)

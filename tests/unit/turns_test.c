@@ -77,6 +77,23 @@ Test(turns, a_crowd_holds_up_the_modest_at_no_steady_price)
                           (long long)cost_ns);
 }
 
+Test(turns, a_crowd_that_was_modest_and_asks_for_much_leaves_that_rank_at_once)
+{
+    struct far *crowd[CROWD];
+    int64_t waited_ns = 0;
+    net_begin(-1, 10000 * KB);
+    net.answer = 1;
+    for (int i = 0; i < CROWD; i++)
+        crowd[i] = far_comes(false);
+    struct far *modest = far_comes(false);
+    for (int i = 0; i < 100; i++)
+        wait_among(crowd, 1, modest);
+    for (int i = 0; i < 10; i++)
+        waited_ns += wait_among(crowd, 1000, modest);
+    cr_expect_leq(waited_ns, 60000000, "%lld", (long long)waited_ns);
+    net_end();
+}
+
 Test(turns, a_turn_ends_even_if_all_are_modest)
 {
     enum { EACH = 3000 };
