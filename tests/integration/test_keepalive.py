@@ -41,11 +41,15 @@ def kernel_takes_resend_times():
             return False
 
 
-@pytest.mark.parametrize("threads", ["", 1])
-def test_nodes_are_probed_soon_and_clients_are_not(clusters, threads):
-    cluster = clusters(num_network_threads=threads)
+@pytest.fixture(params=["", 1])
+def leader(clusters, request):
+    """Of the topic t, with and without a set number of network threads."""
+    cluster = clusters(num_network_threads=request.param)
     cluster.create("t")
-    leader = cluster.leader("t")
+    return cluster.leader("t")
+
+
+def test_nodes_are_probed_soon_and_clients_are_not(leader):
     door = spell(leader.host, BROKER_PORT)
     for end in "own", "other":
         wait_for(lambda: sum(s < SOON_S for s in next_probes(**{end: door})) >= 2, "probes between followers and their leader")
@@ -57,15 +61,11 @@ def test_nodes_are_probed_soon_and_clients_are_not(clusters, threads):
 
 
 @pytest.mark.skipif(not kernel_takes_resend_times(), reason="Linux before 6.15")
-@pytest.mark.parametrize("threads", ["", 1])
-def test_nodes_resend_soon_and_clients_do_not(clusters, threads):
-    cluster = clusters(num_network_threads=threads)
-    cluster.create("t")
-    leader = cluster.leader("t")
+def test_nodes_resend_soon_and_clients_do_not(leader):
     door = spell(leader.host, BROKER_PORT)
 
     def are_quick():
-        cluster.cairn("produce", "t", text="each round trip teaches the kernel\n")
+        leader.cluster.cairn("produce", "t", text="each round trip teaches the kernel\n")
         return all(sum(s < USUAL_RESEND_S for s in resend_times(**{end: door})) >= 2 for end in ("own", "other"))
 
     wait_for(are_quick, "short times between followers and their leader")
