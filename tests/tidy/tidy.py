@@ -12,7 +12,7 @@ import re
 import subprocess
 import sys
 
-TOP = {"LICENSE", "Makefile", "README.md", "broker", "common", "deploy", "proto", "protocol", "raft",
+TOP = {"LICENSE", "Makefile", "README.md", "broker", "common", "deploy", "docs", "proto", "protocol", "raft",
        "storage", "tests"}
 
 # A folder sees itself and what stands here; "" is the generated messages.h.

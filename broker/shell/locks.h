@@ -1,0 +1,10 @@
+/* locks.h - one process for each log directory. */
+#ifndef BROKER_SHELL_LOCKS_H
+#define BROKER_SHELL_LOCKS_H
+
+#include "common/config.h"
+
+/* Creates and locks log.dirs and metadata.log.dir. The locks last until the process exits. */
+enum err lock_dirs(struct config *config, struct buf *why);
+
+#endif
