@@ -18,7 +18,7 @@ const struct command commands[] = {
      "lost"},
     {"drill", cli_drill, "FAULT... [--times N] [--dir DIR]",
      "Break a cluster of `cairn dev` under load and count: kill-leader, kill-controller, pause, roll"},
-    {"ready", cli_ready, "[--wait SECONDS] [--brokers N] [--self]",
+    {"ready", cli_ready, "[--wait SECONDS] [--brokers N] [--self] [--server-config FILE]",
      "Succeed when all brokers serve, or with --self the one that is asked, whatever the others do"},
     {"doctor", cli_doctor, "", "Look for what is wrong and say what cures it; fails when there is something"},
     {"produce", cli_produce,

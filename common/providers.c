@@ -41,6 +41,14 @@ void draft_add_file(struct draft *draft, const char *path, struct str text)
     verify(!err);
 }
 
+const struct draft_line *draft_last(const struct draft *draft, struct str name)
+{
+    for (size_t i = draft->lines.count; i-- > 0;)
+        if (str_eq(draft->lines.items[i].name, name))
+            return &draft->lines.items[i];
+    return NULL;
+}
+
 void draft_free(struct draft *draft)
 {
     vec_free(&draft->lines);
@@ -347,23 +355,44 @@ static void free_settling(struct settling *s)
     arena_free(&s->arena);
 }
 
+/* `values` has room for one for each line. */
+static enum err resolve_all(struct settling *s, const struct draft *draft, struct str *values,
+                            struct buf *why)
+{
+    struct draft_line *lines = draft->lines.items;
+    struct str name;
+    enum err err = OK;
+    for (size_t i = 0; i < draft->lines.count; i++)
+        map_put_str(&s->last, lines[i].name, &lines[i]);
+    const struct draft_line *names = map_get_str(&s->last, STR("config.providers"));
+    s->names = names ? names->value.data : "";
+    for (const char *at = s->names; !err && list_next(&at, &name);)
+        if (!map_get_str(&s->providers, name))
+            err = add_provider(s, name, why);
+    for (size_t i = 0; i < draft->lines.count && !err; i++)
+        err = resolve(s, &lines[i], &values[i], why);
+    return err;
+}
+
+enum err providers_expand(struct draft *draft, const struct provider_world *world, struct buf *why)
+{
+    struct settling s = {.world = world};
+    struct str *values = arena_alloc(&s.arena, (draft->lines.count + 1) * sizeof *values);
+    enum err err = resolve_all(&s, draft, values, why);
+    for (size_t i = 0; i < draft->lines.count && !err; i++)
+        draft->lines.items[i].value = values[i].data ? keep(&draft->arena, values[i]) : STR_NULL;
+    free_settling(&s);
+    return err;
+}
+
 enum err providers_settle(const struct draft *draft, const struct provider_world *world,
                           struct config *config, struct buf *why)
 {
     struct settling s = {.world = world};
     struct draft_line *lines = draft->lines.items;
     size_t count = draft->lines.count;
-    struct str name, *values = arena_alloc(&s.arena, (count + 1) * sizeof *values);
-    enum err err = OK;
-    for (size_t i = 0; i < count; i++)
-        map_put_str(&s.last, lines[i].name, &lines[i]);
-    const struct draft_line *names = map_get_str(&s.last, STR("config.providers"));
-    s.names = names ? names->value.data : "";
-    for (const char *at = s.names; !err && list_next(&at, &name);)
-        if (!map_get_str(&s.providers, name))
-            err = add_provider(&s, name, why);
-    for (size_t i = 0; i < count && !err; i++)
-        err = resolve(&s, &lines[i], &values[i], why);
+    struct str *values = arena_alloc(&s.arena, (count + 1) * sizeof *values);
+    enum err err = resolve_all(&s, draft, values, why);
     for (size_t i = 0; i < count && !err; i++)
         err = set_line(&s, &lines[i], values[i], config, why);
     free_settling(&s);

@@ -35,11 +35,15 @@ struct draft { /* Settings as they were written; the later wins. All zero at fir
 
 void draft_add(struct draft *draft, struct draft_line line);
 void draft_add_file(struct draft *draft, const char *path, struct str text);
+const struct draft_line *draft_last(const struct draft *draft, struct str name); /* NULL: there is none. */
 void draft_free(struct draft *draft);
 
 /* Looks up what the draft refers to, and sets it all. On an error `why` says what is wrong and where. */
 NODISCARD enum err providers_settle(const struct draft *draft, const struct provider_world *world,
                                     struct config *config, struct buf *why);
+/* Only looks up, for a client: lines get their values in place; null where an overridden one had a reference.
+ */
+NODISCARD enum err providers_expand(struct draft *draft, const struct provider_world *world, struct buf *why);
 /* Does `value` refer to one of `names`, a list like config.providers? */
 bool providers_are_meant(const char *names, struct str value);
 #define PROVIDERS_TOO_LATE "${...} is looked up only when a node starts; give the value"

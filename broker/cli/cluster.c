@@ -3,6 +3,7 @@
 
 #include "broker/cli/cli.h"
 #include "broker/cli/client.h"
+#include "broker/cli/probe.h"
 #include "broker/cli/table.h"
 #include "broker/metadata/image.h"
 
@@ -299,8 +300,27 @@ struct readiness {
     int32_t in_service; /* Brokers; -1: not known. */
 };
 
-static struct readiness look(struct client *client, bool self, int64_t brokers)
+/* An address or credentials that the user gave come first. */
+static struct probe find_probe(const struct args *args)
 {
+    const char *path = arg_text(args, "--server-config", NULL);
+    const char *address = arg_text(args, "--bootstrap-server", getenv("CAIRN_BOOTSTRAP"));
+    const char *credentials = arg_text(args, "--command-config", getenv("CAIRN_CONFIG"));
+    return !path || (address && *address) || (credentials && *credentials) ? (struct probe){0}
+                                                                           : probe_find(path);
+}
+
+static struct client *open_for(const struct args *args, const struct probe *probe)
+{
+    char address[HOST_MAX + 16];
+    snprintf(address, sizeof address, "[%s]:%d", probe->host, probe->port);
+    return probe->kind == PROBE_KAFKA ? client_of(address) : client_open(args);
+}
+
+static struct readiness look(struct client *client, const struct probe *probe, bool self, int64_t brokers)
+{
+    if (probe->kind == PROBE_HTTP)
+        return (struct readiness){probe_ask_http(probe), -1};
     struct arena arena = {0};
     struct readiness found = {.in_service = -1};
     found.lack = self ? self_lacks(client, &arena, &found.in_service)
@@ -333,11 +353,16 @@ int cli_ready(const struct args *args)
         fprintf(stderr, "cairn: --self does not look at the others: --self or --brokers\n");
         return 2;
     }
-    struct client *client = client_open(args);
+    if (!self && arg_text(args, "--server-config", NULL)) {
+        fprintf(stderr, "cairn: --server-config names the node that --self checks; add --self\n");
+        return 2;
+    }
+    struct probe probe = find_probe(args);
+    struct client *client = open_for(args, &probe);
     int64_t until = client_now(client) + arg_int(args, "--wait", 0, 0, 86400) * 1000;
     int64_t brokers = arg_int(args, "--brokers", 1, 1, 100000);
     struct readiness found;
-    while ((found = look(client, self, brokers)).lack && client_now(client) < until)
+    while ((found = look(client, &probe, self, brokers)).lack && client_now(client) < until)
         cluster_pause(client, 20);
     if (json)
         print_readiness(found);

@@ -2,15 +2,21 @@
 #include "broker/cli/secure.h"
 
 #include "broker/cli/client.h"
+#include "broker/cli/librdkafka.h"
 #include "broker/net/login.h"
+#include "broker/node/config_sources.h"
+#include "broker/shell/lookup.h"
 #include "broker/shell/tls.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
+extern char **environ;
+
 static struct {
     struct config config;       /* What brokers have as well. */
     char *protocol, *mechanism; /* What only clients have. */
+    struct librdkafka_keys librdkafka;
 } chosen;
 
 static _Noreturn void fail(const struct buf *why)
@@ -25,40 +31,67 @@ static void replace(char **text, const char *value)
     *text = mem_copy_text(value, strlen(value));
 }
 
+bool secure_knows(const char *name)
+{
+    if (strncmp(name, "ssl.", 4) == 0 && broker_option(str_of(name)))
+        return true;
+    return strcmp(name, "security.protocol") == 0 || strcmp(name, "sasl.mechanism") == 0 ||
+           strcmp(name, "sasl.jaas.config") == 0 || librdkafka_knows(name);
+}
+
+bool secure_is_provider_key(const char *name)
+{
+    return strcmp(name, "config.providers") == 0 || strncmp(name, "config.providers.", 17) == 0;
+}
+
 bool secure_take(const char *name, const char *value)
 {
     struct buf why = {0};
+    if (!secure_knows(name))
+        return false;
+    if (strcmp(name, "ssl.endpoint.identification.algorithm") == 0 && strcasecmp(value, "none") == 0)
+        value = ""; /* librdkafka's word for it. */
     if (strcmp(name, "security.protocol") == 0)
         replace(&chosen.protocol, value);
     else if (strcmp(name, "sasl.mechanism") == 0)
         replace(&chosen.mechanism, value);
-    else if (strncmp(name, "ssl.", 4) != 0 && strcmp(name, "sasl.jaas.config") != 0)
-        return false;
+    else if (librdkafka_knows(name))
+        librdkafka_take(&chosen.librdkafka, name, value);
     else if (config_set(&chosen.config, str_of(name), str_of(value), &why))
         fail(&why);
     return true;
 }
 
-static enum err take(void *context, struct str name, struct str value)
+void secure_expand(struct draft *draft)
 {
-    value = properties_trim(value);
-    char *own = mem_copy_str(name), *text = mem_copy_str(value);
-    (void)context;
-    if (!secure_take(own, text))
-        fprintf(stderr, "cairn: the setting %s has no effect here\n", own);
-    mem_free(own);
-    mem_free(text);
-    return OK;
+    const struct draft_line *providers = draft_last(draft, STR("config.providers"));
+    struct buf why = {0};
+    bool refers = false;
+    for (size_t i = 0; providers && i < draft->lines.count; i++)
+        refers |= providers_are_meant(providers->value.data, draft->lines.items[i].value);
+    if (refers && providers_expand(draft, &lookup_world, &why))
+        fail(&why);
 }
 
 void secure_read(const char *path)
 {
-    struct buf text = {0}, why = {0};
-    if (shell_read_text(path, &text, &why))
+    struct draft all = {0}, used = {0};
+    struct buf why = {0};
+    if (lookup_draft_file(&all, path, &why))
         fail(&why);
-    enum err err = properties_parse((struct str){(char *)text.data, (int32_t)text.size}, take, NULL);
-    verify(!err);
-    buf_free(&text);
+    for (size_t i = 0; i < all.lines.count; i++) {
+        const struct draft_line *line = &all.lines.items[i];
+        if (secure_knows(line->name.data) || secure_is_provider_key(line->name.data))
+            draft_add(&used, *line);
+        else
+            fprintf(stderr, "cairn: the setting %s has no effect here\n", line->name.data);
+    }
+    secure_expand(&used);
+    for (size_t i = 0; i < used.lines.count; i++)
+        if (used.lines.items[i].value.data)
+            secure_take(used.lines.items[i].name.data, used.lines.items[i].value.data);
+    draft_free(&all);
+    draft_free(&used);
 }
 
 /* Once is enough: commands try again and again. */
@@ -79,15 +112,47 @@ static void on_refused(struct login *login, const struct peer *peer, struct str 
     exit(1);
 }
 
+/* sasl.jaas.config, or else sasl.username and sasl.password, or else the JAAS file. */
+static const char *find_login(void)
+{
+    struct config_sources sources = {.world = &lookup_world, .environment = environ};
+    struct buf why = {0};
+    if (librdkafka_apply_sasl(&chosen.librdkafka, &chosen.config, &why))
+        fail(&why);
+    if (!config_given(&chosen.config, "sasl.jaas.config") &&
+        jaas_configure_client(&sources, &chosen.config, &why))
+        fail(&why);
+    for (size_t i = 0; i < sources.warnings.count; i++)
+        fprintf(stderr, "cairn: %s\n", sources.warnings.items[i]);
+    sources_free(&sources);
+    return config_given(&chosen.config, "sasl.jaas.config");
+}
+
+static void open_tls(struct client *client)
+{
+    const struct tls_owner owner = {client->shell.base, client, NULL, on_tls_failure};
+    struct buf why = {0};
+    if (librdkafka_apply_tls(&chosen.librdkafka, &chosen.config, &why) ||
+        tls_open(&chosen.config, NULL, TLS_CLIENT, &owner, &client->shell.tls[REMOTE_BROKER], &why))
+        fail(&why);
+    if (librdkafka_trusts_all(&chosen.librdkafka)) {
+        fprintf(stderr,
+                "cairn: the broker's certificate is not checked (enable.ssl.certificate.verification)\n");
+        tls_skip_verification(client->shell.tls[REMOTE_BROKER]);
+    }
+    client->shell.tls[REMOTE_CONTROLLER] = client->shell.tls[REMOTE_BROKER];
+}
+
 static void log_in(struct client *client)
 {
     struct buf why = {0};
-    const char *jaas = config_given(&chosen.config, "sasl.jaas.config");
-    int mechanism = sasl_find(str_of(chosen.mechanism ? chosen.mechanism : "GSSAPI"));
+    const char *name = chosen.mechanism ? chosen.mechanism : librdkafka_mechanism(&chosen.librdkafka);
+    int mechanism = sasl_find(str_of(name ? name : "GSSAPI"));
     if (mechanism < 0) {
         buf_printf(&why, "sasl.mechanism: choose PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
         fail(&why);
     }
+    const char *jaas = find_login();
     if (login_new((enum sasl_mechanism)mechanism, str_of(jaas ? jaas : ""), &client->login, &why))
         fail(&why);
     client->login->on_refused = on_refused;
@@ -96,7 +161,6 @@ static void log_in(struct client *client)
 void secure_apply(struct client *client)
 {
     static const char *const protocols[] = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
-    const struct tls_owner owner = {client->shell.base, client, NULL, on_tls_failure};
     struct buf why = {0};
     size_t protocol = 0;
     while (chosen.protocol && protocol < countof(protocols) &&
@@ -107,11 +171,8 @@ void secure_apply(struct client *client)
                    chosen.protocol);
         fail(&why);
     }
-    if (protocol % 2 == 1) {
-        if (tls_open(&chosen.config, NULL, TLS_CLIENT, &owner, &client->shell.tls[REMOTE_BROKER], &why))
-            fail(&why);
-        client->shell.tls[REMOTE_CONTROLLER] = client->shell.tls[REMOTE_BROKER];
-    }
+    if (protocol % 2 == 1)
+        open_tls(client);
     if (protocol >= 2)
         log_in(client);
 }

@@ -1,11 +1,12 @@
 /* jaas.c - see jaas.h. */
 #include "broker/sasl/jaas.h"
 
+#include "common/utf8.h"
+
 #include <ctype.h>
 #include <strings.h>
 
-/* Blanks and comments. */
-static const char *skip(const char *at)
+const char *jaas_skip(const char *at)
 {
     for (;;) {
         at += strspn(at, " \t\r\n\f");
@@ -20,28 +21,50 @@ static const char *skip(const char *at)
     }
 }
 
+/* Up to three digits, up to 0377. Returns the last one. */
+static const char *read_octal(const char *at, struct buf *word)
+{
+    int most = *at <= '3' ? 3 : 2;
+    unsigned code = 0;
+    for (int i = 0; i < most && *at >= '0' && *at <= '7'; i++)
+        code = code * 8 + (unsigned)(*at++ - '0');
+    utf8_put(word, code);
+    return at - 1;
+}
+
 static const char *read_quoted(const char *at, struct buf *word)
 {
     static const char from[] = "abfnrtv", to[] = "\a\b\f\n\r\t\v";
     char quote = *at++;
     for (; *at && *at != quote; at++) {
+        if (*at == '\\' && at[1] >= '0' && at[1] <= '7') {
+            at = read_octal(at + 1, word);
+            continue;
+        }
         const char *known = *at == '\\' && at[1] ? strchr(from, at[1]) : NULL;
         at += *at == '\\' && at[1];
         buf_put_u8(word, (uint8_t)(known ? to[known - from] : *at));
     }
-    return *at ? at + 1 : NULL;
+    bool whole = *at && !str_has_nul((struct str){(char *)word->data, (int32_t)word->size});
+    return whole ? at + 1 : NULL; /* A zero byte would shorten a password. */
 }
 
-/* A text in quotes, or a plain word. NULL: neither stands here. */
-static const char *read_word(const char *at, struct buf *word)
+static bool is_in_word(const char *at)
+{
+    if (at[0] == '/' && (at[1] == '*' || (at[1] == '/' && (!at[2] || isspace((unsigned char)at[2])))))
+        return false; /* A comment follows at once. */
+    return isalnum((unsigned char)*at) || (unsigned char)*at >= 0x80 || (*at && strchr("._-$/+@*", *at));
+}
+
+const char *jaas_read_word(const char *at, struct buf *word)
 {
     word->size = 0;
-    at = skip(at);
+    at = jaas_skip(at);
     if (*at == '"' || *at == '\'') {
         at = read_quoted(at, word);
     } else {
         size_t size = 0;
-        while (isalnum((unsigned char)at[size]) || (at[size] && strchr("._-$/+@", at[size])))
+        while (is_in_word(at + size))
             size++;
         buf_put(word, at, size);
         at = size ? at + size : NULL;
@@ -50,7 +73,7 @@ static const char *read_word(const char *at, struct buf *word)
     return at;
 }
 
-static bool is_flag(const char *word)
+bool jaas_is_flag(const char *word)
 {
     static const char *const flags[] = {"required", "requisite", "sufficient", "optional"};
     bool known = false;
@@ -61,18 +84,18 @@ static bool is_flag(const char *word)
 
 static const char *fault_of(const char *at, struct jaas *jaas, struct buf *name, struct buf *value)
 {
-    at = read_word(at, name);
+    at = jaas_read_word(at, name);
     if (!at || (!text_ends_with((char *)name->data, ".PlainLoginModule") &&
                 !text_ends_with((char *)name->data, ".ScramLoginModule")))
         return "it has to begin with org.apache.kafka.common.security.plain.PlainLoginModule or "
                "org.apache.kafka.common.security.scram.ScramLoginModule";
-    at = read_word(at, name);
-    if (!at || !is_flag((char *)name->data))
+    at = jaas_read_word(at, name);
+    if (!at || !jaas_is_flag((char *)name->data))
         return "`required` has to follow the name of the module";
-    for (at = skip(at); *at && *at != ';'; at = skip(at)) {
-        at = read_word(at, name);
-        at = at ? skip(at) : NULL;
-        at = at && *at == '=' ? read_word(at + 1, value) : NULL;
+    for (at = jaas_skip(at); *at && *at != ';'; at = jaas_skip(at)) {
+        at = jaas_read_word(at, name);
+        at = at ? jaas_skip(at) : NULL;
+        at = at && *at == '=' ? jaas_read_word(at + 1, value) : NULL;
         if (!at)
             return "its options have to look like NAME=\"VALUE\"";
         mem_free(map_put_str(&jaas->options, str_of((char *)name->data),
@@ -80,7 +103,7 @@ static const char *fault_of(const char *at, struct jaas *jaas, struct buf *name,
     }
     if (!*at)
         return "a semicolon has to end it";
-    return *skip(at + 1) ? "there can be one module only" : NULL;
+    return *jaas_skip(at + 1) ? "there can be one module only" : NULL;
 }
 
 enum err jaas_parse(struct str text, struct jaas *jaas, struct buf *why)
@@ -110,4 +133,23 @@ void jaas_free(struct jaas *jaas)
     for (size_t at = 0; map_next(&jaas->options, &at, &value);)
         mem_free(value);
     map_free(&jaas->options);
+}
+
+static void put_quoted(struct buf *out, struct str text)
+{
+    buf_put_u8(out, '"');
+    for (int32_t i = 0; i < text.size; i++) {
+        if (text.data[i] == '"' || text.data[i] == '\\')
+            buf_put_u8(out, '\\');
+        buf_put_u8(out, (uint8_t)text.data[i]);
+    }
+    buf_put_u8(out, '"');
+}
+
+void jaas_put_option(struct buf *out, struct str name, struct str value)
+{
+    buf_put_u8(out, ' ');
+    put_quoted(out, name);
+    buf_put_u8(out, '=');
+    put_quoted(out, value);
 }

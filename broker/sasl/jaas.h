@@ -14,6 +14,9 @@
 #include "common/err.h"
 #include "common/map.h"
 
+#define JAAS_PLAIN_MODULE "org.apache.kafka.common.security.plain.PlainLoginModule"
+#define JAAS_SCRAM_MODULE "org.apache.kafka.common.security.scram.ScramLoginModule"
+
 struct jaas {
     struct map options; /* Name -> char *. */
 };
@@ -22,5 +25,13 @@ struct jaas {
 NODISCARD enum err jaas_parse(struct str text, struct jaas *jaas, struct buf *why);
 const char *jaas_option(const struct jaas *jaas, const char *name); /* NULL: it is not there. */
 void jaas_free(struct jaas *jaas);
+/* Appends a blank and "NAME"="VALUE", escaped so that jaas_parse() returns them unchanged. */
+void jaas_put_option(struct buf *out, struct str name, struct str value);
+
+/* The tokens, which a JAAS file has as well. */
+const char *jaas_skip(const char *at); /* White space and comments. */
+/* A quoted string or a plain word, with a NUL behind it. Returns its end; NULL: there is neither. */
+const char *jaas_read_word(const char *at, struct buf *word);
+bool jaas_is_flag(const char *word); /* "required" and the like. */
 
 #endif

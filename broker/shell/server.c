@@ -390,6 +390,7 @@ int cli_server(int argc, char **argv)
     process.hosts = hosts_new(&process.shell, &process.node->server.admission);
     keys_serve(process.keys, process.node);
     tell_settings(&process, &config);
+    settings_log_warnings(&process.node->logger);
     if (!place_doors(&process) || !open_doors(&process, true) ||
         !open_admin_doors(&process, &admin_listeners))
         return 1;

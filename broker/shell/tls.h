@@ -41,7 +41,8 @@ struct tls_owner {
 NODISCARD enum err tls_open(const struct config *config, const char *listener, enum tls_side side,
                             const struct tls_owner *owner, struct tls **tls, struct buf *why);
 
-void tls_free(struct tls *tls); /* When its sockets are closed. NULL is fine. */
+void tls_free(struct tls *tls);              /* When its sockets are closed. NULL is fine. */
+void tls_skip_verification(struct tls *tls); /* A client accepts any certificate. Before it connects. */
 
 /*
  * Reads them anew, by these settings. They count for connections that come after tls_renew(); those that

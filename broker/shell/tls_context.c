@@ -159,3 +159,9 @@ void tls_free(struct tls *tls)
     mem_free(tls->listener);
     mem_free(tls);
 }
+
+void tls_skip_verification(struct tls *tls)
+{
+    verify(tls->side == TLS_CLIENT);
+    SSL_CTX_set_verify(tls->context, SSL_VERIFY_NONE, NULL);
+}

@@ -209,6 +209,8 @@ static void add_controller(struct admin *admin)
     char id[UUID_TEXT];
     struct props props;
     props_read(&props, opts, "command-config", NULL, &admin->arena);
+    props_expand(&props, "node.id process.roles listeners advertised.listeners controller.listener.names "
+                         "listener.security.protocol.map log.dirs metadata.log.dir");
     for (size_t i = 0; i < props.items.count; i++) {
         struct str name = str_of(props.items.items[i].name);
         if (broker_option(name) && config_set(&config, name, str_of(props.items.items[i].value), &why))
@@ -245,6 +247,8 @@ static void open_as_controller(struct admin *admin, const struct opts *opts)
 {
     struct props props;
     props_read(&props, opts, "command-config", NULL, &admin->arena);
+    if (props_get(&props, "security.protocol", NULL))
+        props_expand(&props, "");
     for (size_t i = 0; props_get(&props, "security.protocol", NULL) && i < props.items.count; i++)
         secure_take(props.items.items[i].name, props.items.items[i].value);
     props_free(&props);

@@ -3,6 +3,7 @@
 
 #include "broker/cli/secure.h"
 #include "broker/shell/shell.h"
+#include "common/providers.h"
 
 #include <strings.h>
 
@@ -24,7 +25,7 @@ static enum err take_setting(void *context, struct str name, struct str value)
 
 void props_read_file(struct props *props, const struct opts *opts, const char *path, struct arena *arena)
 {
-    *props = (struct props){0};
+    *props = (struct props){.arena = arena};
     struct buf text = {0}, why = {0};
     if (shell_read_text(path, &text, &why))
         opts_fail(opts, "%.*s", (int)why.size, (char *)why.data);
@@ -38,7 +39,7 @@ void props_read(struct props *props, const struct opts *opts, const char *file, 
                 struct arena *arena)
 {
     const char *path = file ? opts_text(opts, file) : NULL, *text;
-    *props = (struct props){0};
+    *props = (struct props){.arena = arena};
     if (path)
         props_read_file(props, opts, path, arena);
     for (int at = 0; single && (text = opts_next(opts, single, &at));) {
@@ -76,13 +77,55 @@ static bool is_listed(const char *name, const char *list)
     return false;
 }
 
-void props_check(const struct props *props, const struct opts *opts, const char *served)
+static bool is_used(const char *name, const char *served)
 {
+    return is_listed(name, served) || secure_knows(name) || secure_is_provider_key(name);
+}
+
+void props_expand(struct props *props, const char *served)
+{
+    struct draft used = {0};
+    for (size_t i = 0; i < props->items.count; i++) {
+        const struct prop *prop = &props->items.items[i];
+        if (is_used(prop->name, served))
+            draft_add(&used, (struct draft_line){.name = str_of(prop->name), .value = str_of(prop->value)});
+    }
+    secure_expand(&used);
+    for (size_t i = 0; i < props->items.count; i++) {
+        struct prop *prop = &props->items.items[i];
+        const struct draft_line *line = draft_last(&used, str_of(prop->name));
+        if (line)
+            prop->value = arena_str(props->arena, line->value).data;
+    }
+    draft_free(&used);
+}
+
+/* Where librdkafka has another name for a config of producers and consumers, or for its value. */
+static void translate(struct props *props, struct prop *prop)
+{
+    static const char *const names[][2] = {{"request.required.acks", "acks"},
+                                           {"compression.codec", "compression.type"},
+                                           {"metadata.broker.list", "bootstrap.servers"}};
+    static const char *const resets[][2] = {
+        {"smallest", "earliest"}, {"beginning", "earliest"}, {"largest", "latest"}, {"end", "latest"}};
+    for (size_t i = 0; i < countof(names); i++)
+        if (strcmp(prop->name, names[i][0]) == 0 && !props_get(props, names[i][1], NULL))
+            prop->name = names[i][1];
+    for (size_t i = 0; i < countof(resets); i++)
+        if (strcmp(prop->name, "auto.offset.reset") == 0 && strcmp(prop->value, resets[i][0]) == 0)
+            prop->value = resets[i][1];
+}
+
+void props_check(struct props *props, const struct opts *opts, const char *served)
+{
+    for (size_t i = props->items.count; i-- > 0;)
+        translate(props, &props->items.items[i]);
+    props_expand(props, served);
     for (size_t i = 0; i < props->items.count; i++) {
         const struct prop *setting = &props->items.items[i];
         if (is_listed(setting->name, served) || strcmp(setting->name, "bootstrap.servers") == 0)
             continue;
-        if (secure_take(setting->name, setting->value))
+        if (secure_take(setting->name, setting->value) || secure_is_provider_key(setting->name))
             continue;
         fprintf(stderr, "%s: the setting %s has no effect here\n", opts->tool->name, setting->name);
     }

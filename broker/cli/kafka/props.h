@@ -13,6 +13,7 @@ struct prop {
 
 struct props {
     VEC(struct prop) items; /* The later counts. */
+    struct arena *arena;    /* Holds the texts. */
 };
 
 /* From the file that the flag `file` names, then from each flag `single`. NULL: there is no such flag. */
@@ -23,9 +24,11 @@ const char *props_get(const struct props *props, const char *name, const char *o
 bool props_is_true(const struct props *props, const char *name, bool otherwise);
 /*
  * For those of a client, before it opens. Says which have no effect here: all but `served`, names with spaces
- * between them, and those of secure.h.
+ * between them, and those of secure.h. Does props_expand() for the others.
  */
-void props_check(const struct props *props, const struct opts *opts, const char *served);
+void props_check(struct props *props, const struct opts *opts, const char *served);
+/* Looks up what `served` and those of secure.h refer to by config.providers. */
+void props_expand(struct props *props, const char *served);
 void props_free(struct props *props);
 
 #endif
