@@ -176,6 +176,7 @@ $(B)/unit: $(UNIT_O) $(B)/libcairn.a
 # With MODE=fuzz clang's libFuzzer brings a main() that looks for new inputs; otherwise ours replays the known ones.
 FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/fuzz/*.c))
 FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/sim/disk.c tests/bench/lab.c \
+	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c) \
 	broker/shell/tls_name.c $(addprefix broker/cli/kafka/,json.c dump.c dump_index.c system_records.c))
 
 # To note each comparison in their loops would take much of a target's time, and lead nowhere.

@@ -115,7 +115,6 @@ const struct option inert_options[] = {
      .refused = "Java classes cannot be loaded, and share groups would not find the state that this one keeps"},
 
     /* TLS. */
-    INERT("ssl.protocol", STRING, "TLSv1.3", "See ssl.enabled.protocols."),
     INERT("ssl.provider", STRING, NULL, OPENSSL_WAY),
     INERT("ssl.keymanager.algorithm", STRING, "SunX509", OPENSSL_WAY),
     INERT("ssl.trustmanager.algorithm", STRING, "PKIX", OPENSSL_WAY),

@@ -284,6 +284,17 @@ static void on_timer(evutil_socket_t fd, short what, void *context)
         remind(keys);
 }
 
+static void log_warnings(const struct keys *keys)
+{
+    for (int i = 0; i < LOCKS; i++) {
+        const struct lock *lock = &keys->locks[i];
+        bool outgoing = i >= LISTENERS_MAX && i != CONSOLE;
+        if (lock->tls && !outgoing && tls_warnings(lock->tls).size > 0)
+            log_event(&keys->node->logger, LOG_WARN, "net", "part of the TLS config has no effect",
+                      "listener=%s reason=\"%.*s\"", lock->listener, STR_ARG(tls_warnings(lock->tls)));
+    }
+}
+
 void keys_serve(struct keys *keys, struct node *node)
 {
     static const struct timeval often = {LOOK_MS / 1000, LOOK_MS % 1000 * 1000};
@@ -298,6 +309,7 @@ void keys_serve(struct keys *keys, struct node *node)
     verify(!err); /* They have been read already. */
     keys->seen = keys->read;
     tell_node(keys);
+    log_warnings(keys);
     remind(keys);
     node->try_keys = try;
     node->keys = keys;

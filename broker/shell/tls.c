@@ -199,6 +199,11 @@ static const char *explain(const struct tls_socket *self)
     if (!self->host && BIO_number_read(SSL_get_rbio(self->ssl)) == 0)
         return NULL; /* Somebody only looked whether there is anybody. */
     long verdict = SSL_get_verify_result(self->ssl);
+    if (verdict == X509_V_ERR_EE_KEY_TOO_SMALL || verdict == X509_V_ERR_CA_KEY_TOO_SMALL)
+        return "the peer's certificate or its CA has a weak key; reissue it with RSA 2048, EC 256 or more";
+    if (verdict == X509_V_ERR_CA_MD_TOO_WEAK)
+        return "the peer's certificate is signed with SHA-1 or MD5, which is too weak; reissue it with "
+               "SHA-256";
     return verdict != X509_V_OK ? X509_verify_cert_error_string(verdict) : tls_reason();
 }
 

@@ -41,6 +41,9 @@ struct tls_owner {
 NODISCARD enum err tls_open(const struct config *config, const char *listener, enum tls_side side,
                             const struct tls_owner *owner, struct tls **tls, struct buf *why);
 
+/* Versions and cipher suites that the configs list and that stay disabled. Empty: none. */
+struct str tls_warnings(const struct tls *tls);
+
 void tls_free(struct tls *tls);              /* When its sockets are closed. NULL is fine. */
 void tls_skip_verification(struct tls *tls); /* A client accepts any certificate. Before it connects. */
 

@@ -18,73 +18,41 @@ static bool make_context(struct tls *tls)
     return !server || SSL_CTX_set_session_id_context(tls->context, (const unsigned char *)"cairn", 5) == 1;
 }
 
-static enum err read_protocols(const struct config *config, const char *listener, struct tls *tls,
-                               struct buf *why)
-{
-    int least = 0, most = 0;
-    struct str item;
-    const char *at = tls_setting(config, listener, "ssl.enabled.protocols");
-    while (list_next(&at, &item)) {
-        int version = str_is(item, "TLSv1.3") ? TLS1_3_VERSION : TLS1_2_VERSION;
-        least = !least || version < least ? version : least;
-        most = version > most ? version : most;
-    }
-    if (SSL_CTX_set_min_proto_version(tls->context, least) == 1 &&
-        SSL_CTX_set_max_proto_version(tls->context, most) == 1)
-        return OK;
-    buf_printf(why, "ssl.enabled.protocols: %s", tls_reason());
-    return ERR_INVALID;
-}
-
-/* Names are those of the standard, as Java has them; OpenSSL has names of its own for those of TLS 1.2. */
-static enum err read_ciphers(const struct config *config, const char *listener, struct tls *tls,
-                             struct buf *why)
-{
-    struct buf newer = {0}, older = {0};
-    struct str item;
-    const char *at = tls_setting(config, listener, "ssl.cipher.suites");
-    enum err err = OK;
-    if (!at)
-        return OK;
-    while (!err && list_next(&at, &item)) {
-        char name[80];
-        snprintf(name, sizeof name, "%.*s", STR_ARG(item));
-        const char *known = OPENSSL_cipher_name(name);
-        bool is_newer = strncmp(name, "TLS_", 4) == 0 && !strstr(name, "_WITH_");
-        struct buf *list = is_newer ? &newer : &older;
-        buf_printf(list, "%s%s", list->size ? ":" : "",
-                   !is_newer && strcmp(known, "(NONE)") != 0 ? known : name);
-    }
-    buf_put_u8(&newer, 0);
-    buf_put_u8(&older, 0);
-    /* An empty list of one kind means none of them. */
-    if (SSL_CTX_set_ciphersuites(tls->context, (char *)newer.data) != 1 ||
-        (older.size > 1 && SSL_CTX_set_cipher_list(tls->context, (char *)older.data) != 1)) {
-        buf_printf(why, "ssl.cipher.suites: %s", tls_reason());
-        err = ERR_INVALID;
-    }
-    if (older.size == 1)
-        SSL_CTX_set_min_proto_version(tls->context, TLS1_3_VERSION);
-    buf_free(&newer);
-    buf_free(&older);
-    return err;
-}
-
-static void read_client_auth(const struct config *config, const char *listener, struct tls *tls)
+static enum err read_client_auth(const struct config *config, struct tls *tls, struct buf *why)
 {
     /* Where SASL asks for a name, the general setting is not meant (KIP-684). */
     char own[OPTION_NAME_MAX];
-    listener_option_name(listener ? listener : "", "ssl.client.auth", own);
-    const char *auth =
-        tls->owner.on_peer ? tls_setting(config, listener, "ssl.client.auth") : config_given(config, own);
-    const char *check = tls_setting(config, listener, "ssl.endpoint.identification.algorithm");
+    listener_option_name(tls->listener ? tls->listener : "", "ssl.client.auth", own);
+    const char *auth = tls->owner.on_peer ? tls_setting(config, tls->listener, "ssl.client.auth")
+                                          : config_given(config, own);
     int mode = SSL_VERIFY_PEER;
-    if (tls->side == TLS_SERVER)
-        mode = auth && strcmp(auth, "required") == 0    ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT
-               : auth && strcmp(auth, "requested") == 0 ? SSL_VERIFY_PEER
-                                                        : SSL_VERIFY_NONE;
+    if (!auth || !*auth || strcasecmp(auth, "none") == 0) {
+        mode = SSL_VERIFY_NONE;
+    } else if (strcasecmp(auth, "required") == 0) {
+        mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+    } else if (strcasecmp(auth, "requested") != 0) {
+        buf_printf(why, "ssl.client.auth: '%s' is not one of none|requested|required", auth);
+        return ERR_INVALID;
+    }
     SSL_CTX_set_verify(tls->context, mode, NULL);
-    tls->check_host = check != NULL;
+    return OK;
+}
+
+/* Java also has LDAP and LDAPS, which check the same names. `none` is librdkafka's word for empty. */
+static enum err read_server_auth(const struct config *config, struct tls *tls, struct buf *why)
+{
+    const char *check = tls_setting(config, tls->listener, "ssl.endpoint.identification.algorithm");
+    SSL_CTX_set_verify(tls->context, SSL_VERIFY_PEER, NULL);
+    tls->check_host = check && strcasecmp(check, "none") != 0;
+    if (!tls->check_host || strcasecmp(check, "https") == 0 || strcasecmp(check, "ldap") == 0 ||
+        strcasecmp(check, "ldaps") == 0)
+        return OK;
+    buf_printf(
+        why,
+        "ssl.endpoint.identification.algorithm: '%s' is unknown; set https to verify the server's host "
+        "name, or leave the value empty not to",
+        check);
+    return ERR_INVALID;
 }
 
 enum err tls_load(struct tls *tls, const struct config *config, bool as_heir, struct buf *why)
@@ -95,21 +63,32 @@ enum err tls_load(struct tls *tls, const struct config *config, bool as_heir, st
         buf_printf(why, "OpenSSL: %s", tls_reason());
         return ERR_UNSUPPORTED;
     }
-    read_client_auth(config, tls->listener, &fresh);
-    enum err err = read_protocols(config, tls->listener, &fresh, why);
+    fresh.warnings = (struct buf){0};
+    enum err err = tls->side == TLS_SERVER ? read_client_auth(config, &fresh, why)
+                                           : read_server_auth(config, &fresh, why);
     if (!err)
-        err = read_ciphers(config, tls->listener, &fresh, why);
+        err = tls_read_protocols(config, &fresh, why);
     if (!err)
         err = tls_read_keys(config, tls->listener, &fresh, why);
     if (!err && as_heir)
         err = tls_check_heir(config, tls, fresh.context, why);
     if (err) {
+        if (tls->listener)
+            buf_printf(why, " (listener %s)", tls->listener);
         SSL_CTX_free(fresh.context);
+        buf_free(&fresh.warnings);
         return err;
     }
     tls->next = fresh.context;
     tls->check_host = fresh.check_host;
+    buf_free(&tls->warnings);
+    tls->warnings = fresh.warnings;
     return OK;
+}
+
+struct str tls_warnings(const struct tls *tls)
+{
+    return (struct str){(const char *)tls->warnings.data, (int32_t)tls->warnings.size};
 }
 
 void tls_renew(struct tls *tls)
@@ -156,6 +135,7 @@ void tls_free(struct tls *tls)
     tls_forget(tls);
     SSL_CTX_free(tls->context);
     BIO_meth_free(tls->bio);
+    buf_free(&tls->warnings);
     mem_free(tls->listener);
     mem_free(tls);
 }

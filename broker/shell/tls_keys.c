@@ -1,25 +1,21 @@
-/*
- * tls_keys.c - keys and certificates from PEM texts, PEM files and PKCS#12 files; see tls.h.
- *
- * What a file holds decides how it is read, not ssl.keystore.type: keytool writes PKCS#12 into files named
- * *.jks, and has done so since Java 9.
- */
+/* tls_keys.c - loads the keystore and the truststore that the configs name into a TLS context; see tls.h. */
 #include "broker/shell/tls_parts.h"
 
+#include "broker/shell/keystore.h"
 #include "broker/shell/shell.h"
 
 #include <openssl/err.h>
-#include <openssl/pem.h>
-#include <openssl/pkcs12.h>
-#include <openssl/provider.h>
+#include <openssl/x509v3.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
-/* One key store or trust store, as the settings have it. */
-struct store {
-    const char *name; /* "keystore" or "truststore" */
-    const char *listener, *location, *password;
-    struct buf text;
+enum { STORE_SIZE_MAX = 16 * 1024 * 1024 };
+
+/* The configs of one keystore or truststore. */
+struct store_configs {
+    struct keystore_source source;
+    const char *location, *type;
+    const char *pem_key, *pem_certificates; /* Given inline. They count before `location`. */
 };
 
 const char *tls_setting(const struct config *config, const char *listener, const char *name)
@@ -38,162 +34,222 @@ const char *tls_reason(void)
     return reason ? reason : code ? "unknown error" : "the other side hung up";
 }
 
-static bool is_pem(const struct buf *text)
+static struct store_configs store_configs_of(const struct config *config, const char *listener, bool trust)
 {
-    return text->data && strstr((const char *)text->data, "-----BEGIN ") != NULL;
+    struct store_configs store = {.source.trust = trust};
+    store.location =
+        tls_setting(config, listener, trust ? "ssl.truststore.location" : "ssl.keystore.location");
+    store.type = tls_setting(config, listener, trust ? "ssl.truststore.type" : "ssl.keystore.type");
+    store.type = store.type ? store.type : "JKS";
+    store.source.password =
+        tls_setting(config, listener, trust ? "ssl.truststore.password" : "ssl.keystore.password");
+    store.pem_certificates = tls_setting(
+        config, listener, trust ? "ssl.truststore.certificates" : "ssl.keystore.certificate.chain");
+    if (!trust) {
+        store.source.key_password = tls_setting(config, listener, "ssl.key.password");
+        store.pem_key = tls_setting(config, listener, "ssl.keystore.key");
+    }
+    return store;
 }
 
-static enum err read_store(const struct config *config, const char *listener, struct store *store,
-                           struct buf *why)
+static bool is_inline(const struct store_configs *configs)
 {
-    static const uint8_t jks[] = {0xfe, 0xed, 0xfe, 0xed}, jceks[] = {0xce, 0xce, 0xce, 0xce};
-    char name[40];
-    snprintf(name, sizeof name, "ssl.%s.location", store->name);
-    store->listener = listener;
-    store->location = tls_setting(config, listener, name);
-    snprintf(name, sizeof name, "ssl.%s.password", store->name);
-    store->password = tls_setting(config, listener, name);
-    if (!store->location)
-        return OK;
-    struct buf *text = &store->text;
-    struct stat about; /* A client may have named it: a pipe would hold the node for ever. */
-    if (stat(store->location, &about) == 0 && (!S_ISREG(about.st_mode) || about.st_size > 16 * 1024 * 1024)) {
-        buf_printf(why, "%s: it is no plain file of at most 16 MiB", store->location);
-        return ERR_INVALID;
-    }
-    enum err err = shell_read_text(store->location, text, why);
-    if (err) {
-        buf_printf(why, " (ssl.%s.location)", store->name);
-        buf_free(text);
-        return err;
-    }
-    if (text->size > 4 && (memcmp(text->data, jks, 4) == 0 || memcmp(text->data, jceks, 4) == 0)) {
-        buf_printf(
-            why,
-            "%s is a Java key store of the old kind, which only Java can read. This makes a PKCS#12 file "
-            "of it: keytool -importkeystore -srckeystore %s -destkeystore %s.p12 -deststoretype PKCS12",
-            store->location, store->location, store->location);
-        buf_free(text);
-        return ERR_UNSUPPORTED;
-    }
-    buf_put_u8(text, 0); /* For who searches in it. */
-    text->size--;
-    return OK;
+    return configs->pem_certificates && (configs->source.trust || configs->pem_key);
 }
 
-static enum err complain(const struct store *store, const char *what, struct buf *why)
+/* Starts an error message with the place that it is about. */
+static enum err report(const struct store_configs *configs, const struct buf *cause, struct buf *why)
 {
-    buf_printf(why, "%s: %s: %s (ssl.%s.location)", store->location, what, tls_reason(), store->name);
+    if (!is_inline(configs))
+        buf_printf(why, "%s (ssl.%s.location): ", configs->location, keystore_kind(&configs->source));
+    else
+        buf_printf(why, "%s: ",
+                   configs->source.trust ? "ssl.truststore.certificates"
+                                         : "ssl.keystore.key and ssl.keystore.certificate.chain");
+    buf_put(why, cause->data, cause->size);
     return ERR_INVALID;
 }
 
-/* ---- what the stores hold ---- */
+/* ---- reading a store ---- */
 
-/* A listener's own certificate, and those that lead from it to one that others trust. */
-struct identity {
-    X509 *certificate;
-    EVP_PKEY *key;
-    STACK_OF(X509) * chain;
-};
-
-/* None if one is damaged: those behind it would be missed. */
-static STACK_OF(X509) * read_pem_certificates(const char *text)
+static struct bytes bytes_of_text(const char *text)
 {
-    STACK_OF(X509) *list = sk_X509_new_null();
-    BIO *bio = BIO_new_mem_buf(text, -1);
-    X509 *certificate;
-    while ((certificate = PEM_read_bio_X509(bio, NULL, NULL, (void *)(uintptr_t) "")))
-        sk_X509_push(list, certificate);
-    while (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE && sk_X509_num(list) > 0)
-        X509_free(sk_X509_pop(list));
+    return (struct bytes){(const uint8_t *)text, (int32_t)strlen(text)};
+}
+
+/* Java's JCEKS type also opens JKS files. */
+static bool is_supported(const char *type, enum keystore_format format)
+{
+    return strcasecmp(type, "JKS") == 0 || strcasecmp(type, "PKCS12") == 0 || strcasecmp(type, "PEM") == 0 ||
+           (strcasecmp(type, "JCEKS") == 0 && format == KEYSTORE_JKS);
+}
+
+static enum err report_type(const struct store_configs *configs, const char *type, struct buf *cause)
+{
+    buf_printf(cause,
+               "stores of type %s are not supported, only JKS, PKCS12 and PEM. Convert it with `keytool "
+               "-importkeystore -srckeystore %s -srcstoretype %s -destkeystore %s.p12 -deststoretype PKCS12` "
+               "and set ssl.%s.type=PKCS12",
+               type, configs->location, type, configs->location, keystore_kind(&configs->source));
+    return ERR_INVALID;
+}
+
+static enum err report_format(const struct store_configs *configs, struct bytes data, struct buf *cause)
+{
+    const unsigned char *at = data.data;
+    X509 *certificate = data.size > 0 ? d2i_X509(NULL, &at, data.size) : NULL;
+    bool utf16 = data.size >= 2 && (get_be16(data.data) == 0xfffe || get_be16(data.data) == 0xfeff);
+    if (data.size == 0)
+        buf_printf(cause, "the file is empty; it must be a JKS, PKCS12 or PEM store");
+    else if (certificate)
+        buf_printf(cause,
+                   "the file is one DER certificate, not a store; convert it to PEM with `openssl x509 "
+                   "-inform DER -in %s`",
+                   configs->location);
+    else if (utf16)
+        buf_printf(cause, "the file is UTF-16 text; convert it with `iconv -f UTF-16 -t UTF-8`");
+    else
+        buf_printf(cause, "the file is not a JKS, PKCS12 or PEM store, or it is truncated; copy it again in "
+                          "binary mode, and decode it if it is base64");
+    X509_free(certificate);
+    return ERR_INVALID;
+}
+
+static enum err parse_file(const struct store_configs *configs, struct bytes data, struct keystore *store,
+                           struct buf *cause)
+{
+    struct keystore_source source = configs->source;
+    enum keystore_format format = keystore_format_of(data);
+    source.data = data;
+    if (!is_supported(configs->type, format))
+        return report_type(configs, configs->type, cause);
+    switch (format) {
+    case KEYSTORE_JKS: return keystore_read_jks(&source, store, cause);
+    case KEYSTORE_PKCS12: return keystore_read_pkcs12(&source, store, cause);
+    case KEYSTORE_PEM: return keystore_read_pem(&source, data, store, cause);
+    case KEYSTORE_JCEKS: return report_type(configs, "JCEKS", cause);
+    case KEYSTORE_UNKNOWN: break;
+    }
+    return report_format(configs, data, cause);
+}
+
+static enum err read_store(const struct store_configs *configs, struct keystore *store, struct buf *why)
+{
+    struct buf file = {0}, cause = {0};
+    struct stat about;
+    enum err err;
+    if (is_inline(configs)) {
+        struct keystore_source source = configs->source;
+        source.data = bytes_of_text(source.trust ? "" : configs->pem_key);
+        err = keystore_read_pem(&source, bytes_of_text(configs->pem_certificates), store, &cause);
+    } else if (stat(configs->location, &about) == 0 &&
+               (!S_ISREG(about.st_mode) || about.st_size > STORE_SIZE_MAX)) {
+        /* A client may have named it: a pipe would block the node for ever. */
+        buf_printf(&cause, "it is no plain file of at most 16 MiB");
+        err = ERR_INVALID;
+    } else {
+        err = shell_read_text(configs->location, &file, why);
+        if (err)
+            buf_printf(why, " (ssl.%s.location)", keystore_kind(&configs->source));
+        else
+            err = parse_file(configs, (struct bytes){file.data, (int32_t)file.size}, store, &cause);
+    }
+    if (cause.size)
+        err = report(configs, &cause, why);
     ERR_clear_error();
-    BIO_free(bio);
-    return list;
+    buf_free(&file);
+    buf_free(&cause);
+    return err;
 }
 
-/* Without a password OpenSSL would ask for one at the terminal. */
-static EVP_PKEY *read_pem_key(const char *text, const char *password)
+/* ---- the keystore ---- */
+
+/* Explains why OpenSSL has just rejected `certificate`. */
+static enum err report_certificate(X509 *certificate, struct buf *cause)
 {
-    BIO *bio = BIO_new_mem_buf(text, -1);
-    EVP_PKEY *key = PEM_read_bio_PrivateKey(bio, NULL, NULL, (void *)(uintptr_t)(password ? password : ""));
-    BIO_free(bio);
-    return key;
+    int reason = ERR_GET_REASON(ERR_peek_last_error());
+    const EVP_PKEY *key = X509_get0_pubkey(certificate);
+    buf_printf(cause, "the certificate of ");
+    tls_put_name(cause, certificate);
+    if (key && (reason == SSL_R_EE_KEY_TOO_SMALL || reason == SSL_R_CA_KEY_TOO_SMALL))
+        buf_printf(cause,
+                   " has a %d-bit %s key, which is too weak; issue a new certificate with an RSA key of "
+                   "at least 2048 bits or an EC key of at least 256 bits",
+                   EVP_PKEY_get_bits(key), EVP_PKEY_get0_type_name(key));
+    else if (reason == SSL_R_CA_MD_TOO_WEAK)
+        buf_printf(cause,
+                   " is signed with %s, which is too weak (SHA-1 and MD5 are not accepted); have it signed "
+                   "again with SHA-256 (openssl -sha256, keytool -sigalg SHA256withRSA)",
+                   OBJ_nid2ln(X509_get_signature_nid(certificate)));
+    else
+        buf_printf(cause, " cannot be used for TLS: %s; issue a new certificate with an RSA or EC key",
+                   tls_reason());
+    ERR_clear_error();
+    return ERR_INVALID;
 }
 
-static void free_identity(struct identity *identity)
+static enum err use_entry(SSL_CTX *context, const struct keystore_entry *entry, struct buf *cause)
 {
-    X509_free(identity->certificate);
-    EVP_PKEY_free(identity->key);
-    sk_X509_pop_free(identity->chain, X509_free);
-}
-
-static bool parse_pkcs12(const struct store *store, struct identity *identity)
-{
-    BIO *bio = BIO_new_mem_buf(store->text.data, (int)store->text.size);
-    PKCS12 *file = d2i_PKCS12_bio(bio, NULL);
-    bool good = file && PKCS12_parse(file, store->password ? store->password : "", &identity->key,
-                                     &identity->certificate, &identity->chain) == 1;
-    PKCS12_free(file);
-    BIO_free(bio);
-    return good;
-}
-
-/* Java 8 and older protected their files in ways that OpenSSL keeps apart. */
-static bool read_pkcs12(const struct store *store, struct identity *identity)
-{
-    return parse_pkcs12(store, identity) ||
-           (OSSL_PROVIDER_try_load(NULL, "legacy", 1) && parse_pkcs12(store, identity));
-}
-
-/* Takes the identity over. */
-static enum err use_identity(struct identity *identity, struct tls *tls, const char *from, struct buf *why)
-{
-    bool good =
-        SSL_CTX_use_certificate(tls->context, identity->certificate) == 1 &&
-        SSL_CTX_use_PrivateKey(tls->context, identity->key) == 1 &&
-        SSL_CTX_check_private_key(tls->context) == 1; /* One of another kind is taken, and stands alone. */
-    for (int i = 0; good && i < sk_X509_num(identity->chain); i++)
-        good = SSL_CTX_add1_chain_cert(tls->context, sk_X509_value(identity->chain, i)) == 1;
-    if (!good)
-        buf_printf(why, "%s: %s", from, tls_reason());
-    free_identity(identity);
-    return good ? OK : ERR_INVALID;
-}
-
-static enum err use_pem(const char *certificates, const char *key, const char *password, struct tls *tls,
-                        const char *from, struct buf *why)
-{
-    struct identity identity = {.key = read_pem_key(key, password)};
-    if (!identity.key) {
-        buf_printf(why, "%s: no private key can be read%s: %s", from,
-                   strstr(key, "ENCRYPTED") ? " with ssl.key.password" : "", tls_reason());
+    X509 *own = sk_X509_value(entry->chain, 0);
+    if (X509_check_private_key(own, entry->key) != 1) {
+        buf_printf(cause, "the private key does not match the certificate of ");
+        tls_put_name(cause, own);
+        buf_printf(cause,
+                   "; use the key that the certificate was issued for, and put that certificate before "
+                   "those of its issuers");
+        ERR_clear_error();
         return ERR_INVALID;
     }
-    identity.chain = read_pem_certificates(certificates);
-    identity.certificate = sk_X509_shift(identity.chain);
-    if (!identity.certificate) {
-        buf_printf(why, "%s: there is no certificate in it, or a damaged one", from);
-        free_identity(&identity);
-        return ERR_INVALID;
-    }
-    return use_identity(&identity, tls, from, why);
+    if (SSL_CTX_use_certificate(context, own) != 1 || SSL_CTX_use_PrivateKey(context, entry->key) != 1)
+        return report_certificate(own, cause);
+    SSL_CTX_clear_chain_certs(context);
+    for (int i = 1; i < sk_X509_num(entry->chain); i++)
+        if (SSL_CTX_add1_chain_cert(context, sk_X509_value(entry->chain, i)) != 1)
+            return report_certificate(sk_X509_value(entry->chain, i), cause);
+    return OK;
 }
 
-static enum err read_identity(const struct config *config, const char *listener, struct tls *tls,
+/* Higher is better: meant for this side of TLS, then valid today, then strong, then not a CA's own key. */
+static int rank_of(const struct keystore_entry *entry, enum tls_side side)
+{
+    X509 *own = sk_X509_value(entry->chain, 0);
+    bool fits = X509_get_extended_key_usage(own) & (side == TLS_SERVER ? XKU_SSL_SERVER : XKU_SSL_CLIENT);
+    bool valid = X509_cmp_current_time(X509_get0_notBefore(own)) < 0 &&
+                 X509_cmp_current_time(X509_get0_notAfter(own)) > 0;
+    bool strong = EVP_PKEY_get_security_bits(entry->key) >= 112;
+    return fits * 8 + valid * 4 + strong * 2 + (X509_self_signed(own, 0) != 1);
+}
+
+/*
+ * OpenSSL holds one key for each algorithm, and picks one that the peer supports. Going backwards leaves the
+ * first of the best entries in place for each algorithm.
+ */
+static enum err use_best_entries(struct tls *tls, const struct keystore *store, struct buf *cause)
+{
+    int best = 0;
+    enum err err = OK;
+    if (store->entries.count == 0) {
+        buf_printf(cause, "it has no private key with a certificate; is it the truststore?");
+        return ERR_INVALID;
+    }
+    for (size_t i = 0; i < store->entries.count; i++) {
+        int rank = rank_of(&store->entries.items[i], tls->side);
+        best = rank > best ? rank : best;
+    }
+    for (size_t i = store->entries.count; i > 0 && !err; i--)
+        if (rank_of(&store->entries.items[i - 1], tls->side) == best)
+            err = use_entry(tls->context, &store->entries.items[i - 1], cause);
+    return err;
+}
+
+static enum err load_keystore(const struct config *config, const char *listener, struct tls *tls,
                               struct buf *why)
 {
-    const char *key = tls_setting(config, listener, "ssl.keystore.key");
-    const char *chain = tls_setting(config, listener, "ssl.keystore.certificate.chain");
-    const char *key_password = tls_setting(config, listener, "ssl.key.password");
-    struct store store = {.name = "keystore"};
-    struct identity identity = {0};
-    if (key && chain)
-        return use_pem(chain, key, key_password, tls, "ssl.keystore.key", why);
-    enum err err = read_store(config, listener, &store, why);
-    if (err)
-        return err;
-    if (!store.location) {
-        if (tls->side == TLS_CLIENT && !key && !chain)
+    struct store_configs configs = store_configs_of(config, listener, false);
+    struct keystore store = {0};
+    struct buf cause = {0};
+    if (!is_inline(&configs) && !configs.location) {
+        if (tls->side == TLS_CLIENT && !configs.pem_key && !configs.pem_certificates)
             return OK;
         buf_printf(why,
                    "%s%sneeds a key and a certificate: ssl.keystore.location, or ssl.keystore.key and "
@@ -201,62 +257,48 @@ static enum err read_identity(const struct config *config, const char *listener,
                    listener ? listener : "", listener ? " " : "");
         return ERR_INVALID;
     }
-    if (is_pem(&store.text)) {
-        const char *text = (char *)store.text.data;
-        err = use_pem(text, text, key_password, tls, store.location, why);
-    } else if (!read_pkcs12(&store, &identity)) {
-        err = complain(&store, "it cannot be read with ssl.keystore.password", why);
-    } else if (!identity.key || !identity.certificate) {
-        err = complain(&store, "there is no key with a certificate in it", why);
-        free_identity(&identity);
-    } else {
-        err = use_identity(&identity, tls, store.location, why);
-    }
-    buf_free(&store.text);
+    enum err err = read_store(&configs, &store, why);
+    /* A Java client takes a keystore without a key, and then presents no certificate. */
+    bool optional = tls->side == TLS_CLIENT && store.entries.count == 0;
+    if (!err && !optional && use_best_entries(tls, &store, &cause))
+        err = report(&configs, &cause, why);
+    keystore_free(&store);
+    buf_free(&cause);
     return err;
 }
 
-/* Whom to believe. */
-static enum err read_trust(const struct config *config, const char *listener, struct tls *tls,
-                           struct buf *why)
+/* ---- the truststore ---- */
+
+static enum err load_truststore(const struct config *config, const char *listener, struct tls *tls,
+                                struct buf *why)
 {
-    const char *given = tls_setting(config, listener, "ssl.truststore.certificates");
-    struct store store = {.name = "truststore"};
-    struct identity found = {0};
-    enum err err = given ? OK : read_store(config, listener, &store, why);
-    if (err)
-        return err;
-    if (!given && !store.location) {
+    struct store_configs configs = store_configs_of(config, listener, true);
+    struct keystore store = {0};
+    struct buf cause = {0};
+    if (!is_inline(&configs) && !configs.location) {
         SSL_CTX_set_default_verify_paths(tls->context); /* Those that this machine trusts. */
         return OK;
     }
-    if (given || is_pem(&store.text))
-        found.chain = read_pem_certificates(given ? given : (char *)store.text.data);
-    else if (!read_pkcs12(&store, &found))
-        err = complain(&store, "it cannot be read with ssl.truststore.password", why);
+    enum err err = read_store(&configs, &store, why);
     X509_STORE *trusted = SSL_CTX_get_cert_store(tls->context);
-    for (int i = 0; i < sk_X509_num(found.chain); i++) {
-        X509 *certificate = sk_X509_value(found.chain, i);
-        X509_STORE_add_cert(trusted, certificate);
+    for (size_t i = 0; i < store.certificates.count && !err; i++) {
+        X509_STORE_add_cert(trusted, store.certificates.items[i]);
         if (tls->side == TLS_SERVER) /* Clients choose one of their certificates by it. */
-            SSL_CTX_add_client_CA(tls->context, certificate);
+            SSL_CTX_add_client_CA(tls->context, store.certificates.items[i]);
     }
-    if (found.certificate)
-        X509_STORE_add_cert(trusted, found.certificate);
-    /* As with Java, each of them counts, be it one that another one vouches for. */
+    /* As in Java, each of them is a trust anchor, also an intermediate CA. */
     X509_STORE_set_flags(trusted, X509_V_FLAG_PARTIAL_CHAIN);
-    bool any = sk_X509_num(found.chain) > 0 || found.certificate;
-    free_identity(&found);
-    buf_free(&store.text);
-    if (any || err)
-        return err;
-    buf_printf(why, "%s: there is no certificate in it, or a damaged one",
-               given ? "ssl.truststore.certificates" : store.location);
-    return ERR_INVALID;
+    if (!err && store.certificates.count == 0) {
+        buf_printf(&cause, "there is no certificate in it; add the CA's with `keytool -importcert`");
+        err = report(&configs, &cause, why);
+    }
+    keystore_free(&store);
+    buf_free(&cause);
+    return err;
 }
 
 enum err tls_read_keys(const struct config *config, const char *listener, struct tls *tls, struct buf *why)
 {
-    enum err err = read_identity(config, listener, tls, why);
-    return err ? err : read_trust(config, listener, tls, why);
+    enum err err = load_keystore(config, listener, tls, why);
+    return err ? err : load_truststore(config, listener, tls, why);
 }

@@ -17,12 +17,15 @@ struct tls {
     BIO_METHOD *bio; /* By which OpenSSL reaches the socket below. */
     bool check_host; /* ssl.endpoint.identification.algorithm */
     int64_t setup_ms;
+    struct buf warnings; /* See tls_warnings(). */
 };
 
 BIO_METHOD *tls_make_bio(void); /* tls.c */
 /* tls.c: once the handshake is done. NULL: it is not, or the socket is of another kind. */
 SSL *tls_session(struct socket *socket);
 
+/* tls_protocols.c: versions and cipher suites. */
+NODISCARD enum err tls_read_protocols(const struct config *config, struct tls *tls, struct buf *why);
 /* tls_keys.c: the certificates and the key. */
 NODISCARD enum err tls_read_keys(const struct config *config, const char *listener, struct tls *tls,
                                  struct buf *why);

@@ -31,6 +31,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"admin", fuzz_admin},             /* HTTP to a living node. */
     {"principal", fuzz_principal},     /* ssl.principal.mapping.rules */
     {"certificate", fuzz_certificate}, /* Names in certificates. */
+    {"keystore", fuzz_keystore},       /* JKS and PEM stores. */
     {"acl", fuzz_acl},                 /* Bindings: names, prefixes, hosts and nets. */
     {"dump", fuzz_dump},               /* Any file of a partition, for kafka-dump-log. */
     {"json", fuzz_json},               /* Files for Kafka's commands. */

@@ -215,7 +215,7 @@ def test_keys_come_in_many_forms(secured, tmp_path):
 
 def test_settings_that_make_no_sense_are_explained(clusters, tmp_path):
     certificates = Certificates(tmp_path, clusters(nodes=1, start=False))
-    (tmp_path / "old.jks").write_bytes(b"\xfe\xed\xfe\xed\0\0\0\2")
+    (tmp_path / "old.jks").write_bytes(b"\xce\xce\xce\xce\0\0\0\2")
     (tmp_path / "empty").write_text("")
     os.mkfifo(tmp_path / "pipe")
     for settings, complaint in [
@@ -223,7 +223,7 @@ def test_settings_that_make_no_sense_are_explained(clusters, tmp_path):
         (["ssl.keystore.location=/nowhere"], "/nowhere"),
         (["ssl.keystore.location=" + certificates["pipe"]], "it is no plain file"),
         (["ssl.keystore.location=" + certificates["old.jks"]], "keytool -importkeystore"),
-        (["ssl.keystore.location=" + certificates["empty"]], "it cannot be read with ssl.keystore.password"),
+        (["ssl.keystore.location=" + certificates["empty"]], "the file is empty"),
         (["ssl.keystore.location=" + certificates["ca.crt"]], "no private key can be read"),
         (["ssl.keystore.location=" + certificates["ca.pem"], "ssl.cipher.suites=TLS_NONE"], "ssl.cipher.suites"),
         (["ssl.keystore.location=" + certificates["ca.pem"], "ssl.principal.mapping.rules=RULE:("],
