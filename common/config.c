@@ -2,7 +2,6 @@
 #include "common/config.h"
 
 #include "common/address.h"
-#include "common/utf8.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -154,12 +153,25 @@ static bool parse_whole(const char *text, int64_t *value)
     return good && (negative || !__builtin_sub_overflow(0, *value, value));
 }
 
-static bool check_fraction(const struct option *option, const char *text, struct buf *why)
+/* As Java's Double.parseDouble() reads it, but without NaN. strtod() gives the same number for the text. */
+static bool parse_double(const char *text, double *number)
 {
     char *end;
-    double number = strtod(text, &end);
-    /* strtod() knows more than numbers: nan, inf and hexadecimals. */
-    if (!*text || *end || text[strspn(text, "+-.0123456789eE")]) {
+    *number = strtod(text, &end);
+    const char *digits = text + (*text == '+' || *text == '-');
+    if (strcmp(digits, "Infinity") == 0)
+        return true;
+    bool hex = strncasecmp(digits, "0x", 2) == 0;
+    if (end == text || (!isdigit((unsigned char)*digits) && *digits != '.') ||
+        (hex && !strpbrk(digits, "pP")))
+        return false;
+    return !*end || (strchr("dDfF", *end) && !end[1]);
+}
+
+static bool check_fraction(const struct option *option, const char *text, struct buf *why)
+{
+    double number;
+    if (!parse_double(text, &number)) {
         buf_printf(why, "%s: '%s' is not a number", option->name, text);
         return false;
     }
@@ -260,152 +272,109 @@ static void make_entries(struct config *config)
     }
 }
 
+static char *copy_text(struct str text)
+{
+    return mem_copy_text(text.data, text.size > 0 ? (size_t)text.size : 0);
+}
+
+static struct str text_of(const struct buf *buf)
+{
+    return (struct str){buf->size ? (const char *)buf->data : "", (int32_t)buf->size};
+}
+
 static void give(struct config *config, struct str name, char *value)
 {
     struct config_entry *entry = map_get_str(&config->by_name, name);
     mem_free(map_put_str(&config->values, name, value));
     if (!entry) /* Of one listener, or of a plug-in. */
         return;
-    entry->given = *value ? value : NULL;
+    /* An empty cleanup policy is not the default: it keeps all records. */
+    entry->given = *value || str_is(name, "log.cleanup.policy") ? value : NULL;
     entry->number = number_of(*value ? value : entry->option->value);
+}
+
+static struct str stored_name(struct str name)
+{
+    return str_is(name, "broker.id") ? STR("node.id") : name;
 }
 
 enum err config_set(struct config *config, struct str name, struct str value, struct buf *why)
 {
     if (!config->entries)
         make_entries(config);
-    if (str_is(name, "broker.id"))
-        name = STR("node.id");
+    name = stored_name(name);
     const struct option *option = broker_option(name);
     if (!option) {
         /* Options of one listener, and those that plug-ins of the JVM would read, have no row. */
-        char *text = mem_copy_text(name.data, name.size > 0 ? (size_t)name.size : 0);
+        char *text = copy_text(name);
         bool known = has_prefix(text, LISTENER_PREFIX) || has_prefix(text, "confluent.") ||
                      has_prefix(text, "rsm.config.") || has_prefix(text, "rlmm.config.");
-        if (!known)
+        if (!known) {
+            buf_printf(why, "%s: ", text);
             option_explain_unknown(text, why);
+        }
         mem_free(text);
         if (!known)
             return ERR_INVALID;
     }
-    if (option && value.size > 0 && !option_check(option, value, why))
-        return ERR_INVALID;
-    give(config, name, mem_copy_text(value.data, value.size > 0 ? (size_t)value.size : 0));
-    return OK;
+    struct buf normal = {0}, note = {0};
+    option_normalize(option, value, &normal, &note);
+    bool good = !option || normal.size == 0 || option_check(option, text_of(&normal), why);
+    if (good) {
+        give(config, name, copy_text(text_of(&normal)));
+        mem_free(note.size ? map_put_str(&config->adjusted, name, copy_text(text_of(&note)))
+                           : map_remove_str(&config->adjusted, name));
+    }
+    buf_free(&normal);
+    buf_free(&note);
+    return good ? OK : ERR_INVALID;
+}
+
+enum err config_accept(struct config *config, struct str name, struct str value, struct str origin,
+                       struct buf *why)
+{
+    size_t before = why->size;
+    name = stored_name(name);
+    char *text = copy_text(name);
+    bool known = broker_option(name) || has_prefix(text, LISTENER_PREFIX);
+    enum err err = known ? config_set(config, name, value, why) : OK;
+    if (!known || (err && option_is_retired(text))) { /* Kafka does not check what it does not read. */
+        struct buf normal = {0};
+        option_normalize(NULL, value, &normal, NULL);
+        mem_free(map_put_str(&config->unknown, name, copy_text(text_of(&normal))));
+        buf_free(&normal);
+        why->size = before;
+        err = OK;
+    }
+    if (!err)
+        mem_free(map_put_str(&config->origins, name, copy_text(origin)));
+    mem_free(text);
+    return err;
+}
+
+const char *config_origin(const struct config *config, struct str name)
+{
+    const char *origin = map_get_str(&config->origins, name);
+    return origin ? origin : "";
+}
+
+static void free_texts(struct map *map)
+{
+    char *text;
+    for (size_t at = 0; map_next(map, &at, &text);)
+        mem_free(text);
+    map_free(map);
 }
 
 void config_free(struct config *config)
 {
-    char *value;
-    for (size_t at = 0; map_next(&config->values, &at, &value);)
-        mem_free(value);
-    map_free(&config->values);
+    free_texts(&config->values);
+    free_texts(&config->unknown);
+    free_texts(&config->origins);
+    free_texts(&config->adjusted);
     map_free(&config->by_name);
     mem_free(config->entries);
     config->entries = NULL;
-}
-
-/* ---- server.properties, as java.util.Properties reads it ---- */
-
-static const char *skip_blank(const char *at)
-{
-    while (*at == ' ' || *at == '\t' || *at == '\f')
-        at++;
-    return at;
-}
-
-static bool read_hex(const char *at, unsigned *code)
-{
-    static const char digits[] = "0123456789abcdef";
-    *code = 0;
-    for (int i = 0; i < 4; i++) {
-        const char *digit = at[i] ? strchr(digits, tolower((unsigned char)at[i])) : NULL;
-        if (!digit)
-            return false;
-        *code = *code << 4 | (unsigned)(digit - digits);
-    }
-    return true;
-}
-
-/* Java writes a character beyond 16 bits as two escapes. `at` is behind the first, which said `code`. */
-static const char *put_code(const char *at, unsigned code, struct buf *out)
-{
-    unsigned low;
-    bool pair = (code & 0xfc00) == 0xd800 && has_prefix(at, "\\u") && read_hex(at + 2, &low) &&
-                (low & 0xfc00) == 0xdc00;
-    utf8_put(out, pair ? 0x10000 + ((code & 0x3ff) << 10 | (low & 0x3ff)) : code);
-    return pair ? at + 6 : at;
-}
-
-/* Copies one escaped character and steps behind it. */
-static const char *put_escaped(const char *at, struct buf *out)
-{
-    static const char from[] = "tnrf", to[] = "\t\n\r\f";
-    const char *known = *at ? strchr(from, *at) : NULL;
-    if (known) {
-        buf_put_u8(out, (uint8_t)to[known - from]);
-        return at + 1;
-    }
-    unsigned code;
-    if (*at == 'u' && read_hex(at + 1, &code))
-        return put_code(at + 5, code, out);
-    if (*at == '\r' || *at == '\n') { /* The line goes on. */
-        at += at[0] == '\r' && at[1] == '\n' ? 2 : 1;
-        return skip_blank(at);
-    }
-    if (*at)
-        buf_put_u8(out, (uint8_t)*at++);
-    return at;
-}
-
-/* Reads up to one of `stops` or the end of the line. */
-static const char *read_part(const char *at, const char *stops, struct buf *out)
-{
-    out->size = 0;
-    while (*at && *at != '\n' && *at != '\r' && !strchr(stops, *at)) {
-        if (*at == '\\')
-            at = put_escaped(at + 1, out);
-        else
-            buf_put_u8(out, (uint8_t)*at++);
-    }
-    return at;
-}
-
-struct str properties_trim(struct str value)
-{
-    while (value.size > 0 && isspace((unsigned char)value.data[value.size - 1]))
-        value.size--;
-    return value;
-}
-
-enum err properties_parse(struct str text, enum err (*each)(void *context, struct str name, struct str value),
-                          void *context)
-{
-    char *copy = mem_copy_text(text.data, (size_t)text.size);
-    struct buf name = {0}, value = {0};
-    enum err err = OK;
-    bool marked = strncmp(copy, "\xef\xbb\xbf", 3) == 0; /* As some editors begin a file. */
-    for (const char *at = copy + (marked ? 3 : 0); *at && !err;) {
-        at = skip_blank(at);
-        if (!*at || *at == '\n' || *at == '\r') {
-            at += *at != '\0';
-            continue;
-        }
-        if (*at == '#' || *at == '!') {
-            at += strcspn(at, "\r\n");
-            continue;
-        }
-        at = skip_blank(read_part(at, "=: \t\f", &name));
-        if (*at == '=' || *at == ':')
-            at = skip_blank(at + 1);
-        at = read_part(at, "", &value);
-        err = each(context, properties_trim((struct str){(char *)name.data, (int32_t)name.size}),
-                   (struct str){(char *)value.data, (int32_t)value.size});
-    }
-    buf_free(&name);
-    buf_free(&value);
-    mem_free(copy);
-    return err;
 }
 
 struct config_target {
@@ -416,7 +385,7 @@ struct config_target {
 static enum err set_one(void *context, struct str name, struct str value)
 {
     struct config_target *target = context;
-    return config_set(target->config, name, properties_trim(value), target->why);
+    return config_set(target->config, name, value, target->why);
 }
 
 enum err config_parse(struct config *config, struct str text, struct buf *why)
@@ -431,7 +400,8 @@ static bool is_service_link(const char *variable)
     static const char *const ways[][2] = {
         {"_PORT=tcp://", "_TCP"}, {"_PORT=udp://", "_UDP"}, {"_PORT=sctp://", "_SCTP"}};
     for (const char *at = variable; *at && *at != '='; at++) {
-        if (has_prefix(at, "_SERVICE_"))
+        if (has_prefix(at, "_SERVICE_HOST=") || has_prefix(at, "_SERVICE_PORT=") ||
+            has_prefix(at, "_SERVICE_PORT_"))
             return true;
         size_t digits = has_prefix(at, "_PORT_") ? strspn(at + 6, "0123456789") : 0;
         for (size_t i = 0; i < countof(ways); i++)
@@ -452,8 +422,6 @@ bool config_env_name(const char *variable, char *name, size_t size)
                                           "KAFKA_JVM_",
                                           "KAFKA_HOME",
                                           "KAFKA_VERSION",
-                                          "KAFKA_PORT",
-                                          "KAFKA_SERVICE",
                                           "KAFKA_CREATE_TOPICS_",
                                           "KAFKA_TOOLS_LOG4J_",
                                           "KAFKA_DEBUG",

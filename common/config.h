@@ -3,7 +3,8 @@
  *
  * The table in options.c gives every option its name, type, default, scope and documentation. The
  * parser of server.properties, KAFKA_* variables, --override, DescribeConfigs, `cairn config` and the
- * reference page all come from it. An unknown name is an error, a known one without effect is said.
+ * reference page all come from it. An unknown name, and a known one without effect, is logged; see
+ * broker/node/config_review.h for those that stop the start.
  *
  * Layers, the later wins: default, file, environment, --override; then what the cluster's metadata
  * holds for all brokers, for this broker, and for a topic.
@@ -14,6 +15,7 @@
 #include "common/buf.h"
 #include "common/err.h"
 #include "common/map.h"
+#include "common/properties.h"
 
 /* Numbers are those of DescribeConfigs. */
 enum option_type {
@@ -98,9 +100,17 @@ bool option_check(const struct option *option, struct str value, struct buf *why
 struct guess {
     const char *best;
     size_t away;
+    bool dead_end; /* `best` is a config that has no effect. */
 };
 void guess_try(struct guess *guess, const char *name, const char *candidate);
-void option_explain_unknown(const char *name, struct buf *why); /* Of a broker; what to write instead. */
+void guess_try_option(struct guess *guess, const char *name, const struct option *candidate);
+/* After guess_try_option(): the config to suggest. NULL: none is close, or the closest has no effect. */
+const char *guess_hint(const struct guess *guess, const char *name);
+/* Insertions, deletions, replacements and swaps of neighbours from `a` to `b`; SIZE_MAX for long names. */
+size_t edit_distance(const char *a, const char *b);
+/* Appends why a broker does not read this key, and what to write instead. Never the key itself. */
+void option_explain_unknown(const char *name, struct buf *why);
+bool option_is_retired(const char *name); /* Older Kafkas read it; Kafka 4.3 and Cairn do not. */
 
 struct config_entry { /* What an option of the table is here. */
     const struct option *option;
@@ -112,16 +122,22 @@ struct config {
     struct map values;            /* Name -> char *, from file, environment and overrides. */
     struct config_entry *entries; /* Settings are read all the time; NULL before the first config_set(). */
     struct map by_name;           /* Into the entries. */
+    struct map unknown;           /* Name -> char *, keys that nothing reads. The values may be secrets. */
+    struct map origins;           /* Name -> char *, see config_origin(). */
+    struct map adjusted;          /* Name -> char *, why the value in force is not the one written. */
 };
 
 void config_free(struct config *config);
 /* On an error `why` says what is wrong and what may have been meant. */
 NODISCARD enum err config_set(struct config *config, struct str name, struct str value, struct buf *why);
-/* The text of a properties file: escapes, continued lines, # and ! comments. Ends with the first error. */
-NODISCARD enum err properties_parse(struct str text,
-                                    enum err (*each)(void *context, struct str name, struct str value),
-                                    void *context);
-struct str properties_trim(struct str value); /* Values come with the white space at their ends. */
+/* For what a user wrote: like config_set(), but an unknown key is no error and goes to `config->unknown`. */
+NODISCARD enum err config_accept(struct config *config, struct str name, struct str value, struct str origin,
+                                 struct buf *why);
+/* The `origin` of config_accept(): "FILE, line 3", "KAFKA_NODE_ID" or "--override". Empty: there was none. */
+const char *config_origin(const struct config *config, struct str name);
+/* Appends `value` in the one spelling that its readers know. `note` gets a text if the meaning changes. */
+void option_normalize(const struct option *option, struct str value, struct buf *out, struct buf *note);
+/* config_set() for each line of a properties file. */
 NODISCARD enum err config_parse(struct config *config, struct str text, struct buf *why);
 /* KAFKA_A_B=v as a.b=v: _ is a dot, __ an underscore, ___ a dash. false: not one for us. */
 bool config_env_name(const char *variable, char *name, size_t size);

@@ -1,30 +1,33 @@
-/* guess.c - what somebody meant who gave a name that nothing has; see config.h. */
+/* guess.c - "did you mean" for a name that nothing has; see config.h. */
 #include "common/config.h"
 
 #include <string.h>
 
-/* Levenshtein distance, for "did you mean". */
-static size_t distance(const char *a, const char *b)
+enum { NAME_SIZE_MAX = 128 };
+
+static size_t least(size_t a, size_t b)
 {
-    size_t row[128], length = strlen(b);
-    if (length >= countof(row))
+    return a < b ? a : b;
+}
+
+size_t edit_distance(const char *a, const char *b)
+{
+    size_t rows[3][NAME_SIZE_MAX], height = strlen(a), width = strlen(b);
+    if (height >= NAME_SIZE_MAX || width >= NAME_SIZE_MAX)
         return SIZE_MAX;
-    for (size_t j = 0; j <= length; j++)
-        row[j] = j;
-    for (size_t i = 1; a[i - 1]; i++) {
-        size_t diagonal = row[0];
+    for (size_t j = 0; j <= width; j++)
+        rows[0][j] = j;
+    for (size_t i = 1; i <= height; i++) {
+        size_t *row = rows[i % 3];
+        const size_t *above = rows[(i + 2) % 3], *two_above = rows[(i + 1) % 3];
         row[0] = i;
-        for (size_t j = 1; j <= length; j++) {
-            size_t best = diagonal + (a[i - 1] != b[j - 1]);
-            diagonal = row[j];
-            if (row[j] + 1 < best)
-                best = row[j] + 1;
-            if (row[j - 1] + 1 < best)
-                best = row[j - 1] + 1;
-            row[j] = best;
+        for (size_t j = 1; j <= width; j++) {
+            row[j] = least(above[j - 1] + (a[i - 1] != b[j - 1]), least(above[j], row[j - 1]) + 1);
+            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
+                row[j] = least(row[j], two_above[j - 2] + 1);
         }
     }
-    return row[length];
+    return rows[height % 3][width];
 }
 
 void guess_try(struct guess *guess, const char *name, const char *candidate)
@@ -33,56 +36,20 @@ void guess_try(struct guess *guess, const char *name, const char *candidate)
     size_t limit = guess->best ? guess->away : most < 6 ? most : 6;
     if (length >= other + limit || other >= length + limit) /* A long name would be dear to compare. */
         return;
-    size_t away = distance(name, candidate);
+    size_t away = edit_distance(name, candidate);
     if (away < limit)
-        *guess = (struct guess){candidate, away};
+        *guess = (struct guess){.best = candidate, .away = away};
 }
 
-/* Names of older Kafkas, and of what the scripts of its images make settings of. */
-static const char *todays_name(const char *name)
+void guess_try_option(struct guess *guess, const char *name, const struct option *candidate)
 {
-    static const char *const names[][2] = {
-        {"port", "listeners"},
-        {"host.name", "listeners"},
-        {"advertised.host.name", "advertised.listeners"},
-        {"advertised.port", "advertised.listeners"},
-        {"log.message.timestamp.difference.max.ms", "log.message.timestamp.before.max.ms"},
-        {"ssl.keystore.filename", "ssl.keystore.location"},
-        {"ssl.keystore.credentials", "ssl.keystore.password"},
-        {"ssl.key.credentials", "ssl.key.password"},
-        {"ssl.truststore.filename", "ssl.truststore.location"},
-        {"ssl.truststore.credentials", "ssl.truststore.password"},
-        {"client.users", "sasl.jaas.config"},
-        {"client.passwords", "sasl.jaas.config"},
-        {"inter.broker.user", "sasl.jaas.config"},
-        {"inter.broker.password", "sasl.jaas.config"},
-    };
-    for (size_t i = 0; i < countof(names); i++)
-        if (strcmp(name, names[i][0]) == 0)
-            return names[i][1];
-    return NULL;
+    const char *before = guess->best;
+    guess_try(guess, name, candidate->name);
+    if (guess->best != before)
+        guess->dead_end = option_is_inert(candidate) || candidate->refused;
 }
 
-void option_explain_unknown(const char *name, struct buf *why)
+const char *guess_hint(const struct guess *guess, const char *name)
 {
-    if (strncmp(name, "config.providers.", 17) == 0) {
-        buf_printf(why,
-                   "%s: no provider reads this. Those that config.providers names have .class, and "
-                   ".param.allowed.paths (files) or .param.allowlist.pattern (variables)",
-                   name);
-        return;
-    }
-    if (strncmp(name, "zookeeper.", 10) == 0) {
-        buf_printf(why,
-                   "%s: there is no ZooKeeper here. Delete this, and name the nodes that keep the metadata "
-                   "instead: controller.quorum.voters=1@HOST:9093,...",
-                   name);
-        return;
-    }
-    struct guess guess = {.best = todays_name(name)}; /* Nothing is less far away than that. */
-    const struct option *option;
-    for (size_t i = 0; (option = broker_option_at(i)); i++)
-        guess_try(&guess, name, option->name);
-    buf_printf(why, "%s: unknown setting%s%s%s", name, guess.best ? "; did you mean " : "",
-               guess.best ? guess.best : "", guess.best ? "?" : "");
+    return !guess->dead_end && guess->away <= strlen(name) / 4 + 1 ? guess->best : NULL;
 }

@@ -107,12 +107,12 @@ const struct option inert_options[] = {
 
     /* Who relies on these must not find the doors open. */
     {.name = "transaction.two.phase.commit.enable", .type = OPTION_BOOLEAN, .scope = OPTION_INERT, .value = "false", .doc = "There is no two-phase commit here.",
-     .refused = "there is no two-phase commit here, and transactions would end by their time-out"},
+     .refused = "there is no two-phase commit here, and transactions would end by their time-out; remove the key to run without it"},
     {.name = "remote.log.storage.system.enable", .type = OPTION_BOOLEAN, .scope = OPTION_INERT, .value = "false", .doc = NO_REMOTE,
-     .refused = "there is no remote storage here, and records would stay on these disks"},
+     .refused = "there is no remote storage here, and records would stay on these disks; remove the key to run without it"},
     {.name = "group.share.persister.class.name", .type = OPTION_STRING, .scope = OPTION_INERT,
      .value = "org.apache.kafka.server.share.persister.DefaultStatePersister", .doc = "The state of share groups stands in __share_group_state.",
-     .refused = "Java classes cannot be loaded, and share groups would not find the state that this one keeps"},
+     .refused = "Java classes cannot be loaded, and share groups would not find the state that this one keeps; remove the key to use the default"},
 
     /* TLS. */
     INERT("ssl.provider", STRING, NULL, OPENSSL_WAY),

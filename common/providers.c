@@ -18,27 +18,20 @@ void draft_add(struct draft *draft, struct draft_line line)
 {
     struct arena *arena = &draft->arena;
     line = (struct draft_line){keep(arena, line.name), keep(arena, line.value), keep(arena, line.file),
-                               keep(arena, line.variable)};
+                               keep(arena, line.variable), line.number};
     vec_push(&draft->lines, line);
-}
-
-struct drafting {
-    struct draft *draft;
-    struct str file;
-};
-
-static enum err add_line(void *context, struct str name, struct str value)
-{
-    struct drafting *to = context;
-    draft_add(to->draft,
-              (struct draft_line){.name = name, .value = properties_trim(value), .file = to->file});
-    return OK;
 }
 
 void draft_add_file(struct draft *draft, const char *path, struct str text)
 {
-    enum err err = properties_parse(text, add_line, &(struct drafting){draft, str_of(path)});
-    verify(!err);
+    struct properties reader;
+    properties_init(&reader, text);
+    for (struct property line; properties_next(&reader, &line);)
+        draft_add(draft, (struct draft_line){.name = line.name,
+                                             .value = properties_trim(line.value),
+                                             .file = str_of(path),
+                                             .number = line.line});
+    properties_deinit(&reader);
 }
 
 const struct draft_line *draft_last(const struct draft *draft, struct str name)
@@ -284,7 +277,7 @@ static bool put_reference(struct settling *s, const struct reference *reference,
 static enum err blame(const struct draft_line *line, struct buf *why)
 {
     if (line->file.size)
-        buf_printf(why, " (in %s)", line->file.data);
+        buf_printf(why, " (in %s, line %d)", line->file.data, line->number);
     else if (line->variable.size)
         buf_printf(why, " (from %s)", line->variable.data);
     return ERR_INVALID;
@@ -324,13 +317,16 @@ static enum err set_line(struct settling *s, const struct draft_line *line, stru
                          struct config *config, struct buf *why)
 {
     size_t before = why->size;
-    if (!value.data || map_get_str(&s->taken, line->name) || !config_set(config, line->name, value, why))
-        return OK;
     bool known = broker_option(line->name) || str_is(line->name, "broker.id");
-    if (!known && map_get_str(&s->variables, line->variable)) { /* ${env:KAFKA_PASSWORD} is no mistake. */
-        why->size = before;
+    struct str origin = line->file.size
+                            ? arena_printf(&s->arena, "%s, line %d", line->file.data, line->number)
+                        : line->variable.size ? line->variable
+                                              : STR("--override");
+    if (!known && map_get_str(&s->variables, line->variable)) /* ${env:KAFKA_PASSWORD} is no mistake. */
         return OK;
-    }
+    if (!value.data || map_get_str(&s->last, line->name) != line || map_get_str(&s->taken, line->name) ||
+        !config_accept(config, line->name, value, origin, why))
+        return OK;
     if (known && value.data != line->value.data) { /* The complaint quotes the value. */
         why->size = before;
         buf_printf(why,

@@ -26,6 +26,7 @@ struct provider_world { /* NULL, false: it is not to be had; a `why` gets the re
 struct draft_line {
     struct str name, value;
     struct str file, variable; /* Where it was written; both empty: on the command line. */
+    int32_t number;            /* Of the line in `file`. */
 };
 
 struct draft { /* Settings as they were written; the later wins. All zero at first. */

@@ -73,15 +73,17 @@ static const struct option *find_option(int8_t type, const char *name, struct gu
     for (size_t i = 0; option_at(type, i, &owned, &option); i++) {
         if (strcmp(option->name, name) == 0)
             return option;
-        guess_try(guess, name, option->name);
+        if (option->scope != OPTION_STATIC) /* A static one could not be set. */
+            guess_try_option(guess, name, option);
     }
     return type == RESOURCE_BROKER ? broker_option(str_of(name)) : NULL; /* One listener's. */
 }
 
 static bool complain_unknown(const char *of, const char *name, const struct guess *guess)
 {
-    fprintf(stderr, "cairn: there is no setting %s%s%s%s%s\n", name, of, guess->best ? "; did you mean " : "",
-            guess->best ? guess->best : "", guess->best ? "?" : "");
+    const char *hint = guess_hint(guess, name);
+    fprintf(stderr, "cairn: there is no setting %s%s%s%s%s\n", name, of, hint ? "; did you mean " : "",
+            hint ? hint : "", hint ? "?" : "");
     return false;
 }
 
@@ -280,7 +282,7 @@ static bool explain_named(struct table *table, const char *name)
             if (!name || strcmp(option->name, name) == 0)
                 explain(table, types[t], owned, option);
             else
-                guess_try(&guess, name, option->name);
+                guess_try_option(&guess, name, option);
         }
     }
     return table->cells.count > before || complain_unknown("", name, &guess);

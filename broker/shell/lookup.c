@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/lookup.h"
 
+#include "broker/shell/config_file.h"
 #include "broker/shell/shell.h"
 
 #include <errno.h>
@@ -39,7 +40,7 @@ const struct provider_world lookup_world = {variable, real_path, read_plain};
 enum err lookup_draft_file(struct draft *draft, const char *path, struct buf *why)
 {
     struct buf text = {0};
-    enum err err = shell_read_text(path, &text, why);
+    enum err err = config_file_read(path, &text, why);
     if (!err)
         draft_add_file(draft, path, (struct str){(char *)text.data, (int32_t)text.size});
     buf_free(&text);

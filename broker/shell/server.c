@@ -4,6 +4,7 @@
 
 #include "broker/admin/admin.h"
 #include "broker/node/node.h"
+#include "broker/shell/config_report.h"
 #include "broker/shell/hosts.h"
 #include "broker/shell/keys.h"
 #include "broker/shell/locks.h"
@@ -53,23 +54,6 @@ struct process {
 };
 
 /* ---- settings ---- */
-
-static void tell_settings(const struct process *process, const struct config *config)
-{
-    const struct logger *logger = &process->node->logger;
-    const char *dirs = config_given(config, "log.dirs");
-    log_event(logger, LOG_INFO, "config", "starting", "roles=%s listeners=%s log.dirs=%s",
-              config_text(config, "process.roles"), config_text(config, "listeners"),
-              dirs ? dirs : config_text(config, "log.dir"));
-    struct str name;
-    char *value;
-    for (size_t at = 0; map_next_key(&config->values, &at, &name, &value);) {
-        const struct option *option = broker_option(name);
-        if (!option || option_is_inert(option))
-            log_event(logger, LOG_INFO, "config", "accepted, but it has no effect here", "setting=%.*s",
-                      STR_ARG(name));
-    }
-}
 
 /* ---- doors ---- */
 
@@ -366,6 +350,8 @@ int cli_server(int argc, char **argv)
     prctl(PR_SET_NAME, "cairn"); /* `cairn dev` starts it by /proc/self/exe, and top would show "exe". */
     enum err err = read_settings(&config, argc, argv, &why);
     if (!err)
+        err = config_report_rejected(&config, &why);
+    if (!err)
         err = admin_listeners_parse(&config, &admin_listeners, &why);
     if (!err)
         err = lock_dirs(&config, &why);
@@ -378,6 +364,7 @@ int cli_server(int argc, char **argv)
     if (!err)
         err = node_create(&process.shell.env, &config, &process.node, &why);
     if (err) {
+        config_report_print(&config);
         fprintf(stderr, "cairn: %.*s\n", (int)why.size, why.data ? (char *)why.data : err_text(err));
         fflush(stdout);
         _exit(1); /* Half a node is left to the kernel. */
@@ -389,8 +376,8 @@ int cli_server(int argc, char **argv)
     process.shell.logger = &process.node->logger;
     process.hosts = hosts_new(&process.shell, &process.node->server.admission);
     keys_serve(process.keys, process.node);
-    tell_settings(&process, &config);
     settings_log_warnings(&process.node->logger);
+    config_report_log(&config, &process.node->logger);
     if (!place_doors(&process) || !open_doors(&process, true) ||
         !open_admin_doors(&process, &admin_listeners))
         return 1;

@@ -73,7 +73,7 @@ def test_a_password_works_and_no_client_gets_at_it(clusters, vault, tmp_path):
 @pytest.mark.parametrize("setting, why", [
     ("num.partitions=${env:MY_WORD}", "is not shown"),
     ("broker.id=${file:VAULT/all:word}", "is not shown"),
-    ("num.partition=${env:MY_WORD}", "did you mean num.partitions"),
+    ("ssl.client.auht=${env:MY_WORD}", "did you mean ssl.client.auth"),
     ("ssl.key.password=%s${env:MY_WORD}${env:MY_NONE}" % SECRET, "${env:MY_NONE}: there is no such variable"),
     ("ssl.key.password=${env:NOT_MY_WORD}", "allowlist.pattern"),
     ("ssl.key.password=${env:a:MY_WORD}", "has no path"),

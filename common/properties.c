@@ -1,0 +1,280 @@
+/* properties.c - see properties.h. */
+#include "common/properties.h"
+
+#include "common/check.h"
+#include "common/utf8.h"
+
+#include <ctype.h>
+
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
+/* ---- encodings ---- */
+
+struct encoding {
+    int32_t unit_size; /* 1: UTF-8 or ISO 8859-1. */
+    bool big_endian;
+};
+
+static uint32_t unit_at(const char *at, struct encoding encoding)
+{
+    uint32_t unit = 0;
+    for (int32_t i = 0; i < encoding.unit_size; i++)
+        unit = unit << 8 | (uint8_t)at[encoding.big_endian ? i : encoding.unit_size - 1 - i];
+    return unit;
+}
+
+static bool is_ascii_text(uint32_t unit)
+{
+    return unit < 0x7f && (unit >= ' ' || unit == '\t' || unit == '\n' || unit == '\r');
+}
+
+/* A wide encoding starts with a byte order mark, or with two ASCII characters. */
+static struct encoding detect_encoding(struct str file)
+{
+    static const struct encoding wide[] = {{4, false}, {4, true}, {2, false}, {2, true}};
+    for (size_t i = 0; i < countof(wide); i++) {
+        int32_t size = wide[i].unit_size;
+        uint32_t first = file.size >= size ? unit_at(file.data, wide[i]) : 0;
+        if (first == 0xfeff || (file.size >= 2 * size && is_ascii_text(first) &&
+                                is_ascii_text(unit_at(file.data + size, wide[i]))))
+            return wide[i];
+    }
+    return (struct encoding){1, false};
+}
+
+static bool is_surrogate_pair(uint32_t high, uint32_t low)
+{
+    return high >= 0xd800 && high < 0xdc00 && low >= 0xdc00 && low < 0xe000;
+}
+
+static uint32_t join_surrogates(uint32_t high, uint32_t low)
+{
+    return 0x10000 + ((high & 0x3ff) << 10 | (low & 0x3ff));
+}
+
+static void decode_wide(struct str file, struct encoding encoding, struct buf *out)
+{
+    int32_t size = encoding.unit_size;
+    for (int32_t pos = 0; file.size - pos >= size; pos += size) {
+        uint32_t code = unit_at(file.data + pos, encoding);
+        uint32_t next = file.size - pos >= 2 * size ? unit_at(file.data + pos + size, encoding) : 0;
+        if (is_surrogate_pair(code, next)) {
+            code = join_surrogates(code, next);
+            pos += size;
+        }
+        utf8_put(out, code <= 0x10ffff ? code : '?');
+    }
+}
+
+static void decode_bytes(struct str file, struct buf *out)
+{
+    for (int32_t pos = 0; pos < file.size;) {
+        int32_t size = utf8_size((struct str){file.data + pos, file.size - pos});
+        if (size > 0)
+            buf_put(out, file.data + pos, (size_t)size);
+        else
+            utf8_put(out, (uint8_t)file.data[pos]);
+        pos += size > 0 ? size : 1;
+    }
+}
+
+void properties_init(struct properties *reader, struct str file)
+{
+    struct encoding encoding = detect_encoding(file);
+    *reader = (struct properties){.line = 1};
+    if (encoding.unit_size > 1)
+        decode_wide(file, encoding, &reader->text);
+    else
+        decode_bytes(file, &reader->text);
+    buf_put_u8(&reader->text, 0);
+}
+
+void properties_deinit(struct properties *reader)
+{
+    buf_free(&reader->text);
+    buf_free(&reader->joined);
+    buf_free(&reader->name);
+    buf_free(&reader->value);
+}
+
+/* ---- lines ---- */
+
+static const char *skip_blanks(const char *at)
+{
+    return at + strspn(at, " \t\f");
+}
+
+/* The next line of the file, without its leading blanks and its CR, LF or CRLF. */
+static struct str take_line(struct properties *reader)
+{
+    verify(reader->pos < reader->text.size);
+    const char *text = (const char *)reader->text.data, *start = text + reader->pos;
+    if (strncmp(start, BYTE_ORDER_MARK, 3) == 0) /* Not only in line 1: files get concatenated. */
+        start += 3;
+    start = skip_blanks(start);
+    const char *end = start + strcspn(start, "\r\n");
+    reader->pos = (size_t)(end - text) + (*end != '\0') + (end[0] == '\r' && end[1] == '\n');
+    reader->line += *end != '\0';
+    verify(reader->pos < reader->text.size);
+    return (struct str){start, (int32_t)(end - start)};
+}
+
+static bool is_continued(struct str line)
+{
+    int32_t backslashes = 0;
+    while (backslashes < line.size && line.data[line.size - 1 - backslashes] == '\\')
+        backslashes++;
+    return backslashes % 2 == 1;
+}
+
+/* Joins the lines of the next property into `joined`, and returns the number of the first. 0: none is left.
+ */
+static int32_t join_lines(struct properties *reader)
+{
+    int32_t first = 0;
+    reader->joined.size = 0;
+    while (reader->text.data[reader->pos]) {
+        first = reader->joined.size ? first : reader->line;
+        struct str line = take_line(reader);
+        if (!reader->joined.size && (line.size == 0 || line.data[0] == '#' || line.data[0] == '!'))
+            continue;
+        bool continued = is_continued(line);
+        buf_put(&reader->joined, line.data, (size_t)(line.size - continued));
+        if (!continued)
+            break;
+    }
+    return reader->joined.size ? first : 0;
+}
+
+/* ---- keys and values ---- */
+
+/* \uXXXX */
+static bool read_code_unit(const char *at, uint32_t *unit)
+{
+    static const char digits[] = "0123456789abcdef";
+    *unit = 0;
+    if (at[0] != '\\' || at[1] != 'u')
+        return false;
+    for (int i = 2; i < 6; i++) {
+        const char *digit = at[i] ? strchr(digits, tolower((unsigned char)at[i])) : NULL;
+        if (!digit)
+            return false;
+        *unit = *unit << 4 | (uint32_t)(digit - digits);
+    }
+    return true;
+}
+
+/* Decodes the escape that starts at the backslash `at`, and returns what follows it. */
+static const char *read_escape(const char *at, struct buf *out)
+{
+    static const char letters[] = "tnrf", meanings[] = "\t\n\r\f";
+    uint32_t high, low;
+    if (read_code_unit(at, &high)) {
+        bool pair = read_code_unit(at + 6, &low) && is_surrogate_pair(high, low);
+        utf8_put(out, pair ? join_surrogates(high, low) : high);
+        return at + (pair ? 12 : 6);
+    }
+    if (!at[1])
+        return at + 1;
+    const char *letter = strchr(letters, at[1]);
+    buf_put_u8(out, (uint8_t)(letter ? meanings[letter - letters] : at[1]));
+    return at + 2;
+}
+
+/* Reads up to the first of `stops` that is not escaped, and moves `*at` there. */
+static struct str read_part(const char **at, const char *stops, struct buf *out)
+{
+    out->size = 0;
+    while (**at && !strchr(stops, **at)) {
+        if (**at == '\\')
+            *at = read_escape(*at, out);
+        else
+            buf_put_u8(out, (uint8_t) * (*at)++);
+    }
+    buf_put_u8(out, 0);
+    return (struct str){(const char *)out->data, (int32_t)out->size - 1};
+}
+
+bool properties_next(struct properties *reader, struct property *property)
+{
+    property->line = join_lines(reader);
+    if (!property->line)
+        return false;
+    buf_put_u8(&reader->joined, 0);
+    const char *at = (const char *)reader->joined.data;
+    property->name = properties_trim(read_part(&at, "=: \t\f", &reader->name));
+    at = skip_blanks(at);
+    if (*at == '=' || *at == ':')
+        at = skip_blanks(at + 1);
+    property->value = read_part(&at, "", &reader->value);
+    return true;
+}
+
+struct str properties_trim(struct str value)
+{
+    while (value.size > 0 && isspace((unsigned char)value.data[value.size - 1]))
+        value.size--;
+    return value;
+}
+
+enum err properties_parse(struct str text, enum err (*each)(void *context, struct str name, struct str value),
+                          void *context)
+{
+    struct properties reader;
+    struct property property;
+    enum err err = OK;
+    properties_init(&reader, text);
+    while (!err && properties_next(&reader, &property))
+        err = each(context, property.name, property.value);
+    properties_deinit(&reader);
+    return err;
+}
+
+/* ---- files that are not text ---- */
+
+static enum err check_nul(struct properties *reader, struct buf *why)
+{
+    const uint8_t *text = reader->text.data;
+    while (text[reader->pos])
+        take_line(reader);
+    size_t end = reader->text.size, pos = reader->pos;
+    while (end > pos && !text[end - 1]) /* Padding after the last line hides nothing. */
+        end--;
+    if (end == pos)
+        return OK;
+    if (end - pos > 3 && is_ascii_text(text[pos + 1]) && !text[pos + 2] && is_ascii_text(text[pos + 3]))
+        buf_printf(why, "line %d: the encoding changes to UTF-16 here, as PowerShell's >> leaves it",
+                   reader->line);
+    else
+        buf_printf(why, "line %d has a NUL byte, so this is not a text file", reader->line);
+    buf_printf(why, "; use a properties file of KEY=VALUE lines, saved as UTF-8");
+    return ERR_INVALID;
+}
+
+/* ASCII appended to a UTF-16 file decodes as Chinese characters; its line feeds give it away. */
+static enum err check_wide(struct str file, struct encoding encoding, struct buf *why)
+{
+    int32_t line = 1, tail = 0;
+    if (encoding.unit_size == 1)
+        return OK;
+    for (int32_t pos = 0; file.size - pos >= encoding.unit_size; pos += encoding.unit_size)
+        line += unit_at(file.data + pos, encoding) == '\n';
+    while (tail < file.size && is_ascii_text((uint8_t)file.data[file.size - 1 - tail]))
+        tail++;
+    if (file.size % encoding.unit_size == 0 && (tail < 8 || file.data[file.size - 1] != '\n'))
+        return OK;
+    buf_printf(
+        why,
+        "line %d: the file starts in the encoding UTF-%d but does not end in it; save all of it as UTF-8",
+        line, 8 * encoding.unit_size);
+    return ERR_INVALID;
+}
+
+enum err properties_check(struct str file, struct buf *why)
+{
+    struct properties reader;
+    properties_init(&reader, file);
+    enum err err = check_nul(&reader, why);
+    properties_deinit(&reader);
+    return err ? err : check_wide(file, detect_encoding(file), why);
+}
