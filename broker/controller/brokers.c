@@ -150,8 +150,8 @@ void controller_fence(struct controller *controller, int32_t id, const char *why
     const struct meta_broker *broker = image_broker(controller->image, id);
     if (!broker || broker->fenced)
         return;
-    log_event(controller->logger, LOG_WARN, "controller", "fenced a broker", "broker=%d reason=\"%s\"", id,
-              why);
+    log_event(controller->logger, broker->in_shutdown ? LOG_INFO : LOG_WARN, "controller", "fenced a broker",
+              "broker=%d reason=\"%s%s\"", id, broker->in_shutdown ? "controlled shutdown: " : "", why);
     live_broker(controller, id)->fenced_offset = controller->image->next_offset;
     set_state(controller, broker, true, false);
     if (!has_bug(BUG_FENCED_LEAD))
