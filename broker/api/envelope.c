@@ -11,6 +11,8 @@
 #include "common/address.h"
 
 enum { FORWARD_MS = 30000, FORWARD_RETRY_MS = 100 };
+/* How long DescribeQuorum waits for an election before the broker answers that there is no leader. */
+enum { LEADERLESS_WAIT_MS = 1000 };
 
 /* ---- the broker ---- */
 
@@ -109,6 +111,31 @@ static void forward_again(struct timer *timer)
         request_abort(request);
 }
 
+static void forward_later(struct node *node, struct request *request)
+{
+    struct retry *retry = mem_alloc(sizeof *retry);
+    *retry = (struct retry){.timer.fire = forward_again, .request = request};
+    list_push(&node->retries, &retry->link);
+    timer_set(&node->timers, &retry->timer, env_now(node->env) + FORWARD_RETRY_MS);
+}
+
+/* As a controller without a leader answers. Epoch and offsets are left out: only a controller authorizes. */
+static void reply_leaderless(struct request *request)
+{
+    struct arena *arena = &request->arena;
+    struct describe_quorum_response *response = wire_new(arena, describe_quorum_response);
+    wire_array(arena, &response->topics, describe_quorum_response_topic, 1);
+    response->topics.items[0].topic_name = STR(METADATA_TOPIC);
+    wire_array(arena, &response->topics.items[0].partitions, describe_quorum_response_partition, 1);
+    struct describe_quorum_response_partition *partition = response->topics.items[0].partitions.items;
+    partition->error_code = KE_NOT_LEADER_OR_FOLLOWER;
+    partition->error_message = STR("There is no active controller: the metadata quorum has no leader.");
+    partition->leader_id = -1;
+    partition->leader_epoch = -1;
+    partition->high_watermark = -1;
+    request_reply(request, response);
+}
+
 static void on_forwarded(void *context, enum err err, void *response, struct arena *arena)
 {
     struct request *request = context;
@@ -121,10 +148,7 @@ static void on_forwarded(void *context, enum err err, void *response, struct are
     } else if (err != ERR_INVALID && request->conn && now - request->arrived_ms < FORWARD_MS &&
                !node->closing) {
         /* The controller is changing; whoever takes over will do it. */
-        struct retry *retry = mem_alloc(sizeof *retry);
-        *retry = (struct retry){.timer.fire = forward_again, .request = request};
-        list_push(&node->retries, &retry->link);
-        timer_set(&node->timers, &retry->timer, now + FORWARD_RETRY_MS);
+        forward_later(node, request);
     } else {
         request_abort(request);
     }
@@ -132,6 +156,14 @@ static void on_forwarded(void *context, enum err err, void *response, struct are
 
 void forward(struct request *request)
 {
+    struct node *node = request->server->owner;
+    if (request->key == API_DESCRIBE_QUORUM && raft_known_leader(&node->quorum.raft) < 0) {
+        if (env_now(node->env) - request->arrived_ms < LEADERLESS_WAIT_MS && !node->closing)
+            forward_later(node, request);
+        else
+            reply_leaderless(request);
+        return;
+    }
     size_t wrapping = (size_t)request_user(request).size + 100;
     if (request->frame->size + wrapping > (size_t)request->server->limits.request_max) {
         request_abort(request); /* The controller would close the connection that all share. */
