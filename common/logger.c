@@ -1,7 +1,7 @@
 /* logger.c - see logger.h. */
 #include "common/logger.h"
 
-#include "common/utf8.h"
+#include "common/printable.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -66,7 +66,7 @@ static void put_value(struct buf *out, struct str text, bool quoted)
     if (quoted)
         buf_put_u8(out, '"');
     while (text.size > 0) {
-        int32_t size = (uint8_t)*text.data < ' ' || *text.data == 0x7f ? 0 : utf8_size(text);
+        int32_t size = printable_size(text);
         if (quoted && (*text.data == '"' || *text.data == '\\'))
             buf_put_u8(out, '\\');
         buf_put(out, size ? text.data : "?", size ? (size_t)size : 1);

@@ -1,6 +1,8 @@
 /* events.c - see events.h. */
 #include "broker/admin/events.h"
 
+#include "common/printable.h"
+
 #include <stdio.h>
 
 enum { TOGETHER_MS = 2000, LOOK_BACK = 8 };
@@ -120,7 +122,7 @@ void events_print(const struct events *events, struct buf *out)
             "%s{\"at\":%lld,\"type\":\"%s\",\"from\":%d,\"to\":%d,\"number\":%d,\"count\":%d,\"subject\":",
             i > 1 ? "," : "", (long long)event->wall_ms, names[event->type], event->from, event->to,
             event->number, event->count);
-        buf_put_json(out, str_of(event->subject));
+        printable_put_json(out, str_of(event->subject));
         buf_put_u8(out, '}');
     }
     buf_put_u8(out, ']');

@@ -1,6 +1,7 @@
 /* exposition.c - see exposition.h. */
 #include "broker/admin/exposition.h"
 
+#include "common/printable.h"
 #include "common/utf8.h"
 
 static const double WHOLE_MAX = 9007199254740992; /* 2^53: beyond it a double has gaps. */
@@ -49,6 +50,13 @@ void metric_put_real(struct buf *out, const char *name, const struct buf *labels
     buf_put_u8(out, '\n');
 }
 
+/* The format has no escape for control characters, so the label holds the text \x1b. */
+static void put_escape(struct buf *labels, struct str value)
+{
+    buf_put_u8(labels, '\\');
+    printable_put_escape(labels, value);
+}
+
 void label_put(struct buf *labels, const char *name, struct str value)
 {
     if (labels->size)
@@ -63,8 +71,10 @@ void label_put(struct buf *labels, const char *name, struct str value)
             put_text(labels, "\\n");
         else if (*value.data == '"' || *value.data == '\\')
             buf_printf(labels, "\\%c", *value.data);
-        else
+        else if (printable_size(value))
             buf_put(labels, value.data, (size_t)size);
+        else
+            put_escape(labels, value);
         value = (struct str){value.data + (size ? size : 1), value.size - (size ? size : 1)};
     }
     buf_put_u8(labels, '"');

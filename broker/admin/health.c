@@ -5,6 +5,7 @@
  * own has failed, or while it loads the groups of a neighbour that has just died, would make things worse.
  */
 #include "broker/admin/admin.h"
+#include "common/printable.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -26,7 +27,7 @@ static void check(struct report *report, const char *name, bool needed, const ch
         buf_printf(report->out,
                    "%s{\"name\":\"%s\",\"ok\":%s,\"needed\":%s,\"problem\":", report->count++ ? "," : "",
                    name, good ? "true" : "false", needed ? "true" : "false");
-        buf_put_json(report->out, good ? STR_NULL : str_of(problem));
+        printable_put_json(report->out, good ? STR_NULL : str_of(problem));
         buf_printf(report->out, "}");
     } else if (!good) {
         buf_printf(report->out, "%s: %s%s\n", name, problem, needed ? "" : " (clients are served)");

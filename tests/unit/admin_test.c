@@ -14,6 +14,7 @@ Test(exposition, labels_are_always_utf8)
         {"a\"b\\c\nd", "a\\\"b\\\\c\\nd"},
         {"\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80", "\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80"},
         {"\xff", "?"},
+        {"\x1b[2J\xe2\x80\xae", "\\\\x1b[2J\\\\u202e"},
         {"\xc3", "?"},             /* Cut short. */
         {"\xc0\xaf", "??"},        /* Longer than it need be. */
         {"\xed\xa0\x80x", "???x"}, /* Half a surrogate. */
