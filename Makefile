@@ -24,7 +24,9 @@ LDFLAGS := -pthread -Wl,-z,relro,-z,now $(LDFLAGS_$(MODE))
 comma := ,
 # Snappy is C++, whose run-time library would take more of a node's memory than all topics of a small cluster.
 SNAPPY := $(if $(filter release debug,$(MODE)),-Wl$(comma)-Bstatic -lsnappy -lstdc++ -Wl$(comma)-Bdynamic -static-libgcc,-lsnappy)
-LIBS := -levent_core -lssl -lcrypto -lprotobuf-c -llz4 -lzstd -lz $(SNAPPY) -lisal -lpcre2-8
+# Only commands parse JSON. Linked statically, its pages stay on disk in a node.
+JANSSON := -l:libjansson.a
+LIBS := -levent_core -lssl -lcrypto -lprotobuf-c -llz4 -lzstd -lz $(SNAPPY) -lisal -lpcre2-8 $(JANSSON)
 
 # Everything but the shell and the command line runs in the simulator as well.
 CORE := $(wildcard common/*.c protocol/*.c storage/*.c raft/*.c broker/metadata/*.c broker/controller/*.c \
@@ -164,7 +166,7 @@ faults: ## Let the disk fail in short scenarios, at so many of its operations ea
 
 # Of the commands, this one can be tested alone.
 UNIT_O := $(patsubst %.c,$(B)/%.o,$(wildcard tests/unit/*.c broker/shell/*.c) tests/sim/disk.c tests/bench/lab.c \
-	broker/cli/kafka/json.c)
+	broker/cli/kafka/json.c broker/cli/kafka/text_file.c)
 
 # Functions of the core that tests/unit/group_world.c plays itself, or listens to.
 PLAYED := coordinator_writable coordinator_write coordinator_reply coordinator_reply_all coordinator_wait \
@@ -177,7 +179,7 @@ $(B)/unit: $(UNIT_O) $(B)/libcairn.a
 FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/fuzz/*.c))
 FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/sim/disk.c tests/bench/lab.c \
 	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c) \
-	broker/shell/tls_name.c $(addprefix broker/cli/kafka/,json.c dump.c dump_index.c system_records.c))
+	broker/shell/tls_name.c $(addprefix broker/cli/kafka/,json.c text_file.c dump.c dump_index.c system_records.c))
 
 # To note each comparison in their loops would take much of a target's time, and lead nowhere.
 $(patsubst %,build/fuzz/%.o,common/guess common/map common/timers common/arena common/buf common/mem \

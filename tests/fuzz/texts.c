@@ -1,6 +1,7 @@
 /* texts.c - names, rules and files that people write, and the names in their certificates; see fuzz.h. */
 #include "broker/acl/acl.h"
 #include "broker/cli/kafka/json.h"
+#include "broker/cli/kafka/text_file.h"
 #include "broker/net/principal.h"
 #include "broker/shell/tls_parts.h"
 #include "tests/fuzz/fuzz.h"
@@ -103,21 +104,16 @@ void fuzz_acl(const uint8_t *data, size_t size)
 
 /* ---- files for Kafka's commands ---- */
 
-static int count(const struct json *json)
-{
-    int items = 1;
-    int64_t number;
-    for (const struct json *item = json->first; item; item = item->next)
-        items += count(item);
-    verify(!json_int(json, -5, 5, &number) || (number >= -5 && number <= 5));
-    json_get(json, "topic");
-    return items;
-}
-
 void fuzz_json(const uint8_t *data, size_t size)
 {
     struct arena arena = {0};
-    const struct json *json = json_read(&arena, (struct str){(const char *)data, (int32_t)size});
-    verify(!json || count(json) <= (int)size);
+    struct str text = text_file_decode(&arena, (struct str){(const char *)data, (int32_t)size});
+    struct json_file file = json_read(&arena, text);
+    int64_t number;
+    verify(text.data[text.size] == '\0');
+    verify((file.root != NULL) != (file.error.size > 0));
+    verify(!json_int(file.root, -5, 5, &number) || (number >= -5 && number <= 5));
+    verify(json_text(&arena, json_object_get(file.root, "topic")).size <= text.size);
+    json_decref(file.root);
     arena_free(&arena);
 }

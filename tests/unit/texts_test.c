@@ -1,5 +1,6 @@
 /* texts_test.c - what people and certificates write: JSON, times, and names. */
 #include "broker/cli/kafka/json.h"
+#include "broker/cli/kafka/text_file.h"
 #include "broker/shell/tls_parts.h"
 #include "common/duration.h"
 
@@ -8,34 +9,75 @@
 Test(json, reads_all_kinds_of_values)
 {
     struct arena arena = {0};
-    const struct json *json = json_read(&arena, STR(" {\"a\": [1, -2.5e3, true, false, null], "
-                                                    "\"b\\u00e4\\u20ac\\n\\\"\": {}, \"c\": \"\\u0041/\"} "));
+    struct json_file file =
+        json_read(&arena, STR(" {\"a\": [1, -2.5e3, 9223372036854775807, \"1\"], \"c\": 0, "
+                              "\"c\": \"\\u0041/\\u20ac\\ud83d\\ude00\"} \r\n"));
+    const json_t *list = json_object_get(file.root, "a");
     int64_t number = 0;
-    cr_assert(json && json->type == JSON_OBJECT);
-    const struct json *item = json_get(json, "a")->first;
-    cr_assert(json_int(item, 0, 5, &number) && number == 1 && !json_int(item, 2, 5, &number));
-    item = item->next;
-    cr_assert(str_is(item->text, "-2.5e3") && !json_int(item, -5000, 5000, &number));
-    cr_assert(item->next->type == JSON_TRUE && item->next->next->type == JSON_FALSE);
-    cr_assert_eq(item->next->next->next->type, JSON_NULL);
-    cr_assert_eq(json_get(json, "b\xc3\xa4\xe2\x82\xac\n\"")->type, JSON_OBJECT);
-    cr_assert(str_is(json_get(json, "c")->text, "A/") && !json_get(json, "d") && !json_get(item, "a"));
+    cr_assert(file.root && file.trailing_line == 0);
+    cr_assert(json_int(json_array_get(list, 0), 0, 5, &number) && number == 1);
+    cr_assert(!json_int(json_array_get(list, 0), 2, 5, &number));
+    cr_assert(!json_int(json_array_get(list, 1), -5000, 5000, &number));
+    cr_assert(json_int(json_array_get(list, 2), 0, INT64_MAX, &number) && number == INT64_MAX);
+    cr_assert(!json_int(json_array_get(list, 3), 0, 5, &number) && !json_int(NULL, 0, 5, &number));
+    cr_assert(str_is(json_text(&arena, json_object_get(file.root, "c")), "A/\xe2\x82\xac\xf0\x9f\x98\x80"));
+    cr_assert_eq(json_text(&arena, list).size, -1);
+    json_decref(file.root);
+    arena_free(&arena);
+}
+
+Test(json, tolerates_loose_numbers_and_strings_and_trailing_text)
+{
+    struct arena arena = {0};
+    struct json_file file =
+        json_read(&arena, STR("[010, +2, -01, 99999999999999999999, \"caf\xe9\t\\\"07\", true]\n\n{}"));
+    static const int64_t wanted[] = {10, 2, -1};
+    int64_t number = 0;
+    for (size_t i = 0; i < countof(wanted); i++)
+        cr_assert(json_int(json_array_get(file.root, i), -1, 10, &number) && number == wanted[i]);
+    cr_assert(!json_int(json_array_get(file.root, 3), INT64_MIN, INT64_MAX, &number));
+    cr_assert(str_is(json_text(&arena, json_array_get(file.root, 4)), "caf??\"07"));
+    cr_assert_eq(file.trailing_line, 3);
+    json_decref(file.root);
     arena_free(&arena);
 }
 
 Test(json, refuses_what_is_none)
 {
-    static const char *const cases[] = {"",         "{",        "{\"a\"}",   "{\"a\" 1}",   "{a:1}", "[1 2]",
-                                        "[1,]",     "\"a",      "\"\\x\"",   "\"\\u00g0\"", "nul",   "{} {}",
-                                        "{\"a\":}", "\"\\u00e", "[\"a\\\"]", "[[[]]"};
+    static const char *const cases[] = {
+        "",        "{",           "{\"a\"}", "{\"a\" 1}", "{a:1}",    "[1 2]",     "[1,]",  "\"a",
+        "\"\\x\"", "\"\\u00g0\"", "nul",     "{\"a\":}",  "\"\\u00e", "[\"a\\\"]", "[[[]]", "\"\\"};
     struct arena arena = {0};
     struct buf deep = {0};
     for (size_t i = 0; i < countof(cases); i++)
-        cr_expect_null(json_read(&arena, str_of(cases[i])), "%s", cases[i]);
+        cr_expect_null(json_read(&arena, str_of(cases[i])).root, "%s", cases[i]);
     for (int i = 0; i < 100000; i++)
         buf_put_u8(&deep, '[');
-    cr_expect_null(json_read(&arena, (struct str){(char *)deep.data, (int32_t)deep.size}));
+    cr_expect_null(json_read(&arena, (struct str){(char *)deep.data, (int32_t)deep.size}).root);
+    cr_expect_str_eq(json_read(&arena, STR("[1,\r\n 2 3]")).error.data,
+                     "line 2, column 4: ']' expected near '3'");
+    cr_expect_str_eq(json_read(&arena, STR(" \n")).error.data, "line 1, column 1: the file is empty");
     buf_free(&deep);
+    arena_free(&arena);
+}
+
+Test(text_file, every_unicode_encoding_becomes_utf8)
+{
+    const struct str cases[] = {
+        STR("[\xf0\x9f\x98\x80"),
+        STR("\xef\xbb\xbf[\xf0\x9f\x98\x80"),
+        STR("\xff\xfe[\0\x3d\xd8\0\xde"),
+        STR("[\0\x3d\xd8\0\xde"),
+        STR("\xfe\xff\0[\xd8\x3d\xde\0"),
+        STR("\0[\xd8\x3d\xde\0"),
+        STR("\xff\xfe\0\0[\0\0\0\0\xf6\x01\0"),
+        STR("\0\0\0[\0\x01\xf6\0"),
+    };
+    struct arena arena = {0};
+    for (size_t i = 0; i < countof(cases); i++)
+        cr_expect(str_is(text_file_decode(&arena, cases[i]), "[\xf0\x9f\x98\x80"), "case %zu", i);
+    cr_expect(str_is(text_file_decode(&arena, STR("\xff\xfe[\0\x3d")), "[\xef\xbf\xbd"), "half a unit");
+    cr_expect(str_is(text_file_decode(&arena, STR("\xff\xfe")), ""));
     arena_free(&arena);
 }
 

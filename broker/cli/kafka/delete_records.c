@@ -16,17 +16,17 @@ static const struct flag flags[] = {
 static void read_offsets(struct places *places, struct admin *admin)
 {
     const struct opts *opts = admin->opts;
-    const struct json *json = places_json(admin, opts_text(opts, "offset-json-file"));
-    const struct json *partitions = json_get(json, "partitions");
+    struct json_list list = places_json(admin, opts_text(opts, "offset-json-file"), "partitions");
     int64_t offset = 0;
-    if (!partitions)
+    if (!list.items)
         opts_fail(opts, "Missing partitions field");
-    for (const struct json *item = partitions->first; item; item = item->next) {
-        struct place *place = places_add_json(places, admin, item);
-        if (!json_int(json_get(item, "offset"), -1, INT64_MAX, &offset))
-            opts_fail(opts, "Each partition needs an offset, or -1");
+    for (size_t i = 0; i < json_array_size(list.items); i++) {
+        struct place *place = places_add_json(places, admin, &list, i);
+        if (!json_int(json_object_get(json_array_get(list.items, i), "offset"), -1, INT64_MAX, &offset))
+            places_json_fail(admin, &list, i, "Each partition needs an offset, or -1");
         place->timestamp = offset;
     }
+    json_decref(list.items);
 }
 
 static void ask_leader(struct admin *admin, struct places *places, bool *open, int32_t leader)

@@ -7,6 +7,7 @@
 #include "broker/cli/kafka/places.h"
 #include "broker/replica/partition.h"
 #include "common/duration.h"
+#include "common/utf8.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -107,29 +108,35 @@ static bool names_one_group(const struct opts *opts)
 static void read_plan(struct places *places, struct admin *admin, const char *group)
 {
     const char *path = opts_text(admin->opts, "from-file");
-    struct buf text = {0}, why = {0};
-    if (shell_read_text(path, &text, &why))
-        opts_fail(admin->opts, "%.*s", (int)why.size, (char *)why.data);
-    char *rest = arena_zalloc(&admin->arena, text.size + 1);
-    if (text.size)
-        memcpy(rest, text.data, text.size);
-    for (char *line; (line = strsep(&rest, "\r\n"));) {
+    static struct str text; /* Read once for all groups: it may be a pipe. */
+    if (!text.data)
+        text = places_read_file(admin, path);
+    char *rest = (char *)arena_str(&admin->arena, text).data;
+    for (int number = 1; rest; number++) {
+        size_t size = strcspn(rest, "\r\n");
+        bool crlf = rest[size] == '\r' && rest[size + 1] == '\n';
+        char *line = strsep(&rest, "\r\n");
+        rest = crlf ? rest + 1 : rest;
         int64_t offset, partition;
-        if (!*line)
+        if (!line[strspn(line, " \t")])
             continue;
+        struct str whole = utf8_front(arena_str(&admin->arena, str_of(line)), 200);
         if (!read_number(last_field(line), INT64_MAX, &offset) ||
             !read_number(last_field(line), INT32_MAX, &partition))
-            opts_fail(admin->opts, "%s: a line is not [GROUP,]TOPIC,PARTITION,OFFSET", path);
+            opts_fail(admin->opts,
+                      "%s, line %d: a line is not [GROUP,]TOPIC,PARTITION,OFFSET, with commas and without a "
+                      "header, as --export prints it: %.*s",
+                      path, number, STR_ARG(whole));
         const char *topic = last_field(line);
         if (!topic && !names_one_group(admin->opts))
-            opts_fail(admin->opts, "%s: a line is not GROUP,TOPIC,PARTITION,OFFSET; or name one --group",
-                      path);
+            opts_fail(admin->opts,
+                      "%s, line %d: a line is not GROUP,TOPIC,PARTITION,OFFSET; or name one --group", path,
+                      number);
         if (!topic || str_is(unquoted(line), group))
             places_add(places, unquoted(topic ? topic : line), (int32_t)partition)->timestamp = offset;
     }
     if (!places->items.count)
         groups_complain("No reset plan for group %s found", group);
-    buf_free(&text);
 }
 
 static void refuse_unknown(const struct admin *admin, const struct places *places)

@@ -1,160 +1,95 @@
 /* json.c - see json.h. */
 #include "broker/cli/kafka/json.h"
 
-#include "common/buf.h"
+#include "common/utf8.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
-enum { DEPTH_MAX = 32 };
+enum { PARSE_FLAGS = JSON_DECODE_ANY | JSON_DISABLE_EOF_CHECK | JSON_ALLOW_NUL };
 
-struct input {
-    struct arena *arena;
-    const char *at; /* Ends with a NUL. */
-};
-
-static struct json *read_value(struct input *in, int depth);
-
-static void skip_blank(struct input *in)
+/* Returns the position after the string that begins at `pos`. */
+static int32_t repair_string(char *text, int32_t size, int32_t pos)
 {
-    in->at += strspn(in->at, " \t\r\n");
-}
-
-static bool take(struct input *in, const char *word)
-{
-    size_t size = strlen(word);
-    if (strncmp(in->at, word, size) != 0)
-        return false;
-    in->at += size;
-    return true;
-}
-
-static bool put_escaped(struct input *in, struct buf *out)
-{
-    static const char names[] = "\"\\/bfnrt", values[] = "\"\\/\b\f\n\r\t";
-    if (!*in->at)
-        return false;
-    char c = *in->at++, digits[5] = "";
-    const char *known = strchr(names, c);
-    if (known) {
-        buf_put_u8(out, (uint8_t)values[known - names]);
-        return true;
+    for (pos++; pos < size && text[pos] != '"';) {
+        int32_t step = text[pos] == '\\' ? 2 : utf8_size((struct str){text + pos, size - pos});
+        if (step == 0 || (uint8_t)text[pos] < ' ')
+            text[pos] = '?';
+        pos += step ? step : 1;
     }
-    if (c != 'u' || strspn(in->at, "0123456789abcdefABCDEF") < 4)
-        return false;
-    memcpy(digits, in->at, 4);
-    in->at += 4;
-    long code = strtol(digits, NULL, 16);
-    if (code >= 0x800)
-        buf_put_u8(out, (uint8_t)(0xe0 | code >> 12));
-    if (code >= 0x80)
-        buf_put_u8(out, (uint8_t)(code >= 0x800 ? 0x80 | (code >> 6 & 63) : 0xc0 | code >> 6));
-    buf_put_u8(out, (uint8_t)(code >= 0x80 ? 0x80 | (code & 63) : code));
-    return true;
+    return pos + 1;
 }
 
-static bool read_text(struct input *in, struct str *text)
+/* Returns the position after the number that begins at `pos`. What is no int64 stays no whole number. */
+static int32_t repair_number(char *text, int32_t pos)
 {
-    struct buf out = {0};
-    bool good = take(in, "\"");
-    while (good && *in->at && *in->at != '"') {
-        if (*in->at == '\\') {
-            in->at++;
-            good = put_escaped(in, &out);
-        } else {
-            buf_put_u8(&out, (uint8_t)*in->at++);
-        }
-    }
-    good = good && take(in, "\"");
-    *text = arena_str(in->arena, (struct str){out.data ? (char *)out.data : "", (int32_t)out.size});
-    buf_free(&out);
-    return good;
-}
-
-static bool read_items(struct input *in, struct json *json, const char *end, int depth)
-{
-    struct json **last = &json->first;
-    skip_blank(in);
-    if (take(in, end))
-        return true;
-    for (;;) {
-        struct str name = STR_NULL;
-        skip_blank(in);
-        if (json->type == JSON_OBJECT) {
-            if (!read_text(in, &name))
-                return false;
-            skip_blank(in);
-            if (!take(in, ":"))
-                return false;
-        }
-        struct json *item = read_value(in, depth + 1);
-        if (!item)
-            return false;
-        item->name = name;
-        *last = item;
-        last = &item->next;
-        skip_blank(in);
-        if (take(in, end))
-            return true;
-        if (!take(in, ","))
-            return false;
-    }
-}
-
-static struct json *read_value(struct input *in, int depth)
-{
-    struct json *json = arena_zalloc(in->arena, sizeof *json);
-    skip_blank(in);
-    size_t digits = strspn(in->at, "+-0123456789.eE");
-    if (depth > DEPTH_MAX)
-        return NULL;
-    if (*in->at == '"') {
-        json->type = JSON_TEXT;
-        return read_text(in, &json->text) ? json : NULL;
-    }
-    if (take(in, "{")) {
-        json->type = JSON_OBJECT;
-        return read_items(in, json, "}", depth) ? json : NULL;
-    }
-    if (take(in, "[")) {
-        json->type = JSON_ARRAY;
-        return read_items(in, json, "]", depth) ? json : NULL;
-    }
-    if (digits) {
-        json->type = JSON_NUMBER;
-        json->text = arena_str(in->arena, (struct str){in->at, (int32_t)digits});
-        in->at += digits;
-        return json;
-    }
-    json->type = take(in, "null")    ? JSON_NULL
-                 : take(in, "false") ? JSON_FALSE
-                 : take(in, "true")  ? JSON_TRUE
-                                     : JSON_ARRAY;
-    return json->type == JSON_ARRAY ? NULL : json;
-}
-
-const struct json *json_read(struct arena *arena, struct str text)
-{
-    struct input in = {arena, arena_str(arena, text).data};
-    const struct json *json = text.size > 0 ? read_value(&in, 0) : NULL;
-    skip_blank(&in);
-    return json && !*in.at ? json : NULL;
-}
-
-const struct json *json_get(const struct json *object, const char *name)
-{
-    for (const struct json *item = object && object->type == JSON_OBJECT ? object->first : NULL; item;
-         item = item->next)
-        if (str_is(item->name, name))
-            return item;
-    return NULL;
-}
-
-bool json_int(const struct json *json, int64_t min, int64_t max, int64_t *value)
-{
-    char *end = "x";
+    char *start = text + pos, *end, canonical[24] = "0.5";
+    size_t size = strspn(start, "+-0123456789.eE");
     errno = 0;
-    if (json && json->type == JSON_NUMBER)
-        *value = strtoll(json->text.data, &end, 10);
-    return !errno && !*end && *value >= min && *value <= max;
+    long long value = strtoll(start, &end, 10);
+    if (!errno && end == start + size)
+        snprintf(canonical, sizeof canonical, "%lld", value);
+    size_t used = strlen(canonical);
+    for (size_t i = 0; used <= size && i < size; i++)
+        start[i] = (char)(i < used ? canonical[i] : ' ');
+    return pos + (int32_t)size;
+}
+
+/* A copy of the same size in which what json.h tolerates is JSON. */
+static struct str repaired(struct arena *arena, struct str original)
+{
+    char *text = (char *)arena_str(arena, original).data;
+    for (int32_t pos = 0; pos < original.size;) {
+        if (text[pos] == '"')
+            pos = repair_string(text, original.size, pos);
+        else if (text[pos] && strchr("+-.0123456789", text[pos]))
+            pos = repair_number(text, pos);
+        else
+            pos++;
+    }
+    return (struct str){text, original.size};
+}
+
+static int trailing_line(struct str text, int32_t end)
+{
+    int line = 1;
+    for (int32_t pos = 0; pos < text.size; pos++) {
+        if (pos >= end && !strchr(" \t\r\n", text.data[pos]))
+            return line;
+        line += text.data[pos] == '\n';
+    }
+    return 0;
+}
+
+struct json_file json_read(struct arena *arena, struct str text)
+{
+    json_error_t error, second;
+    text = text.size > 0 ? text : STR("");
+    struct json_file file = {.root = json_loadb(text.data, (size_t)text.size, PARSE_FLAGS, &error)};
+    if (!file.root)
+        file.root = json_loadb(repaired(arena, text).data, (size_t)text.size, PARSE_FLAGS, &second);
+    else
+        second = error;
+    if (file.root)
+        file.trailing_line = trailing_line(text, second.position);
+    else if (!trailing_line(text, 0))
+        file.error = STR("line 1, column 1: the file is empty");
+    else
+        file.error = arena_printf(arena, "line %d, column %d: %s", error.line,
+                                  error.column > 0 ? error.column : 1, error.text);
+    return file;
+}
+
+struct str json_text(struct arena *arena, const json_t *json)
+{
+    if (!json_is_string(json))
+        return STR_NULL;
+    return arena_str(arena, (struct str){json_string_value(json), (int32_t)json_string_length(json)});
+}
+
+bool json_int(const json_t *json, int64_t min, int64_t max, int64_t *value)
+{
+    *value = json_integer_value(json);
+    return json_is_integer(json) && *value >= min && *value <= max;
 }

@@ -1,25 +1,28 @@
 /*
  * json.h - JSON files that Kafka's commands take, like {"partitions":[{"topic":"t","partition":0}]}.
+ *
+ * jansson parses them. As in Kafka (Jackson's readTree), the last of two equal keys counts and reading ends
+ * with the first value. Numbers like +1 and 01, and control characters or Latin-1 within strings, are not
+ * JSON and are accepted too, since files that work with an earlier release may have them.
  */
 #ifndef BROKER_CLI_KAFKA_JSON_H
 #define BROKER_CLI_KAFKA_JSON_H
 
 #include "common/arena.h"
 
-enum json_type { JSON_NULL, JSON_FALSE, JSON_TRUE, JSON_NUMBER, JSON_TEXT, JSON_ARRAY, JSON_OBJECT };
+#include <jansson.h>
 
-struct json {
-    enum json_type type;
-    struct str name; /* Within an object. */
-    struct str text; /* Of a text, without escapes, or of a number as it stands. */
-    struct json *first, *next;
+struct json_file {
+    json_t *root;      /* NULL: it is not JSON. The caller releases it with json_decref(). */
+    struct str error;  /* Then "line 7, column 12: ...". */
+    int trailing_line; /* Where text follows the value and is ignored; 0: there is none. */
 };
 
-/* NULL: it is no JSON, or nested too deeply. */
-const struct json *json_read(struct arena *arena, struct str text);
-/* NULL: there is none, or `object` is none. */
-const struct json *json_get(const struct json *object, const char *name);
+/* `text` is UTF-8 without a byte order mark: see text_file.h. */
+struct json_file json_read(struct arena *arena, struct str text);
+/* A copy of a string. Null: it is none. `json` may be NULL. */
+struct str json_text(struct arena *arena, const json_t *json);
 /* false: it is no whole number within these limits. `json` may be NULL. */
-bool json_int(const struct json *json, int64_t min, int64_t max, int64_t *value);
+bool json_int(const json_t *json, int64_t min, int64_t max, int64_t *value);
 
 #endif

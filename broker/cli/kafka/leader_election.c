@@ -43,11 +43,12 @@ static void read_partitions(struct places *places, struct admin *admin)
         places_add(places, str_of(topic), (int32_t)opts_int(admin->opts, "partition", 0));
     if (!path)
         return;
-    const struct json *partitions = json_get(places_json(admin, path), "partitions");
-    if (!partitions)
+    struct json_list list = places_json(admin, path, "partitions");
+    if (!list.items)
         opts_fail(admin->opts, "Replica election data is missing \"partitions\" field");
-    for (const struct json *item = partitions->first; item; item = item->next)
-        places_add_json(places, admin, item);
+    for (size_t i = 0; i < json_array_size(list.items); i++)
+        places_add_json(places, admin, &list, i);
+    json_decref(list.items);
     places_refuse_twins(places, admin, "Replica election data contains duplicate partitions: ");
 }
 

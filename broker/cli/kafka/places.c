@@ -1,6 +1,7 @@
 /* places.c - see places.h. */
 #include "broker/cli/kafka/places.h"
 
+#include "broker/cli/kafka/text_file.h"
 #include "broker/cli/routes.h"
 #include "broker/replica/partition.h"
 
@@ -210,28 +211,50 @@ void places_read(struct places *places, struct admin *admin, const char *text)
 
 /* ---- files ---- */
 
-const struct json *places_json(struct admin *admin, const char *path)
+struct str places_read_file(struct admin *admin, const char *path)
 {
-    struct buf text = {0}, why = {0};
-    if (shell_read_text(path, &text, &why))
-        opts_fail(admin->opts, "Unable to read file %s", path);
-    const struct json *json = json_read(&admin->arena, (struct str){(char *)text.data, (int32_t)text.size});
-    if (!json)
-        opts_fail(admin->opts, "The input string is not a valid JSON");
-    buf_free(&text);
-    return json;
+    struct str text = STR_NULL;
+    struct buf why = {0};
+    if (!text_file_read(path, &admin->arena, &text, &why))
+        opts_fail(admin->opts, "Unable to read file %s: %.*s", path, (int)why.size, (char *)why.data);
+    return text;
 }
 
-struct place *places_add_json(struct places *places, struct admin *admin, const struct json *item)
+struct json_list places_json(struct admin *admin, const char *path, const char *key)
 {
-    const struct json *topic = json_get(item, "topic");
+    struct json_file file = json_read(&admin->arena, places_read_file(admin, path));
+    if (!file.root)
+        opts_fail(admin->opts, "The input string is not a valid JSON: %s, %.*s", path, STR_ARG(file.error));
+    if (file.trailing_line)
+        fprintf(stderr, "WARN: %s, line %d: the text after the first JSON value is ignored\n", path,
+                file.trailing_line);
+    if (!json_is_object(file.root))
+        opts_fail(admin->opts, "%s: expected a JSON object like {\"%s\": [...]}", path, key);
+    struct json_list list = {path, key, json_incref(json_object_get(file.root, key))};
+    json_decref(file.root);
+    if (list.items && !json_is_array(list.items) && !json_is_null(list.items))
+        opts_fail(admin->opts, "%s: \"%s\" has to be a list: [...]", path, key);
+    return list;
+}
+
+_Noreturn void places_json_fail(struct admin *admin, const struct json_list *list, size_t index,
+                                const char *why)
+{
+    opts_fail(admin->opts, "%s, entry %zu of \"%s\": %s", list->path, index + 1, list->key, why);
+}
+
+struct place *places_add_json(struct places *places, struct admin *admin, const struct json_list *list,
+                              size_t index)
+{
+    const json_t *item = json_array_get(list->items, index);
+    struct str topic = json_text(&admin->arena, json_object_get(item, "topic"));
     int64_t partition = 0;
-    if (!topic || topic->type != JSON_TEXT)
-        opts_fail(admin->opts, "Each partition needs the name of its \"topic\"");
-    if (!json_int(json_get(item, "partition"), 0, INT32_MAX, &partition))
-        opts_fail(admin->opts, "Each partition of %.*s needs its number as \"partition\"",
-                  STR_ARG(topic->text));
-    return places_add(places, topic->text, (int32_t)partition);
+    if (topic.size < 0)
+        places_json_fail(admin, list, index, "Each partition needs the name of its \"topic\"");
+    if (!json_int(json_object_get(item, "partition"), 0, INT32_MAX, &partition))
+        places_json_fail(admin, list, index,
+                         "Each partition needs its number as \"partition\", without quotes");
+    return places_add(places, topic, (int32_t)partition);
 }
 
 void places_refuse_twins(struct places *places, struct admin *admin, const char *complaint)

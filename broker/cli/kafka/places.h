@@ -38,9 +38,22 @@ void places_read(struct places *places, struct admin *admin, const char *text);
 
 /* ---- files ---- */
 
-const struct json *places_json(struct admin *admin, const char *path); /* What is no JSON ends the command. */
+/* The text of a file: see text_file.h. One that cannot be read ends the command. */
+struct str places_read_file(struct admin *admin, const char *path);
+
+/* The array under one key of a JSON file. */
+struct json_list {
+    const char *path, *key;
+    json_t *items; /* NULL: the key is missing. The caller releases it with json_decref(). */
+};
+
+/* What is not JSON ends the command. */
+struct json_list places_json(struct admin *admin, const char *path, const char *key);
+_Noreturn void places_json_fail(struct admin *admin, const struct json_list *list, size_t index,
+                                const char *why);
 /* {"topic":"t","partition":0}, perhaps with more in it. */
-struct place *places_add_json(struct places *places, struct admin *admin, const struct json *item);
+struct place *places_add_json(struct places *places, struct admin *admin, const struct json_list *list,
+                              size_t index);
 /* Ends the command with `complaint` when one is named twice. Sorts them. */
 void places_refuse_twins(struct places *places, struct admin *admin, const char *complaint);
 

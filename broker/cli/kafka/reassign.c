@@ -41,28 +41,24 @@ static int by_place(const void *a, const void *b)
     return order ? order : first->partition - second->partition;
 }
 
-static struct move read_move(struct admin *admin, const struct json *item)
+static struct move read_move(struct admin *admin, const struct json_list *list, size_t index)
 {
     struct places place = {0};
-    struct place *where = places_add_json(&place, admin, item);
+    struct place *where = places_add_json(&place, admin, list, index);
     struct move move = {.topic = where->topic, .partition = where->partition};
-    const struct json *replicas = json_get(item, "replicas"), *dirs = json_get(item, "log_dirs");
+    const json_t *item = json_array_get(list->items, index);
+    const json_t *replicas = json_object_get(item, "replicas"), *dirs = json_object_get(item, "log_dirs");
+    size_t count = json_array_size(replicas);
     int64_t id = 0;
-    for (const struct json *at = replicas ? replicas->first : NULL; at; at = at->next)
-        move.count++;
-    move.replicas = arena_alloc(&admin->arena, ((size_t)move.count + 1) * sizeof *move.replicas);
-    move.dirs = arena_alloc(&admin->arena, ((size_t)move.count + 1) * sizeof *move.dirs);
-    move.count = 0;
-    const struct json *dir = dirs ? dirs->first : NULL;
-    for (const struct json *at = replicas ? replicas->first : NULL; at; at = at->next) {
-        if (!json_int(at, 0, INT32_MAX, &id) || (dirs && !dir))
-            opts_fail(admin->opts,
-                      "%.*s-%d: \"replicas\" has to be a list of broker ids, and \"log_dirs\" as "
-                      "long",
-                      STR_ARG(move.topic), move.partition);
-        move.dirs[move.count] = dir && !str_is(dir->text, "any") ? dir->text : STR_NULL;
+    move.replicas = arena_alloc(&admin->arena, (count + 1) * sizeof *move.replicas);
+    move.dirs = arena_alloc(&admin->arena, (count + 1) * sizeof *move.dirs);
+    for (size_t i = 0; i < count; i++) {
+        if (!json_int(json_array_get(replicas, i), 0, INT32_MAX, &id) || (dirs && i >= json_array_size(dirs)))
+            places_json_fail(admin, list, index,
+                             "\"replicas\" has to be a list of broker ids, and \"log_dirs\" as long");
+        struct str dir = json_text(&admin->arena, json_array_get(dirs, i));
+        move.dirs[move.count] = str_is(dir, "any") ? STR_NULL : dir;
         move.replicas[move.count++] = (int32_t)id;
-        dir = dir ? dir->next : NULL;
     }
     places_free(&place);
     return move;
@@ -70,10 +66,11 @@ static struct move read_move(struct admin *admin, const struct json *item)
 
 static void read_moves(struct admin *admin, struct moves *moves)
 {
-    const struct json *partitions =
-        json_get(places_json(admin, opts_text(admin->opts, "reassignment-json-file")), "partitions");
-    for (const struct json *at = partitions ? partitions->first : NULL; at; at = at->next)
-        vec_push(&moves->items, read_move(admin, at));
+    struct json_list list =
+        places_json(admin, opts_text(admin->opts, "reassignment-json-file"), "partitions");
+    for (size_t i = 0; i < json_array_size(list.items); i++)
+        vec_push(&moves->items, read_move(admin, &list, i));
+    json_decref(list.items);
     if (moves->items.count)
         qsort(moves->items.items, moves->items.count, sizeof *moves->items.items, by_place);
 }
@@ -374,18 +371,19 @@ static void propose(struct admin *admin, const struct metadata_response_topic *t
 
 static void generate(struct admin *admin)
 {
-    const struct json *topics =
-        json_get(places_json(admin, opts_text(admin->opts, "topics-to-move-json-file")), "topics");
+    struct json_list list = places_json(admin, opts_text(admin->opts, "topics-to-move-json-file"), "topics");
     const struct metadata_response *all = admin_topics(admin);
     struct meta_broker *brokers =
         arena_zalloc(&admin->arena, ((size_t)admin->cluster->brokers.count + 1) * sizeof *brokers);
     int32_t count = read_brokers(admin, brokers);
     struct moves now = {0}, then = {0};
-    for (const struct json *at = topics ? topics->first : NULL; at; at = at->next) {
-        const struct json *name = json_get(at, "topic");
+    for (size_t i = 0; i < json_array_size(list.items); i++) {
+        struct str name = json_text(&admin->arena, json_object_get(json_array_get(list.items, i), "topic"));
+        if (name.size < 0)
+            places_json_fail(admin, &list, i, "Each topic needs its name: {\"topic\": \"NAME\"}");
         bool found = false;
         for (int32_t t = 0; t < all->topics.count; t++)
-            if (name && str_eq(all->topics.items[t].name, name->text)) {
+            if (str_eq(all->topics.items[t].name, name)) {
                 found = true;
                 propose(admin, &all->topics.items[t], brokers, count, &now, &then);
             }
@@ -393,8 +391,9 @@ static void generate(struct admin *admin)
             opts_fail(
                 admin->opts,
                 "org.apache.kafka.common.errors.UnknownTopicOrPartitionException: Topic %.*s not found.",
-                STR_ARG(name ? name->text : STR("")));
+                STR_ARG(name));
     }
+    json_decref(list.items);
     if (now.items.count) {
         qsort(now.items.items, now.items.count, sizeof *now.items.items, by_place);
         qsort(then.items.items, then.items.count, sizeof *then.items.items, by_place);
