@@ -206,7 +206,7 @@ build/release/load: tests/bench/load.c
 	@mkdir -p $(@D)
 	gcc -O2 -Wall -Wextra -Werror -o $@ $< -pthread -lrdkafka
 
-CROWD_O := $(patsubst %.c,build/release/%.o,broker/cli/client.c broker/cli/args.c broker/cli/secure.c $(wildcard broker/shell/*.c))
+CROWD_O := $(patsubst %.c,build/release/%.o,broker/cli/client.c broker/cli/controller_watch.c broker/cli/terminal.c broker/cli/args.c broker/cli/secure.c $(wildcard broker/shell/*.c))
 build/release/crowd: build/release/tests/bench/crowd.o $(CROWD_O) build/release/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
 

@@ -1,6 +1,7 @@
 /* main.c - `cairn COMMAND ...`: the table of commands, from which help is printed as well. */
 #include "broker/cli/cli.h"
 #include "broker/cli/kafka/tools.h"
+#include "broker/cli/terminal.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -94,6 +95,8 @@ const struct command commands[] = {
      "Make keys, certificates and settings for trying TLS and passwords out"},
     {"completion", cli_completion, "SHELL",
      "Print what completes commands in bash: source <(cairn completion bash)"},
+    {"version", cli_version, "", "Print Cairn's version, and the Kafka release that it is compatible with"},
+    {"help", cli_help, "[COMMAND...]", "Print the help of a command or a group of commands, or list all"},
 };
 const size_t command_count = sizeof commands / sizeof commands[0];
 
@@ -107,6 +110,8 @@ static const struct {
     {"certs dev", "--bootstrap-server --command-config",
      "it asks no cluster; --host says where the brokers are"},
     {"completion", "-o", "it prints a script"},
+    {"version", "--bootstrap-server --command-config", "it prints the version of this binary"},
+    {"help", "--bootstrap-server --command-config -o", "it prints text"},
 };
 
 const char *cli_refusal(const struct command *command, const char *option)
@@ -130,24 +135,8 @@ static bool takes_all(const struct command *command, const struct args *args)
     return true;
 }
 
-static int help(FILE *to)
-{
-    fprintf(to, "cairn - a Kafka-compatible cluster in one small binary\n\n");
-    for (size_t i = 0; i < command_count; i++)
-        fprintf(to, "  %s %s\n      %s\n", commands[i].name, commands[i].usage, commands[i].summary);
-    fprintf(
-        to,
-        "\nEach command but server and completion takes -o json. Those that ask a cluster take\n"
-        "--bootstrap-server HOST:PORT[,...] (or CAIRN_BOOTSTRAP; localhost:9092), and --command-config FILE\n"
-        "(or CAIRN_CONFIG) with security.protocol, ssl.* and sasl.* as clients of Kafka have them.\n\n"
-        "Called by one of these names (`make install` links them), or with it as its first word, cairn does\n"
-        "what Kafka's command of that name does:\n  ");
-    kafka_tools_print(to, "\n  ");
-    return to == stdout ? 0 : 2;
-}
-
 /* How many words of the command line name this command; 0: another one. */
-static int matches(const struct command *command, int argc, char **argv)
+static int matches(const struct command *command, int argc, const char *const *argv)
 {
     const char *at = command->name;
     int words = 0;
@@ -161,38 +150,54 @@ static int matches(const struct command *command, int argc, char **argv)
     return words;
 }
 
+const struct command *cli_find(int argc, const char *const *argv, int *words)
+{
+    for (size_t i = 0; i < command_count; i++) {
+        *words = matches(&commands[i], argc, argv);
+        if (*words)
+            return &commands[i];
+    }
+    return NULL;
+}
+
+static int run(const struct command *command, const struct args *args)
+{
+    if (command->run == cli_help) /* It ignores options, so that `help` can be put before any command line. */
+        return cli_help(args);
+    if (args_want_help(args)) {
+        cli_print_help(command);
+        return 0;
+    }
+    if (!command->run)
+        return cli_server(args->argc, args->argv);
+    terminal_protect(TERMINAL_ALWAYS);
+    if (!args_check(args) || !takes_all(command, args)) {
+        fprintf(stderr, "usage: cairn %s %s\n", command->name, command->usage);
+        return 2;
+    }
+    arg_json(args); /* A wrong format ends the command before it has changed anything. */
+    return command->run(args);
+}
+
 int main(int argc, char **argv)
 {
     const struct tool *tool = kafka_tool(argv[0]);
     if (tool)
         return kafka_tool_run(tool, argc - 1, argv + 1);
-    if (argc > 1 && (tool = kafka_tool(argv[1])))
-        return kafka_tool_run(tool, argc - 2, argv + 2);
-    bool asks = argc == 3 && strcmp(argv[2], "--help") == 0;
-    if (argc > 1 && strcmp(argv[1], "server") == 0 && !asks)
-        return cli_server(argc - 2, argv + 2);
-    if (argc > 1 && (strcmp(argv[1], "help") == 0 || strcmp(argv[1], "--help") == 0))
-        return help(stdout);
-    if (argc == 2 && (strcmp(argv[1], "version") == 0 || strcmp(argv[1], "--version") == 0))
-        return printf("cairn, which speaks as Kafka " KAFKA_RELEASE " does\n") < 0;
-    for (size_t i = 0; i < command_count; i++) {
-        int words = matches(&commands[i], argc - 1, argv + 1);
-        if (!words)
-            continue;
-        struct args args = {commands[i].usage, argc - 1 - words, argv + 1 + words};
-        if (args.argc == 1 && strcmp(args.argv[0], "--help") == 0) {
-            printf("cairn %s %s\n    %s\n", commands[i].name, commands[i].usage, commands[i].summary);
-            if (!commands[i].run)
-                printf(
-                    "\n`cairn config explain` says what can stand in FILE, and what follows --override.\n");
-            return 0;
-        }
-        if (!args_check(&args) || !takes_all(&commands[i], &args)) {
-            fprintf(stderr, "usage: cairn %s %s\n", commands[i].name, commands[i].usage);
-            return 2;
-        }
-        arg_json(&args); /* A wrong format ends the command before it has changed anything. */
-        return commands[i].run(&args);
+    if (argc < 2) {
+        cli_print_commands(stderr);
+        return 2;
     }
-    return argc > 1 ? cli_explain(argv[1]) : help(stderr);
+    tool = kafka_tool(argv[1]);
+    if (tool)
+        return kafka_tool_run(tool, argc - 2, argv + 2);
+    if (strcmp(argv[1], "--version") == 0)
+        argv[1] = "version";
+    int words;
+    const struct command *command = cli_find(argc - 1, (const char *const *)argv + 1, &words);
+    if (command)
+        return run(command, &(struct args){command->usage, argc - 1 - words, argv + 1 + words});
+    struct args args = {"", argc - 1, argv + 1};
+    bool wants_help = args_want_help(&args) || (argc == 3 && strcmp(argv[2], "help") == 0);
+    return wants_help ? cli_help(&args) : cli_explain(argv[1]);
 }

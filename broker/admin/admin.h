@@ -42,6 +42,14 @@ void admin_settle(struct admin *admin); /* At the end of each turn. */
 void admin_on_record(struct admin *admin, const struct meta_record *record); /* It is about to be applied. */
 void admin_on_leader(struct admin *admin, int32_t id, int32_t epoch);        /* Of the quorum. */
 
+/* min.insync.replicas counts for no more than the replicas there are, as in Kafka's
+ * Partition.effectiveMinIsr. */
+static inline int32_t effective_min_isr(const struct partition *partition)
+{
+    int32_t replicas = partition->state.replicas.count;
+    return partition->isr.min < replicas ? partition->isr.min : replicas;
+}
+
 /* ---- health.c ---- */
 /* Can clients be sent to this node? Appends a line for each thing that is missing or not as it should be, or
  * all of it as JSON. */

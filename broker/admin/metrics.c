@@ -66,12 +66,12 @@ static int64_t under_replicated(const struct partition *partition)
 
 static int64_t under_min(const struct partition *partition)
 {
-    return partition->state.isr.count < partition->isr.min;
+    return partition->state.isr.count < effective_min_isr(partition);
 }
 
 static int64_t at_min(const struct partition *partition)
 {
-    return partition->state.isr.count == partition->isr.min;
+    return partition->state.isr.count == effective_min_isr(partition);
 }
 
 enum scope {

@@ -1,6 +1,7 @@
 /* metrics_node.c - numbers of a node as a whole, and of the cluster; see admin.h. */
 #include "broker/admin/admin.h"
 #include "broker/admin/exposition.h"
+#include "common/version.h"
 
 enum { IDLE_MS = 5000, NS_PER_MS = 1000000 };
 
@@ -36,6 +37,8 @@ static void tell_process(struct admin *admin, struct buf *out)
     metric_put_real(out, "process_cpu_seconds_total", &none, (double)usage.cpu_ns / 1e9);
     metric_begin(out, "process_start_time_seconds", "gauge", "Start of the process since 1970");
     metric_put_real(out, "process_start_time_seconds", &none, (double)usage.start_ms / 1e3);
+    metric_begin(out, "cairn_build_info", "gauge", "Always 1; the label has the version of this node");
+    buf_printf(out, "cairn_build_info{version=\"" CAIRN_VERSION "\"} 1\n");
     metric_gauge(out, "process_resident_memory_bytes", "Memory in use", usage.resident_bytes);
     metric_gauge(out, "process_open_fds", "Open files and connections", usage.open_files);
     metric_gauge(out, "process_max_fds", "How many there may be", usage.open_files_max);
@@ -160,8 +163,8 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
             continue;
         leads++;
         under += partition->state.isr.count < partition->state.replicas.count;
-        under_min += partition->state.isr.count < partition->isr.min;
-        at_min += partition->state.isr.count == partition->isr.min;
+        under_min += partition->state.isr.count < effective_min_isr(partition);
+        at_min += partition->state.isr.count == effective_min_isr(partition);
     }
     for (size_t i = 0; i < node->dirs.count; i++) {
         dirs += node->dirs.items[i]->failed;

@@ -5,6 +5,8 @@
  * is added up once for each change of the metadata, not for each look at it.
  */
 #include "broker/admin/admin.h"
+#include "common/printable.h"
+#include "common/version.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -83,14 +85,14 @@ static void print_brokers(const struct image *image, struct summary *summary, st
                    "%s{\"id\":%d,\"alive\":%s,\"leads\":%lld,\"replicas\":%lld,\"missing\":%lld,\"rack\":",
                    first ? "" : ",", info->id, info->fenced ? "false" : "true", (long long)row->leads,
                    (long long)row->replicas, (long long)row->missing);
-        buf_put_json(out, info->rack);
+        printable_put_json(out, info->rack);
         buf_printf(out, ",\"listeners\":[");
         for (int32_t i = 0; i < info->endpoint_count; i++) {
             struct buf text = {0};
             buf_printf(&text, "%.*s://%.*s:%d", STR_ARG(info->endpoints[i].listener),
                        STR_ARG(info->endpoints[i].host), info->endpoints[i].port);
             buf_printf(out, "%s", i ? "," : "");
-            buf_put_json(out, (struct str){(char *)text.data, (int32_t)text.size});
+            printable_put_json(out, (struct str){(char *)text.data, (int32_t)text.size});
             buf_free(&text);
         }
         buf_printf(out, "]}");
@@ -115,7 +117,7 @@ static void print_summary(const struct image *image, struct buf *out)
     for (size_t i = 0; i < summary.topics.count && i < TOPICS_TOLD; i++) {
         const struct topic_row *found = &summary.topics.items[i];
         buf_printf(out, "%s{\"name\":", i ? "," : "");
-        buf_put_json(out, str_of(found->topic->name));
+        printable_put_json(out, str_of(found->topic->name));
         buf_printf(
             out, ",\"partitions\":%d,\"replicas\":%d,\"offline\":%d,\"underReplicated\":%d,\"internal\":%s}",
             found->topic->partition_count,
@@ -149,7 +151,8 @@ static void print_node(struct admin *admin, struct buf *out)
     if (node->env->ops->usage)
         node->env->ops->usage(node->env, &usage);
     buf_printf(out,
-               "\"self\":{\"id\":%d,\"startedMs\":%lld,\"recordsIn\":%llu,\"bytesIn\":%llu,\"bytesOut\":%llu,"
+               "\"self\":{\"id\":%d,\"version\":\"" CAIRN_VERSION "\","
+               "\"startedMs\":%lld,\"recordsIn\":%llu,\"bytesIn\":%llu,\"bytesOut\":%llu,"
                "\"replicaBytesIn\":%llu,\"replicaBytesOut\":%llu,\"requests\":%llu,\"connections\":%zu,"
                "\"memory\":%lld,\"cpuMs\":%lld,\"p99Ms\":{",
                node->id, (long long)usage.start_ms,
@@ -172,7 +175,7 @@ void status_print_cluster(struct admin *admin, struct buf *out)
     const struct node *node = admin->node;
     const struct raft *raft = &node->quorum.raft;
     buf_printf(out, "{\"cluster\":");
-    buf_put_json(out, str_of(node->image->cluster_id));
+    printable_put_json(out, str_of(node->image->cluster_id));
     buf_printf(out, ",\"nowMs\":%lld,\"controller\":%d,\"epoch\":%d,\"voters\":[",
                (long long)env_wall(node->env), raft_known_leader(raft), raft->durable.epoch);
     for (size_t i = 0; i < raft->voters.count; i++)
@@ -206,7 +209,7 @@ bool status_print_topic(const struct node *node, struct str name, struct buf *ou
     if (!topic)
         return false;
     buf_printf(out, "{\"name\":");
-    buf_put_json(out, name);
+    printable_put_json(out, name);
     buf_printf(out, ",\"partitions\":[");
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct meta_partition *state = &topic->partitions[i];
@@ -255,7 +258,7 @@ static void print_reasons(struct buf *out, struct str lines)
             at = at * 10 + line.data[digits] - '0';
         buf_printf(out, "%s{\"at\":%lld,\"reason\":", first ? "" : ",", at);
         digits += digits < line.size; /* The blank. */
-        buf_put_json(out, (struct str){line.data + digits, line.size - digits});
+        printable_put_json(out, (struct str){line.data + digits, line.size - digits});
         buf_put_u8(out, '}');
         lines = end ? (struct str){end + 1, lines.size - line.size - 1} : STR("");
     }
@@ -266,11 +269,11 @@ static void print_group(struct buf *out, const struct group_row *row)
 {
     const struct surveyed_group *group = row->group;
     buf_printf(out, "{\"id\":");
-    buf_put_json(out, group->id);
+    printable_put_json(out, group->id);
     buf_printf(out, ",\"state\":");
-    buf_put_json(out, group->state);
+    printable_put_json(out, group->state);
     buf_printf(out, ",\"type\":");
-    buf_put_json(out, group->type);
+    printable_put_json(out, group->type);
     buf_printf(out, ",\"coordinator\":%d,\"members\":%d,\"lag\":%lld", group->coordinator, group->members,
                (long long)row->lag);
     print_reasons(out, group->reasons);
@@ -278,7 +281,7 @@ static void print_group(struct buf *out, const struct group_row *row)
     for (int32_t i = 0; i < group->place_count && i < PLACES_TOLD; i++) {
         const struct group_place *place = &group->places[i];
         buf_printf(out, "%s{\"topic\":", i ? "," : "");
-        buf_put_json(out, place->at->topic);
+        printable_put_json(out, place->at->topic);
         buf_printf(out, ",\"partition\":%d,\"offset\":%lld,\"end\":%lld,\"lag\":%lld}", place->at->partition,
                    (long long)place->offset, (long long)place->at->end, (long long)place_lag(place));
     }

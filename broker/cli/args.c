@@ -40,6 +40,16 @@ static bool is_option(const char *word)
     return word[0] == '-' && word[1] != '\0';
 }
 
+static bool ends_options(const char *word)
+{
+    return strcmp(word, "--") == 0;
+}
+
+static bool takes_value(const struct args *args, const char *word)
+{
+    return is_option(word) && kind_of(args, word) >= OPTION_VALUE;
+}
+
 /* Operands that the usage text wants: the words in capitals outside of brackets. */
 static void count_operands(const char *usage, int *min, int *max)
 {
@@ -75,6 +85,10 @@ bool args_check(const struct args *args)
 {
     int operands = 0, min, max;
     for (int i = 0; i < args->argc; i++) {
+        if (ends_options(args->argv[i])) {
+            operands += args->argc - i - 1;
+            break;
+        }
         if (!is_option(args->argv[i])) {
             operands++;
             continue;
@@ -103,9 +117,9 @@ bool args_check(const struct args *args)
 
 const char *arg_next(const struct args *args, const char *name, int *at)
 {
-    while (*at < args->argc) {
+    while (*at < args->argc && !ends_options(args->argv[*at])) {
         const char *word = args->argv[(*at)++];
-        if (!is_option(word) || kind_of(args, word) == OPTION_FLAG)
+        if (!takes_value(args, word))
             continue;
         const char *value = args->argv[(*at)++];
         if (strcmp(word, name) == 0)
@@ -116,14 +130,16 @@ const char *arg_next(const struct args *args, const char *name, int *at)
 
 const char *arg_operand(const struct args *args, int *at)
 {
-    while (*at < args->argc) {
+    while (*at >= 0 && *at < args->argc) {
         const char *word = args->argv[(*at)++];
         if (!is_option(word))
             return word;
-        if (kind_of(args, word) != OPTION_FLAG)
+        if (ends_options(word))
+            *at = -*at; /* After "--" the position is kept negated. */
+        else if (takes_value(args, word))
             (*at)++;
     }
-    return NULL;
+    return *at < 0 && -*at < args->argc ? args->argv[-(*at)--] : NULL;
 }
 
 const char *arg_text(const struct args *args, const char *name, const char *otherwise)
@@ -137,13 +153,18 @@ const char *arg_text(const struct args *args, const char *name, const char *othe
 
 bool arg_flag(const struct args *args, const char *name)
 {
-    for (int i = 0; i < args->argc; i++) {
+    for (int i = 0; i < args->argc && !ends_options(args->argv[i]); i++) {
         if (strcmp(args->argv[i], name) == 0)
             return true;
-        if (is_option(args->argv[i]) && kind_of(args, args->argv[i]) != OPTION_FLAG)
+        if (takes_value(args, args->argv[i]))
             i++;
     }
     return false;
+}
+
+bool args_want_help(const struct args *args)
+{
+    return arg_flag(args, "--help") || arg_flag(args, "-h");
 }
 
 bool arg_json(const struct args *args)

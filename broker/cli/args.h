@@ -2,7 +2,8 @@
  * args.h - a command's arguments, read by its usage text.
  *
  * "NAME... [--partitions N] [--config KEY=VALUE]... [--force]": an option takes a value when a word in
- * capitals follows it, and may come again when dots follow that. Words that are not options are operands.
+ * capitals follows it, and may come again when dots follow that. Words that are not options are operands,
+ * and so are all words after "--".
  */
 #ifndef BROKER_CLI_ARGS_H
 #define BROKER_CLI_ARGS_H
@@ -18,6 +19,8 @@ struct args {
 
 /* Says on stderr what is wrong with them and yields false. */
 bool args_check(const struct args *args);
+/* -h or --help is among the options. The arguments need not have been checked. */
+bool args_want_help(const struct args *args);
 
 const char *arg_text(const struct args *args, const char *name, const char *otherwise);
 bool arg_flag(const struct args *args, const char *name);

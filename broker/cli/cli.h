@@ -12,6 +12,7 @@
 #include "broker/cli/args.h"
 
 #include <stddef.h>
+#include <stdio.h>
 
 struct command {
     const char *name; /* One word or two. */
@@ -20,6 +21,11 @@ struct command {
 };
 extern const struct command commands[];
 extern const size_t command_count;
+
+/* The command that `argv` begins with, and in `words` how many words name it. NULL: there is none. */
+const struct command *cli_find(int argc, const char *const *argv, int *words);
+void cli_print_commands(FILE *to);
+void cli_print_help(const struct command *command);
 
 /* Says what was meant by a word that is no command, or what has to stand behind it: the whole help would push
  * that off the screen. Yields the exit status. */
@@ -36,6 +42,8 @@ int cli_dev(const struct args *args);
 int cli_doctor(const struct args *args);
 int cli_drill(const struct args *args);
 int cli_drill_watch(const struct args *args);
+int cli_help(const struct args *args);
+int cli_version(const struct args *args);
 int cli_ready(const struct args *args);
 int cli_produce(const struct args *args);
 int cli_consume(const struct args *args);

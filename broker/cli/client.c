@@ -2,7 +2,9 @@
 #define _GNU_SOURCE
 #include "broker/cli/client.h"
 
+#include "broker/cli/controller_watch.h"
 #include "broker/cli/secure.h"
+#include "broker/cli/terminal.h"
 #include "broker/net/login.h"
 #include "broker/shell/tls.h"
 
@@ -244,6 +246,8 @@ static void on_reply(void *context, enum err err, void *response, struct arena *
 
 static bool is_weary(struct client *client)
 {
+    if (client->watch && controller_watch_expired(client->watch))
+        return true;
     return client->patience &&
            (*client->patience->stopped || client_now(client) >= client->patience->until_ms);
 }
@@ -253,7 +257,7 @@ static enum err ask_peer(struct client *client, struct peer *peer, const struct 
 {
     struct waiter waiter = *how;
     struct call call = {on_reply, &waiter, how->key, how->version, how->timeout_ms};
-    int64_t until = client_now(client) + CONNECT_MS;
+    int64_t begin = client_now(client), until = begin + CONNECT_MS;
     bool late = false;
     peer_call(peer, &call, request);
     while (!waiter.done) {
@@ -267,9 +271,49 @@ static enum err ask_peer(struct client *client, struct peer *peer, const struct 
     if (waiter.err) {
         client->silent = peer;
         client->silence = late ? ERR_TIMEOUT : waiter.err;
+        client->forward_timed_out = client->watch && client_now(client) - begin >= CALL_MS;
     }
     *response = waiter.response;
     return waiter.err;
+}
+
+/* DescribeQuorum is answered during an election too, and is repeated until that is over. */
+static enum err ask_until_elected(struct client *client, struct peer *peer, const struct waiter *how,
+                                  const void *request, void **response)
+{
+    int64_t until = client_now(client) + how->timeout_ms;
+    for (;;) {
+        enum err err = ask_peer(client, peer, how, request, response);
+        if (err || how->key != API_DESCRIBE_QUORUM || !quorum_is_leaderless(*response) ||
+            client_now(client) >= until)
+            return err;
+        for (int64_t again = client_now(client) + LOOK_MS; client_now(client) < again;)
+            client_turn(client, again);
+        if (is_weary(client)) {
+            client->silent = peer;
+            client->silence = ERR_TIMEOUT;
+            return ERR_TIMEOUT;
+        }
+    }
+}
+
+/* Sets client->no_controller. `other_route`: a broker that reaches the controller though `peer` does not. */
+static enum err ask_watching(struct client *client, struct peer *peer, const struct waiter *how,
+                             const void *request, void **response, struct peer **other_route)
+{
+    client->no_controller = false;
+    *other_route = NULL;
+    if (!needs_controller(how->key))
+        return ask_peer(client, peer, how, request, response);
+    verify(!client->watch);
+    client->watch = controller_watch_new(client, peer);
+    enum err err = ask_until_elected(client, peer, how, request, response);
+    client->no_controller = err && controller_watch_expired(client->watch);
+    if (client->no_controller)
+        *other_route = controller_watch_other_route(client->watch);
+    controller_watch_free(client->watch);
+    client->watch = NULL;
+    return err;
 }
 
 static const char *reason(const struct client *client)
@@ -283,6 +327,9 @@ static const char *reason(const struct client *client)
         return "no connection comes about. Is the machine up, and no firewall in between?";
     if (peer->refused)
         return "there is no way to it. Is the name right?";
+    if (client->forward_timed_out)
+        return "the request needs the active controller and has timed out. Either this broker or the "
+               "controller hangs, or the quorum has no leader: see their logs";
     if (client->silence == ERR_TIMEOUT)
         return "it takes connections and does not answer. Does it hang?";
     if (client->silence == ERR_CORRUPT)
@@ -298,7 +345,11 @@ const char *client_silence(struct client *client)
         return "no broker answers";
     struct buf *text = &client->said;
     text->size = 0;
-    buf_printf(text, "%s:%d: %s", client->silent->host, client->silent->port, reason(client));
+    if (client->no_controller)
+        buf_printf(text, "%s:%d is up, but has no active controller: " NO_CONTROLLER_ADVICE,
+                   client->silent->host, client->silent->port);
+    else
+        buf_printf(text, "%s:%d: %s", client->silent->host, client->silent->port, reason(client));
     buf_put_u8(text, 0);
     return (const char *)text->data;
 }
@@ -324,20 +375,34 @@ enum err client_ask(struct client *client, int32_t broker, int16_t key, int16_t 
                     struct arena *arena, void **response)
 {
     struct waiter how = {.arena = arena, .key = key, .version = version, .timeout_ms = CALL_MS};
+    struct peer *other_route;
     if (broker != ANY_BROKER) {
         struct peer *peer = client_peer(client, broker);
-        return peer ? ask_peer(client, peer, &how, request, response) : ERR_MISSING;
+        return peer ? ask_watching(client, peer, &how, request, response, &other_route) : ERR_MISSING;
     }
     if (!client->begun)
         find_awake(client, arena);
     enum err err = ERR_MISSING;
     for (size_t i = 0; i < client->peers.count; i++, client->next_peer++) {
-        err = ask_peer(client, client->peers.items[client->next_peer % client->peers.count], &how, request,
-                       response);
-        if (!err)
-            return OK;
+        err = ask_watching(client, client->peers.items[client->next_peer % client->peers.count], &how,
+                           request, response, &other_route);
+        if (other_route) {
+            while (client->peers.items[client->next_peer % client->peers.count] != other_route)
+                client->next_peer++;
+            err = ask_watching(client, other_route, &how, request, response, &other_route);
+        }
+        if (!err || client->no_controller)
+            return err;
     }
     return err;
+}
+
+void client_exit_if_no_controller(struct client *client)
+{
+    if (!client->no_controller)
+        return;
+    fprintf(stderr, "cairn: %s\n", client_silence(client));
+    exit(1);
 }
 
 void *client_must_ask(struct client *client, int32_t broker, int16_t key, int16_t version,
@@ -347,6 +412,7 @@ void *client_must_ask(struct client *client, int32_t broker, int16_t key, int16_
     enum err err = client_ask(client, broker, key, version, request, arena, &response);
     if (!err)
         return response;
+    client_exit_if_no_controller(client);
     if (!client->complained)
         fprintf(stderr, "cairn: no answer from %s\n", client_silence(client));
     exit(1);
@@ -364,6 +430,8 @@ int client_complain(const char *what, struct str which, int16_t error, struct st
 {
     if (!error)
         return 0;
+    which = terminal_field(which);
+    message = terminal_field(message);
     fprintf(stderr, "cairn: %s%s%.*s: %s%s%.*s%s\n", what, which.size > 0 ? " " : "", STR_ARG(which),
             kafka_error_name(error), message.size > 0 ? " (" : "", STR_ARG(message),
             message.size > 0 ? ")" : "");

@@ -36,6 +36,9 @@ struct client {
     /* The last call without an answer: who owes it, and how it ended; OK: not yet. */
     const struct peer *silent;
     enum err silence;
+    bool forward_timed_out; /* It was a request for the controller, and had all its time. */
+    bool no_controller;     /* The last client_ask() was given up because that broker knows no controller. */
+    struct controller_watch *watch; /* While client_ask() waits for the controller. */
     struct buf said;
 };
 
@@ -52,13 +55,16 @@ void client_close(struct client *client);
 
 /*
  * Asks a broker and copies its answer into `arena`. ANY_BROKER tries all that are known in turn; another
- * one must have been learnt by client_learn().
+ * one must have been learnt by client_learn(). A request for the controller is given up early if there is
+ * none: see controller_watch.h.
  */
 NODISCARD enum err client_ask(struct client *client, int32_t broker, int16_t key, int16_t version,
                               const void *request, struct arena *arena, void **response);
 /* The same, where failure ends the command with a message: yields the answer. */
 void *client_must_ask(struct client *client, int32_t broker, int16_t key, int16_t version,
                       const void *request, struct arena *arena);
+
+void client_exit_if_no_controller(struct client *client); /* After a client_ask() that has failed. */
 
 /* The first of a list in an answer. A broker that owes one and leaves it out ends the command. */
 #define client_first(list) (client_expect((list).count > 0), &(list).items[0])

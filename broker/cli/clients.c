@@ -9,6 +9,7 @@
 #include "broker/cli/table.h"
 #include "broker/metadata/image.h"
 #include "common/config.h"
+#include "common/printable.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -135,7 +136,7 @@ static void put_all(struct table *table, const client_info *client)
             continue;
         if (json.size > 1)
             buf_put_u8(&json, ',');
-        buf_put_json(&json, config->name);
+        printable_put_json(&json, config->name);
         buf_printf(&json, ":%.*s", STR_ARG(config->value));
     }
     buf_put_u8(&json, '}');

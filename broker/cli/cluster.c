@@ -6,6 +6,7 @@
 #include "broker/cli/probe.h"
 #include "broker/cli/table.h"
 #include "broker/metadata/image.h"
+#include "common/printable.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -112,8 +113,10 @@ cluster_alter(struct client *client, struct arena *arena, int8_t type, struct st
         config_request(arena, type, name, changes, count);
     void *answer = NULL;
     if (!client_peer(client, broker) ||
-        client_ask(client, broker, API_INCREMENTAL_ALTER_CONFIGS, 1, request, arena, &answer))
+        client_ask(client, broker, API_INCREMENTAL_ALTER_CONFIGS, 1, request, arena, &answer)) {
+        client_exit_if_no_controller(client);
         answer = client_must_ask(client, ANY_BROKER, API_INCREMENTAL_ALTER_CONFIGS, 1, request, arena);
+    }
     return client_first(((const struct incremental_alter_configs_response *)answer)->responses);
 }
 
@@ -339,7 +342,7 @@ static void print_readiness(struct readiness found)
         buf_printf(&out, "%d", found.in_service);
     buf_printf(&out, ",\"reason\":");
     if (found.lack)
-        buf_put_json(&out, str_of(found.lack));
+        printable_put_json(&out, str_of(found.lack));
     else
         buf_printf(&out, "null");
     printf("%.*s}\n", (int)out.size, (const char *)out.data);

@@ -6,15 +6,17 @@
 #include "broker/cli/when.h"
 #include "broker/replica/partition.h"
 #include "common/crypto.h"
+#include "common/printable.h"
 #include "common/utf8.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 struct output {
     struct sink sink; /* First. */
     const char *format;
-    bool json;
+    bool json, terminal;
     int64_t left; /* Records that are still wanted. */
 };
 
@@ -85,15 +87,25 @@ static void put_field(struct buf *out, char letter, const struct reading *from, 
     }
 }
 
-static void put_formatted(struct buf *out, const char *format, const struct reading *from,
+static void put_printable_field(struct buf *out, char letter, const struct reading *from,
+                                const struct record *record)
+{
+    struct buf field = {0};
+    put_field(&field, letter, from, record);
+    printable_put_lines(out, (struct str){(const char *)field.data, (int32_t)field.size});
+    buf_free(&field);
+}
+
+/* On a terminal the fields are escaped, and the format is not: its colors are the user's own. */
+static void put_formatted(struct buf *out, const struct output *output, const struct reading *from,
                           const struct record *record)
 {
-    for (const char *at = format; *at;) {
+    for (const char *at = output->format; *at;) {
         size_t plain = strcspn(at, "%\\");
         buf_put(out, at, plain);
         at += plain;
         if (*at == '%') {
-            put_field(out, at[1], from, record);
+            (output->terminal ? put_printable_field : put_field)(out, at[1], from, record);
             at += 2;
         } else if (*at) {
             at += 1 + put_escape(out, at + 1);
@@ -129,7 +141,7 @@ static void put_json_bytes(struct buf *out, char before, const char *name, struc
 {
     if (is_utf8(bytes)) {
         buf_printf(out, "%c\"%s\":", before, name);
-        buf_put_json(out, (struct str){(const char *)bytes.data, bytes.size});
+        printable_put_json(out, (struct str){(const char *)bytes.data, bytes.size});
         return;
     }
     buf_printf(out, "%c\"%s_base64\":\"", before, name);
@@ -163,7 +175,7 @@ static void on_record(void *context, const struct reading *from, struct record *
     if (output->json)
         put_json(&output->sink.data, from, record);
     else
-        put_formatted(&output->sink.data, output->format, from, record);
+        put_formatted(&output->sink.data, output, from, record);
     sink_filled(&output->sink);
     if (--output->left == 0)
         output->sink.reader->stopped = true;
@@ -258,6 +270,8 @@ int cli_consume(const struct args *args)
     struct output output = {.format = arg_text(args, "--format", "%s\\n"), .json = arg_json(args)};
     bool alone = !arg_text(args, "--group", NULL), failed = false;
     check_format(output.format);
+    output.terminal = isatty(STDOUT_FILENO);
+    output.sink.escaped = true;
     output.left = arg_int(args, "--count", INT64_MAX, 1, INT64_MAX);
     if (output.json && arg_text(args, "--format", NULL)) {
         fprintf(stderr, "cairn: records are printed in one way: --format or -o json\n");

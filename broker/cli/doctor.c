@@ -10,6 +10,7 @@
 #include "broker/metadata/image.h"
 #include "broker/node/node.h"
 #include "broker/shell/tls.h"
+#include "common/version.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -81,7 +82,8 @@ static void call_brokers(struct doctor *doctor)
         if (cluster->brokers.items[i].is_fenced)
             continue;
         struct api_versions_request *request = wire_new(&doctor->arena, api_versions_request);
-        request->client_software_name = request->client_software_version = STR("cairn");
+        request->client_software_name = STR("cairn");
+        request->client_software_version = STR(CAIRN_VERSION);
         request->cluster_id = cluster->cluster_id;
         request->node_id = cluster->brokers.items[i].broker_id;
         doctor->waiting++;
@@ -173,6 +175,26 @@ static void count_one(struct doctor *doctor, int64_t *counter, struct str *examp
         *example = TEXT(doctor, "%.*s-%d", STR_ARG(topic), partition);
 }
 
+/*
+ * One broker down stops acks=all. That is a finding where min.insync.replicas was made to fit the topic, and
+ * only a note where the topic has fewer replicas than it, or is an internal one of a cluster of two.
+ */
+static void report_no_spare_replica(struct doctor *doctor,
+                                    const struct describe_topic_partitions_response_topic *topic,
+                                    int32_t replicas, int64_t min_isr)
+{
+    struct str finding =
+        TEXT(doctor, "topic %.*s needs all of its %d replicas", STR_ARG(topic->name), replicas);
+    struct str cure = TEXT(doctor, "cairn config set min.insync.replicas=%d --topic %.*s", replicas - 1,
+                           STR_ARG(topic->name));
+    if (min_isr > replicas || (topic->is_internal && doctor->patient_count <= 2))
+        fprintf(stderr, "cairn: note: %.*s for acks=all. To tolerate a broker that is down: %.*s\n",
+                STR_ARG(finding), STR_ARG(cure));
+    else
+        find(doctor, finding,
+             "min.insync.replicas is the replication factor: when one broker is down, acks=all fails.", cure);
+}
+
 static void visit_topic(void *context, const struct describe_topic_partitions_response_topic *topic)
 {
     struct doctor *doctor = context;
@@ -186,7 +208,7 @@ static void visit_topic(void *context, const struct describe_topic_partitions_re
         readable &= p->leader_id >= 0;
         if (p->leader_id < 0)
             count_one(doctor, &doctor->offline, &doctor->offline_example, topic->name, index);
-        else if (p->isr_nodes.count < least)
+        else if (p->isr_nodes.count < (least < replicas ? least : replicas)) /* The effective minimum. */
             count_one(doctor, &doctor->unwritable, &doctor->unwritable_example, topic->name, index);
         for (int32_t b = 0; b < doctor->patient_count; b++) {
             struct patient *patient = &doctor->patients[b];
@@ -197,14 +219,8 @@ static void visit_topic(void *context, const struct describe_topic_partitions_re
         }
         doctor->moved += p->leader_id >= 0 && replicas && p->leader_id != p->replica_nodes.items[0] &&
                          has_id(p->isr_nodes.items, p->isr_nodes.count, p->replica_nodes.items[0]);
-        if (index == 0 && replicas > 1 && least >= replicas) {
-            struct str cure = TEXT(doctor, "cairn config set min.insync.replicas=%d --topic %.*s",
-                                   replicas - 1, STR_ARG(topic->name));
-            find(doctor,
-                 TEXT(doctor, "topic %.*s needs all of its %d replicas", STR_ARG(topic->name), replicas),
-                 "min.insync.replicas is the replication factor: when one broker is down, acks=all fails.",
-                 cure);
-        }
+        if (index == 0 && replicas > 1 && least >= replicas)
+            report_no_spare_replica(doctor, topic, replicas, least);
     }
     if (readable)
         map_put_str(&doctor->readable, topic->name, doctor);
@@ -303,16 +319,18 @@ static bool has_new_disk(const struct describe_quorum_response_partition *quorum
     return false;
 }
 
-static void check_quorum(struct doctor *doctor)
+/* Returns whether it has a leader. */
+static bool check_quorum(struct doctor *doctor)
 {
     int64_t asked, there = 0;
     const struct describe_quorum_response_partition *quorum = look_at_quorum(doctor, &asked);
     int64_t heard = env_wall(&doctor->client->shell.env);
     if (!quorum) {
         find(doctor, STR("the metadata quorum has no leader"),
-             "Nothing can be created or changed, and no partition gets a new leader.",
+             "There is no active controller: nothing can be created or changed, and no partition gets a new "
+             "leader.",
              STR("start controllers until more than half of controller.quorum.voters are up"));
-        return;
+        return false;
     }
     for (int32_t i = 0; i < quorum->current_voters.count; i++)
         if (quorum->current_voters.items[i].replica_id == quorum->leader_id)
@@ -344,6 +362,7 @@ static void check_quorum(struct doctor *doctor)
                   quorum->leader_id, (long long)differs),
              "Retention, reading from a time on, and lag in seconds go by these clocks.",
              STR("run chrony or another NTP client on all machines"));
+    return true;
 }
 
 static struct str largest_topic(const struct describe_log_dirs_response_result *dir)
@@ -392,10 +411,11 @@ int cli_doctor(const struct args *args)
     struct doctor doctor = {.client = client_open(args), .table = table_of(args, "finding meaning cure")};
     doctor.table.tall = true;
     call_brokers(&doctor);
+    bool has_controller = check_quorum(&doctor);
     check_brokers(&doctor);
-    check_quorum(&doctor);
     check_partitions(&doctor);
-    check_groups(&doctor);
+    if (has_controller) /* Otherwise the leaders in the metadata may be down, and would be waited for. */
+        check_groups(&doctor);
     for (int32_t i = 0; i < doctor.patient_count; i++)
         if (!doctor.patients[i].broker->is_fenced && !doctor.patients[i].err) {
             check_certificate(&doctor, doctor.patients[i].broker);

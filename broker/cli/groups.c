@@ -10,6 +10,7 @@
 #include "broker/cli/lag.h"
 #include "broker/cli/routes.h"
 #include "broker/cli/table.h"
+#include "broker/cli/terminal.h"
 #include "broker/cli/when.h"
 #include "broker/replica/partition.h"
 
@@ -159,7 +160,8 @@ int cli_group_describe(const struct args *args)
             line += length + 1;
         }
         if (!failed && !table.json)
-            fprintf(stderr, "%s: %.*s, %d members\n", name, STR_ARG(view->state), view->member_count);
+            fprintf(stderr, "%s: %.*s, %d members\n", terminal_name(name), STR_ARG(view->state),
+                    view->member_count);
         status |= failed;
         map_free(&report.owners);
         map_free(&report.topics);

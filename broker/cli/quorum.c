@@ -133,6 +133,7 @@ int cli_quorum_add(const struct args *args)
     request->ack_when_committed = true;
     request->voter_id = place.id;
     request->voter_directory_id = observer_directory(cluster_quorum(client, &arena), request->voter_id);
+    client_exit_if_no_controller(client);
     if (uuid_is_zero(request->voter_directory_id)) {
         fprintf(
             stderr,

@@ -1,6 +1,7 @@
 /* rebalance_run.c - carries a plan out, or takes it back, for `cairn rebalance`; see rebalance.h. */
 #include "broker/cli/rebalance.h"
 #include "broker/cli/table.h"
+#include "broker/cli/terminal.h"
 #include "broker/cli/throttle.h"
 #include "broker/metadata/image.h"
 
@@ -207,15 +208,16 @@ void rebalance_follow(struct rebalance *it)
     for (; left.partitions; left = look_ahead(it)) {
         char bytes[SIZE_TEXT];
         if (typed || client_now(it->client) >= next_ms) {
-            fprintf(stderr, "%s%lld of %lld partitions still move, %s to go%s", typed ? "\r" : "",
-                    (long long)left.partitions, (long long)all.partitions, size_print(left.bytes, bytes),
-                    typed ? "\033[K" : "\n");
+            if (typed)
+                terminal_erase_line();
+            fprintf(stderr, "%lld of %lld partitions still move, %s to go%s", (long long)left.partitions,
+                    (long long)all.partitions, size_print(left.bytes, bytes), typed ? "" : "\n");
             next_ms = client_now(it->client) + TELL_MS;
         }
         cluster_pause(it->client, PAUSE_MS);
     }
     if (typed && all.partitions)
-        fprintf(stderr, "\r\033[K");
+        terminal_erase_line();
 }
 
 /* ---- afterwards ---- */

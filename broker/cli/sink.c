@@ -1,6 +1,8 @@
 /* sink.c - see sink.h. */
 #include "broker/cli/sink.h"
 
+#include "common/printable.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -16,10 +18,21 @@ static bool is_deserted(void)
     return poll(&out, 1, 0) == 1 && out.revents & POLLERR;
 }
 
+static void escape_for_terminal(struct sink *sink)
+{
+    struct buf escaped = {0};
+    if (sink->data.size == 0 || sink->escaped || !isatty(STDOUT_FILENO))
+        return;
+    printable_put_lines(&escaped, (struct str){(const char *)sink->data.data, (int32_t)sink->data.size});
+    buf_free(&sink->data);
+    sink->data = escaped;
+}
+
 bool sink_flush(void *context)
 {
     struct sink *sink = context;
     sink->closed |= is_deserted();
+    escape_for_terminal(sink);
     for (size_t at = 0; at < sink->data.size && !sink->closed;) {
         ssize_t done = write(STDOUT_FILENO, sink->data.data + at, sink->data.size - at);
         sink->closed = done < 0 && errno != EINTR;

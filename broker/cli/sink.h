@@ -1,5 +1,7 @@
 /*
  * sink.h - the standard output for records: written in large pieces, and given up when nobody takes them.
+ *
+ * A pipe or a file gets the exact bytes; a terminal gets no control characters but newlines and tabs.
  */
 #ifndef BROKER_CLI_SINK_H
 #define BROKER_CLI_SINK_H
@@ -9,6 +11,7 @@
 struct sink {
     struct reader *reader; /* Stopped when the output is closed, or by a signal. */
     struct buf data;       /* Put records here, then call sink_filled(). */
+    bool escaped;          /* The owner has made `data` safe for a terminal. Otherwise the sink does. */
     bool closed;           /* Nobody takes them any more. */
     int signal;            /* Which one came; 0: none. */
     struct event interrupt, terminate;

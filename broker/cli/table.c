@@ -1,6 +1,9 @@
 /* table.c - see table.h. */
 #include "broker/cli/table.h"
 
+#include "broker/cli/terminal.h"
+#include "common/printable.h"
+
 #include <ctype.h>
 #include <math.h>
 #include <stdio.h>
@@ -21,6 +24,8 @@ static void put(struct table *table, const char *text, size_t size, bool quoted)
 
 void table_text(struct table *table, struct str text)
 {
+    if (!table->json)
+        text = terminal_field(text);
     if (text.size < 0)
         put(table, table->json ? "null" : "-", table->json ? 4 : 1, false);
     else
@@ -95,7 +100,7 @@ void table_ids(struct table *table, const int32_t *ids, int32_t count)
 static void print_json_text(const char *text)
 {
     struct buf out = {0};
-    buf_put_json(&out, str_of(text));
+    printable_put_json(&out, str_of(text));
     fwrite(out.data, 1, out.size, stdout);
     buf_free(&out);
 }

@@ -3,6 +3,7 @@
 
 #include "broker/node/config_review.h"
 #include "common/logger.h"
+#include "common/version.h"
 
 #include <stdio.h>
 
@@ -35,7 +36,8 @@ void config_report_log(const struct config *config, const struct logger *logger)
 {
     const char *dirs = config_given(config, "log.dirs");
     struct config_review review;
-    log_event(logger, LOG_INFO, "config", "starting", "roles=%s listeners=%s log.dirs=%s",
+    log_event(logger, LOG_INFO, "config", "starting",
+              "roles=%s listeners=%s log.dirs=%s version=" CAIRN_VERSION,
               config_text(config, "process.roles"), config_text(config, "listeners"),
               dirs ? dirs : config_text(config, "log.dir"));
     config_review_init(&review, config);

@@ -2,6 +2,7 @@
 #include "broker/acl/acl.h"
 #include "broker/cli/kafka/admin.h"
 #include "broker/cli/kafka/tools.h"
+#include "broker/cli/terminal.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -87,14 +88,14 @@ static void free_all(struct abouts *all)
 static void print_resource(const struct acl *resource)
 {
     printf("`ResourcePattern(resourceType=%s, name=%.*s, patternType=%s)`",
-           acl_resource_name(resource->resource), STR_ARG(resource->name),
+           acl_resource_name(resource->resource), TERMINAL_ARG(resource->name),
            acl_pattern_name(resource->pattern));
 }
 
 static void print_entry(const struct acl *entry)
 {
-    printf("(principal=%.*s, host=%.*s, operation=%s, permissionType=%s)", STR_ARG(entry->principal),
-           STR_ARG(entry->host), acl_operation_name(entry->operation),
+    printf("(principal=%.*s, host=%.*s, operation=%s, permissionType=%s)", TERMINAL_ARG(entry->principal),
+           TERMINAL_ARG(entry->host), acl_operation_name(entry->operation),
            acl_permission_name(entry->permission));
 }
 

@@ -1,6 +1,7 @@
 /* admin.c - see admin.h. */
 #include "broker/cli/kafka/admin.h"
 
+#include "broker/cli/controller_watch.h"
 #include "broker/cli/kafka/props.h"
 #include "common/pattern.h"
 
@@ -45,24 +46,35 @@ static void find_cluster(struct admin *admin, const char *servers, bool controll
 {
     enum { BROKERS = 1, CONTROLLERS };
     struct describe_cluster_request *request = wire_new(&admin->arena, describe_cluster_request);
-    int64_t begin = client_now(admin->client);
+    int64_t begin = client_now(admin->client), leaderless_since = INT64_MAX;
     void *answer;
     bool said = false;
     request->endpoint_type = controllers ? CONTROLLERS : BROKERS;
-    while (client_ask(admin->client, ANY_BROKER, API_DESCRIBE_CLUSTER, 1, request, &admin->arena, &answer) ||
-           (admin->cluster = answer,
-            admin->cluster->controller_id < 0 && controllers && !admin->cluster->error_code)) {
-        int64_t waited = client_now(admin->client) - begin;
-        if (waited > PATIENCE_MS)
+    for (;; cluster_pause(admin->client, PAUSE_MS)) {
+        enum err err =
+            client_ask(admin->client, ANY_BROKER, API_DESCRIBE_CLUSTER, 1, request, &admin->arena, &answer);
+        int64_t now = client_now(admin->client);
+        if (!err) {
+            admin->cluster = answer;
+            if (admin->cluster->error_code)
+                opts_refuse(admin->opts, admin->cluster->error_code, admin->cluster->error_message);
+            if (!controllers || admin->cluster->controller_id >= 0)
+                return;
+            leaderless_since = now < leaderless_since ? now : leaderless_since;
+            if (now - leaderless_since > NO_CONTROLLER_MS)
+                opts_fail(admin->opts,
+                          "Timed out waiting for a node assignment. There is no active controller at "
+                          "%s: " NO_CONTROLLER_ADVICE,
+                          servers);
+            continue;
+        }
+        if (now - begin > PATIENCE_MS)
             opts_fail(admin->opts, "Timed out waiting for a node assignment. No broker answers at %s",
                       servers);
-        if (waited > 1000 && !said)
+        if (now - begin > 1000 && !said)
             said = fprintf(stderr, "%s: no answer yet from %s\n", admin->opts->tool->name,
                            client_silence(admin->client)) > 0;
-        cluster_pause(admin->client, PAUSE_MS);
     }
-    if (admin->cluster->error_code)
-        opts_refuse(admin->opts, admin->cluster->error_code, admin->cluster->error_message);
 }
 
 void admin_open_as(struct admin *admin, const struct opts *opts, const char *name)
@@ -109,6 +121,9 @@ void *admin_ask(struct admin *admin, int32_t broker, int16_t key, int16_t versio
     if (broker != ANY_BROKER && !client_peer(admin->client, broker))
         opts_fail(admin->opts, "Node %d is not there: it is down, or unknown", broker);
     enum err err = client_ask(admin->client, broker, key, version, request, &admin->arena, &response);
+    if (err && (admin->client->no_controller || admin->client->forward_timed_out))
+        opts_fail(admin->opts, "Timed out waiting for %s. %s", wire_apis[key].name,
+                  client_silence(admin->client));
     if (err == ERR_CLOSED && admin->anyone != ANY_BROKER)
         opts_fail(admin->opts, "Controllers do not know %s. Ask a broker, by --bootstrap-server",
                   wire_apis[key].name);

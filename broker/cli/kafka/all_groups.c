@@ -1,6 +1,7 @@
 /* all_groups.c - `kafka-groups`: the names of all groups, whatever their kind. */
 #include "broker/cli/kafka/admin.h"
 #include "broker/cli/kafka/tools.h"
+#include "broker/cli/terminal.h"
 
 static const struct flag flags[] = {
     FLAG_BOOTSTRAP,
@@ -62,8 +63,8 @@ static void list(struct admin *admin)
     }
     printf("%-*s %-*s %-*s\n", width, "GROUP", width, "TYPE", width, "PROTOCOL");
     for (size_t i = 0; i < found.count; i++)
-        printf("%-*.*s %-*s %-*.*s \n", width, STR_ARG(found.items[i]->group_id), width,
-               title_of(found.items[i]->group_type), width, STR_ARG(found.items[i]->protocol_type));
+        printf("%-*.*s %-*s %-*.*s \n", width, TERMINAL_ARG(found.items[i]->group_id), width,
+               title_of(found.items[i]->group_type), width, TERMINAL_ARG(found.items[i]->protocol_type));
     vec_free(&found);
 }
 

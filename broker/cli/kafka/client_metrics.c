@@ -1,6 +1,7 @@
 /* client_metrics.c - `kafka-client-metrics`: which of their metrics clients send to the brokers (KIP-714). */
 #include "broker/cli/kafka/admin.h"
 #include "broker/cli/kafka/tools.h"
+#include "broker/cli/terminal.h"
 #include "common/uuid.h"
 
 #include <stdlib.h>
@@ -54,7 +55,7 @@ static void list(struct admin *admin)
 {
     struct names names = all_names(admin);
     for (int32_t i = 0; i < names.count; i++)
-        printf("%s%.*s", i ? "\n" : "", STR_ARG(names.items[i]));
+        printf("%s%.*s", i ? "\n" : "", TERMINAL_ARG(names.items[i]));
     putchar('\n');
 }
 
@@ -91,9 +92,10 @@ static void describe(struct admin *admin)
         for (int32_t i = 0; i < count; i++)
             keys[i] = result->configs.items[i].name;
         java_order(keys, count, false, order);
-        printf("Client metrics configs for %.*s are:\n", STR_ARG(names.items[n]));
+        printf("Client metrics configs for %.*s are:\n", TERMINAL_ARG(names.items[n]));
         for (int32_t i = 0; i < count; i++)
-            printf("  %.*s=%.*s\n", STR_ARG(keys[order[i]]), STR_ARG(result->configs.items[order[i]].value));
+            printf("  %.*s=%.*s\n", STR_ARG(keys[order[i]]),
+                   TERMINAL_ARG(result->configs.items[order[i]].value));
     }
 }
 

@@ -4,6 +4,7 @@
 #include "broker/cli/kafka/errors.h"
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/kafka/tools.h"
+#include "broker/cli/terminal.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -280,13 +281,13 @@ static void print_config(const struct describe_configs_response_config *config)
                                           "DYNAMIC_BROKER_LOGGER_CONFIG",
                                           "DYNAMIC_CLIENT_METRICS_CONFIG",
                                           "DYNAMIC_GROUP_CONFIG"};
-    printf("  %.*s=%.*s sensitive=%s synonyms={", STR_ARG(config->name), STR_ARG(or_null(config->value)),
-           config->is_sensitive ? "true" : "false");
+    printf("  %.*s=%.*s sensitive=%s synonyms={", TERMINAL_ARG(config->name),
+           TERMINAL_ARG(or_null(config->value)), config->is_sensitive ? "true" : "false");
     for (int32_t i = 0; i < config->synonyms.count; i++) {
         const struct describe_configs_response_synonym *synonym = &config->synonyms.items[i];
         size_t source = synonym->source > 0 && synonym->source < (int)countof(sources) ? synonym->source : 0;
-        printf("%s%s:%.*s=%.*s", i ? ", " : "", sources[source], STR_ARG(synonym->name),
-               STR_ARG(or_null(synonym->value)));
+        printf("%s%s:%.*s=%.*s", i ? ", " : "", sources[source], TERMINAL_ARG(synonym->name),
+               TERMINAL_ARG(or_null(synonym->value)));
     }
     printf("}\n");
 }

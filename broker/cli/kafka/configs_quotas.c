@@ -1,6 +1,7 @@
 /* configs_quotas.c - `kafka-configs` for users, clients and addresses: their quotas. */
 #include "broker/cli/kafka/configs.h"
 #include "broker/cli/kafka/numbers.h"
+#include "broker/cli/terminal.h"
 
 #include <stdlib.h>
 
@@ -45,7 +46,7 @@ static void print_entity(const struct describe_client_quotas_response_entry *ent
             if (name.size < 0)
                 printf("%sthe default %s", comma, names[t]);
             else
-                printf("%s%s '%.*s'", comma, names[t], STR_ARG(name));
+                printf("%s%s '%.*s'", comma, names[t], TERMINAL_ARG(name));
             comma = ", ";
         }
 }

@@ -1,5 +1,6 @@
 /* configs_users.c - `kafka-configs` for users: the passwords that SASL/SCRAM asks for. */
 #include "broker/cli/kafka/configs.h"
+#include "broker/cli/terminal.h"
 #include "broker/cli/users.h"
 #include "broker/sasl/sasl.h"
 
@@ -28,7 +29,7 @@ void users_describe(struct config_command *command)
         const struct describe_user_scram_credentials_response_result *user = &response->results.items[i];
         if (user->error_code == KE_RESOURCE_NOT_FOUND)
             continue;
-        printf("SCRAM credential configs for user-principal '%.*s' are ", STR_ARG(user->user));
+        printf("SCRAM credential configs for user-principal '%.*s' are ", TERMINAL_ARG(user->user));
         for (int32_t c = 0; c < user->credential_infos.count; c++)
             printf(
                 "%s%s=iterations=%d", c ? ", " : "",

@@ -3,6 +3,7 @@
 #include "broker/cli/kafka/groups.h"
 #include "broker/cli/kafka/places.h"
 #include "broker/cli/kafka/tools.h"
+#include "broker/cli/terminal.h"
 #include "common/pattern.h"
 
 #include <stdlib.h>
@@ -121,7 +122,7 @@ static void list(struct admin *admin)
                state ? " STATE               " : "");
     for (int32_t i = 0; i < groups.count; i++) {
         const struct listed *group = &groups.items[i];
-        printf("%-*.*s", state || type ? width + 10 : 0, STR_ARG(group->name));
+        printf("%-*.*s", state || type ? width + 10 : 0, TERMINAL_ARG(group->name));
         if (type)
             printf(" %-20s", str_is(group->type, "classic") ? "Classic" : "Consumer");
         if (state)
@@ -152,7 +153,7 @@ struct names groups_selected(struct admin *admin, const char *protocol)
 static void print_names(const struct names *names, const char *after)
 {
     for (int32_t i = 0; i < names->count; i++)
-        printf("%s'%.*s'", i ? ", " : "", STR_ARG(names->items[i]));
+        printf("%s'%.*s'", i ? ", " : "", TERMINAL_ARG(names->items[i]));
     printf("%s\n", after);
 }
 
@@ -193,7 +194,7 @@ void groups_delete(struct admin *admin, const char *protocol,
     }
     groups_complain("Deletion of some %s groups failed:", protocol);
     for (int32_t i = 0; i < kept.count; i++)
-        printf("* Group '%.*s' could not be deleted due to: %.*s\n", STR_ARG(kept.items[i]),
+        printf("* Group '%.*s' could not be deleted due to: %.*s\n", TERMINAL_ARG(kept.items[i]),
                STR_ARG(faults[i]));
     if (gone.count)
         printf("\nThese %s groups were deleted successfully: ", protocol);

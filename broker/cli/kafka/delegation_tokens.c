@@ -1,6 +1,7 @@
 /* delegation_tokens.c - `kafka-delegation-tokens`: who lets whom speak for him, and until when (KIP-48). */
 #include "broker/cli/kafka/admin.h"
 #include "broker/cli/kafka/tools.h"
+#include "broker/cli/terminal.h"
 #include "broker/cli/when.h"
 #include "common/crypto.h"
 
@@ -42,7 +43,7 @@ static void print_row(const struct str cells[8])
     static const int widths[] = {15, 30, 15, 15, 25, 15, 15, 15};
     putchar('\n');
     for (size_t i = 0; i < countof(widths); i++)
-        printf("%s%-*.*s", i ? " " : "", widths[i], STR_ARG(cells[i]));
+        printf("%s%-*.*s", i ? " " : "", widths[i], TERMINAL_ARG(cells[i]));
     putchar('\n');
 }
 

@@ -1,6 +1,7 @@
 /* groups_describe.c - `kafka-consumer-groups --describe`. */
 #include "broker/cli/kafka/groups.h"
 #include "broker/cli/kafka/places.h"
+#include "broker/cli/terminal.h"
 #include "broker/replica/partition.h"
 
 #include <stdlib.h>
@@ -12,9 +13,9 @@ static bool say_state(const struct group_view *group, bool any)
     if (str_is(group->state, "Dead"))
         groups_complain("Consumer group '%s' does not exist.", group->name);
     else if (str_is(group->state, "Empty"))
-        fprintf(stderr, "\nConsumer group '%s' has no active members.\n", group->name);
+        fprintf(stderr, "\nConsumer group '%s' has no active members.\n", terminal_name(group->name));
     else if (!str_is(group->state, "Stable"))
-        fprintf(stderr, "\nWarning: Consumer group '%s' is rebalancing.\n", group->name);
+        fprintf(stderr, "\nWarning: Consumer group '%s' is rebalancing.\n", terminal_name(group->name));
     return !str_is(group->state, "Dead") && any;
 }
 
@@ -124,14 +125,14 @@ static void print_rows(const struct group_view *group, const struct rows *rows, 
         const struct group_member none = {.id = STR("-"), .host = STR("-"), .client = STR("-")},
                                   *member = row->member ? row->member : &none;
         bool ended = !row->place.error, placed = row->committed >= 0;
-        printf("\n%-*s %-*.*s %-10d ", group_width, group->name, topic, STR_ARG(row->place.topic),
-               row->place.partition);
+        printf("\n%-*s %-*.*s %-10d ", group_width, terminal_name(group->name), topic,
+               STR_ARG(row->place.topic), row->place.partition);
         if (verbose)
             printf("%-15s ", number(d, row->epoch, row->epoch >= 0));
         printf("%-15s %-15s %-15s %-*.*s %-*.*s %.*s", number(a, row->committed, placed),
                number(b, row->place.offset, ended),
-               number(c, row->place.offset - row->committed, ended && placed), id, STR_ARG(member->id), host,
-               STR_ARG(member->host), STR_ARG(member->client));
+               number(c, row->place.offset - row->committed, ended && placed), id, TERMINAL_ARG(member->id),
+               host, STR_ARG(member->host), TERMINAL_ARG(member->client));
     }
     putchar('\n');
 }
@@ -219,11 +220,11 @@ static void describe_members(struct admin *admin, struct group_view *group)
     putchar('\n');
     for (int32_t i = 0; i < group->member_count; i++) {
         const struct group_member *member = &group->members[i];
-        printf("%-*s %-*.*s ", widths.group, group->name, widths.id, STR_ARG(member->id));
+        printf("%-*s %-*.*s ", widths.group, terminal_name(group->name), widths.id, TERMINAL_ARG(member->id));
         if (widths.instances)
-            printf("%-*.*s ", widths.instance, STR_ARG(member->instance));
+            printf("%-*.*s ", widths.instance, TERMINAL_ARG(member->instance));
         printf("%-*.*s %-*.*s %-15d ", widths.host, STR_ARG(member->host), widths.client,
-               STR_ARG(member->client), member->has.count);
+               TERMINAL_ARG(member->client), member->has.count);
         if (verbose)
             print_assignments(group, member, &widths, &group->arena);
         putchar('\n');
@@ -251,8 +252,8 @@ static void describe_state(struct admin *admin, struct group_view *group)
     bool verbose = opts_has(admin->opts, "verbose");
     printf("\n%-*s %-*s %-20s %-20s %s%s", width, "GROUP", place, "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY",
            "STATE", verbose ? "GROUP-EPOCH     TARGET-ASSIGNMENT-EPOCH   " : "", "#MEMBERS");
-    printf("\n%-*s %-*.*s %-20.*s %-20.*s ", width, group->name, place, STR_ARG(coordinator),
-           STR_ARG(group->assignor.size > 0 ? group->assignor : STR("-")), STR_ARG(group->state));
+    printf("\n%-*s %-*.*s %-20.*s %-20.*s ", width, terminal_name(group->name), place, STR_ARG(coordinator),
+           TERMINAL_ARG(group->assignor.size > 0 ? group->assignor : STR("-")), STR_ARG(group->state));
     if (verbose)
         printf("%-15s %-25s ", number(epoch, group->epoch, !group->classic),
                number(target, group->assignment_epoch, !group->classic));

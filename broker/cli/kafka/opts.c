@@ -19,8 +19,8 @@ static int name_size(const struct flag *flag)
 
 static void print_usage(const struct tool *tool, FILE *to)
 {
-    fprintf(to, "usage: %s%s%s%s [OPTION]...\n", tool->name, tool->actions ? " {" : "",
-            tool->actions ? tool->actions : "", tool->actions ? "}" : "");
+    fprintf(to, "usage: %s%s%s%s%s [OPTION]...\n", tool->name, tool->run_as_is ? " FILE" : "",
+            tool->actions ? " {" : "", tool->actions ? tool->actions : "", tool->actions ? "}" : "");
 }
 
 static void print_flags(const struct tool *tool, FILE *to)
@@ -33,6 +33,13 @@ static void print_flags(const struct tool *tool, FILE *to)
         fprintf(to, "%*s %s%s\n", size < NAME_WIDTH ? NAME_WIDTH - size : 0, "", prefix,
                 flag->help + (*prefix != '\0'));
     }
+}
+
+void opts_print_help(const struct tool *tool)
+{
+    print_usage(tool, stdout);
+    printf("\n%s\n\n", tool->help);
+    print_flags(tool, stdout);
 }
 
 _Noreturn void opts_usage(const struct opts *opts, const char *format, ...)
@@ -79,8 +86,7 @@ _Noreturn void opts_refuse(const struct opts *opts, int16_t error, struct str me
 
 /* ---- reading ---- */
 
-static const struct flag common_flags[] = {
-    {"help", NULL, "Show this"}, {"h", NULL, "Show this"}, {"version", NULL, "Show the version"}, {0}};
+static const struct flag common_flags[] = {{"version", NULL, "Show the version"}, {0}};
 
 static bool is_called(const struct flag *flag, const char *name, size_t size)
 {
@@ -160,9 +166,31 @@ static int read_flag(struct opts *opts, int argc, char **argv)
     return taken;
 }
 
+bool opts_want_help(const struct tool *tool, int argc, char **argv)
+{
+    for (int i = 0; i < argc && strcmp(argv[i], "--") != 0; i++) {
+        if (argv[i][0] != '-' || !argv[i][1])
+            continue;
+        const char *name = argv[i] + 1 + (argv[i][1] == '-');
+        if (strcmp(name, "help") == 0 || strcmp(name, "h") == 0)
+            return true;
+        const struct flag *flag = find_flag(tool, name, strlen(name));
+        if (flag && flag->value && *flag->value != '[')
+            i++;
+    }
+    return false;
+}
+
 void opts_read(struct opts *opts, const struct tool *tool, int argc, char **argv)
 {
     *opts = (struct opts){.tool = tool, .argc = argc, .argv = argv, .action = ""};
+    bool help = opts_want_help(tool, argc, argv);
+    if (help && tool->long_way) {
+        opts_print_help(tool);
+        exit(0);
+    }
+    if (help || (argc == 0 && !tool->long_way)) /* On stderr and with status 1, as Kafka's commands do. */
+        opts_usage(opts, "%s", tool->help);
     for (int i = 0; i < argc;) {
         if (argv[i][0] == '-' && argv[i][1]) {
             i += read_flag(opts, argc - i, argv + i);
@@ -176,14 +204,6 @@ void opts_read(struct opts *opts, const struct tool *tool, int argc, char **argv
             opts->action = argv[i];
         i++;
     }
-    if (tool->long_way && (opts_has(opts, "help") || opts_has(opts, "h"))) {
-        print_usage(tool, stdout);
-        printf("\n%s\n\n", tool->help);
-        print_flags(tool, stdout);
-        exit(0);
-    }
-    if ((argc == 0 && !tool->long_way) || opts_has(opts, "help") || opts_has(opts, "h"))
-        opts_usage(opts, "%s", tool->help);
     if (opts_has(opts, "version"))
         exit(printf(KAFKA_RELEASE "\n") < 0);
     if (tool->actions && !*opts->action)

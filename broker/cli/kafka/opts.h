@@ -13,10 +13,9 @@
 #include "common/check.h"
 #include "common/str.h"
 #include "common/vec.h"
+#include "common/version.h"
 
 #include <stdio.h>
-
-#define KAFKA_RELEASE "4.3.0" /* That does the same. */
 
 struct flag {
     const char *name;  /* "id|i": also -i. */
@@ -56,6 +55,9 @@ struct opts {
 
 void opts_read(struct opts *opts, const struct tool *tool, int argc, char **argv);
 void opts_free(struct opts *opts);
+/* -h or --help is among the options, whatever is wrong with the others. */
+bool opts_want_help(const struct tool *tool, int argc, char **argv);
+void opts_print_help(const struct tool *tool); /* On stdout. */
 
 bool opts_has(const struct opts *opts, const char *name);
 /* NULL: not given, or without a value. Given twice is an error. */

@@ -2,8 +2,15 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/kafka/tools.h"
 
+static const struct flag flags[] = {{"override", "NAME=VALUE", "A config that takes precedence over FILE"},
+                                    {0}};
+
 static int start(int argc, char **argv)
 {
+    if (opts_want_help(&kafka_server_start, argc, argv)) {
+        opts_print_help(&kafka_server_start);
+        return 0;
+    }
     if (argc > 0 && strcmp(argv[0], "-daemon") == 0) {
         fprintf(stderr,
                 "kafka-server-start: there is no -daemon here; let systemd start it, or write & behind it\n");
@@ -15,4 +22,7 @@ static int start(int argc, char **argv)
     return 1;
 }
 
-const struct tool kafka_server_start = {.name = "kafka-server-start", .run_as_is = start};
+const struct tool kafka_server_start = {.name = "kafka-server-start",
+                                        .run_as_is = start,
+                                        .help = "Run a node with the configs in FILE.",
+                                        .flags = flags};

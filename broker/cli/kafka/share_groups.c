@@ -3,6 +3,7 @@
 #include "broker/cli/kafka/groups.h"
 #include "broker/cli/kafka/places.h"
 #include "broker/cli/kafka/tools.h"
+#include "broker/cli/terminal.h"
 
 #include <stdlib.h>
 
@@ -49,9 +50,10 @@ static void list(struct admin *admin)
         printf("%-*s %s\n", width, "GROUP", "STATE");
     for (int32_t i = 0; i < groups.count; i++)
         if (state)
-            printf("%-*.*s %.*s\n", width, STR_ARG(groups.items[i].name), STR_ARG(groups.items[i].state));
+            printf("%-*.*s %.*s\n", width, TERMINAL_ARG(groups.items[i].name),
+                   STR_ARG(groups.items[i].state));
         else
-            printf("%.*s\n", STR_ARG(groups.items[i].name));
+            printf("%.*s\n", TERMINAL_ARG(groups.items[i].name));
 }
 
 /* ---- describe ---- */
@@ -63,7 +65,7 @@ static bool say_state(const struct group_view *group, bool any)
     if (str_is(group->state, "Dead"))
         groups_complain("Share group '%s' does not exist.", group->name);
     else if (str_is(group->state, "Empty"))
-        fprintf(stderr, "\nShare group '%s' has no active members.\n", group->name);
+        fprintf(stderr, "\nShare group '%s' has no active members.\n", terminal_name(group->name));
     return !str_is(group->state, "Dead") && any;
 }
 
@@ -108,7 +110,8 @@ static void describe_offsets(struct admin *admin, struct group_view *group)
            verbose ? "LEADER-EPOCH  " : "", "START-OFFSET", "LAG");
     for (size_t i = 0; i < places.items.count; i++) {
         const struct place *place = &places.items.items[i];
-        printf("\n%-*s %-*.*s %-10d ", name, group->name, topic, STR_ARG(place->topic), place->partition);
+        printf("\n%-*s %-*.*s %-10d ", name, terminal_name(group->name), topic, STR_ARG(place->topic),
+               place->partition);
         if (verbose)
             printf("%-13s ", number(epoch, place->epoch));
         printf("%-13s %s", number(start, place->offset), number(lag, place->timestamp));
@@ -139,8 +142,9 @@ static void describe_members(struct admin *admin, struct group_view *group)
            "CLIENT-ID", "#PARTITIONS", verbose ? "MEMBER-EPOCH  " : "", "ASSIGNMENT");
     for (int32_t i = 0; i < group->member_count; i++) {
         const struct group_member *member = &group->members[i];
-        printf("\n%-*s %-*.*s %-*.*s %-*.*s %-12d ", name, group->name, id, STR_ARG(member->id), host,
-               STR_ARG(member->host), client, STR_ARG(member->client), member->has.count);
+        printf("\n%-*s %-*.*s %-*.*s %-*.*s %-12d ", name, terminal_name(group->name), id,
+               TERMINAL_ARG(member->id), host, STR_ARG(member->host), client, TERMINAL_ARG(member->client),
+               member->has.count);
         if (verbose)
             printf("%-13d ", member->epoch);
         printf("%.*s", STR_ARG(groups_assignment(&group->arena, &member->has)));
@@ -156,7 +160,8 @@ static void describe_state(struct admin *admin, struct group_view *group)
     say_state(group, true);
     printf("\n%-*s %-*s %-15s %s%s", name, "GROUP", place, "COORDINATOR (ID)", "STATE",
            verbose ? "GROUP-EPOCH  ASSIGNMENT-EPOCH  " : "", "#MEMBERS");
-    printf("\n%-*s %-*.*s %-15.*s ", name, group->name, place, STR_ARG(coordinator), STR_ARG(group->state));
+    printf("\n%-*s %-*.*s %-15.*s ", name, terminal_name(group->name), place, STR_ARG(coordinator),
+           STR_ARG(group->state));
     if (verbose)
         printf("%-12d %-17d ", group->epoch, group->assignment_epoch);
     printf("%d\n", group->member_count);

@@ -1,6 +1,7 @@
 /* tabbed.c - see tabbed.h. */
 #include "broker/cli/kafka/tabbed.h"
 
+#include "broker/cli/terminal.h"
 #include "common/buf.h"
 
 #include <stdarg.h>
@@ -14,7 +15,7 @@ void tabbed_put(struct tabbed *table, const char *format, ...)
     int size = vsnprintf(text, sizeof text, format, list);
     va_end(list);
     size = size < (int)sizeof text ? size : (int)sizeof text - 1;
-    vec_push(&table->cells, arena_str(&table->arena, (struct str){text, size}));
+    vec_push(&table->cells, terminal_field(arena_str(&table->arena, (struct str){text, size})));
 }
 
 void tabbed_print(struct tabbed *table)

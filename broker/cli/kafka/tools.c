@@ -1,6 +1,7 @@
 /* tools.c - see tools.h. */
 #include "broker/cli/kafka/tools.h"
 
+#include "broker/cli/terminal.h"
 #include "common/mem.h"
 
 static const struct tool *const tools[] = {&kafka_topics,           &kafka_console_producer,
@@ -34,6 +35,7 @@ int kafka_tool_run(const struct tool *tool, int argc, char **argv)
     struct opts opts;
     if (tool->run_as_is)
         return tool->run_as_is(argc, argv);
+    terminal_protect(TERMINAL_IF_TTY);
     opts_read(&opts, tool, argc, argv);
     int status = tool->run(&opts);
     opts_free(&opts);

@@ -1,0 +1,10 @@
+/*
+ * version.h - Cairn's own version and Kafka's. Everything that shows one takes it from here.
+ */
+#ifndef COMMON_VERSION_H
+#define COMMON_VERSION_H
+
+#define CAIRN_VERSION "0.9.0"
+#define KAFKA_RELEASE "4.3.0" /* Whose behavior Cairn follows. */
+
+#endif
