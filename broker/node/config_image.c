@@ -49,8 +49,8 @@ static bool is_set(const struct config *config, struct str name)
             listed |= str_is(name, synonyms[row][i]);
             given |= config_given(config, synonyms[row][i]) != NULL;
         }
-        if (listed && given)
-            return true;
+        if (listed)
+            return given;
     }
     return map_get_str(&config->values, name) != NULL;
 }
@@ -131,14 +131,17 @@ static enum err choose_listeners(const struct merge *merge)
     if (mounted && !follows)
         return OK;
     const char *advertised = follows ? config_given(config, "advertised.listeners") : "";
-    const char *controllers = mounted ? config_text(config, "controller.listener.names") : "CONTROLLER";
+    const char *controllers = config_text(config, "controller.listener.names");
     struct buf list = {0};
     struct str item;
     for (const char *at = advertised; list_next(&at, &item);)
         put_on_all_addresses(&list, item);
-    while (list_next(&listeners, &item))
-        if (has_listener(controllers, item) ? is_controller && !has_listener(advertised, item) : !follows)
+    while (list_next(&listeners, &item)) {
+        bool for_quorum = has_listener(controllers, item);
+        if (follows ? is_controller && for_quorum && !has_listener(advertised, item)
+                    : is_controller || !has_listener("CONTROLLER", item))
             put_item(&list, item);
+    }
     enum err err =
         config_set(config, STR("listeners"), (struct str){(char *)list.data, (int32_t)list.size}, merge->why);
     buf_free(&list);

@@ -285,7 +285,7 @@ static bool logs_in(const struct config *config, const struct listeners *listene
             config_text(config, remote == REMOTE_BROKER ? "sasl.mechanism.inter.broker.protocol"
                                                         : "sasl.mechanism.controller.protocol");
         if (way->security >= SECURITY_SASL_PLAINTEXT && strcmp(way->listener, use->listener) == 0 &&
-            sasl_find(str_of(mechanism)) == use->mechanism)
+            str_is_any_case(str_of(mechanism), sasl_names[use->mechanism]))
             return true;
     }
     return false;
@@ -299,7 +299,7 @@ static bool accepts(const struct config *config, const struct listeners *listene
             strcmp(listeners->list[i].name, use->listener) == 0)
             enabled = config_listener_text(config, use->listener, "sasl.enabled.mechanisms");
     for (struct str item; list_next(&enabled, &item);)
-        if (sasl_find(item) == use->mechanism)
+        if (str_is_any_case(item, sasl_names[use->mechanism]))
             return true;
     return false;
 }

@@ -144,9 +144,9 @@ static void add_value(struct config_sources *sources, struct draft *draft, struc
 {
     line.value = read_value(sources, &line, text);
     draft_add(draft, line);
-    if (text_ends_with(line.name.data, ".password") && !str_is(line.value, text)) {
-        struct raw_password raw = {line.name.data, arena_printf(&sources->arena, "%s", text).data,
-                                   line.variable.data};
+    struct str written = read_as_written(&sources->arena, text);
+    if (text_ends_with(line.name.data, ".password") && !str_eq(line.value, written)) {
+        struct raw_password raw = {line.name.data, written.data, line.variable.data};
         vec_push(&sources->raw_passwords, raw);
     }
 }
@@ -164,9 +164,10 @@ static bool has_value(const struct draft *draft, const char *name)
 static bool may_be_empty(const struct draft *draft, struct str name)
 {
     static const char *const never[] = {
-        "listeners", "listener.names", "listener.name", "protocol.map", "bootstrap.servers", "cluster.id",
-        ".dir",      "log.dirs",       ".location",     ".protocol",    ".mechanisms",       ".protocols",
-        ".rules",    ".jaas.config",   ".type",         ".policy",      "client.auth",       ".roles"};
+        "listeners",   "listener.names", "listener.name", "protocol.map", "bootstrap.servers",
+        "cluster.id",  ".dir",           "log.dirs",      ".location",    ".protocol",
+        ".mechanisms", ".protocols",     ".rules",        ".jaas.config", ".type",
+        "client.auth", ".roles"};
     const struct option *option = broker_option(name);
     if (!option ||
         (option->type != OPTION_STRING && option->type != OPTION_LIST && option->type != OPTION_PASSWORD))
@@ -174,6 +175,7 @@ static bool may_be_empty(const struct draft *draft, struct str name)
     if (str_is(name, "controller.quorum.voters"))
         return has_value(draft, "controller.quorum.bootstrap.servers");
     if (str_is(name, "admin.listeners") || str_is(name, "cordoned.log.dirs") ||
+        str_is(name, "log.cleanup.policy") ||
         strcmp(option->name, "ssl.endpoint.identification.algorithm") == 0)
         return true;
     for (size_t i = 0; i < countof(never); i++)
@@ -190,6 +192,12 @@ static void add_empty(struct config_sources *sources, struct draft *draft, struc
                                            line.variable.data));
         return;
     }
+    if (str_is(line.name, "log.cleanup.policy"))
+        sources_warn(
+            sources,
+            arena_printf(&sources->arena,
+                         "%s is empty, so no record is deleted or compacted; remove it if that is not meant",
+                         line.variable.data));
     if (before && before->value.size > 0)
         sources_warn(sources,
                      arena_printf(&sources->arena,

@@ -101,7 +101,7 @@ static void layers_free(struct layers *layers)
     draft_free(&layers->given);
 }
 
-/* ---- passwords with a backslash or a blank ---- */
+/* ---- passwords with a backslash ---- */
 
 static bool stores_open_for(const struct config *config, const char *listener)
 {

@@ -37,6 +37,8 @@ void fuzz_quorum_state(const uint8_t *data, size_t size);
 void fuzz_coordinator(const uint8_t *data, size_t size);
 void fuzz_pattern(const uint8_t *data, size_t size);
 void fuzz_properties(const uint8_t *data, size_t size);
+/* variables.c */
+void fuzz_variables(const uint8_t *data, size_t size);
 /* net.c */
 void fuzz_frames(const uint8_t *data, size_t size);
 void fuzz_follow(const uint8_t *data, size_t size);

@@ -20,6 +20,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"coordinator", fuzz_coordinator}, /* Groups, offsets and transactions, as they are replayed. */
     {"pattern", fuzz_pattern},         /* Subscriptions by regular expression. */
     {"properties", fuzz_properties},   /* server.properties and variables. */
+    {"variables", fuzz_variables},     /* A container's environment, its secrets and its JAAS file. */
     {"sasl", fuzz_sasl},               /* Tokens of those who want to come in, and the answers to ours. */
     {"jaas", fuzz_jaas},               /* Names and passwords in settings and in the metadata. */
     {"frames", fuzz_frames},           /* Messages out of a stream that is cut anywhere. */

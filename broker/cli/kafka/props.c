@@ -2,7 +2,7 @@
 #include "broker/cli/kafka/props.h"
 
 #include "broker/cli/secure.h"
-#include "broker/shell/shell.h"
+#include "broker/shell/config_file.h"
 #include "common/providers.h"
 
 #include <strings.h>
@@ -27,7 +27,7 @@ void props_read_file(struct props *props, const struct opts *opts, const char *p
 {
     *props = (struct props){.arena = arena};
     struct buf text = {0}, why = {0};
-    if (shell_read_text(path, &text, &why))
+    if (config_file_read(path, &text, &why))
         opts_fail(opts, "%.*s", (int)why.size, (char *)why.data);
     if (properties_parse((struct str){(char *)text.data, (int32_t)text.size}, take_setting,
                          &(struct reading_props){props, arena}))
