@@ -31,7 +31,7 @@ void txn_record(struct txn *txn)
         out->partition_ids.items = &partition->partition;
         out->partition_ids.count = 1;
     }
-    if (txn->partitions.count == 0)
+    if (txn->state == TXN_EMPTY) /* Kafka's reader fails on null in any other state. */
         value->transaction_partitions.count = -1;
     /* Version 0 is what brokers before KIP-890 can read; it has no room for what came with it, which a
      * producer may still use after a downgrade. */
