@@ -26,8 +26,34 @@ static bool may_use(const char *dir, struct buf *why)
     return false;
 }
 
+/*
+ * Kafka takes an fcntl lock and earlier versions of Cairn a flock, and neither kind sees the other. The fcntl
+ * lock belongs to the open file (OFD): a process loses a POSIX lock when it closes any descriptor of the
+ * file.
+ */
+static bool take_locks(int fd, const char *dir, const char *path, struct buf *why)
+{
+    struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    struct stat held, named;
+    int failed = flock(fd, LOCK_EX | LOCK_NB);
+    if (!failed && (failed = fcntl(fd, F_OFD_SETLK, &whole)) && errno == EINVAL)
+        failed = fcntl(fd, F_SETLK, &whole); /* The kernel has no OFD locks. */
+    if (failed && errno != EAGAIN && errno != EACCES) {
+        buf_printf(why, "cannot lock %s: %s. Use a file system that supports locks", path, strerror(errno));
+        return false;
+    }
+    /* Kafka removes the file when it exits, and its next process locks a new one. */
+    if (!failed && !fstat(fd, &held) && !stat(path, &named) && held.st_ino == named.st_ino)
+        return true;
+    buf_printf(why,
+               "%s is in use by another process: a Cairn node or Apache Kafka holds its .lock. Stop that "
+               "process, or give each node directories of its own",
+               dir);
+    return false;
+}
+
 /* Two processes on one directory would ruin it. The lock goes with the process, and names it. */
-static bool lock_dir(const char *dir, struct buf *why)
+bool lock_dir(const char *dir, struct buf *why)
 {
     char path[SEGMENT_PATH_MAX], pid[32];
     snprintf(path, sizeof path, "%s/.lock", dir);
@@ -46,8 +72,7 @@ static bool lock_dir(const char *dir, struct buf *why)
         buf_printf(why, "%s: %s", err ? dir : path, strerror(errno));
         return false;
     }
-    if (flock(fd, LOCK_EX | LOCK_NB)) {
-        buf_printf(why, "%s is in use by another process; each node needs directories of its own", dir);
+    if (!take_locks(fd, dir, path, why)) {
         close(fd);
         return false;
     }
