@@ -38,7 +38,7 @@ bool plog_is_torn(struct plog *log, size_t number, int64_t next)
     if (number + 1 == log->segments.count)
         return false;
     int64_t base = log->segments.items[number + 1]->base;
-    if (base <= next || base > log->clean_offset)
+    if (base <= next || base > plog_sparse_end(log))
         return base != next;
     return segment_check_end(log->segments.items[number], next, log->config.index_interval_bytes) ==
            ERR_CORRUPT;

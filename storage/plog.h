@@ -6,7 +6,8 @@
  * the longest run of whole, correct batches and never skips a hole. What stands below the recovery
  * point was flushed, so damage there is never cut away in silence: the log refuses to open.
  *
- * INVARIANTS (plog_check): start <= end; segments ascend and touch; the last one is written to.
+ * INVARIANTS (plog_check): start <= end; segments ascend and touch, except for gaps that Kafka left
+ * (plog_gaps.c); the last one is written to.
  *
  * OWNER: struct partition (and the metadata quorum's log). THREAD: the node's; flushes and removals
  * run as jobs on files of their own.
@@ -83,6 +84,7 @@ struct plog {
     bool tallied;           /* It has lists of aborted transactions, or had: see plog_tally.c... */
     bool tally_unsaved;     /* ...whose file waits for a flush, and is synced with that of the epochs. */
     int64_t clean_offset;   /* First offset that no compaction has seen. */
+    int64_t gaps_end;       /* Up to here Kafka left gaps between segments: plog_gaps.c. 0: none. */
     uint32_t cuts;          /* How often its end was cut: who works on its files looks for a change. */
     uint32_t swaps;         /* The same for what compaction did. */
     VEC(struct rot) rotten; /* What is known to be. Nobody gets to read it. */
@@ -234,6 +236,20 @@ void plog_tally(struct plog *log, struct segment *segment);
 void plog_save_tally(struct plog *log);
 /* *differs: the base of the first segment whose list cannot be believed; INT64_MAX: there is none. */
 NODISCARD enum err plog_check_tally(struct plog *log, int64_t *differs);
+
+/* plog_gaps.c: gaps between segments that Kafka wrote. */
+extern const char plog_gaps_name[];
+/* Sets log->gaps_end. For a log that is being opened, once its segments are listed. */
+NODISCARD enum err plog_find_gaps(struct plog *log, const struct plog_how *how, bool has_gaps_file,
+                                  bool has_digests);
+/* Before the log is truncated: no gap ends after `offset` any more. On an error nothing has changed. */
+NODISCARD enum err plog_limit_gaps(struct plog *log, int64_t offset);
+NODISCARD enum err plog_close_final_gap(struct plog *log); /* After it was opened or truncated. */
+/* A segment that ends at this offset or before it may lack its last batches without being damaged. */
+static inline int64_t plog_sparse_end(const struct plog *log)
+{
+    return log->gaps_end > log->clean_offset ? log->gaps_end : log->clean_offset;
+}
 
 /* plog_doubt.c: around each sync... */
 NODISCARD enum err plog_doubt_begin(struct plog_flush *flush, struct file **note);

@@ -78,7 +78,10 @@ static void end_at(struct plog *log, int64_t offset)
 
 enum err plog_restart(struct plog *log, int64_t offset)
 {
-    enum err err = plog_drop_from(log, 0);
+    enum err err = plog_limit_gaps(log, 0);
+    if (err)
+        return err;
+    err = plog_drop_from(log, 0);
     producers_clear(&log->producers);
     struct segment *segment = segment_new(log->disk, log->dir, offset);
     vec_push(&log->segments, segment);
@@ -116,7 +119,8 @@ static enum err find_cut(struct plog *log, struct segment *segment, int64_t from
         *pos = at;
         *end = batch_next_offset(&batch);
     }
-    if (!err && batch.base_offset <= offset && batch.base_offset >= segment->base) {
+    /* A gap in front of that batch goes with it: a log ends where its last batch does. */
+    if (!err && at != *pos && batch.base_offset <= offset && batch.base_offset >= segment->base) {
         *pos = at;
         *end = batch.base_offset;
     }
@@ -173,6 +177,8 @@ enum err plog_cut_end(struct plog *log, int64_t offset)
     if (!err)
         err = segment_file(segment, false, &file);
     if (!err)
+        err = plog_limit_gaps(log, segment->base);
+    if (!err)
         err = plog_halfway(plog_drop_from(log, number + 1));
     if (!err)
         err = plog_halfway(file->ops->truncate(file, pos));
@@ -188,7 +194,7 @@ enum err plog_cut_end(struct plog *log, int64_t offset)
     if (!err)
         err = segment_cut_index(segment, end, log->config.index_interval_bytes);
     plog_check(log);
-    return err;
+    return err ? err : plog_close_final_gap(log);
 }
 
 /* A rotten batch is known by the end of the good one before it, which may be far in front of the start. */

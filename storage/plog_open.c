@@ -7,7 +7,7 @@
  * is damaged, and its replica has to be fetched anew from another one.
  *
  * Compaction keeps the last batch of each segment, without records if need be, so that its gaps are never at
- * the end of one, where they would be taken for a hole.
+ * the end of one, where they would be taken for a hole. Kafka's does not: see plog_gaps.c.
  */
 #include "storage/plog.h"
 
@@ -15,14 +15,25 @@
 #include "storage/epochs_text.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 struct listing {
     struct plog *log;
     VEC(int64_t) bases;
     VEC(int64_t) indexed; /* Of the .index files. */
+    bool has_digests, has_gaps_file;
     enum err err;
 };
+
+/* Files of other names are left alone, whatever they end in. */
+static bool is_temporary(const char *name)
+{
+    static const char *const stems[] = {"leader-epoch-checkpoint", "partition.metadata", "quorum-state",
+                                        plog_tally_name, plog_gaps_name};
+    bool known = segment_name_offset(name) >= 0;
+    for (size_t i = 0; i < countof(stems); i++)
+        known |= strncmp(name, stems[i], strlen(stems[i])) == 0;
+    return known && text_ends_with(name, ".tmp");
+}
 
 static void sort_name(void *context, const char *name)
 {
@@ -30,15 +41,19 @@ static void sort_name(void *context, const char *name)
     struct plog *log = listing->log;
     char path[SEGMENT_PATH_MAX];
     int size = snprintf(path, sizeof path, "%s/%s", log->dir, name);
-    if (strlen(name) == 24 && text_ends_with(name, ".log"))
-        vec_push(&listing->bases, (int64_t)strtoll(name, NULL, 10));
-    else if (strlen(name) == 26 && text_ends_with(name, ".index"))
-        vec_push(&listing->indexed, (int64_t)strtoll(name, NULL, 10));
+    int64_t base = segment_name_offset(name);
+    const char *ending = base < 0 ? "" : strchr(name, '.');
+    listing->has_digests |= strcmp(ending, ".digest") == 0;
+    listing->has_gaps_file |= strcmp(name, plog_gaps_name) == 0;
+    if (strcmp(ending, ".log") == 0)
+        vec_push(&listing->bases, base);
+    else if (strcmp(ending, ".index") == 0)
+        vec_push(&listing->indexed, base);
     else if (text_ends_with(name, ".txnindex") || strcmp(name, plog_tally_name) == 0)
         log->tallied = true;
     else if (text_ends_with(name, ".deleted"))
         vec_push(&log->garbage, mem_copy_text(path, (size_t)size));
-    else if (text_ends_with(name, ".tmp")) /* Under its own name it could be in use when it is removed. */
+    else if (is_temporary(name)) /* Under its own name it could be in use when it is removed. */
         listing->err = plog_set_aside(log, path);
 }
 
@@ -124,7 +139,7 @@ static enum err add_segments(struct plog *log, const struct plog_how *how, int64
         err = segment_begin(segment);
         log->is_new = true;
     }
-    return err;
+    return err ? err : plog_find_gaps(log, how, listing.has_gaps_file, listing.has_digests);
 }
 
 /* ERR_CORRUPT: there is no list. ERR_SCARCE: there may be one. */
@@ -495,6 +510,8 @@ enum err plog_open(const struct plog_how *how, struct plog **out)
     /* Perhaps: nothing tells whether the last process got to a flush. */
     log->is_new = log->epochs_unsynced = !how->clean;
     err = load(log, how);
+    if (!err)
+        err = plog_close_final_gap(log);
     if (err) {
         plog_close(log);
         return err;

@@ -72,7 +72,7 @@ enum err plog_swap(struct plog *log, size_t first, size_t count, struct segment 
 /* ---- at the start ---- */
 
 struct leftovers {
-    VEC(char *) names; /* Of all files. */
+    VEC(char *) names; /* Of all files that are named after an offset. */
     int64_t first_cleaned;
     bool any;
 };
@@ -81,7 +81,9 @@ static void take_name(void *context, const char *name)
 {
     struct leftovers *left = context;
     bool cleaned = text_ends_with(name, ".cleaned");
-    int64_t base = strtoll(name, NULL, 10);
+    int64_t base = segment_name_offset(name);
+    if (base < 0)
+        return;
     if (cleaned && base < left->first_cleaned)
         left->first_cleaned = base;
     left->any |= cleaned || text_ends_with(name, ".swap");
@@ -145,7 +147,7 @@ static enum err drop_replaced(struct plog *log, struct leftovers *left, const ch
         const char *name = left->names.items[i];
         int64_t offset = strtoll(name, NULL, 10);
         path_in(log, name, path);
-        if (is_of_segment(name) && offset >= base && offset < end)
+        if (is_of_segment(name) && offset >= base && (offset < end || offset == base))
             err = plog_set_aside(log, path);
     }
     return err;

@@ -114,7 +114,7 @@ bool scrub_next(struct scrub *scrub, struct plog *log, const struct rot **found)
         return true;
     /* Whole batches may be missing at its end. */
     if (scrub->file && !changed && !scrub->rotten && scrub->at.offset < scrub->end)
-        scrub->rotten = scrub->end > log->clean_offset || plog_is_torn(log, number, scrub->at.offset);
+        scrub->rotten = scrub->end > plog_sparse_end(log) || plog_is_torn(log, number, scrub->at.offset);
     if (scrub->file && scrub->rotten && changed)
         scrub->next = scrub->at.base > log->start_offset ? scrub->at.base : log->start_offset;
     else if (scrub->file && scrub->rotten)
@@ -197,7 +197,7 @@ static bool goes_on(const struct gap *gap, int64_t pos, int64_t next, bool dense
     struct batch_scan scan;
     struct record_batch batch;
     if (pos == gap->size)
-        return next == gap->end;
+        return next == gap->end || (!dense && next < gap->end && gap->end <= gap->log->gaps_end);
     scan_init(&scan, gap->file, pos, gap->size, false);
     bool good = !scan_next(&scan, &batch) && batch.base_offset >= next && batch.base_offset < gap->end &&
                 (!dense || batch.base_offset == next);
@@ -254,7 +254,7 @@ enum err plog_mend(struct plog *log, const struct rot *rot, const uint8_t *data,
                       .pos = rot->pos,
                       .size = segment->size,
                       .end = last ? log->end_offset : log->segments.items[number + 1]->base,
-                      .dense = !log->config.compact && log->clean_offset == 0};
+                      .dense = !log->config.compact && plog_sparse_end(log) == 0};
     struct patch patch = {.next = rot->offset};
     if (!is_known(log, rot) || segment->base != rot->base)
         return ERR_MISSING;

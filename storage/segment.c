@@ -2,6 +2,7 @@
 #include "storage/segment.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 const char *const segment_endings[SEGMENT_FILES] = {".log", ".index", ".timeindex", ".digest", ".txnindex"};
 
@@ -17,6 +18,15 @@ struct segment *segment_new(struct disk *disk, const char *dir, int64_t base)
     segment->next = segment->max_timestamp = segment->first_timestamp = -1;
     segment->max_timestamp_offset = base;
     return segment;
+}
+
+int64_t segment_name_offset(const char *name)
+{
+    enum { DIGITS = 20 };
+    if (strspn(name, "0123456789") != DIGITS || name[DIGITS] != '.' ||
+        strncmp(name, "09223372036854775807", DIGITS) >= 0)
+        return -1;
+    return strtoll(name, NULL, 10);
 }
 
 void segment_close_files(struct segment *segment)

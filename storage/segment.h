@@ -75,6 +75,9 @@ NODISCARD enum err segment_file(struct segment *segment, bool create, struct fil
 enum { SEGMENT_FILES = 5 };
 extern const char *const segment_endings[SEGMENT_FILES];
 
+/* The offset in a file name of 20 digits and a dot; -1: the name is not of that form. */
+int64_t segment_name_offset(const char *name);
+
 /* Creates the files of a new one. Other files with its name are of an earlier one, and go. */
 NODISCARD enum err segment_begin(struct segment *segment);
 

@@ -220,6 +220,7 @@ void fuzz_beside(const uint8_t *data, size_t size)
         ".syncing",
         "aborted-txn-checkpoint",
         "00000000000000000000.digest",
+        "kafka-gaps-checkpoint",
     };
     if (size == 0)
         return;
