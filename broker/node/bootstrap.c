@@ -117,8 +117,48 @@ bool bootstrap_levels(const struct node *node, int16_t levels[FEATURES_MAX])
     return read_records(node, BOOTSTRAP_LEVEL, read_level, levels);
 }
 
+/* Is it whole batches with correct checksums? *other: the type of a record that is not applied; or 0. */
+static bool is_intact(const struct buf *bytes, uint64_t *other)
+{
+    struct record_batch batch;
+    for (size_t at = 0; at < bytes->size; at += (size_t)batch.size) {
+        struct record_iter iter;
+        struct record record;
+        if (batch_view(bytes->data + at, bytes->size - at, &batch) || !batch_crc_ok(&batch))
+            return false;
+        enum err err = record_iter_init(&iter, &batch, BATCH_UNPACKED_MAX);
+        while (!err && !(batch.attributes & BATCH_CONTROL) && record_next(&iter, &record)) {
+            struct cursor in =
+                cursor_of(record.value.data, record.value.size > 0 ? (size_t)record.value.size : 0);
+            cursor_uvarint(&in);
+            uint64_t kind = cursor_uvarint(&in);
+            *other = kind == BOOTSTRAP_USER || kind == BOOTSTRAP_LEVEL ? *other : kind;
+        }
+        record_iter_free(&iter);
+    }
+    return true;
+}
+
+static void report_unapplied(const struct node *node)
+{
+    struct buf bytes = {0};
+    uint64_t other = 0;
+    if (read_file(node, &bytes) && !is_intact(&bytes, &other))
+        log_event(&node->logger, LOG_ERROR, "controller",
+                  "bootstrap.checkpoint is damaged, so the new cluster may lack its SCRAM users and feature "
+                  "levels. Check them with kafka-configs and kafka-features, or format the directory again",
+                  "dir=%s", node->metadata_dir->path);
+    if (other)
+        log_event(&node->logger, LOG_WARN, "controller",
+                  "bootstrap.checkpoint has records other than SCRAM users and feature levels, which are not "
+                  "applied. Make those changes through the admin API",
+                  "dir=%s record_type=%llu", node->metadata_dir->path, (unsigned long long)other);
+    buf_free(&bytes);
+}
+
 void bootstrap_users(struct node *node)
 {
     verify(node->controller != NULL);
+    report_unapplied(node);
     read_records(node, BOOTSTRAP_USER, read_user, node->controller);
 }

@@ -8,6 +8,7 @@
  * A node that is only a controller is RUNNING at once. What it says of itself is in enrol.c.
  */
 #include "broker/node/node.h"
+#include "broker/replica/strays.h"
 
 enum {
     SOON_MS = 50,
@@ -228,6 +229,7 @@ static void publish(struct node *node)
     replicas_set_rates(&node->replicas);
     shards_configure(&node->replicas.shards, &node->settings, env_cores(node->env));
     limits_apply(node);
+    strays_sort_out(&node->replicas);
     for (size_t at = 0; map_next(&node->image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++)
             replicas_update(&node->replicas, &topic->partitions[i]);

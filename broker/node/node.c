@@ -4,6 +4,8 @@
 #include "broker/admin/admin.h"
 #include "broker/api/api.h"
 #include "broker/group/group.h"
+#include "broker/node/kafka_metadata.h"
+#include "broker/replica/strays.h"
 #include "broker/share/ledger.h"
 #include "common/bugs.h"
 
@@ -74,6 +76,8 @@ void node_apply(struct node *node, const struct meta_record *record)
     if (gone)
         topic_ref(gone);
     admin_on_record(node->admin, record);
+    if (!node->published)
+        strays_note_record(&node->replicas, record);
     if (!has_bug(BUG_IDS_PASSED_OVER) || record->type != META_PRODUCER_IDS || node->controller)
         image_apply(node->image, record);
     if (record->type == META_CLUSTER)
@@ -139,7 +143,7 @@ void node_adopt(struct node *node, struct image *image)
         struct topic *topic;
         for (size_t at = 0; map_next(&old->topics, &at, &topic);)
             if (!image_topic_by_id(image, topic->id)) {
-                replicas_topic_gone(&node->replicas, topic);
+                strays_topic_missing(&node->replicas, topic);
                 groups_topic_gone(&node->coordinators, topic);
                 ledgers_topic_gone(&node->coordinators, topic->id);
             }
@@ -180,7 +184,7 @@ static enum err open_dirs(struct node *node, struct buf *why)
 {
     const char *list = config_given(node->config, "log.dirs");
     struct str item;
-    enum err err = OK;
+    enum err err = kafka_metadata_refuse_all(node->env->disk, node->config, why);
     for (const char *at = list ? list : config_text(node->config, "log.dir");
          !err && list_next(&at, &item);) {
         uint8_t random[16];
@@ -360,6 +364,7 @@ enum err node_create(struct env *env, const struct config *config, struct node *
         if (err && why->size == 0)
             buf_printf(why, "%s: %s", path, err_text(err));
         if (!err) {
+            node->replicas.first_new_offset = node->quorum.log->end_offset;
             api_init(node);
             lifecycle_start(node);
             quorum_start(&node->quorum);

@@ -7,10 +7,10 @@
  */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/strays.h"
 #include "storage/partition_metadata.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { THREADS_MOST = 64 };
 
@@ -37,7 +37,8 @@ struct shelf { /* Those of one data directory. */
     struct replicas *replicas;
     struct log_dir *dir;
     VEC(struct found) found;
-    size_t next; /* The first that no thread has taken yet. */
+    VEC(char *) futures; /* Names of its -future directories. */
+    size_t next;         /* The first that no thread has taken yet. */
 };
 
 struct opener {
@@ -108,24 +109,24 @@ static void note_name(void *context, const char *name)
 {
     struct shelf *shelf = context;
     struct replicas *replicas = shelf->replicas;
-    char path[SEGMENT_PATH_MAX], *end;
+    char path[SEGMENT_PATH_MAX];
     const char *dash = strrchr(name, '-');
     snprintf(path, sizeof path, "%s/%s", shelf->dir->path, name);
     if (!dash || dash == name || strcmp(name, metadata_topic) == 0)
         return;
-    if (strcmp(dash, "-delete") == 0 && strchr(name, '.')) {
+    if (strays_has_suffix(name, "-delete")) {
         replicas_remove_later(replicas, path, 0);
         return;
     }
-    if (strcmp(dash, "-future") == 0 && strchr(name, '.')) { /* It begins anew once its log is known. */
-        replicas_found_future(replicas, shelf->dir, name);
+    if (strays_has_suffix(name, "-future")) { /* It begins anew once its log is known. */
+        vec_push(&shelf->futures, mem_copy_text(name, strlen(name)));
         return;
     }
-    long index = strtol(dash + 1, &end, 10);
-    if (!*end && end != dash + 1 && index <= INT32_MAX)
+    int32_t index = strays_index_of(str_of(name));
+    if (index >= 0)
         vec_push(&shelf->found, ((struct found){.name = mem_copy_text(name, strlen(name)),
                                                 .topic_size = (int32_t)(dash - name),
-                                                .index = (int32_t)index}));
+                                                .index = index}));
 }
 
 /* ---- on other threads ---- */
@@ -193,12 +194,17 @@ static void take_found(struct finding *finding, struct found *found)
         open_found(finding->dir, replicas->logger, found);
     if (found->unseen)
         note_unseen(finding, found->unseen);
-    if (uuid_is_zero(found->topic_id))
-        return;
-    map_remove_str(&replicas->missing, str_of(found->name));
+    struct str topic = {found->name, found->topic_size};
     struct partition *twin = replicas_find(replicas, found->topic_id, found->index);
-    struct partition *partition = partition_add(
-        replicas, finding->dir, (struct str){found->name, found->topic_size}, found->topic_id, found->index);
+    if (uuid_is_zero(found->topic_id) || (twin && !str_is(topic, twin->topic))) {
+        if (found->opened.log)
+            plog_close(found->opened.log);
+        vec_push(&replicas->unclaimed, ((struct unclaimed){finding->dir, mem_copy_str(str_of(found->name)),
+                                                           topic.size, found->index, found->topic_id}));
+        return;
+    }
+    map_remove_str(&replicas->missing, str_of(found->name));
+    struct partition *partition = partition_add(replicas, finding->dir, topic, found->topic_id, found->index);
     enum err err = partition_take_log(partition, found->opened);
     finding->trusted &= !err;
     if (err == ERR_IO)
@@ -219,6 +225,18 @@ static void take_shelf(struct finding *finding, struct shelf *shelf)
         mem_free(found->name);
     }
     vec_free(&shelf->found);
+}
+
+/* Once all replicas are known. */
+static void take_futures(const struct finding *finding, struct shelf *shelf)
+{
+    for (size_t i = 0; i < shelf->futures.count; i++) {
+        char *name = shelf->futures.items[i];
+        if (!finding->err && !shelf->dir->failed)
+            replicas_found_future(shelf->replicas, shelf->dir, name);
+        mem_free(name);
+    }
+    vec_free(&shelf->futures);
 }
 
 /* After an orderly end the checkpoint names just those that were here. */
@@ -261,6 +279,8 @@ static void find_all(struct finding *finding)
         open_all(replicas, shelves);
     for (size_t i = 0; i < replicas->dirs.count; i++)
         take_shelf(finding, &shelves[i]);
+    for (size_t i = 0; i < replicas->dirs.count; i++)
+        take_futures(finding, &shelves[i]);
     mem_free(shelves);
     tell_missing(finding);
 }
@@ -290,19 +310,7 @@ enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why
 void replicas_drop_strays(struct replicas *replicas)
 {
     struct partition *partition;
-    for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
-        const struct topic *topic = image_topic_by_id(replicas->settings->image, partition->topic_id);
-        if (topic && partition->index < topic->partition_count &&
-            ids_has(&topic->partitions[partition->index].replicas, replicas->node_id))
-            continue;
-        if (partition_is_unheard_of(partition)) {
-            partition_disown(partition);
-            continue;
-        }
-        log_event(replicas->logger, LOG_WARN, "replica", "removed a replica that the cluster does not know",
-                  "topic=%s partition=%d", partition->topic, partition->index);
-        partition_remove(partition);
-    }
+    strays_rename_unclaimed(replicas);
     replicas->settled = true;
     map_free(&replicas->missing);
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {

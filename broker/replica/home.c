@@ -2,6 +2,7 @@
  */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/strays.h"
 #include "common/bugs.h"
 #include "storage/partition_metadata.h"
 
@@ -119,8 +120,8 @@ static void skip_name(void *context, const char *name)
 }
 
 /*
- * The same name under another id is an older topic that was deleted while this node was away. Without an id
- * nothing was ever flushed, or a power failure undid half of a deletion. ERR_SCARCE: there may be one.
+ * The same name under another id, or under none, is a stray (strays.h). Only one with neither id nor records
+ * is deleted: a crash left it. ERR_SCARCE: there may be one.
  */
 static enum err make_way(struct partition *partition, const char *name)
 {
@@ -143,12 +144,11 @@ static enum err make_way(struct partition *partition, const char *name)
             partition_close(left);
             continue;
         }
-        if (left && partition_is_unheard_of(left))
+        if (left)
             partition_disown(left);
-        else if (left)
-            partition_remove(left);
         bool gone = left && dir->disk->ops->list(dir->disk, path, skip_name, NULL) == ERR_MISSING;
-        err = gone ? OK : replicas_set_aside(replicas, dir, name, err != OK);
+        bool keep = err || !uuid_is_zero(old) || strays_may_hold_records(dir, name);
+        err = gone ? OK : replicas_set_aside(replicas, dir, name, keep);
         if (err && dir == partition->dir) /* Its records must not pass for those of this topic (M5). */
             return err_may_pass(err) ? err : ERR_IO;
     }
@@ -235,11 +235,8 @@ enum err replicas_rename_aside(struct replicas *replicas, struct log_dir *dir, c
                                const char *ending, char to[SEGMENT_PATH_MAX])
 {
     char from[SEGMENT_PATH_MAX];
-    uint64_t random;
-    replicas->env->ops->random(replicas->env, &random, sizeof random);
     snprintf(from, sizeof from, "%s/%s", dir->path, name);
-    snprintf(to, SEGMENT_PATH_MAX, "%s/%.150s.%016llx-%s", dir->path, name, (unsigned long long)random,
-             ending);
+    strays_path(replicas, dir, name, ending, to);
     enum err err = dir->disk->ops->rename(dir->disk, from, to);
     if (err)
         log_event(replicas->logger, LOG_ERROR, "replica", "cannot rename a directory that is in the way",
@@ -255,8 +252,12 @@ enum err replicas_set_aside(struct replicas *replicas, struct log_dir *dir, cons
     if (err)
         return err;
     if (keep)
-        log_event(replicas->logger, LOG_WARN, "replica", "cannot tell whose records these are; they are kept",
-                  "dir=%s", to);
+        log_event(
+            replicas->logger, LOG_WARN, "replica",
+            "found a stray replica: the cluster metadata does not assign this directory to this broker. It "
+            "was renamed and is never opened or deleted; remove it once you are sure that its records are "
+            "not needed",
+            "replica=%s dir=%s", name, to);
     else
         replicas_remove_later(replicas, to,
                               broker_setting_int(replicas->settings, "log.segment.delete.delay.ms"));
@@ -345,14 +346,6 @@ static void put_away(struct partition *partition, bool keep)
 void partition_remove(struct partition *partition)
 {
     put_away(partition, false);
-}
-
-/* Topics that this cluster has deleted had earlier epochs. */
-bool partition_is_unheard_of(const struct partition *partition)
-{
-    const struct image *image = partition->replicas->settings->image;
-    return !image_topic_by_id(image, partition->topic_id) && partition->log &&
-           epochs_last(&partition->log->epochs) >= image->fresh_epoch;
 }
 
 void partition_disown(struct partition *partition)

@@ -12,6 +12,7 @@
  */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/strays.h"
 #include "storage/partition_metadata.h"
 
 #include <stdio.h>
@@ -273,8 +274,11 @@ void replicas_found_future(struct replicas *replicas, struct log_dir *dir, const
     snprintf(replica, sizeof replica, "%.*s", (int)(strrchr(name, '.') - name), name);
     snprintf(path, sizeof path, "%s/%s", dir->path, name);
     replicas_want_dir(replicas, replica, dir);
-    enum err err = replicas_rename_aside(replicas, dir, name, "delete", aside);
-    replicas_remove_later(replicas, err ? path : aside, 0);
+    bool keep = strays_future_is_orphan(replicas, dir, name);
+    enum err err = keep ? replicas_set_aside(replicas, dir, name, true)
+                        : replicas_rename_aside(replicas, dir, name, "delete", aside);
+    if (!keep)
+        replicas_remove_later(replicas, err ? path : aside, 0);
     if (!err && !dir->disk->ops->make_dir(dir->disk, path))
         map_put_str(&replicas->futures, str_of(path), dir);
 }

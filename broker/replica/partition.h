@@ -91,6 +91,7 @@ struct partition {
     bool damaged;     /* Offline since its records are rotten; it may start over as a follower. */
     bool waiting;     /* Offline since there was no room, or no descriptor: opened when there is. */
     bool replaced;    /* It was offline, and no disk of this process had it. */
+    bool dropped;     /* Deleted or reassigned while this broker was down: see strays.h. */
     bool is_new;      /* Then it is to be begun, and not opened. */
     uint64_t number;  /* Unique: tells a job whether its partition is still the same. */
     char *topic;

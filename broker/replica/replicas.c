@@ -1,6 +1,7 @@
 /* replicas.c - which replicas there are, and their roles, as the metadata has it; see replicas.h. */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/strays.h"
 #include "common/bugs.h"
 
 #include <stdio.h>
@@ -30,6 +31,7 @@ void replicas_free(struct replicas *replicas)
     map_free(&replicas->futures);
     map_free(&replicas->gone);
     map_free(&replicas->missing);
+    strays_free(replicas);
     map_free(&replicas->traffics.topics);
 }
 

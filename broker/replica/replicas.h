@@ -37,6 +37,13 @@ struct partition_key { /* Of replicas->partitions. */
     int32_t index;
 };
 
+struct unclaimed { /* A directory that a start found and did not take as a replica: see strays.h. */
+    struct log_dir *dir;
+    char *name;
+    int32_t topic_size, index;
+    struct uuid topic_id; /* Zero: it has none. Otherwise a directory of another name has the same. */
+};
+
 struct replicas {
     struct env *env;
     struct timers *timers;
@@ -73,6 +80,8 @@ struct replicas {
     int64_t slow_ms;      /* ...and that a disk does not answer. */
     struct map gone;      /* "NAME-N" of replicas of which a checkpoint on disk may still speak. */
     struct map missing;   /* "NAME-N" -> the directory that had it before this start; until `settled`. */
+    VEC(struct unclaimed) unclaimed; /* Until `settled`. */
+    int64_t first_new_offset;        /* Metadata records from here on arrived after this process started. */
     uint64_t next_number;
     int64_t young_producer_id; /* From this one on all are too young to have been forgotten anywhere. */
     int64_t noted_producer_id, noted_ms; /* The next value of it. */
@@ -105,7 +114,7 @@ struct replicas {
  * had. ERR_SCARCE: nobody can tell which replicas are here, so this broker must not begin; `why` says more.
  */
 NODISCARD enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why);
-/* The metadata is known: what lies in the directories without belonging to anything goes. */
+/* Each replica has its state from the metadata, after strays_sort_out(): the start is complete. */
 void replicas_drop_strays(struct replicas *replicas);
 void replicas_free(struct replicas *replicas);
 
@@ -226,11 +235,9 @@ enum err partition_open_log(struct partition *partition); /* Both of these. */
 void partition_begin_log(struct partition *partition, bool anew);
 void partition_remove(struct partition *partition); /* With its records. */
 void partition_disown(struct partition *partition); /* The same, but its files stay, under another name. */
-/* This cluster has never had its topic: the metadata was lost and begun anew, or the id has rotted. */
-bool partition_is_unheard_of(const struct partition *partition);
 /* Out of the way first, so that no restart finds it; the bytes go later, unless they are kept. */
 enum err replicas_set_aside(struct replicas *replicas, struct log_dir *dir, const char *name, bool keep);
-/* To NAME.RANDOM-ENDING, which `to` gets with its path. */
+/* To TOPIC-N.RANDOM-ENDING, as Kafka names them, which `to` gets with its path. */
 NODISCARD enum err replicas_rename_aside(struct replicas *replicas, struct log_dir *dir, const char *name,
                                          const char *ending, char to[SEGMENT_PATH_MAX]);
 /* renewal.c. true: this follower has begun anew with an empty log. `before`: its state until now. */

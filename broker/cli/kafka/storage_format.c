@@ -2,6 +2,8 @@
  */
 #include "broker/cli/kafka/checkpoint.h"
 #include "broker/cli/kafka/storage.h"
+#include "broker/node/kafka_metadata.h"
+#include "broker/shell/locks.h"
 #include "broker/shell/shell.h"
 #include "storage/log_dir.h"
 
@@ -283,6 +285,18 @@ static void format_place(const struct formatting *how, const struct place *place
     write_meta(how->storage, place->path, id, how->cluster, how->node);
 }
 
+/* Before the first write, so that a refusal leaves every directory as it was. */
+static void claim_places(const struct storage *storage)
+{
+    for (size_t i = 0; i < storage->places.count; i++) {
+        const struct place *place = &storage->places.items[i];
+        struct buf why = {0};
+        if (!place->formatted &&
+            (!lock_dir(place->path, &why) || kafka_metadata_refuse(&shell_disk, place->path, &why)))
+            opts_fail(storage->opts, "%.*s", (int)why.size, (char *)why.data);
+    }
+}
+
 void storage_format(struct storage *storage)
 {
     struct formatting how = {.storage = storage, .node = (int32_t)config_int(&storage->config, "node.id")};
@@ -295,6 +309,7 @@ void storage_format(struct storage *storage)
     choose_levels(storage->opts, !config_given(&storage->config, "controller.quorum.voters"), &how.levels);
     choose_users(storage, how.levels.items.items[0].level, &how.users);
     check_places(storage, how.cluster, how.node);
+    claim_places(storage);
     for (size_t i = 0; i < storage->places.count; i++) {
         if (storage->places.items[i].formatted)
             continue;
