@@ -300,21 +300,6 @@ static int32_t count_open_brokers(const struct image *image)
     return count;
 }
 
-/* Where the cluster's own topics get their settings from. */
-static const struct internal_topic {
-    const char *name, *cleanup;
-    const char *replicas, *partitions, *segment, *min_isr; /* The last NULL: that of all topics. */
-} internal_topics[] = {{"__consumer_offsets", "compact", "offsets.topic.replication.factor",
-                        "offsets.topic.num.partitions", "offsets.topic.segment.bytes", NULL},
-                       {"__transaction_state", "compact", "transaction.state.log.replication.factor",
-                        "transaction.state.log.num.partitions", "transaction.state.log.segment.bytes",
-                        "transaction.state.log.min.isr"},
-                       /* The coordinator deletes what is out of date: one key has many records that count. */
-                       {"__share_group_state", "delete", "share.coordinator.state.topic.replication.factor",
-                        "share.coordinator.state.topic.num.partitions",
-                        "share.coordinator.state.topic.segment.bytes",
-                        "share.coordinator.state.topic.min.isr"}};
-
 static void describe_internal(const struct node *node, const struct internal_topic *own, struct arena *arena,
                               struct create_topics_request_topic *topic)
 {
@@ -378,9 +363,9 @@ void create_missing_topics(struct node *node, const struct request *client, cons
         topic->num_partitions = (int32_t)own_default(node, "num.partitions", INT32_MAX);
         topic->replication_factor = (int16_t)own_default(node, "default.replication.factor", INT16_MAX);
         first_topics_shape(node->config, &arena, topic);
-        for (size_t t = 0; t < countof(internal_topics); t++)
-            if (str_is(names[i], internal_topics[t].name))
-                describe_internal(node, &internal_topics[t], &arena, topic);
+        for (int t = 0; t < INTERNAL_TOPICS; t++)
+            if (str_is(names[i], internal_topic_at(t)->name))
+                describe_internal(node, internal_topic_at(t), &arena, topic);
     }
     create_topics_for(node, client, request);
     arena_free(&arena);

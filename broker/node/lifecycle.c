@@ -117,6 +117,7 @@ static void begin_service(struct node *node)
     log_event(&node->logger, LOG_INFO, "broker", "in service: Transitioning from RECOVERY to RUNNING",
               "epoch=%lld", (long long)node->broker_epoch);
     first_topics_begin(node);
+    internal_growth_start(node);
 }
 
 static void on_reported(void *context, enum err err, void *body, struct arena *arena)

@@ -418,6 +418,7 @@ void node_destroy(struct node *node)
     security_close(node);
     timer_cancel(&node->timers, &node->mender.timer);
     timer_cancel(&node->timers, &node->heartbeat);
+    timer_cancel(&node->timers, &node->internal_growth.timer);
     timer_cancel(&node->timers, &node->first_topics);
     map_free(&node->topics_met);
     timer_cancel(&node->timers, &node->controller_timer);

@@ -13,6 +13,7 @@
 #include "broker/coordinator/coordinator.h"
 #include "broker/net/conn.h"
 #include "broker/net/peer.h"
+#include "broker/node/internal_topics.h"
 #include "broker/node/listeners.h"
 #include "broker/node/quorum.h"
 #include "broker/quota/quota.h"
@@ -156,6 +157,7 @@ struct node {
         size_t voter_count;      /* ...so many. */
     } enrol;
     struct timer heartbeat;
+    struct internal_growth internal_growth;
     struct timer first_topics;            /* While some that the configuration names are missing... */
     struct map topics_met;                /* ...and those that were there: who deletes one wants it gone. */
     int64_t complain_ms;                  /* Not before is another meeting with strangers told... */
