@@ -436,7 +436,8 @@ enum err plog_append(struct plog *log, const uint8_t *data, size_t size, int64_t
     err = file->ops->write(file, segment->size, data, size);
     if (err) {
         /* A half-written batch must not stay: the next one belongs in its place. */
-        enum err cut = file->ops->truncate(file, segment->size);
+        bool untouched = err == ERR_SCARCE && file->ops->size(file) == segment->size;
+        enum err cut = untouched ? OK : file->ops->truncate(file, segment->size);
         return cut ? ERR_IO : err;
     }
     note_fresh(log, now_ms);

@@ -86,6 +86,7 @@ static void sync_files(struct plog_flush *flush)
             flush->err = beside[i]->ops->sync(beside[i]);
         file_unref(beside[i]);
     }
+    flush->unsynced |= err_may_pass(flush->err); /* A file could not be opened again for its sync. */
     if (note)
         plog_doubt_end(note, flush->err);
     file_unref(note);

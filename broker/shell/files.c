@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/shell.h"
 
+#include "broker/shell/file_cache.h"
 #include "broker/shell/lookup.h"
 #include "common/mem.h"
 
@@ -18,7 +19,7 @@
 
 struct shell_file {
     struct file file; /* First. */
-    int fd;
+    struct cached_file *cached;
 };
 
 static enum err kind_of(int error)
@@ -45,16 +46,26 @@ static enum err err_of(int error)
     return err;
 }
 
-static int fd_of(struct file *file)
+struct cached_file *shell_file_cached(struct file *file)
 {
-    return ((struct shell_file *)(void *)file)->fd;
+    return ((struct shell_file *)(void *)file)->cached;
 }
 
-static enum err file_read(struct file *file, int64_t pos, void *data, size_t size, size_t *got)
+static int acquire(struct file *file)
+{
+    return file_cache_acquire(shell_file_cached(file));
+}
+
+static void release(struct file *file)
+{
+    file_cache_release(shell_file_cached(file));
+}
+
+static enum err read_fd(int fd, int64_t pos, void *data, size_t size, size_t *got)
 {
     *got = 0;
     while (*got < size) {
-        ssize_t part = pread(fd_of(file), (char *)data + *got, size - *got, pos + (int64_t)*got);
+        ssize_t part = pread(fd, (char *)data + *got, size - *got, pos + (int64_t)*got);
         if (part == 0)
             break;
         if (part < 0 && errno != EINTR)
@@ -65,64 +76,100 @@ static enum err file_read(struct file *file, int64_t pos, void *data, size_t siz
     return OK;
 }
 
+static enum err file_read(struct file *file, int64_t pos, void *data, size_t size, size_t *got)
+{
+    int fd = acquire(file);
+    *got = 0;
+    if (fd < 0)
+        return err_of(errno);
+    enum err err = read_fd(fd, pos, data, size, got);
+    release(file);
+    return err;
+}
+
 static enum err file_write(struct file *file, int64_t pos, const void *data, size_t size)
 {
-    size_t done = 0;
-    while (done < size) {
-        ssize_t part = pwrite(fd_of(file), (const char *)data + done, size - done, pos + (int64_t)done);
+    int fd = acquire(file);
+    if (fd < 0)
+        return err_of(errno);
+    enum err err = OK;
+    for (size_t done = 0; done < size && !err;) {
+        ssize_t part = pwrite(fd, (const char *)data + done, size - done, pos + (int64_t)done);
         if (part < 0 && errno != EINTR)
-            return err_of(errno);
+            err = err_of(errno);
         if (part > 0)
             done += (size_t)part;
     }
-    return OK;
+    release(file);
+    return err;
 }
 
 static enum err file_truncate(struct file *file, int64_t size)
 {
-    return ftruncate(fd_of(file), size) ? err_of(errno) : OK;
+    int fd = acquire(file);
+    if (fd < 0)
+        return err_of(errno);
+    enum err err = ftruncate(fd, size) ? err_of(errno) : OK;
+    release(file);
+    return err;
 }
 
 static enum err file_sync(struct file *file)
 {
-    return fdatasync(fd_of(file)) ? ERR_IO : OK;
+    if (file_cache_sync(shell_file_cached(file)) == 0)
+        return OK;
+    return kind_of(errno) == ERR_SCARCE ? ERR_SCARCE : ERR_IO;
 }
 
 static int64_t file_size(struct file *file)
 {
     struct stat status;
-    return fstat(fd_of(file), &status) ? 0 : status.st_size;
+    return file_cache_stat(shell_file_cached(file), &status) ? 0 : status.st_size;
 }
 
 static int64_t file_changed_ms(struct file *file)
 {
     struct stat status;
-    return fstat(fd_of(file), &status) ? INT64_MAX
-                                       : status.st_mtim.tv_sec * 1000 + status.st_mtim.tv_nsec / 1000000;
+    return file_cache_stat(shell_file_cached(file), &status)
+               ? INT64_MAX
+               : status.st_mtim.tv_sec * 1000 + status.st_mtim.tv_nsec / 1000000;
 }
 
 static void file_close(struct file *file)
 {
-    close(fd_of(file));
+    file_cache_close(shell_file_cached(file));
     mem_free(file);
+}
+
+static ssize_t read_without_waiting(struct file *file, int64_t pos, void *data, size_t size)
+{
+    struct iovec part = {data, size};
+    int fd = acquire(file);
+    if (fd < 0)
+        return -1;
+    ssize_t got = preadv2(fd, &part, 1, pos, RWF_NOWAIT);
+    release(file);
+    return got;
 }
 
 static bool file_peek(struct file *file, int64_t pos, void *data, size_t size)
 {
-    struct iovec part = {data, size};
-    return preadv2(fd_of(file), &part, 1, pos, RWF_NOWAIT) == (ssize_t)size;
+    return read_without_waiting(file, pos, data, size) == (ssize_t)size;
 }
 
 static bool file_is_cold(struct file *file, int64_t pos)
 {
     char byte;
-    struct iovec part = {&byte, 1};
-    return preadv2(fd_of(file), &part, 1, pos, RWF_NOWAIT) < 0 && errno == EAGAIN;
+    return read_without_waiting(file, pos, &byte, 1) < 0 && errno == EAGAIN;
 }
 
 static void file_reserve(struct file *file, int64_t pos, int64_t size)
 {
-    fallocate(fd_of(file), FALLOC_FL_KEEP_SIZE, pos, size);
+    int fd = acquire(file);
+    if (fd < 0)
+        return;
+    fallocate(fd, FALLOC_FL_KEEP_SIZE, pos, size);
+    release(file);
 }
 
 enum { PASSING_PAGES = 64 };
@@ -131,9 +178,9 @@ enum { PASSING_PAGES = 64 };
  * Which pages from `pos` on are in memory. A read that must not wait cannot tell: it sends for them all the
  * same, and a quick disk has brought them before it looks again. false: this file system does not say.
  */
-static bool find_resident(struct file *file, int64_t pos, size_t size, unsigned char resident[PASSING_PAGES])
+static bool find_resident(int fd, int64_t pos, size_t size, unsigned char resident[PASSING_PAGES])
 {
-    void *map = mmap(NULL, size, PROT_READ, MAP_SHARED, fd_of(file), pos);
+    void *map = mmap(NULL, size, PROT_READ, MAP_SHARED, fd, pos);
     if (map == MAP_FAILED)
         return false;
     bool told = mincore(map, size, resident) == 0;
@@ -141,13 +188,13 @@ static bool find_resident(struct file *file, int64_t pos, size_t size, unsigned 
     return told;
 }
 
-static void forget_new(struct file *file, int64_t pos, int64_t page, const unsigned char *resident, int count)
+static void forget_new(int fd, int64_t pos, int64_t page, const unsigned char *resident, int count)
 {
     for (int first = 0, end; first < count; first = end + 1) {
         for (end = first; end < count && !(resident[end] & 1);)
             end++;
         if (end > first)
-            posix_fadvise(fd_of(file), pos + first * page, (end - first) * page, POSIX_FADV_DONTNEED);
+            posix_fadvise(fd, pos + first * page, (end - first) * page, POSIX_FADV_DONTNEED);
     }
 }
 
@@ -157,18 +204,24 @@ static enum err passing_read(struct file *file, int64_t pos, void *data, size_t 
     const int64_t page = sysconf(_SC_PAGESIZE);
     enum err err = OK;
     bool more = true;
-    for (*got = 0; *got < size && more && !err;) {
+    int fd = acquire(file);
+    *got = 0;
+    if (fd < 0)
+        return err_of(errno);
+    posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM); /* Or the kernel reads ahead, and what it brings in stays. */
+    while (*got < size && more && !err) {
         unsigned char resident[PASSING_PAGES];
         int64_t at = pos + (int64_t)*got, before = at % page;
         size_t most = (size_t)(PASSING_PAGES * page - before);
         size_t piece = size - *got < most ? size - *got : most, read;
-        bool told = find_resident(file, at - before, piece + (size_t)before, resident);
-        err = file_read(file, at, (char *)data + *got, piece, &read);
+        bool told = find_resident(fd, at - before, piece + (size_t)before, resident);
+        err = read_fd(fd, at, (char *)data + *got, piece, &read);
         if (told)
-            forget_new(file, at - before, page, resident, (int)((before + (int64_t)read + page - 1) / page));
+            forget_new(fd, at - before, page, resident, (int)((before + (int64_t)read + page - 1) / page));
         *got += read;
         more = read == piece;
     }
+    release(file);
     return err;
 }
 
@@ -183,16 +236,17 @@ static enum err disk_open(struct disk *disk, const char *path, int flags, struct
 {
     (void)disk;
     int mode = (flags & FILE_READ_ONLY ? O_RDONLY : O_RDWR) | (flags & FILE_CREATE ? O_CREAT : 0);
-    int fd = open(path, mode | O_CLOEXEC, 0644);
-    if (fd < 0)
+    struct cached_file *cached = file_cache_open(path, mode);
+    if (!cached)
         return err_of(errno);
-    if (flags & FILE_FRESH)
+    int fd = flags & FILE_FRESH ? file_cache_acquire(cached) : -1;
+    if (fd >= 0) {
         posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-    if (flags & FILE_PASSING) /* Otherwise the kernel reads ahead, and what it brings in stays. */
-        posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
+        file_cache_release(cached);
+    }
     struct shell_file *opened = mem_zalloc(sizeof *opened);
     opened->file = (struct file){.ops = flags & FILE_PASSING ? &passing_ops : &file_ops, .refs = 1};
-    opened->fd = fd;
+    opened->cached = cached;
     *file = &opened->file;
     return OK;
 }
@@ -200,13 +254,13 @@ static enum err disk_open(struct disk *disk, const char *path, int flags, struct
 static enum err disk_rename(struct disk *disk, const char *from, const char *to)
 {
     (void)disk;
-    return rename(from, to) ? err_of(errno) : OK;
+    return file_cache_rename(from, to) ? err_of(errno) : OK;
 }
 
 static enum err disk_remove(struct disk *disk, const char *path)
 {
     (void)disk;
-    return remove(path) ? err_of(errno) : OK;
+    return file_cache_remove(path) ? err_of(errno) : OK;
 }
 
 static enum err disk_make_dir(struct disk *disk, const char *path)
@@ -230,11 +284,12 @@ static enum err disk_make_dir(struct disk *disk, const char *path)
 static enum err disk_sync_dir(struct disk *disk, const char *path)
 {
     (void)disk;
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = file_cache_open_briefly(path, O_RDONLY | O_DIRECTORY);
     if (fd < 0)
         return err_of(errno);
     int status = fsync(fd);
     close(fd);
+    file_cache_refill();
     return status ? ERR_IO : OK;
 }
 
@@ -254,6 +309,9 @@ static enum err disk_list(struct disk *disk, const char *path, void (*each)(void
     struct dirent **names;
     (void)disk;
     int count = scandir(path, &names, no_dots, by_bytes);
+    while (count < 0 && (errno == EMFILE || errno == ENFILE) && file_cache_make_room(path))
+        count = scandir(path, &names, no_dots, by_bytes);
+    file_cache_refill();
     if (count < 0)
         return err_of(errno);
     for (int i = 0; i < count; i++) {
@@ -296,7 +354,7 @@ static enum err disk_space(struct disk *disk, const char *path, int64_t *total, 
 static enum err disk_sync_all(struct disk *disk, const char *path)
 {
     (void)disk;
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = file_cache_open_briefly(path, O_RDONLY | O_DIRECTORY);
     if (fd < 0)
         return err_of(errno);
     enum err err = syncfs(fd) ? ERR_IO : OK;
@@ -307,7 +365,7 @@ static enum err disk_sync_all(struct disk *disk, const char *path)
 static enum err disk_hold(struct disk *disk, const char *path, int64_t size)
 {
     (void)disk;
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    int fd = file_cache_open_briefly(path, O_WRONLY | O_CREAT);
     if (fd < 0)
         return kind_of(errno);
     int error = fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, size) ? errno : 0;
@@ -326,11 +384,6 @@ static bool disk_lacks(struct disk *disk, const char *path)
 static const struct disk_ops disk_ops = {disk_open, disk_rename, disk_remove,   disk_make_dir, disk_sync_dir,
                                          disk_list, disk_space,  disk_sync_all, disk_hold,     disk_lacks};
 struct disk shell_disk = {.ops = &disk_ops, .may_wait = true};
-
-int shell_file_fd(struct file *file)
-{
-    return fd_of(file);
-}
 
 /* ---- small files that are read at once ---- */
 

@@ -5,6 +5,7 @@
 #include "broker/admin/admin.h"
 #include "broker/node/node.h"
 #include "broker/shell/config_report.h"
+#include "broker/shell/file_cache.h"
 #include "broker/shell/hosts.h"
 #include "broker/shell/keys.h"
 #include "broker/shell/locks.h"
@@ -46,7 +47,7 @@ struct process {
     struct keys *keys;
     struct hosts *hosts;
     struct door doors[LISTENERS_MAX], admin_doors[ADMIN_LISTENERS_MAX];
-    struct event term, interrupt;
+    struct event term, interrupt, hangup;
     bool open;      /* Clients may come in. */
     int client_fds; /* Descriptors from there on are not for clients: files and other nodes need some. */
     int spare_fd;   /* Given up for a moment when there are no descriptors left. */
@@ -285,6 +286,17 @@ static void on_signal(evutil_socket_t fd, short what, void *context)
     node_stop(process->node);
 }
 
+/* A terminal that closes sends it, and so do log rotation and `systemctl reload` by habit. */
+static void on_hangup(evutil_socket_t fd, short what, void *context)
+{
+    const struct process *process = context;
+    (void)fd;
+    (void)what;
+    log_event(&process->node->logger, LOG_INFO, "broker",
+              "ignoring SIGHUP: restart the node to read its config file again, or send SIGTERM to stop it",
+              "signal=%d", SIGHUP);
+}
+
 static void run(struct process *process)
 {
     struct node *node = process->node;
@@ -323,6 +335,8 @@ static void look_for_descriptors(struct process *process)
         setrlimit(RLIMIT_NOFILE, &limit);
     }
     process->client_fds = shell_client_fds();
+    bool is_known = getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur <= INT_MAX;
+    file_cache_start(file_cache_limits_for(is_known ? (int)limit.rlim_cur : INT_MAX, process->client_fds));
     /* The table of descriptors grows while there is only one thread: later all would have to wait for that.
      */
     process->spare_fd = shell_prefer(process->spare_fd, true);
@@ -333,6 +347,8 @@ static void watch(struct process *process)
     struct event_base *base = process->shell.base;
     event_assign(&process->term, base, SIGTERM, EV_SIGNAL | EV_PERSIST, on_signal, process);
     event_assign(&process->interrupt, base, SIGINT, EV_SIGNAL | EV_PERSIST, on_signal, process);
+    event_assign(&process->hangup, base, SIGHUP, EV_SIGNAL | EV_PERSIST, on_hangup, process);
+    event_add(&process->hangup, NULL);
     event_add(&process->term, NULL);
     event_add(&process->interrupt, NULL);
     signal(SIGPIPE, SIG_IGN);
@@ -348,6 +364,7 @@ int cli_server(int argc, char **argv)
     struct process process = {0};
     struct admin_listeners admin_listeners;
     prctl(PR_SET_NAME, "cairn"); /* `cairn dev` starts it by /proc/self/exe, and top would show "exe". */
+    signal(SIGHUP, SIG_IGN);     /* Until there is a log to report it in. */
     enum err err = read_settings(&config, argc, argv, &why);
     if (!err)
         err = config_report_rejected(&config, &why);

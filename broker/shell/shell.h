@@ -51,7 +51,7 @@ int shell_cores(const char *root); /* The same for processors. */
 
 /* files.c */
 extern struct disk shell_disk;
-int shell_file_fd(struct file *file);
+struct cached_file *shell_file_cached(struct file *file); /* See file_cache.h. */
 /* A small file into `text`, and a properties file. On an error `why` says what is wrong and where. */
 NODISCARD enum err shell_read_text(const char *path, struct buf *text, struct buf *why);
 NODISCARD enum err shell_read_config(struct config *config, const char *path, struct buf *why);

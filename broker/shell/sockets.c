@@ -1,6 +1,8 @@
 /* sockets.c - TCP behind common/env.h. */
 #define _GNU_SOURCE
+#include "broker/shell/file_cache.h"
 #include "broker/shell/resolver.h"
+#include "broker/shell/send_file.h"
 #include "broker/shell/shell.h"
 #include "broker/shell/tcp.h"
 #include "broker/shell/tls.h"
@@ -16,7 +18,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -112,8 +113,11 @@ static void warm_up(struct job *job)
 {
     enum { PAGE = 4096 };
     struct warming *warming = (struct warming *)(void *)job;
-    int fd = shell_file_fd(warming->file);
+    int fd = file_cache_acquire(shell_file_cached(warming->file));
     char byte;
+    warming->failed = fd < 0;
+    if (fd < 0)
+        return;
     readahead(fd, warming->pos, warming->size);
     for (size_t at = 0; at < warming->size + PAGE && !warming->failed; at += PAGE) {
         ssize_t got =
@@ -121,6 +125,7 @@ static void warm_up(struct job *job)
         warming->failed = got != 1;
         note_if_unreadable(warming->file, got);
     }
+    file_cache_release(shell_file_cached(warming->file));
 }
 
 static void warmed_up(struct job *job)
@@ -141,7 +146,7 @@ static void warmed_up(struct job *job)
 static const void *device_of(struct file *file)
 {
     struct stat status;
-    return fstat(shell_file_fd(file), &status) ? NULL : (const void *)(uintptr_t)status.st_dev;
+    return file_cache_stat(shell_file_cached(file), &status) ? NULL : (const void *)(uintptr_t)status.st_dev;
 }
 
 /* Old records may only be on the disk: then helpers fetch them, and the node serves everybody else meanwhile.
@@ -172,8 +177,7 @@ static int64_t socket_send_file(struct socket *socket, struct file *file, int64_
     size_t part = size < AHEAD ? size : AHEAD;
     if (!shell_file_is_near(socket, file, pos, part))
         return SOCKET_AGAIN;
-    off_t offset = pos;
-    ssize_t sent = sendfile(own(socket)->fd, shell_file_fd(file), &offset, part);
+    ssize_t sent = send_file(own(socket)->fd, shell_file_cached(file), pos, part);
     note_if_unreadable(file, sent);
     /* 0: the file is shorter than it was, and the frame cannot be kept. */
     return sent == 0 ? SOCKET_BROKEN : result(sent);

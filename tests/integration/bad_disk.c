@@ -16,6 +16,7 @@
  *   cold   nothing is in memory, and no read ends before the word is gone; DIR.fault.waits shows one
  *   unreadable  nothing is in memory, and reading fails
  *   mute   only sending a file fails
+ *   no-sendfile  sendfile() answers EINVAL, as on some FUSE and network file systems
  *
  * Usage: LD_PRELOAD=bad_disk.so cairn server ...
  */
@@ -125,7 +126,8 @@ int fallocate(int fd, int mode, off_t pos, off_t size)
 
 ssize_t sendfile(int to, int fd, off_t *pos, size_t size)
 {
-    return fault_of(fd) == 'm' ? fail(EIO) : REAL(sendfile)(to, fd, pos, size);
+    char fault = fault_of(fd);
+    return fault == 'm' ? fail(EIO) : fault == 'n' ? fail(EINVAL) : REAL(sendfile)(to, fd, pos, size);
 }
 
 int open(const char *path, int flags, ...)
