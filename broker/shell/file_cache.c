@@ -335,7 +335,7 @@ void file_cache_close(struct cached_file *file)
 /* Under the mutex. Opens its path, or with `status` only looks at it. Returns errno, or 0. */
 static int try_path(struct cached_file *file, const char *path, struct stat *status)
 {
-    struct stat own;
+    struct stat own = {0};
     struct stat *found = status ? status : &own;
     unlock();
     int fd = status ? -1 : open_fd(path, file->flags, true);
