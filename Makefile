@@ -265,6 +265,16 @@ clang: | $(GENERATED) ## The compiler of the fuzz targets has no objections eith
 	@printf '%s\n' $(CLANG_C) | xargs -P $$(nproc) -n 8 clang -I. -I$(B)/gen $(CFLAGS) -fsyntax-only
 	@echo "clang: $(words $(CLANG_C)) files are fine"
 
+RUFF := build/lint/bin/ruff
+$(RUFF):
+	/usr/bin/python3 -m pip install -q --root-user-action=ignore --target build/lint ruff==0.17.8
+
+.PHONY: lint
+lint: ## clang-tidy, ruff and shellcheck on all files that tests/tidy/exempt does not list (FILES="..." picks some)
+	@deploy/deps.sh lint
+	@$(MAKE) --no-print-directory -s $(GENERATED) $(RUFF)
+	@/usr/bin/python3 -B tests/tidy/lint.py $(B)/gen $(RUFF) $(FILES)
+
 format-check: ## Nothing would change in `make format`
 	@! $(FORMAT) --dry-run -Werror $(SOURCES) 2>&1 | sed -n 's/\(.*\):[0-9]*:[0-9]*: error:.*/\1: run make format/p' | sort -u | grep .
 	@echo "format: $(words $(SOURCES)) files are in shape"
