@@ -6,6 +6,7 @@
  */
 #include "broker/cli/cli.h"
 #include "broker/cli/table.h"
+#include "broker/sasl/jaas.h"
 #include "broker/shell/shell.h"
 #include "common/crypto.h"
 
@@ -21,9 +22,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LOGIN                                                                              \
-    "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"admin\" " \
-    "password=\"%s\""
+#define PLAIN_MODULE JAAS_PLAIN_MODULE " required "
 
 enum { SECONDS_A_DAY = 86400, DAYS = 3650, NAME_SIZE = 200, FILE_PATH = PATH_MAX + NAME_SIZE + 16 };
 
@@ -172,13 +171,13 @@ static void make_node(const char *dir)
         "controller.quorum.voters=1@localhost:9093\nsecurity.inter.broker.protocol=SSL\nlog.dirs=%s/data\n\n"
         "ssl.keystore.location=%s/server.pem\nssl.truststore.location=%s/"
         "ca.crt\nssl.client.auth=requested\n\n"
-        "sasl.enabled.mechanisms=SCRAM-SHA-512\n"
-        "sasl.jaas.config=" LOGIN ";\n",
+        "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN\n"
+        "listener.name.sasl_ssl.plain.sasl.jaas.config=" PLAIN_MODULE "user_admin=\"%s\";\n",
         dir, dir, dir, (char *)password.data);
     write_settings(dir, "server", &text);
     buf_printf(&text,
                "security.protocol=SASL_SSL\nssl.truststore.type=PEM\nssl.truststore.location=%s/ca.crt\n"
-               "sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=" LOGIN ";\n",
+               "sasl.mechanism=PLAIN\nsasl.jaas.config=" PLAIN_MODULE "username=\"admin\" password=\"%s\";\n",
                dir, (char *)password.data);
     write_settings(dir, "admin", &text);
     buf_free(&password);

@@ -147,7 +147,7 @@ static void log_in(struct client *client)
 {
     struct buf why = {0};
     const char *name = chosen.mechanism ? chosen.mechanism : librdkafka_mechanism(&chosen.librdkafka);
-    int mechanism = sasl_find(str_of(name ? name : "GSSAPI"));
+    int mechanism = sasl_find_any_case(str_of(name ? name : "GSSAPI"));
     if (mechanism < 0) {
         buf_printf(&why, "sasl.mechanism: choose PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
         fail(&why);

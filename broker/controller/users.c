@@ -71,6 +71,14 @@ static void upsert(struct controller *controller, const upsertion *asked)
     buf_free(&text);
 }
 
+/* The marker keeps the user out where a JAAS line has its password: see node/scram_fallback.h. */
+static void delete_credential(struct controller *controller, const deletion *asked)
+{
+    struct str mechanism = str_of(sasl_names[mechanism_of(asked->mechanism)]);
+    controller_set_config(controller, RESOURCE_SCRAM_DELETED, asked->name, mechanism, STR("deleted"));
+    controller_set_config(controller, RESOURCE_SCRAM, asked->name, mechanism, STR_NULL);
+}
+
 /* Yields whether the user may be dealt with; who is named more than once is refused once. */
 static bool is_alone(struct map *times, struct str name, int16_t error, const char *why,
                      struct alter_user_scram_credentials_response *response)
@@ -113,8 +121,7 @@ void controller_alter_users(struct controller *controller,
             continue;
         error = error ? error : check_room(controller, &why);
         if (!error)
-            controller_set_config(controller, RESOURCE_SCRAM, asked->name,
-                                  str_of(sasl_names[mechanism_of(asked->mechanism)]), STR_NULL);
+            delete_credential(controller, asked);
         response->results.items[response->results.count++] =
             (struct alter_user_scram_credentials_response_result){asked->name, error,
                                                                   error ? str_of(why) : STR_NULL};

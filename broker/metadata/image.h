@@ -42,10 +42,11 @@ enum resource_type {
     RESOURCE_QUOTA = 100, /* In the metadata only: see quota/quota.h. */
     RESOURCE_SCRAM =
         101, /* The same: a user, and for each mechanism what sasl/scram.h needs of his password. */
-    RESOURCE_SECRET = 103,       /* The same: what only nodes may know. It has no name. */
-    RESOURCE_CONTROLLER = 104,   /* The same: see controller/features.c and controller/roster.h. */
-    RESOURCE_UNREGISTERED = 105, /* The same: the disks that a broker had, see controller/brokers.c. */
-    RESOURCE_CLIENT = 102,       /* Nowhere but in DescribeConfigs: see api/telemetry.c. */
+    RESOURCE_SECRET = 103,        /* The same: what only nodes may know. It has no name. */
+    RESOURCE_CONTROLLER = 104,    /* The same: see controller/features.c and controller/roster.h. */
+    RESOURCE_UNREGISTERED = 105,  /* The same: the disks that a broker had, see controller/brokers.c. */
+    RESOURCE_SCRAM_DELETED = 106, /* The same: a user's deleted mechanisms, see node/scram_fallback.h. */
+    RESOURCE_CLIENT = 102,        /* Nowhere but in DescribeConfigs: see api/telemetry.c. */
 };
 
 #define SECRET_SALTS "salts" /* Of RESOURCE_SECRET: see sasl/sasl.h. */

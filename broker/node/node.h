@@ -98,6 +98,7 @@ struct node {
     struct server server;
     struct sasl_door *doors[LISTENERS_MAX]; /* NULL: everybody may come by this listener. */
     struct login *logins[REMOTE_KINDS];     /* NULL: nobody asks this node. */
+    struct image *login_image; /* See scram_fallback_read_log(). NULL: `image` has the credentials. */
     VEC(struct log_dir *) dirs;
     struct log_dir *metadata_dir; /* One of them, or one of its own. Its id is this voter's identity. */
     bool metadata_apart;

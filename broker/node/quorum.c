@@ -4,6 +4,7 @@
 #include "broker/admin/admin.h"
 #include "broker/node/bootstrap.h"
 #include "broker/node/node.h"
+#include "broker/node/scram_fallback.h"
 #include "common/bugs.h"
 #include "protocol/record_iter.h"
 
@@ -297,8 +298,10 @@ static void apply_committed(struct quorum *quorum)
     node->acl_rules.known |=
         quorum->raft.high_watermark >= 0 &&
         (quorum->raft.role == RAFT_LEADER || node->image->next_offset >= quorum->told_watermark);
-    if (any)
+    if (any) {
+        scram_fallback_on_metadata(node);
         lifecycle_applied(node);
+    }
 }
 
 /* Brokers need one in common, and whoever knows it sees which users there are: see node/security.c. */

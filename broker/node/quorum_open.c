@@ -1,5 +1,6 @@
 /* quorum_open.c - what a node needs to take part in the quorum: its log, and where the others are. */
 #include "broker/node/node.h"
+#include "broker/node/scram_fallback.h"
 #include "storage/scrub.h"
 
 #include <stdio.h>
@@ -456,6 +457,7 @@ enum err quorum_open(struct node *node, const char *dir, struct buf *why)
     quorum->seen_epoch = quorum->raft.durable.epoch;
     if (!durable.lost_records) /* It may have died before it had removed them. */
         drop_damaged(quorum);
+    scram_fallback_read_log(node);
     err = voters_scan(quorum);
     return err ? explain(quorum, why, err) : OK;
 }

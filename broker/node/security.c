@@ -2,6 +2,7 @@
 #include "broker/node/node.h"
 
 #include "broker/net/login.h"
+#include "broker/node/scram_fallback.h"
 #include "broker/sasl/jaas.h"
 
 #include <ctype.h>
@@ -31,7 +32,7 @@ static void find_any(const struct sasl_door *door, enum sasl_mechanism mechanism
     const struct config_set *set;
     struct scram_credential found;
     *credential = (struct scram_credential){0};
-    for (size_t at = 0; map_next(&node->image->configs, &at, &set);) {
+    for (size_t at = 0; map_next(&scram_fallback_image(node)->configs, &at, &set);) {
         const char *text =
             set->type == RESOURCE_SCRAM ? map_get_str(&set->values, str_of(sasl_names[mechanism])) : NULL;
         if (text && scram_parse(sasl_digest(mechanism), str_of(text), &found)) {
@@ -45,7 +46,7 @@ static void find_any(const struct sasl_door *door, enum sasl_mechanism mechanism
 static struct str find_secret(const struct sasl_door *door)
 {
     const struct node *node = door->owner;
-    const char *secret = image_config(node->image, RESOURCE_SECRET, STR(""), SECRET_SALTS);
+    const char *secret = image_config(scram_fallback_image(node), RESOURCE_SECRET, STR(""), SECRET_SALTS);
     return secret ? str_of(secret)
                   : (struct str){(const char *)door->own_secret, (int32_t)sizeof door->own_secret};
 }
@@ -72,14 +73,15 @@ static bool find_credential(const struct sasl_door *door, struct str user, enum 
                             struct scram_credential *credential)
 {
     const struct node *node = door->owner;
-    const char *text = user.size > 0 && user.size <= SCRAM_USER_MAX
-                           ? image_config(node->image, RESOURCE_SCRAM, user, sasl_names[mechanism])
-                           : NULL;
+    const char *text =
+        user.size > 0 && user.size <= SCRAM_USER_MAX
+            ? image_config(scram_fallback_image(node), RESOURCE_SCRAM, user, sasl_names[mechanism])
+            : NULL;
     if (text && scram_parse(sasl_digest(mechanism), str_of(text), credential))
         return true;
     find_any(door, mechanism, credential);
-    /* Nodes know one another before there is any metadata. */
-    if (!door->nodes[mechanism] || !str_is(user, door->nodes[mechanism]->user))
+    if (!door->nodes[mechanism] || !str_is(user, door->nodes[mechanism]->user) ||
+        !scram_fallback_admits(door, mechanism))
         return false;
     find_node(door, mechanism, credential);
     return true;
@@ -100,8 +102,7 @@ static bool find_token(const struct sasl_door *door, struct str id, enum sasl_me
 }
 
 /* PLAIN: those that are listed as user_NAME="PASSWORD". */
-static enum err read_passwords(struct sasl_door *door, const struct jaas *jaas, const char *listener,
-                               struct buf *why)
+static void read_passwords(struct sasl_door *door, const struct jaas *jaas)
 {
     struct str name;
     char *value;
@@ -109,13 +110,6 @@ static enum err read_passwords(struct sasl_door *door, const struct jaas *jaas, 
         if (name.size > 5 && memcmp(name.data, "user_", 5) == 0)
             mem_free(map_put_str(&door->passwords, (struct str){name.data + 5, name.size - 5},
                                  mem_copy_text(value, strlen(value))));
-    if (door->passwords.count > 0)
-        return OK;
-    buf_printf(why,
-               "%s%s.plain.sasl.jaas.config: PLAIN needs users: "
-               "org.apache.kafka.common.security.plain.PlainLoginModule required user_NAME=\"PASSWORD\";",
-               LISTENER_PREFIX, listener);
-    return ERR_INVALID;
 }
 
 static void know_nodes(struct sasl_door *door, const struct jaas *jaas, enum sasl_mechanism mechanism)
@@ -141,7 +135,7 @@ static enum err open_mechanism(struct node *node, struct sasl_door *door, const 
     door->has[mechanism] = true;
     door->session_ms[mechanism] = session ? span_of(strtoll(session, NULL, 10)) : 0;
     if (mechanism == SASL_PLAIN)
-        err = read_passwords(door, text ? &jaas : NULL, listener, why);
+        read_passwords(door, text ? &jaas : NULL);
     else
         know_nodes(door, text ? &jaas : NULL, mechanism);
     if (text)
@@ -149,11 +143,36 @@ static enum err open_mechanism(struct node *node, struct sasl_door *door, const 
     return err;
 }
 
+/* A mechanism that admits nobody stops the start only if the listener has no other. */
+static enum err check_mechanisms(struct node *node, const struct sasl_door *door, const char *listener,
+                                 struct str unsupported, struct buf *why)
+{
+    bool usable = door->passwords.count > 0 || door->has[SASL_SCRAM_256] || door->has[SASL_SCRAM_512];
+    struct buf problem = {0};
+    if (unsupported.size >= 0 || (!usable && !door->has[SASL_PLAIN]))
+        buf_printf(&problem,
+                   "sasl.enabled.mechanisms: %s can have PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512, not %.*s",
+                   listener, STR_ARG(unsupported.size > 0 ? unsupported : STR("an empty list")));
+    if (door->has[SASL_PLAIN] && door->passwords.count == 0) {
+        char key[OPTION_NAME_MAX];
+        listener_option_name(listener, "plain.sasl.jaas.config", key);
+        buf_printf(&problem, "%s%s: PLAIN needs users: " JAAS_PLAIN_MODULE " required user_NAME='PASSWORD';",
+                   problem.size ? "; " : "", key);
+    }
+    if (!usable)
+        buf_put(why, problem.data, problem.size);
+    else if (problem.size)
+        log_event(&node->logger, LOG_WARN, "net", "a SASL mechanism is enabled, but no client can use it",
+                  "listener=%s reason=\"%.*s\"", listener, (int)problem.size, (char *)problem.data);
+    buf_free(&problem);
+    return usable ? OK : ERR_INVALID;
+}
+
 static enum err open_door(struct node *node, const char *listener, struct sasl_door **out, struct buf *why)
 {
     struct sasl_door *door = *out = mem_zalloc(sizeof *door);
     const char *at = config_listener_text(node->config, listener, "sasl.enabled.mechanisms");
-    struct str item;
+    struct str item, unsupported = STR_NULL;
     enum err err = OK;
     door->owner = node;
     door->find = find_credential;
@@ -161,16 +180,13 @@ static enum err open_door(struct node *node, const char *listener, struct sasl_d
     door->secret = find_secret;
     node->env->ops->random(node->env, door->own_secret, sizeof door->own_secret);
     while (!err && list_next(&at, &item)) {
-        int mechanism = sasl_find(item);
-        if (mechanism < 0) {
-            buf_printf(
-                why, "sasl.enabled.mechanisms: %s can have PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512, not %.*s",
-                listener, STR_ARG(item));
-            return ERR_UNSUPPORTED;
-        }
-        err = open_mechanism(node, door, listener, (enum sasl_mechanism)mechanism, why);
+        int mechanism = sasl_find_any_case(item);
+        if (mechanism < 0)
+            unsupported = item;
+        else if (!door->has[mechanism])
+            err = open_mechanism(node, door, listener, (enum sasl_mechanism)mechanism, why);
     }
-    return err;
+    return err ? err : check_mechanisms(node, door, listener, unsupported, why);
 }
 
 static void on_refused(struct login *login, const struct peer *peer, struct str why)
@@ -189,7 +205,7 @@ static enum err open_login(struct node *node, enum remote remote, struct buf *wh
     const char *name = remote == REMOTE_BROKER ? "sasl.mechanism.inter.broker.protocol"
                                                : "sasl.mechanism.controller.protocol";
     const char *wanted = config_text(node->config, name);
-    int mechanism = sasl_find(str_of(wanted));
+    int mechanism = sasl_find_any_case(str_of(wanted));
     if (way->security < SECURITY_SASL_PLAINTEXT)
         return OK;
     if (mechanism < 0) {
@@ -242,6 +258,7 @@ void security_close(struct node *node)
     }
     for (int i = 0; i < REMOTE_KINDS; i++)
         login_free(node->logins[i]);
+    image_free(node->login_image);
 }
 
 void node_peer_init(struct node *node, struct peer *peer, enum remote remote, const char *client_id)

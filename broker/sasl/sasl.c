@@ -11,6 +11,14 @@ int sasl_find(struct str name)
     return -1;
 }
 
+int sasl_find_any_case(struct str name)
+{
+    for (int i = 0; i < SASL_MECHANISMS; i++)
+        if (str_is_any_case(name, sasl_names[i]))
+            return i;
+    return -1;
+}
+
 static void end_talk(struct sasl *sasl)
 {
     if (sasl->scram)

@@ -14,7 +14,8 @@
 
 enum sasl_mechanism { SASL_PLAIN, SASL_SCRAM_256, SASL_SCRAM_512, SASL_MECHANISMS };
 extern const char *const sasl_names[SASL_MECHANISMS];
-int sasl_find(struct str name); /* -1: there is none of this name here. */
+int sasl_find(struct str name);          /* -1: there is none of this name here. */
+int sasl_find_any_case(struct str name); /* The same, for a name in a config. */
 
 static inline enum digest sasl_digest(enum sasl_mechanism mechanism)
 {
@@ -32,6 +33,7 @@ struct sasl_token {
 struct sasl_node {
     char *user, *password;
     struct scram_credential credential; /* For the salt that he was told last; all zero: nobody has asked. */
+    bool warned;                        /* The log has reported that this user has no stored credential. */
 };
 
 /* What a listener asks of everybody who comes by it. */
