@@ -89,25 +89,47 @@ static void put_limits(const char *text, struct buf *out)
     }
 }
 
-/* ---- numbers ---- */
+/* ---- single values ---- */
+
+static bool is_one_of(const struct option *option, const char *names)
+{
+    for (struct str name; list_next(&names, &name);)
+        if (str_is(name, option->name))
+            return true;
+    return false;
+}
 
 /* Kafka accepts lower values for these than Cairn does, and the lowest here has nearly the same effect. */
 static bool may_be_raised(const struct option *option)
 {
-    static const char *const names[] = {"controller.quorum.election.backoff.max.ms",
-                                        "default.replication.factor",
-                                        "group.initial.rebalance.delay.ms",
-                                        "group.min.session.timeout.ms",
-                                        "log.retention.ms",
-                                        "metadata.max.retention.bytes",
-                                        "offset.metadata.max.bytes",
-                                        "quota.window.num",
-                                        "replica.fetch.min.bytes",
-                                        "replica.fetch.wait.max.ms"};
-    for (size_t i = 0; i < countof(names); i++)
-        if (strcmp(option->name, names[i]) == 0)
-            return true;
-    return false;
+    return is_one_of(option,
+                     "controller.quorum.election.backoff.max.ms, default.replication.factor,"
+                     "group.initial.rebalance.delay.ms, group.min.session.timeout.ms, log.retention.ms,"
+                     "metadata.max.retention.bytes, offset.metadata.max.bytes, quota.window.num,"
+                     "replica.fetch.min.bytes, replica.fetch.wait.max.ms");
+}
+
+/* Kafka starts with any value for these, and their default gives up no protection. */
+static bool falls_back_to_default(const struct option *option, const char *text)
+{
+    struct buf why = {0};
+    bool invalid = *text &&
+                   is_one_of(option, "allow.everyone.if.no.acl.found, leader.imbalance.per.broker.percentage,"
+                                     "log.cleaner.io.buffer.load.factor, log.format, log.level") &&
+                   !option_check(option, str_of(text), &why);
+    buf_free(&why);
+    return invalid;
+}
+
+/* KAFKA_LOG_LEVEL is often set for other programs, with the names of log4j. */
+static const char *level_spelling(const char *level)
+{
+    static const char *const aliases[][2] = {
+        {"trace", "debug"}, {"all", "debug"}, {"warning", "warn"}, {"fatal", "error"}, {"off", "error"}};
+    for (size_t i = 0; i < countof(aliases); i++)
+        if (strcmp(level, aliases[i][0]) == 0)
+            return aliases[i][1];
+    return level;
 }
 
 static bool is_too_low(const struct option *option, const char *text)
@@ -124,7 +146,11 @@ void option_normalize(const struct option *option, struct str value, struct buf 
         put(out, value);
         return;
     }
-    char *text = mem_copy_str(value);
+    char *copy = mem_copy_str(value);
+    if (is_one_of(option, "group.consumer.migration.policy, log.format, log.level"))
+        for (char *at = copy; *at; at++)
+            *at = (char)tolower((unsigned char)*at);
+    const char *text = is_one_of(option, "log.level") ? level_spelling(copy) : copy;
     if (option->items == ITEMS_IP_LIMITS) {
         put_limits(text, out);
     } else if (option->type == OPTION_LIST) {
@@ -132,11 +158,11 @@ void option_normalize(const struct option *option, struct str value, struct buf 
     } else if (may_be_raised(option) && is_too_low(option, text)) {
         buf_put_decimal(out, option->min);
         buf_printf(note, "the lowest supported value, %lld, is used", (long long)option->min);
-    } else if (strcmp(option->name, "group.consumer.migration.policy") == 0) {
-        for (const char *at = text; *at; at++)
-            buf_put_u8(out, (uint8_t)tolower((unsigned char)*at));
+    } else if (falls_back_to_default(option, text)) {
+        put(out, str_of(option->value));
+        buf_printf(note, "the value is not valid, so the default, %s, is used", option->value);
     } else {
-        put(out, value);
+        put(out, str_of(text));
     }
-    mem_free(text);
+    mem_free(copy);
 }

@@ -31,7 +31,7 @@ static enum err read_super_users(struct acl_rules *rules, struct str list, struc
         if (one.size > USER_TYPE_SIZE && memcmp(one.data, USER_TYPE, USER_TYPE_SIZE) == 0) {
             map_put_str(&rules->super_users,
                         (struct str){one.data + USER_TYPE_SIZE, one.size - USER_TYPE_SIZE}, rules);
-        } else if (one.size > 0) {
+        } else if (one.size > 0 && rules->on && !memchr(one.data, ':', (size_t)one.size)) {
             buf_printf(
                 why,
                 "super.users: '%.*s' is not of the form User:NAME. Several are separated by semicolons, "

@@ -6,6 +6,15 @@
 
 #define REPLICA_PACKAGE "org.apache.kafka.common.replica."
 
+/* Kafka accepts a principal of any type, though its own principal builder creates only users. */
+static bool has_only_users(const char *principals)
+{
+    for (const char *at = principals; *(at += strspn(at, "; \t\r\n")); at += strcspn(at, ";"))
+        if (strncmp(at, "User:", 5) != 0 || !at[5] || at[5] == ';')
+            return false;
+    return true;
+}
+
 /* Keys that Cairn reads, though not with every value that Kafka accepts. */
 static enum config_verdict review_value(const char *name, const char *value, struct buf *reason)
 {
@@ -14,6 +23,12 @@ static enum config_verdict review_value(const char *name, const char *value, str
                    "Cairn cannot load Java classes, so consumers read from leaders; only " REPLICA_PACKAGE
                    "RackAwareReplicaSelector is built in");
         return CONFIG_IGNORED;
+    }
+    if (strcmp(name, "super.users") == 0 && !has_only_users(value)) {
+        buf_printf(reason,
+                   "an entry that is not of the form User:NAME matches no client; separate entries with "
+                   "semicolons");
+        return CONFIG_ADJUSTED;
     }
     return CONFIG_IN_FORCE;
 }

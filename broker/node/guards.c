@@ -101,7 +101,6 @@ static const struct native_guard {
     {"inter.broker.listener.name", "PLAINTEXT"},
     {"listener.security.protocol.map", ""},
     {"listeners", ""},
-    {"sasl.enabled.mechanisms", ""},
     {"security.inter.broker.protocol", "PLAINTEXT"},
     {"ssl.cipher.suites", ""},
     {"ssl.client.auth", "none"},
@@ -112,6 +111,18 @@ static const struct native_guard {
     {"ssl.truststore.location", ""},
 };
 
+/* GSSAPI, the default, lets nobody in. */
+static bool has_other_mechanism(const char *in_force, const char *wanted)
+{
+    for (struct str item; list_next(&in_force, &item);) {
+        char name[OPTION_NAME_MAX];
+        text_join(name, sizeof name, item, "");
+        if (!str_is(item, "GSSAPI") && !mentions(wanted, name))
+            return true;
+    }
+    return false;
+}
+
 bool guard_is_lost(const char *name, const char *wanted, const char *in_force)
 {
     if (!*wanted || (in_force && strcasecmp(wanted, in_force) == 0))
@@ -121,6 +132,10 @@ bool guard_is_lost(const char *name, const char *wanted, const char *in_force)
         return !is_built_in(java, wanted) || strcmp(name, "authorizer.class.name") == 0;
     if (strcmp(name, "listeners") == 0 || strcmp(name, "listener.security.protocol.map") == 0)
         return mentions(wanted, "SSL") || mentions(wanted, "SASL");
+    if (strcmp(name, "sasl.enabled.mechanisms") == 0)
+        return has_other_mechanism(in_force, wanted);
+    if (strcmp(name, "ssl.client.auth") == 0 && strcasecmp(wanted, "false") == 0)
+        return false;
     for (size_t i = 0; i < countof(native_guards); i++)
         if (strcmp(name, native_guards[i].name) == 0)
             return strcasecmp(wanted, native_guards[i].open) != 0;

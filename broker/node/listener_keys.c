@@ -53,7 +53,12 @@ static size_t match_word(const char *text, const char *word, const char **rest)
             *rest = dot + 1;
         }
     }
-    return best;
+    size_t size = strlen(word);
+    if (best < NOT_CLOSE || strncasecmp(text, word, size) != 0 || !text[size])
+        return best;
+    /* The dot itself is missing or mistyped. */
+    *rest = broker_option(str_of(text + size)) ? text + size : text + size + 1;
+    return broker_option(str_of(*rest)) ? 2 : NOT_CLOSE;
 }
 
 /* Tries the names in a list of NAME, NAME://HOST:PORT or NAME:PROTOCOL. */
@@ -119,7 +124,8 @@ static bool is_supported(const char *mechanism)
 static bool is_plugin_or_client_key(const char *name)
 {
     return starts_with(name, "confluent.") || starts_with(name, "oauth.") || starts_with(name, "strimzi.") ||
-           strcmp(name, "sasl.mechanism") == 0 || option_is_retired(name);
+           strcmp(name, "sasl.mechanism") == 0 || strcmp(name, "security.protocol") == 0 ||
+           option_is_retired(name);
 }
 
 /* Suggests the spelling of `key` that has an effect, if there is one. */
@@ -170,6 +176,17 @@ static bool needs_java(const struct config *config, const struct listener_key *k
     return guard_needs_java(config, key->name, value, reason);
 }
 
+/* config_set() has not checked the value if the listener's name has a dot. It may come from a provider. */
+static enum config_verdict review_value(const struct option *option, const char *value, struct buf *reason)
+{
+    struct buf quoted = {0};
+    bool valid = !*value || option_check(option, str_of(value), &quoted);
+    buf_free(&quoted);
+    if (!valid)
+        buf_printf(reason, "invalid value; see `cairn config explain %s`", option->name);
+    return valid ? CONFIG_IN_FORCE : CONFIG_REJECTED;
+}
+
 static enum config_verdict review_of_own_listener(const struct config *config, const struct listener_key *key,
                                                   const char *value, struct buf *reason)
 {
@@ -178,8 +195,7 @@ static enum config_verdict review_of_own_listener(const struct config *config, c
         return CONFIG_NO_EFFECT;
     if (option && option->per_listener && !key->mechanism_misspelt &&
         (!key->mechanism || is_per_mechanism(key->name)))
-        /* config_set() has not checked the value if the listener's name has a dot. */
-        return !*value || option_check(option, str_of(value), reason) ? CONFIG_IN_FORCE : CONFIG_REJECTED;
+        return review_value(option, value, reason);
     if (!option && is_plugin_or_client_key(key->name)) {
         option_explain_unknown(key->name, reason);
         return CONFIG_IGNORED;

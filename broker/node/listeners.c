@@ -46,19 +46,6 @@ static int find_protocol(struct str name)
     return -1;
 }
 
-/* listener.security.protocol.map; without it a listener's name is its protocol. */
-static int protocol_of(const struct config *config, const char *name)
-{
-    struct str item;
-    for (const char *at = config_text(config, "listener.security.protocol.map"); list_next(&at, &item);) {
-        size_t size = strlen(name);
-        if ((size_t)item.size > size && strncasecmp(item.data, name, size) == 0 && item.data[size] == ':')
-            return find_protocol((struct str){item.data + size + 1, item.size - (int32_t)size - 1});
-    }
-    int protocol = find_protocol(str_of(name));
-    return protocol < 0 && strcasecmp(name, "CONTROLLER") == 0 ? SECURITY_PLAINTEXT : protocol;
-}
-
 static bool is_controller_name(const struct config *config, const char *name)
 {
     struct str item;
@@ -66,6 +53,55 @@ static bool is_controller_name(const struct config *config, const char *name)
         if (str_is_any_case(item, name))
             return true;
     return false;
+}
+
+static struct str trim(struct str text)
+{
+    while (text.size > 0 && isspace((unsigned char)text.data[0]))
+        text = (struct str){text.data + 1, text.size - 1};
+    return properties_trim(text);
+}
+
+/* Does a listener have the name of a protocol other than PLAINTEXT? */
+static bool has_secure_name(const char *list)
+{
+    for (struct str item; list_next(&list, &item);) {
+        const char *colon = memchr(item.data, ':', (size_t)item.size);
+        item.size = colon ? (int32_t)(colon - item.data) : item.size;
+        if (find_protocol(item) > SECURITY_PLAINTEXT)
+            return true;
+    }
+    return false;
+}
+
+/* The last entry of listener.security.protocol.map; without one a listener's name is its protocol. */
+static int protocol_of(const struct config *config, const char *name)
+{
+    const char *map = config_text(config, "listener.security.protocol.map");
+    struct str item, mapped = STR_NULL;
+    for (const char *at = map; list_next(&at, &item);) {
+        const char *colon = memchr(item.data, ':', (size_t)item.size);
+        int32_t size = colon ? (int32_t)(colon - item.data) : 0;
+        if (colon && str_is_any_case(trim((struct str){item.data, size}), name))
+            mapped = trim((struct str){colon + 1, item.size - size - 1});
+    }
+    int protocol = find_protocol(mapped.data ? mapped : str_of(name));
+    if (protocol >= 0 || mapped.data)
+        return protocol;
+    /* Kafka maps the controllers' listeners itself where nothing is secured. */
+    bool plain = !map && is_controller_name(config, name) &&
+                 !has_secure_name(config_text(config, "listeners")) &&
+                 !has_secure_name(config_text(config, "controller.listener.names"));
+    return plain || strcasecmp(name, "CONTROLLER") == 0 ? SECURITY_PLAINTEXT : -1;
+}
+
+static enum err fail_protocol(const char *name, struct buf *why)
+{
+    buf_printf(why,
+               "listener.security.protocol.map: no known protocol for the listener %s; add %s:PROTOCOL, "
+               "with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
+               name, name);
+    return ERR_INVALID;
 }
 
 /* In capitals, as Kafka has it: brokers find each other's listeners by name. */
@@ -112,25 +148,31 @@ static bool is_taken(const struct listeners *listeners, const struct listener *l
     for (int i = 0; i < listeners->count; i++) {
         const struct listener *other = &listeners->list[i];
         if (strcasecmp(other->name, listener->name) == 0 ||
-            (other->port == listener->port && strcmp(other->host, listener->host) == 0))
+            (listener->port && other->port == listener->port && strcmp(other->host, listener->host) == 0))
             return true;
     }
     return false;
 }
 
-static enum err parse_advertised(const struct config *config, struct listeners *listeners, struct buf *why)
+static enum err parse_advertised(const struct config *config, struct roles roles, struct listeners *listeners,
+                                 struct buf *why)
 {
     struct str item;
     for (const char *at = config_text(config, "advertised.listeners"); list_next(&at, &item);) {
         char name[64], host[HOST_MAX];
         int port;
-        struct listener *listener =
-            parse_listener(item, name, host, &port) ? find_listener(listeners, name) : NULL;
+        bool parsed = parse_listener(item, name, host, &port);
+        struct listener *listener = parsed ? find_listener(listeners, name) : NULL;
+        /* One list may serve both roles: a node skips the entries of the role that it does not have. */
+        if (parsed && !listener && !(is_controller_name(config, name) ? roles.controller : roles.broker))
+            continue;
         if (!listener) {
             buf_printf(why, "advertised.listeners: '%.*s' is not NAME://host:port of one of the listeners",
                        STR_ARG(item));
             return ERR_INVALID;
         }
+        if (strcmp(host, "::") == 0) /* Kafka rejects only 0.0.0.0. */
+            *host = '\0';
         if (host_is_everywhere(host)) {
             buf_printf(why, "advertised.listeners: nobody can connect to %s; name an address of this machine",
                        host);
@@ -157,11 +199,7 @@ static enum err find_way_to_controllers(const struct config *config, struct way 
     list_next(&at, &first);
     copy_name(first, name);
     set_way(way, name, protocol_of(config, name));
-    if (way->security >= 0)
-        return OK;
-    buf_printf(why, "listener.security.protocol.map: no known protocol for the controllers' listener %s",
-               name);
-    return ERR_INVALID;
+    return way->security >= 0 ? OK : fail_protocol(name, why);
 }
 
 static enum err find_special(const struct config *config, struct roles roles, struct listeners *listeners,
@@ -177,9 +215,10 @@ static enum err find_special(const struct config *config, struct roles roles, st
         const struct listener *listener = &listeners->list[i];
         if (listener->controller && (listeners->controller < 0 || str_is_any_case(first, listener->name)))
             listeners->controller = i;
-        if (!listener->controller && listeners->inter_broker < 0 &&
-            (wanted ? strcasecmp(listener->name, wanted) == 0
-                    : strcmp(protocols[listener->security], protocol) == 0))
+        /* Without a name, the listener that is named after the protocol comes before others that speak it. */
+        bool named = strcasecmp(listener->name, wanted ? wanted : protocol) == 0;
+        bool speaks = strcmp(protocols[listener->security], protocol) == 0;
+        if (!listener->controller && (wanted ? named : speaks && (named || listeners->inter_broker < 0)))
             listeners->inter_broker = i;
     }
     if (roles.broker && listeners->inter_broker < 0) {
@@ -207,17 +246,20 @@ enum err listeners_parse(const struct config *config, struct roles roles, struct
     *listeners = (struct listeners){0};
     for (const char *at = config_text(config, "listeners"); list_next(&at, &item);) {
         struct listener *listener = &listeners->list[listeners->count];
-        if (listeners->count == LISTENERS_MAX ||
-            !parse_listener(item, listener->name, listener->host, &listener->port)) {
+        if (listeners->count == LISTENERS_MAX) {
+            buf_printf(why, "listeners: a node has at most %d; remove some", LISTENERS_MAX);
+            return ERR_INVALID;
+        }
+        if (!parse_listener(item, listener->name, listener->host, &listener->port)) {
             buf_printf(why, "listeners: '%.*s' is not NAME://host:port", STR_ARG(item));
             return ERR_INVALID;
         }
-        if (listener->port == 0) {
+        listener->controller = is_controller_name(config, listener->name);
+        if (listener->port == 0 && listener->controller) {
             buf_printf(why, "listeners: '%.*s': nobody could be told where port 0 is; name a free one",
                        STR_ARG(item));
             return ERR_INVALID;
         }
-        listener->controller = is_controller_name(config, listener->name);
         listener->security = protocol_of(config, listener->name);
         listener->advertised_port = listener->port;
         if (is_taken(listeners, listener)) {
@@ -226,14 +268,11 @@ enum err listeners_parse(const struct config *config, struct roles roles, struct
         }
         if (!host_is_everywhere(listener->host))
             memcpy(listener->advertised, listener->host, HOST_MAX);
-        if (listener->security < 0) {
-            buf_printf(why, "listener.security.protocol.map: no known protocol for the listener %s",
-                       listener->name);
-            return ERR_INVALID;
-        }
+        if (listener->security < 0)
+            return fail_protocol(listener->name, why);
         listeners->count++;
     }
-    enum err err = parse_advertised(config, listeners, why);
+    enum err err = parse_advertised(config, roles, listeners, why);
     return err ? err : find_special(config, roles, listeners, why);
 }
 
@@ -261,11 +300,20 @@ static bool parse_voter(struct str *text, int32_t *id)
 {
     char *end;
     long number = strtol(text->data, &end, 10);
-    if (*text->data < '0' || *text->data > '9' || *end != '@' || number > INT32_MAX)
+    if (!isdigit((unsigned char)text->data[*text->data == '+']) || *end != '@' || number > INT32_MAX)
         return false;
     *id = (int32_t)number;
     *text = (struct str){end + 1, text->size - (int32_t)(end + 1 - text->data)};
     return true;
+}
+
+/* Kafka allows "NAME://" before a controller's address, and ignores it. */
+static struct str without_scheme(struct str address)
+{
+    for (int32_t i = 0; i + 3 <= address.size; i++)
+        if (memcmp(address.data + i, "://", 3) == 0)
+            return (struct str){address.data + i + 3, address.size - i - 3};
+    return address;
 }
 
 enum err quorum_servers_parse(const struct config *config, struct quorum_server *servers, int *count,
@@ -280,7 +328,7 @@ enum err quorum_servers_parse(const struct config *config, struct quorum_server 
         struct str address = item;
         server->id = -1;
         if (*count == QUORUM_SERVERS_MAX - 1 || (voters && !parse_voter(&address, &server->id)) ||
-            !parse_address(address, server->host, &server->port)) {
+            !parse_address(without_scheme(address), server->host, &server->port)) {
             buf_printf(why, "%s: '%.*s' is not %shost:port",
                        voters ? "controller.quorum.voters" : "controller.quorum.bootstrap.servers",
                        STR_ARG(item), voters ? "id@" : "");

@@ -13,8 +13,8 @@ enum { SECURITY_PLAINTEXT, SECURITY_SSL, SECURITY_SASL_PLAINTEXT, SECURITY_SASL_
 
 struct listener {
     char name[64];
-    char host[HOST_MAX]; /* To bind; empty: all addresses. */
-    int port;
+    char host[HOST_MAX];       /* To bind; empty: all addresses. */
+    int port;                  /* 0: the kernel chooses one, which the shell stores here after bind(). */
     char advertised[HOST_MAX]; /* Empty: the address that the client reached. */
     int advertised_port;
     int security;

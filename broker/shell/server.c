@@ -219,12 +219,27 @@ static bool open_door(struct door *door, const char *host, int port)
     return true;
 }
 
+static void store_chosen_port(const struct door *door, struct listener *listener)
+{
+    struct sockaddr_storage local = {0};
+    socklen_t size = sizeof local;
+    getsockname(door->fd, (struct sockaddr *)&local, &size);
+    listener->port = port_of(&local);
+    if (listener->advertised_port == 0)
+        listener->advertised_port = listener->port;
+    log_event(&door->process->node->logger, LOG_INFO, "config", "bound a listener to a free port",
+              "listener=%s port=%d", listener->name, listener->port);
+}
+
 static bool place_doors(struct process *process)
 {
-    const struct listeners *listeners = &process->node->listeners;
-    for (int i = 0; i < listeners->count; i++)
+    struct listeners *listeners = &process->node->listeners;
+    for (int i = 0; i < listeners->count; i++) {
         if (!place_door(process, &process->doors[i], listeners->list[i].host, listeners->list[i].port))
             return false;
+        if (listeners->list[i].port == 0)
+            store_chosen_port(&process->doors[i], &listeners->list[i]);
+    }
     return true;
 }
 

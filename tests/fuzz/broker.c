@@ -1,6 +1,7 @@
 /* broker.c - what brokers write for themselves and each other, and what operators and consumers write; see
  * fuzz.h. */
 #include "broker/group/group.h"
+#include "broker/node/config_review.h"
 #include "broker/node/node.h"
 #include "broker/share/ledger.h"
 #include "broker/txn/txn.h"
@@ -236,6 +237,13 @@ static void look_up(struct str text)
     verify((err != OK) == (why.size > 0));
     buf_put_u8(&why, 0);
     verify(written || !strstr((char *)why.data, SECRET));
+    struct config_review review;
+    config_review_init(&review, &config);
+    for (size_t i = 0; i < review.findings.count; i++)
+        verify(written || !strstr(review.findings.items[i].reason, SECRET));
+    config_review_deinit(&review);
+    why.size = 0;
+    verify((properties_check(text, &why) != OK) == (why.size > 0));
     draft_free(&draft);
     config_free(&config);
     buf_free(&why);

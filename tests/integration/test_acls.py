@@ -177,7 +177,7 @@ def test_who_does_not_know_his_own_nodes_is_told_so(clusters):
 def test_settings_that_protect_nobody_are_refused(tmp_path):
     for settings, complaint in [
         (["authorizer.class.name=kafka.security.authorizer.AclAuthorizer"], "StandardAuthorizer"),
-        (["super.users=alice"], "not of the form User:NAME"),
+        (["authorizer.class.name=" + AUTHORIZER["authorizer_class_name"], "super.users=alice"], "not of the form User:NAME"),
     ]:
         given = ["node.id=1", "log.dir=%s" % tmp_path, "listeners=PLAINTEXT://:3,CONTROLLER://:2", *settings]
         done = subprocess.run([CAIRN, "server", *(word for one in given for word in ("--override", one))],

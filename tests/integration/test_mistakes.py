@@ -180,10 +180,11 @@ def test_a_directory_that_is_named_twice_is_not_blamed_on_another_process(cluste
     cluster = clusters(nodes=1, start=False)
     node = cluster.nodes[1]
     data = node.disks[0]
-    for again in data, data + "/":
+    for again in data + "/.", data + "/":
         assert node.start(log_dirs=data + "," + again).process.wait(GUARD_S) == 1
         assert "are the same directory" in node.log().splitlines()[-1]
-    cluster.start()
+    node.start(log_dirs=data + "," + data)  # Kafka drops an exact duplicate.
+    cluster.wait_ready()
 
 
 def test_the_metadata_may_be_in_a_log_directory_by_another_spelling(clusters):

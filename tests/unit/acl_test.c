@@ -234,7 +234,13 @@ Test(acl, settings_say_what_is_wrong_with_them)
     buf_put_u8(&why, 0);
     cr_assert(strstr((char *)why.data, "StandardAuthorizer"));
     cr_assert_eq(acl_rules_init(&rules, STR_NULL, STR("User:a,b"), false, &why), OK);
-    cr_assert_eq(acl_rules_init(&rules, STR_NULL, STR("alice"), false, &why), ERR_INVALID);
+    /* As in Kafka, only an authorizer reads super.users, and it accepts principals of any type. */
+    struct str standard = STR("org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    acl_rules_free(&rules);
+    cr_assert_eq(acl_rules_init(&rules, STR_NULL, STR("alice"), false, &why), OK);
+    cr_assert_eq(acl_rules_init(&rules, standard, STR("Group:alice"), false, &why), OK);
+    cr_assert_eq(rules.super_users.count, 0);
+    cr_assert_eq(acl_rules_init(&rules, standard, STR("alice"), false, &why), ERR_INVALID);
     begin(" User:a ; User:CN=b c,O=Example,C=DE;", false);
     cr_assert(may("CN=b c,O=Example,C=DE", ACL_READ, "t"));
     cr_assert(may("a", ACL_READ, "t"));

@@ -233,6 +233,11 @@ Test(config, names_in_the_environment)
         {"KAFKA_UI_SERVICE_PORT_HTTP=80", NULL},
         {"KAFKA_ADVERTISED_PORT=9092", "advertised.port"}, /* Who means a setting shall hear of it. */
         {"KAFKA_LISTENERS=tcp://:9092", "listeners"},
+        {"KAFKA_PORT=tcp://10.0.0.1:9092", NULL},
+        {"KAFKA_SERVICE_HOST=10.0.0.1", NULL},
+        {"KAFKA_SERVICE_PORT=9092", NULL},
+        {"KAFKA_PORT=9092", "port"},
+        {"KAFKA_LISTENER_NAME_SERVICE_SSL_CLIENT_AUTH=required", "listener.name.service.ssl.client.auth"},
         {"KAFKA_LISTENERS=OVER_TCP://:9092,MY_SERVICE_A://:9094", "listeners"},
         {"PATH=/bin", NULL},
         {"KAFKA_=x", NULL},
@@ -243,4 +248,67 @@ Test(config, names_in_the_environment)
                      cases[i].variable);
         cr_expect(!cases[i].name || strcmp(name, cases[i].name) == 0, "%s", name);
     }
+}
+
+/* Kafka 4.3 starts with each of these. */
+Test(config, spellings_of_a_value_become_one)
+{
+    static const struct {
+        const char *name, *written, *value;
+    } cases[] = {
+        {"auto.create.topics.enable", "\t false \n", "false"},
+        {"ssl.client.auth", " required", "required"},
+        {"listener.name.a.ssl.client.auth", "required ", "required"},
+        {"log.dirs", "/a, /b,/a", "/a,/b"},
+        {"log.dirs", "/a, /b", "/a, /b"},
+        {"log.cleanup.policy", "", ""},
+        {"log.retention.ms", "-2", "-1"},
+        {"log.level", "WARN", "warn"},
+        {"log.level", "TRACE", "debug"},
+        {"log.format", "%d %m", "text"},
+        {"allow.everyone.if.no.acl.found", "yes", "false"},
+        {"replica.fetch.wait.max.ms", "0", "1"},
+        {"group.consumer.migration.policy", "Upgrade", "upgrade"},
+        {"group.consumer.assignors", "org.apache.kafka.coordinator.group.assignor.RangeAssignor, uniform",
+         "range,uniform"},
+        {"max.connections.per.ip.overrides", "a.example : +5, ::1 :7,", "a.example:5,::1:7"},
+        {"controller.quorum.voters", "1@a:1,2@b:1,1@c:1", "1@c:1,2@b:1"},
+    };
+    for (size_t i = 0; i < countof(cases); i++) {
+        struct config config = {0};
+        struct buf why = {0};
+        cr_assert_eq(config_set(&config, str_of(cases[i].name), str_of(cases[i].written), &why), OK, "%s",
+                     cases[i].name);
+        cr_expect_str_eq(config_text(&config, cases[i].name), cases[i].value);
+        config_free(&config);
+    }
+}
+
+Test(config, doubles_are_read_as_java_reads_them)
+{
+    static const char name[] = "log.cleaner.min.cleanable.ratio";
+    static const char *const halves[] = {".5",   "+0.5",   "5e-1",    "5.E-1", "0.5d",
+                                         "0.5F", "0x1p-1", "0X.8P0d", " 0.5 "};
+    static const char *const wrong[] = {"0,5",  "0.5dd", "d",        ".",   "5e",
+                                        "0x.8", "inf",   "Infinity", "NaN", "0.5 d"};
+    struct config config = {0};
+    struct buf why = {0};
+    for (size_t i = 0; i < countof(halves); i++) {
+        cr_assert_eq(config_set(&config, str_of(name), str_of(halves[i]), &why), OK, "%s", halves[i]);
+        cr_expect_float_eq(config_double(&config, name), 0.5, 1e-12, "%s", halves[i]);
+    }
+    for (size_t i = 0; i < countof(wrong); i++)
+        cr_expect_eq(config_set(&config, str_of(name), str_of(wrong[i]), &why), ERR_INVALID, "%s", wrong[i]);
+    cr_expect_eq(config_set(&config, STR("log.cleaner.io.max.bytes.per.second"), STR("Infinity"), &why), OK);
+    buf_free(&why);
+    config_free(&config);
+}
+
+Test(config, an_empty_cleanup_policy_deletes_nothing)
+{
+    struct config config = {0};
+    char number[NUMBER_TEXT];
+    cr_assert_eq(parse(&config, "log.cleanup.policy="), OK);
+    cr_expect_str_eq(config_topic_default(&config, topic_option(STR("cleanup.policy")), number), "");
+    config_free(&config);
 }

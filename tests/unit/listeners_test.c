@@ -28,7 +28,10 @@ Test(listeners, says_what_is_wrong_with_them)
         {"PLAINTEXT://a:9092,CONTROLLER://a:1", "OTHER://a:9092", "one of the listeners"},
         {"PLAINTEXT://a:9092,SSL://a:9093,CONTROLLER://a:1", NULL, NULL},
         {"PLAINTEXT://a:9092,SASL_SSL://a:9093,CONTROLLER://a:1", NULL, NULL},
-        {"PLAINTEXT://a:0,CONTROLLER://a:1", NULL, "port 0"},
+        {"PLAINTEXT://a:1,CONTROLLER://a:0", NULL, "port 0"},
+        {"PLAINTEXT://a:0,SSL://a:0,CONTROLLER://a:1", NULL, NULL},
+        {"PLAINTEXT://a:2, PLAINTEXT://a:2 ,CONTROLLER://a:1,", NULL, NULL},
+        {"PLAINTEXT://::1:2,CONTROLLER://a:1", "PLAINTEXT://[::]:2", NULL},
     };
     for (size_t i = 0; i < countof(cases); i++) {
         struct config config = {0};
@@ -87,7 +90,9 @@ Test(listeners, takes_voters_with_numbers_only)
                  {"-1@b:1", -1},
                  {"1@b", -1},
                  {"99999999999@b:1", -1},
-                 {"1@a:1,2@b:1,1@c:1", -1}};
+                 {"+1@a:1,2@CONTROLLER://b:2,", 2},
+                 {"1@a:1,2@b:1,1@c:1", 2}, /* The last address of an id counts, as in Kafka. */
+                 {"1@a:1,01@b:1", -1}};
     for (size_t i = 0; i < countof(cases); i++) {
         struct config config = {0};
         struct quorum_server servers[QUORUM_SERVERS_MAX];
@@ -125,4 +130,90 @@ Test(listeners, of_the_admin_are_addresses_of_the_web)
         buf_free(&why);
         config_free(&config);
     }
+}
+
+/* The node of `text`, whose lines are separated by "|". */
+static enum err parse(const char *text, struct listeners *listeners)
+{
+    struct config config = {0};
+    struct buf why = {0};
+    char *lines = mem_copy_str(str_of(text));
+    for (char *bar = lines; (bar = strchr(bar, '|'));)
+        *bar = '\n';
+    cr_assert_eq(config_parse(&config, str_of(lines), &why), OK);
+    enum err err = listeners_parse(&config, roles_parse(&config), listeners, &why);
+    mem_free(lines);
+    buf_free(&why);
+    config_free(&config);
+    return err;
+}
+
+Test(listeners, protocol_map_is_read_as_kafka_reads_it)
+{
+    static const struct {
+        const char *map;
+        int security; /* -1: an error. */
+    } cases[] = {{"A:SSL", SECURITY_SSL},
+                 {" a : sasl_ssl , B:SSL,", SECURITY_SASL_SSL},
+                 {"A\t:\tSSL", SECURITY_SSL},
+                 {"A:PLAINTEXT,A:SSL", SECURITY_SSL},
+                 {"AA:SSL", -1},
+                 {"A:TLS", -1},
+                 {"A:", -1}};
+    for (size_t i = 0; i < countof(cases); i++) {
+        struct listeners listeners;
+        char text[256];
+        text_join(text, sizeof text,
+                  STR("listeners=A://:1,PLAINTEXT://:2,CONTROLLER://:3|listener.security.protocol.map="),
+                  cases[i].map);
+        cr_expect_eq(parse(text, &listeners) ? -1 : listeners.list[0].security, cases[i].security, "%s",
+                     cases[i].map);
+    }
+}
+
+Test(listeners, of_controllers_are_plaintext_by_default_unless_others_are_secured)
+{
+    struct listeners listeners;
+    cr_assert_eq(parse("listeners=PLAINTEXT://:1,RAFT://:2|controller.listener.names=RAFT", &listeners), OK);
+    cr_expect_eq(listeners.list[1].security, SECURITY_PLAINTEXT);
+    cr_expect_eq(
+        parse("listeners=PLAINTEXT://:1,SSL://:3,RAFT://:2|controller.listener.names=RAFT", &listeners),
+        ERR_INVALID);
+}
+
+Test(listeners, advertised_ones_of_the_other_role_are_skipped)
+{
+    struct listeners listeners;
+    cr_assert_eq(
+        parse("process.roles=broker|advertised.listeners=CONTROLLER://c:2,PLAINTEXT://b:1", &listeners), OK);
+    cr_expect_str_eq(listeners.list[0].advertised, "b");
+    cr_assert_eq(parse("process.roles=controller|listeners=CONTROLLER://:2|"
+                       "advertised.listeners=PLAINTEXT://b:1,CONTROLLER://c:2",
+                       &listeners),
+                 OK);
+    cr_expect_str_eq(listeners.list[0].advertised, "c");
+}
+
+Test(listeners, brokers_use_the_one_that_is_named_after_their_protocol)
+{
+    struct listeners listeners;
+    cr_assert_eq(parse("listeners=HOST://:1,PLAINTEXT://:2,LAST://:4,CONTROLLER://:3|"
+                       "listener.security.protocol.map=HOST:PLAINTEXT,LAST:PLAINTEXT",
+                       &listeners),
+                 OK);
+    cr_expect_eq(listeners.inter_broker, 1);
+}
+
+Test(listeners, controllers_may_be_written_with_a_scheme)
+{
+    struct config config = {0};
+    struct quorum_server servers[QUORUM_SERVERS_MAX];
+    struct buf why = {0};
+    int count;
+    set(&config, "controller.quorum.bootstrap.servers", "CONTROLLER://a:1, CONTROLLER://[::1]:2");
+    cr_assert_eq(quorum_servers_parse(&config, servers, &count, &why), OK);
+    cr_assert_eq(count, 2);
+    cr_expect_str_eq(servers[0].host, "a");
+    cr_expect_str_eq(servers[1].host, "::1");
+    config_free(&config);
 }
