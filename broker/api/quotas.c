@@ -166,7 +166,7 @@ static int16_t check_filter(const struct describe_client_quotas_request *asked, 
     *why = has_twin(asked) ? STR("Duplicate filter component entity type")
            : ip && asked->components.count > 1
                ? STR("An ip has quotas by itself, not with a user or a client-id.")
-               : STR_NULL;
+               : STR("");
     return why->size > 0 ? KE_INVALID_REQUEST : KE_NONE;
 }
 
