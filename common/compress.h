@@ -4,8 +4,8 @@
  * WHY. Any producer can send a megabyte that unfolds to a gigabyte. Readers pull what they need
  * piece by piece and give up at their own limit; nothing is allocated by what a header claims.
  *
- * FORMATS: gzip; snappy in the framing of snappy-java, or raw as librdkafka sends it; LZ4 frames;
- * zstd frames.
+ * FORMATS, read as Kafka's Java readers read them: gzip of any number of members; snappy as any number of
+ * snappy-java streams, or raw as librdkafka sends it; one LZ4 frame; any number of zstd frames.
  */
 #ifndef COMMON_COMPRESS_H
 #define COMMON_COMPRESS_H
@@ -44,5 +44,11 @@ void unpacker_close(struct unpacker *unpacker);
 /* All at once, appended to `out`. ERR_LIMIT: more than `limit` bytes. */
 NODISCARD enum err codec_unpack(enum codec codec, const void *data, size_t size, size_t limit,
                                 struct buf *out);
+/*
+ * The same for a batch in a log. Older releases validated only the first gzip member, so a log can hold a
+ * batch with all its records there and anything after it. If a later member fails, the first is the result.
+ */
+NODISCARD enum err codec_unpack_stored(enum codec codec, const void *data, size_t size, size_t limit,
+                                       struct buf *out);
 
 #endif

@@ -14,6 +14,7 @@ struct unpacker {
     struct cursor in;
     struct codec_spare *spare;
     bool ended;
+    size_t first_member_size; /* Of gzip, decompressed; 0 until that member has ended. */
     union {
         z_stream gzip;
         LZ4F_dctx *lz4;
@@ -26,7 +27,13 @@ struct unpacker {
     };
 };
 
+enum { SNAPPY_HEADER = 16 }; /* The magic, a version and the oldest compatible version. */
 static const uint8_t snappy_magic[8] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
+
+static bool at_snappy_header(const struct cursor *in)
+{
+    return cursor_left(in) >= SNAPPY_HEADER && memcmp(in->at, snappy_magic, sizeof snappy_magic) == 0;
+}
 
 void codec_spare_free(struct codec_spare *spare)
 {
@@ -68,9 +75,9 @@ struct unpacker *unpacker_open(enum codec codec, const void *data, size_t size, 
         mem_require(!LZ4F_isError(LZ4F_createDecompressionContext(&unpacker->lz4, LZ4F_VERSION)));
     } else if (codec == CODEC_ZSTD) {
         unpacker->zstd = take_zstd(spare);
-    } else if (codec == CODEC_SNAPPY && size >= 16 && memcmp(data, snappy_magic, 8) == 0) {
+    } else if (codec == CODEC_SNAPPY && at_snappy_header(&unpacker->in)) {
         unpacker->snappy.framed = true;
-        unpacker->in.at += 16;
+        unpacker->in.at += SNAPPY_HEADER;
     }
     return unpacker;
 }
@@ -90,26 +97,40 @@ void unpacker_close(struct unpacker *unpacker)
     mem_free(unpacker);
 }
 
+/* Like Java's GZIPInputStream, which ignores trailing bytes that are too few for a member or do not begin
+ * like one. */
+static bool gzip_member_follows(const struct cursor *in)
+{
+    enum { HEADER_AND_TRAILER = 18 };
+    return cursor_left(in) > HEADER_AND_TRAILER && memcmp(in->at, "\x1f\x8b\x08", 3) == 0;
+}
+
 static enum err read_gzip(struct unpacker *unpacker, void *out, size_t cap, size_t *got)
 {
     z_stream *stream = &unpacker->gzip;
-    size_t left = cursor_left(&unpacker->in);
-    stream->next_in = (Bytef *)(uintptr_t)unpacker->in.at;
-    stream->avail_in = left > UINT32_MAX ? UINT32_MAX : (uInt)left;
-    stream->next_out = out;
-    stream->avail_out = cap > UINT32_MAX ? UINT32_MAX : (uInt)cap;
-    uInt room = stream->avail_out;
-    int status = inflate(stream, Z_NO_FLUSH);
-    mem_require(status != Z_MEM_ERROR); /* It would be taken for damage. */
-    unpacker->in.at = stream->next_in;
-    *got = room - stream->avail_out;
-    if (status == Z_STREAM_END)
-        unpacker->ended = true;
-    else if (status != Z_OK || *got == 0)
-        return ERR_CORRUPT;
+    while (*got == 0 && !unpacker->ended) {
+        size_t left = cursor_left(&unpacker->in);
+        stream->next_in = (Bytef *)(uintptr_t)unpacker->in.at;
+        stream->avail_in = left > UINT32_MAX ? UINT32_MAX : (uInt)left;
+        stream->next_out = out;
+        stream->avail_out = cap > UINT32_MAX ? UINT32_MAX : (uInt)cap;
+        uInt room = stream->avail_out;
+        int status = inflate(stream, Z_NO_FLUSH);
+        mem_require(status != Z_MEM_ERROR); /* It would be taken for damage. */
+        unpacker->in.at = stream->next_in;
+        *got = room - stream->avail_out;
+        if (status != Z_STREAM_END)
+            return status == Z_OK && *got > 0 ? OK : ERR_CORRUPT;
+        if (unpacker->first_member_size == 0)
+            unpacker->first_member_size = stream->total_out;
+        unpacker->ended = !gzip_member_follows(&unpacker->in);
+        status = inflateReset(stream);
+        verify(status == Z_OK);
+    }
     return OK;
 }
 
+/* One frame, as Kafka's Lz4BlockInputStream reads it: whatever follows the end mark is ignored. */
 static enum err read_lz4(struct unpacker *unpacker, void *out, size_t cap, size_t *got)
 {
     *got = 0;
@@ -184,9 +205,16 @@ static enum err read_snappy(struct unpacker *unpacker, void *out, size_t cap, si
 {
     struct buf *block = &unpacker->snappy.block;
     while (unpacker->snappy.given == block->size) {
-        if (cursor_left(&unpacker->in) == 0) {
+        /* For snappy-java the input ends where no block size fits any more. */
+        if (cursor_left(&unpacker->in) < (unpacker->snappy.framed ? sizeof(uint32_t) : 1)) {
             unpacker->ended = true;
             return OK;
+        }
+        if (unpacker->snappy.framed && at_snappy_header(&unpacker->in)) { /* The next stream. */
+            if ((int32_t)get_be32(unpacker->in.at + sizeof snappy_magic) < 1)
+                return ERR_CORRUPT;
+            unpacker->in.at += SNAPPY_HEADER;
+            continue;
         }
         enum err err = next_snappy_block(unpacker);
         if (err)
@@ -219,9 +247,9 @@ enum err unpacker_read(struct unpacker *unpacker, void *out, size_t cap, size_t 
     return OK;
 }
 
-enum err codec_unpack(enum codec codec, const void *data, size_t size, size_t limit, struct buf *out)
+static enum err unpack_all(enum codec codec, struct cursor in, size_t limit, bool stored, struct buf *out)
 {
-    struct unpacker *unpacker = unpacker_open(codec, data, size, NULL);
+    struct unpacker *unpacker = unpacker_open(codec, in.at, cursor_left(&in), NULL);
     if (!unpacker)
         return ERR_UNSUPPORTED;
     size_t start = out->size, got = 1;
@@ -233,6 +261,20 @@ enum err codec_unpack(enum codec codec, const void *data, size_t size, size_t li
         if (!err && out->size - start > limit)
             err = ERR_LIMIT;
     }
+    if (err && stored && unpacker->first_member_size > 0 && unpacker->first_member_size <= limit) {
+        out->size = start + unpacker->first_member_size;
+        err = OK;
+    }
     unpacker_close(unpacker);
     return err;
+}
+
+enum err codec_unpack(enum codec codec, const void *data, size_t size, size_t limit, struct buf *out)
+{
+    return unpack_all(codec, cursor_of(data, size), limit, false, out);
+}
+
+enum err codec_unpack_stored(enum codec codec, const void *data, size_t size, size_t limit, struct buf *out)
+{
+    return unpack_all(codec, cursor_of(data, size), limit, true, out);
 }

@@ -10,7 +10,7 @@ enum err record_iter_init(struct record_iter *iter, const struct record_batch *b
         iter->in = cursor_of(records, size);
         return OK;
     }
-    enum err err = codec_unpack(batch_codec(batch), records, size, limit, &iter->unpacked);
+    enum err err = codec_unpack_stored(batch_codec(batch), records, size, limit, &iter->unpacked);
     iter->in = cursor_of(iter->unpacked.data, iter->unpacked.size);
     if (err)
         iter->left = 0;
