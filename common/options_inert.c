@@ -40,7 +40,6 @@ const struct option inert_options[] = {
     INERT("producer.purgatory.purge.interval.requests", INT, "1000", "Waiting produces are not purged but removed."),
     INERT("offsets.load.buffer.size", INT, "5242880", "Buffer for loading offsets."),
     INERT("offsets.commit.timeout.ms", INT, "5000", "Time-out of a commit."),
-    INERT("offsets.topic.compression.codec", INT, "0", "Compression of __consumer_offsets."),
     INERT("transaction.abort.timed.out.transaction.cleanup.interval.ms", INT, "10000", "Time-outs fire when they are due."),
     INERT("transaction.state.log.load.buffer.size", INT, "5242880", "Buffer for loading transactions."),
     INERT("group.coordinator.rebalance.protocols", LIST, "classic,consumer", "All protocols that are built are on."),
@@ -173,7 +172,6 @@ const struct option inert_options[] = {
     /* Share groups. */
     DYNAMIC("share.coordinator.cached.buffer.max.bytes", INT, "1048588", "No buffers are kept for share groups."),
     INERT("share.fetch.purgatory.purge.interval.requests", INT, "1000", "Waiting requests leave nothing behind."),
-    INERT("share.coordinator.state.topic.compression.codec", INT, "0", "Coordinators write without compression."),
     INERT("share.coordinator.threads", INT, "1", "Coordinators live on the node's one thread."),
     INERT("share.coordinator.load.buffer.size", INT, "5242880", "Buffer for loading the state of share groups."),
     INERT("share.coordinator.append.linger.ms", INT, "-1", "What comes in together is written together."),

@@ -5,6 +5,11 @@
 #include "messages.h"
 
 enum { REPLAY_BYTES = 1024 * 1024, UNPACK_MAX = 128 * 1024 * 1024 };
+enum { REPLAY_DECOMPRESSED_BYTES = 8 * REPLAY_BYTES }; /* After so many, loading yields to other work. */
+/* A larger batch is written uncompressed: it would block the thread, and readers limit what they decompress.
+ */
+enum { COMPRESS_INPUT_MAX = 32 * 1024 * 1024 };
+_Static_assert((int)COMPRESS_INPUT_MAX < (int)UNPACK_MAX, "what is written can be loaded");
 
 int32_t coordinator_partition(struct str key, int32_t partitions)
 {
@@ -45,13 +50,14 @@ static void drop_shard(struct shard *shard)
     mem_free(shard);
 }
 
-static void replay_batch(struct shard *shard, const struct record_batch *batch)
+/* Returns how many bytes it had to decompress. */
+static size_t replay_batch(struct shard *shard, const struct record_batch *batch)
 {
     if (batch->attributes & BATCH_CONTROL) {
         struct txn_marker marker;
         if (shard->kind->on_marker && txn_marker_read(batch, &marker))
             shard->kind->on_marker(shard->state, batch->producer_id, batch->producer_epoch, marker.commit);
-        return;
+        return 0;
     }
     struct record_iter iter = {0};
     struct record record;
@@ -62,7 +68,9 @@ static void replay_batch(struct shard *shard, const struct record_batch *batch)
         log_event(shard->coordinators->logger, LOG_ERROR, "coordinator",
                   "passed over a batch that cannot be read", "topic=%s partition=%d offset=%lld",
                   shard->kind->topic, shard->partition->index, (long long)batch->base_offset);
+    size_t decompressed = iter.unpacked.size;
     record_iter_free(&iter);
+    return decompressed;
 }
 
 /* The next batches, as they were written: an offset that has become too large would end the loading. */
@@ -99,11 +107,13 @@ static void replay_some(struct timer *timer)
     bool alone = shard->partition->state.replicas.count == 1;
     struct plog_want want = {shard->next_offset, log->end_offset, REPLAY_BYTES, true, .careful = true};
     enum err err = alone ? plog_read_raw(log, &want, &bytes) : read_good(shard, &want, &bytes);
-    for (size_t at = 0; !err && at < bytes.size; at += (size_t)batch.size) {
+    size_t decompressed = 0;
+    for (size_t at = 0; !err && at < bytes.size && decompressed < REPLAY_DECOMPRESSED_BYTES;
+         at += (size_t)batch.size) {
         if (batch_view(bytes.data + at, bytes.size - at, &batch))
             break;
         if (batch_last_offset(&batch) >= shard->next_offset) {
-            replay_batch(shard, &batch);
+            decompressed += replay_batch(shard, &batch);
             shard->next_offset = batch_next_offset(&batch);
         }
     }
@@ -121,6 +131,15 @@ static void replay_some(struct timer *timer)
     shard->last_offset = log->end_offset;
     if (shard->kind->loaded)
         shard->kind->loaded(shard->state);
+}
+
+/* Kafka has no such config for __transaction_state, which it never compresses. */
+static enum codec codec_of(const struct coordinators *coordinators, enum coordinator_type type)
+{
+    static const char *const keys[COORDINATOR_TYPES] = {
+        [COORDINATOR_GROUP] = "offsets.topic.compression.codec",
+        [COORDINATOR_SHARE] = "share.coordinator.state.topic.compression.codec"};
+    return keys[type] ? (enum codec)config_int(coordinators->settings->config, keys[type]) : CODEC_NONE;
 }
 
 void coordinators_on_role(struct coordinators *coordinators, struct partition *partition)
@@ -144,6 +163,7 @@ void coordinators_on_role(struct coordinators *coordinators, struct partition *p
         shard->type = (enum coordinator_type)type;
         shard->partition = partition;
         shard->leader_epoch = partition->state.leader_epoch;
+        shard->codec = codec_of(coordinators, shard->type);
         shard->loading = true;
         shard->timer.fire = replay_some;
         list_init(&shard->replies);
@@ -252,6 +272,8 @@ void *coordinator_decode(const struct wire_message *type, struct bytes bytes, st
 struct arena coordinator_arena(const struct record *record, const struct record_batch *batch)
 {
     size_t size = (size_t)batch->size + (size_t)(record->value.size > 0 ? record->value.size : 0);
+    if (batch_codec(batch) != CODEC_NONE) /* Its size does not include the record's. */
+        size += (size_t)(record->rest.size > 0 ? record->rest.size : 0);
     return (struct arena){.limit = 64 * 1024 + size * 16};
 }
 
@@ -275,7 +297,10 @@ static void write_batch(struct shard *shard, const struct batch_meta *meta)
     struct buf batch = {0};
     if (shard->batch.count == 0)
         return;
-    batch_finish(&shard->batch, meta, &batch);
+    struct batch_meta compressed = *meta;
+    if (shard->batch.records.size <= COMPRESS_INPUT_MAX)
+        compressed.attributes = (int16_t)(meta->attributes | (int16_t)shard->codec);
+    batch_finish(&shard->batch, &compressed, &batch);
     struct append_how how = {
         .internal = true, .now_ms = env_now(coordinators->env), .wall_ms = env_wall(coordinators->env)};
     struct append_result result;

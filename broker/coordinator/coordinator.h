@@ -48,6 +48,7 @@ struct shard {
     void *state;
     bool loading;
     bool lost;                 /* The state is ahead of what could be written. It starts anew. */
+    enum codec codec;          /* Of the batches that it writes. */
     struct batch_writer batch; /* In hand, see coordinator_put(). */
     int64_t next_offset;       /* To be replayed. */
     int64_t last_offset;       /* One past the last record that this shard wrote. */

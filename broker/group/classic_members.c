@@ -164,10 +164,38 @@ int16_t classic_check_room(const struct group *group, const struct request *requ
                (size_t)(size > 0 ? size : 0);
         largest = size > 0 && (size_t)size > largest ? (size_t)size : largest;
     }
-    if (!room_has_record(group->groups, record_size_without(group, known) + texts + largest))
+    /* The compressed size is checked once for the whole group, when the leader sends the assignments. */
+    size_t record = record_size_without(group, known) + texts + largest;
+    if (!room_has_record(group->groups, record) && !room_may_compress(group->groups, record))
         return KE_GROUP_MAX_SIZE_REACHED;
     return room_lacks(group->groups, known ? known->counted : 0, all) ? KE_COORDINATOR_NOT_AVAILABLE
                                                                       : KE_NONE;
+}
+
+static void put_bytes(struct buf *out, struct bytes bytes)
+{
+    buf_put(out, bytes.data, bytes.size > 0 ? (size_t)bytes.size : 0);
+}
+
+/* Does the group's record, of about `size` bytes with these assignments, fit once it is compressed? */
+static bool fits_compressed(const struct group *group, const struct sync_group_request *request, size_t size)
+{
+    struct classic_member *member;
+    struct buf content = {0};
+    if (!room_may_compress(group->groups, size))
+        return false;
+    for (size_t at = 0; map_next(&group->classic.members, &at, &member);) {
+        if (member->pending)
+            continue;
+        buf_printf(&content, "%s%s%s", member->id, member->instance_id ? member->instance_id : "",
+                   member->client_id ? member->client_id : "");
+        put_bytes(&content, classic_metadata(group, member));
+    }
+    for (int32_t i = 0; i < request->assignments.count; i++)
+        put_bytes(&content, request->assignments.items[i].assignment);
+    bool fits = room_has_compressed(group->groups, &content);
+    buf_free(&content);
+    return fits;
 }
 
 int16_t classic_check_assignments(const struct group *group, const struct sync_group_request *request)
@@ -180,7 +208,8 @@ int16_t classic_check_assignments(const struct group *group, const struct sync_g
         int32_t one = request->assignments.items[i].assignment.size;
         size += one > 0 ? (size_t)one : 0;
     }
-    if (!room_has_record(group->groups, record_size_without(group, NULL) + size))
+    size_t record = record_size_without(group, NULL) + size;
+    if (!room_has_record(group->groups, record) && !fits_compressed(group, request, record))
         return KE_UNKNOWN_SERVER_ERROR; /* As Kafka has it. */
     return room_lacks(group->groups, before, size) ? KE_COORDINATOR_NOT_AVAILABLE : KE_NONE;
 }

@@ -221,7 +221,11 @@ static struct refusal check_room(const struct groups *groups, const struct group
                    (member ? 0 : 2 * room_of_news(NULL, body->member_id));
     size_t rest = member ? member->counted - (told ? names_room(&member->names) : 0) : sizeof *member;
     if (!member || told || texts)
-        refusal.error = room_check(groups, member ? member->counted : 0, record + texts, rest + names + texts,
+        refusal.error = room_check(groups,
+                                   &(struct room_need){.request = request,
+                                                       .counted = member ? member->counted : 0,
+                                                       .record = record + texts,
+                                                       .bytes = rest + names + texts},
                                    &refusal.why);
     return refusal;
 }

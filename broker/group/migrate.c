@@ -296,7 +296,7 @@ static int16_t check_room(const struct group *group, const struct request *reque
         int32_t one = body->protocols.items[i].metadata.size;
         size += room_of_news(NULL, body->protocols.items[i].name) + (one > 0 ? (size_t)one : 0);
     }
-    if (!room_has_record(group->groups, size))
+    if (!room_has_request(group->groups, request, size))
         return KE_GROUP_MAX_SIZE_REACHED;
     return room_lacks(group->groups, known ? known->counted : 0, size) ? KE_COORDINATOR_NOT_AVAILABLE
                                                                        : KE_NONE;

@@ -42,13 +42,43 @@ bool room_has_record(const struct groups *groups, size_t bytes)
     return bytes + FRAME <= (size_t)groups->shard->partition->max_message_bytes;
 }
 
-int16_t room_check(const struct groups *groups, size_t counted, size_t record, size_t bytes, const char **why)
+bool room_may_compress(const struct groups *groups, size_t bytes)
 {
-    if (!room_has_record(groups, record)) {
+    return groups->shard->codec != CODEC_NONE && bytes <= RECORD_UNCOMPRESSED_MAX;
+}
+
+bool room_has_compressed(const struct groups *groups, const struct buf *content)
+{
+    struct buf compressed = {0};
+    if (!room_may_compress(groups, content->size))
+        return false;
+    codec_pack(groups->shard->codec, CODEC_LEVEL_DEFAULT, content->data, content->size, &compressed);
+    bool fits = room_has_record(groups, compressed.size);
+    buf_free(&compressed);
+    return fits;
+}
+
+bool room_has_request(const struct groups *groups, const struct request *request, size_t bytes)
+{
+    struct buf content = {0};
+    if (room_has_record(groups, bytes))
+        return true;
+    if (!room_may_compress(groups, bytes))
+        return false;
+    bool fits = wire_encode_within(RECORD_UNCOMPRESSED_MAX, wire_apis[request->key].request, request->version,
+                                   request->body, &content, NULL) &&
+                room_has_compressed(groups, &content);
+    buf_free(&content);
+    return fits;
+}
+
+int16_t room_check(const struct groups *groups, const struct room_need *need, const char **why)
+{
+    if (!room_has_request(groups, need->request, need->record)) {
         *why = "The member says more than fits into a record of the group's log (max.message.bytes).";
         return KE_INVALID_REQUEST;
     }
-    if (!room_lacks(groups, counted, bytes))
+    if (!room_lacks(groups, need->counted, need->bytes))
         return KE_NONE;
     *why = "The broker has no memory left for members of groups. Try again later.";
     return KE_COORDINATOR_NOT_AVAILABLE;

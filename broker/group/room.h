@@ -15,8 +15,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct buf;
 struct coordinators;
 struct groups;
+struct request;
 
 /* `counted` is what was counted for a group or member until now. It becomes `bytes`. */
 void room_count(const struct groups *groups, size_t *counted, size_t bytes);
@@ -29,10 +31,25 @@ bool room_lacks(const struct groups *groups, size_t counted, size_t bytes);
  * again whenever a word of it changes.
  */
 bool room_has_record(const struct groups *groups, size_t bytes);
-/* Both for a heartbeat: an error code and its reason, or KE_NONE. `record` is what it says, without the rest.
+/*
+ * With offsets.topic.compression.codec a larger record is allowed if it fits once it is compressed. It is
+ * compressed on the node's thread each time it is written, so its uncompressed size is bounded too.
  */
-int16_t room_check(const struct groups *groups, size_t counted, size_t record, size_t bytes,
-                   const char **why);
+enum { RECORD_UNCOMPRESSED_MAX = 8 * 1024 * 1024 };
+/* Is there a codec, and is a record of `bytes` within that bound? */
+bool room_may_compress(const struct groups *groups, size_t bytes);
+bool room_has_compressed(const struct groups *groups, const struct buf *content);
+/* For a record of `bytes` that consists of what `request` carries. */
+bool room_has_request(const struct groups *groups, const struct request *request, size_t bytes);
+
+struct room_need {
+    const struct request *request;
+    size_t counted; /* Memory of the member until now. */
+    size_t record;  /* What the request adds to the member's record. */
+    size_t bytes;   /* Memory of the member afterwards. */
+};
+/* Memory and record size for a heartbeat: an error code and its reason, or KE_NONE. */
+int16_t room_check(const struct groups *groups, const struct room_need *need, const char **why);
 /* Memory for texts, and room in a record; a count below zero: none. */
 size_t room_of_names(const struct str *names, int32_t count, size_t *record);
 size_t room_of_texts(const char *const *texts, size_t count); /* Those that are NULL take none. */

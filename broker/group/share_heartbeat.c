@@ -177,7 +177,12 @@ static int16_t check_room(const struct groups *groups, const struct share_member
     if (body->member_epoch == EPOCH_LEAVE || (member && !told && !texts))
         return KE_NONE;
     size_t rest = member ? member->counted - (told ? names_room(&member->names) : 0) : sizeof *member;
-    return room_check(groups, member ? member->counted : 0, record + texts, rest + names + texts, why);
+    return room_check(groups,
+                      &(struct room_need){.request = request,
+                                          .counted = member ? member->counted : 0,
+                                          .record = record + texts,
+                                          .bytes = rest + names + texts},
+                      why);
 }
 
 void share_heartbeat(struct groups *groups, struct request *request)

@@ -138,8 +138,12 @@ static struct refusal check_room(const struct groups *groups, const struct group
     wire_encode(type, type->max_version, body, &said, NULL);
     buf_put(&said, request->client_id.data,
             request->client_id.size > 0 ? (size_t)request->client_id.size : 0);
-    refusal.error =
-        room_check(groups, member ? member->counted : 0, said.size, sizeof *member + said.size, &refusal.why);
+    refusal.error = room_check(groups,
+                               &(struct room_need){.request = request,
+                                                   .counted = member ? member->counted : 0,
+                                                   .record = said.size,
+                                                   .bytes = sizeof *member + said.size},
+                               &refusal.why);
     buf_free(&said);
     return refusal;
 }
