@@ -164,7 +164,8 @@ struct plog_time {
  * damaged. */
 NODISCARD enum err plog_find_time(struct plog *log, int64_t timestamp, int64_t limit,
                                   struct plog_time *found);
-/* The record with the largest timestamp of all, likewise. */
+/* The first record with the largest timestamp of all, likewise. As in Kafka, records below the log start
+ * offset count as long as their segment exists. */
 NODISCARD enum err plog_find_latest(struct plog *log, int64_t limit, struct plog_time *found);
 
 /* Nothing was ever taken from the start of this log, and its first record is younger than that. */

@@ -288,18 +288,45 @@ enum err plog_find_time(struct plog *log, int64_t timestamp, int64_t limit, stru
     return OK;
 }
 
+/* The first record with the segment's largest timestamp, if it is below the log start offset and readable. */
+static bool find_deleted_latest(const struct plog *log, struct segment *segment, struct plog_time *found)
+{
+    struct batch_scan scan = {0};
+    struct record_batch batch;
+    struct record_iter iter = {0};
+    struct record record;
+    int64_t latest = segment->max_timestamp, interval = log->config.index_interval_bytes;
+    bool good = segment->base < log->start_offset && !segment_load_index(segment, interval) &&
+                !segment_scan(segment, segment_search_from(segment, latest), interval, true, &scan);
+    do
+        good = good && !scan_next(&scan, &batch) && batch.base_offset >= segment->base &&
+               batch.base_offset < log->start_offset;
+    while (good && batch.max_timestamp < latest);
+    good = good && !record_iter_init(&iter, &batch, BATCH_UNPACKED_MAX);
+    do
+        good = good && record_next(&iter, &record) && record.offset < log->start_offset;
+    while (good && record.timestamp < latest);
+    if (good)
+        *found = (struct plog_time){record.offset, record.timestamp, batch.leader_epoch};
+    record_iter_free(&iter);
+    scan_free(&scan);
+    return good;
+}
+
 enum err plog_find_latest(struct plog *log, int64_t limit, struct plog_time *found)
 {
-    int64_t latest = -1;
+    struct segment *latest = log->segments.items[0];
     *found = (struct plog_time){-1, -1, -1};
     for (size_t i = 0; i < log->segments.count; i++) {
         enum err err = load_dates(log, log->segments.items[i]);
         if (err)
             return blame(log->segments.items[i], err, found);
-        if (log->segments.items[i]->max_timestamp > latest)
-            latest = log->segments.items[i]->max_timestamp;
+        if (log->segments.items[i]->max_timestamp > latest->max_timestamp)
+            latest = log->segments.items[i];
     }
-    return latest < 0 ? OK : plog_find_time(log, latest, limit, found);
+    if (latest->max_timestamp < 0 || find_deleted_latest(log, latest, found))
+        return OK;
+    return plog_find_time(log, latest->max_timestamp, limit, found);
 }
 
 bool plog_began_after(struct plog *log, int64_t timestamp)

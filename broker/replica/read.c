@@ -254,6 +254,8 @@ int16_t partition_find_offset(struct partition *partition, const struct offset_w
         if (unsure)
             return KE_OFFSET_NOT_AVAILABLE;
         found->offset = limit;
+        found->epoch =
+            partition->state.leader_epoch; /* As in Kafka, also if that offset is of an older one. */
         break;
     case OFFSET_TIERED:
     case OFFSET_PENDING: return KE_NONE;
