@@ -200,14 +200,12 @@ void api_on_request(struct request *request)
     if (tokens_refuse(request))
         return;
     if (!from_controller && api->forward) {
-        bool answered = request->key == API_ALTER_CONFIGS ? local_configs_refuse(node, request)
-                                                          : request->key == API_INCREMENTAL_ALTER_CONFIGS &&
-                                                                local_configs_take(node, request);
-        if (!answered)
+        bool alters = request->key == API_ALTER_CONFIGS || request->key == API_INCREMENTAL_ALTER_CONFIGS;
+        if (!alters || !local_configs_take(request))
             forward(request);
         return;
     }
-    if (from_controller && local_configs_alone(request) && local_configs_take(node, request))
+    if (from_controller && local_configs_alone(request) && local_configs_take(request))
         return;
     /* Only the active controller can answer these; whoever asked finds it and asks again. */
     if (from_controller && api->forward && !node->controller && request->key != API_DESCRIBE_QUORUM) {

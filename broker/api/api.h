@@ -244,18 +244,14 @@ int32_t operations_on(const struct request *request, enum acl_resource resource,
 /* ---- local_configs.c ---- */
 struct describe_configs_request_resource;
 struct describe_configs_response_result;
-struct incremental_alter_configs_response;
 void describe_loggers(const struct node *node, const struct describe_configs_request_resource *asked,
                       struct arena *arena, struct describe_configs_response_result *result);
 /* Is it about nothing but the levels of this node's log? Then any controller does it, too. */
 bool local_configs_alone(const struct request *request);
 /* Does what only this broker can do. true: that was all, and the request is answered. */
-bool local_configs_take(struct node *node, struct request *request);
-/* Of an AlterConfigs. true: it names keys or directories that are wrong here, and all of it is refused. */
-bool local_configs_refuse(struct node *node, struct request *request);
-/* The whole answer, once the controller has given its part. */
-const void *local_configs_join(struct request *request,
-                               const struct incremental_alter_configs_response *others);
+bool local_configs_take(struct request *request);
+/* The whole answer, once the controller has given its part, `others`. */
+const void *local_configs_join(struct request *request, const void *others);
 
 /* ---- telemetry.c ---- */
 /* Is it about what clients have sent of themselves? Then that is the answer. */

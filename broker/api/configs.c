@@ -6,6 +6,8 @@
  */
 #include "broker/api/api.h"
 
+#include "broker/metadata/dynamic_configs.h"
+
 #include <stdio.h>
 
 enum { SYNONYMS_MAX = 1 + 3 * 4 }; /* A topic's value, and each name of the broker's in four places. */
@@ -51,13 +53,37 @@ static void add_broker_values(struct describing *d, const char *name)
                 add_synonym(d, names[i], broker_setting_from(&d->node->settings, source, names[i]), source);
 }
 
-/* Of listener.name.NAME.OPTION, which has no default of its own. */
-static void add_listener_values(struct describing *d, const char *name, const char *general)
+/* Of a name without a default of its own: listener.name.NAME.OPTION, or an unknown one. */
+static void add_given_values(struct describing *d, const char *name)
 {
-    const struct settings *settings = &d->node->settings;
-    for (enum setting_source source = SETTING_BROKER; source < SETTING_DEFAULT; source++)
-        add_synonym(d, name, broker_setting_from(settings, source, name), source);
-    add_broker_values(d, general);
+    const struct node *node = d->node;
+    add_synonym(d, name, broker_setting_from(&node->settings, SETTING_BROKER, name), SETTING_BROKER);
+    add_synonym(d, name, broker_setting_from(&node->settings, SETTING_ALL_BROKERS, name),
+                SETTING_ALL_BROKERS);
+    const char *given = map_get_str(&node->config->values, str_of(name));
+    add_synonym(d, name, given ? given : map_get_str(&node->config->unknown, str_of(name)), SETTING_STATIC);
+}
+
+/* Where a config is unset here, Kafka describes a default that means the same. NULL: it describes none
+ * either. */
+static const char *kafka_default(const char *name)
+{
+    static const char *const defaults[][2] = {
+        {"controller.quorum.bootstrap.servers", ""},
+        {"controller.quorum.voters", ""},
+        {"kafka.metrics.reporters", ""},
+        {"listener.security.protocol.map",
+         "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT"},
+        {"max.connections.per.ip.overrides", ""},
+        {"principal.builder.class",
+         "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"},
+        {"sasl.oauthbearer.expected.audience", ""},
+        {"ssl.cipher.suites", ""},
+    };
+    for (size_t i = 0; i < countof(defaults); i++)
+        if (strcmp(name, defaults[i][0]) == 0)
+            return defaults[i][1];
+    return NULL;
 }
 
 static void begin(struct describing *d, const struct option *option, config_out *out)
@@ -126,25 +152,43 @@ static bool is_there(const struct describe_configs_response_result *result, stru
     return false;
 }
 
-/* One of a broker's options, or of one of its listeners. */
-static void describe_broker_option(struct describing *d, const struct option *option, struct str name,
-                                   bool all, struct describe_configs_response_result *result)
+/* A config of a broker, of one of its listeners, or of an unknown name. `all`: the defaults for all brokers.
+ */
+static void describe_broker_option(struct describing *d, struct str name, bool all,
+                                   struct describe_configs_response_result *result)
 {
-    const struct image *image = d->node->image;
+    static const struct option unknown = {.name = ""}; /* Its type, 0, is UNKNOWN. */
     const char *text = arena_str(d->arena, name).data;
-    const char *general = all ? image_config(image, RESOURCE_BROKER, STR(""), text) : NULL;
+    const char *general = all ? image_config(d->node->image, RESOURCE_BROKER, STR(""), text) : NULL;
     if (all && !general)
         return;
-    begin(d, option, &result->configs.items[result->configs.count++]);
+    struct dynamic_config config = dynamic_config_of(name);
+    bool plain = config.option && str_is(name, config.option->name);
+    begin(d, config.option ? config.option : &unknown, &result->configs.items[result->configs.count++]);
     d->out->name = str_of(text);
+    d->out->is_sensitive |= !config.option;
+    d->out->read_only = !plain || config.effect == DYNAMIC_READ_ONLY; /* Kafka goes by the exact name. */
     if (all)
         add_synonym(d, text, general, SETTING_ALL_BROKERS);
-    else if (!str_is(name, option->name))
-        add_listener_values(d, text, option->name);
-    else
-        add_broker_values(d, text);
+    else if (!plain)
+        add_given_values(d, text);
+    if (!all && config.option)
+        add_broker_values(d, config.option->name);
+    if (!all && plain && !config.option->value)
+        add_synonym(d, text, kafka_default(text), SETTING_DEFAULT);
     if (d->out->synonyms.count == 0)
         d->out->config_source = SETTING_DEFAULT;
+    end(d);
+}
+
+/* Kafka fills it in from node.id. */
+static void describe_broker_id(struct describing *d, struct describe_configs_response_result *result)
+{
+    static const struct option broker_id = {
+        .name = "broker.id", .type = OPTION_INT, .doc = "Another name of node.id."};
+    begin(d, &broker_id, &result->configs.items[result->configs.count++]);
+    add_synonym(d, broker_id.name, arena_printf(d->arena, "%d", d->node->id).data, SETTING_STATIC);
+    add_synonym(d, broker_id.name, "-1", SETTING_DEFAULT);
     end(d);
 }
 
@@ -156,8 +200,8 @@ static void describe_broker(struct describing *d, const struct describe_configs_
     const struct config_set *own = image_config_set(node->image, RESOURCE_BROKER, resource->resource_name);
     const struct config_set *general = image_config_set(node->image, RESOURCE_BROKER, STR(""));
     const struct map *places[] = {own ? &own->values : NULL, general ? &general->values : NULL,
-                                  &node->config->values};
-    size_t most = broker_option_count + inert_option_count;
+                                  &node->config->values, &node->config->unknown};
+    size_t most = broker_option_count + inert_option_count + 1;
     for (size_t i = 0; i < countof(places); i++)
         most += places[i] ? places[i]->count : 0;
     wire_array(d->arena, &result->configs, describe_configs_response_config, (int32_t)most);
@@ -165,13 +209,15 @@ static void describe_broker(struct describing *d, const struct describe_configs_
     const struct option *option;
     for (size_t i = 0; (option = broker_option_at(i)); i++)
         if (is_wanted(d, str_of(option->name)))
-            describe_broker_option(d, option, str_of(option->name), all, result);
+            describe_broker_option(d, str_of(option->name), all, result);
+    if (!all && is_wanted(d, STR("broker.id")))
+        describe_broker_id(d, result);
     struct str name;
     char *value;
     for (size_t i = 0; i < countof(places); i++)
         for (size_t at = 0; places[i] && map_next_key(places[i], &at, &name, &value);)
-            if ((option = broker_option(name)) && !is_there(result, name) && is_wanted(d, name))
-                describe_broker_option(d, option, name, all, result);
+            if (is_wanted(d, name) && !is_there(result, name))
+                describe_broker_option(d, name, all, result);
 }
 
 static void describe_metrics(struct describing *d, const struct describe_configs_request_resource *resource,
@@ -240,7 +286,7 @@ static int16_t check_name(const struct node *node, const struct describe_configs
                 : arena_printf(arena, "Broker id must be an integer, but it is: %.*s", STR_ARG(name));
         return KE_INVALID_REQUEST;
     case RESOURCE_GROUP:
-        *why = str_empty(name) ? STR("Group name must not be empty") : STR_NULL;
+        *why = str_empty(name) ? STR("Group name must not be empty") : STR("");
         return str_empty(name) ? KE_INVALID_REQUEST : KE_NONE;
     default: return KE_NONE;
     }

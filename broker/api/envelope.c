@@ -143,7 +143,7 @@ static void on_forwarded(void *context, enum err err, void *response, struct are
     int64_t now = env_now(node->env);
     (void)arena;
     if (!err) {
-        bool joined = request->key == API_INCREMENTAL_ALTER_CONFIGS;
+        bool joined = request->key == API_ALTER_CONFIGS || request->key == API_INCREMENTAL_ALTER_CONFIGS;
         request_reply(request, joined ? local_configs_join(request, response) : response);
     } else if (err != ERR_INVALID && request->conn && now - request->arrived_ms < FORWARD_MS &&
                !node->closing) {

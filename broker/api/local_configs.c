@@ -2,11 +2,12 @@
  * local_configs.c - settings that one broker answers for: the levels of its log, its own directories and
  * keys.
  *
- * IncrementalAlterConfigs goes to the controller. What only this broker can do or judge is taken out before,
- * and the two answers are put together again. Levels last as long as the process (KIP-412).
+ * [Incremental]AlterConfigs goes to the controller. What only this broker can do or judge is taken out
+ * before, and the two answers are put together again. Levels last as long as the process (KIP-412).
  */
 #include "broker/api/api.h"
 
+#include "broker/controller/config_request.h"
 #include "common/providers.h"
 
 #include <stdio.h>
@@ -59,7 +60,6 @@ void describe_loggers(const struct node *node, const struct describe_configs_req
     result->configs.count = count;
 }
 
-enum { OP_SET, OP_DELETE };
 typedef struct incremental_alter_configs_request_config change;
 typedef struct incremental_alter_configs_request_resource resource;
 
@@ -70,15 +70,15 @@ static int16_t change_level(struct logger *logger, const change *asked, bool val
     while (part < log_part_count && !str_is(asked->name, log_parts[part]))
         part++;
     bool root = str_is(asked->name, ROOT);
-    if (part == log_part_count && !root) {
-        *why = arena_printf(arena, "Logger %.*s does not exist!", STR_ARG(asked->name));
-        return KE_INVALID_CONFIG;
-    }
     if (asked->config_operation != OP_SET && (asked->config_operation != OP_DELETE || root)) {
         *why = asked->config_operation == OP_DELETE
                    ? STR("Removing the log level of the root logger is not allowed")
                    : STR("A log level can be set or deleted, and nothing else.");
         return KE_INVALID_REQUEST;
+    }
+    if (part == log_part_count && !root) {
+        *why = arena_printf(arena, "Logger %.*s does not exist!", STR_ARG(asked->name));
+        return KE_INVALID_CONFIG;
     }
     while (asked->config_operation == OP_SET && level < countof(levels) &&
            !str_is(asked->value, levels[level].name))
@@ -189,71 +189,75 @@ static int16_t check_references(const struct node *node, const resource *asked, 
     return KE_NONE;
 }
 
-static int32_t count_own(const struct node *node, const resource *list, int32_t count)
+/* ---- listeners: they are opened at the start alone ---- */
+
+/* Would each listener of this node keep its security protocol under this listener.security.protocol.map? */
+static bool keeps_protocols(const struct node *node, const char *map, struct arena *arena)
 {
-    char id[16];
-    int32_t own = 0;
-    snprintf(id, sizeof id, "%d", node->id);
-    for (int32_t i = 0; i < count; i++)
-        own += list[i].resource_type == RESOURCE_BROKER && str_is(list[i].resource_name, id);
-    return own;
+    static const char *const protocols[] = {[SECURITY_PLAINTEXT] = "PLAINTEXT",
+                                            [SECURITY_SSL] = "SSL",
+                                            [SECURITY_SASL_PLAINTEXT] = "SASL_PLAINTEXT",
+                                            [SECURITY_SASL_SSL] = "SASL_SSL"};
+    for (int i = 0; i < node->listeners.count; i++) {
+        const struct listener *listener = &node->listeners.list[i];
+        const char *entry = arena_printf(arena, "%s:%s", listener->name, protocols[listener->security]).data,
+                   *at = map;
+        bool found = false;
+        for (struct str item; !found && list_next(&at, &item);)
+            found = str_is_any_case(item, entry);
+        if (!found)
+            return false;
+    }
+    return true;
 }
 
-/* What nobody else can judge. `times`: how often this broker is named; to look at keys takes its time. */
-static int16_t check_own(const struct request *request, const resource *asked, int32_t times,
-                         struct arena *arena, struct str *why)
+/* Kafka opens and closes ports at once. A success must not suggest that this broker has. */
+static int16_t check_listeners(const struct node *node, const resource *asked, struct arena *arena,
+                               struct str *why)
+{
+    for (int32_t i = 0; i < asked->configs.count; i++) {
+        const change *config = &asked->configs.items[i];
+        if (config->config_operation == OP_DELETE)
+            continue;
+        bool changes = str_is(config->name, "listeners")
+                           ? config->config_operation != OP_SET ||
+                                 !str_is(config->value, config_text(node->config, "listeners"))
+                           : str_is(config->name, "listener.security.protocol.map") &&
+                                 !keeps_protocols(node, arena_str(arena, config->value).data, arena);
+        if (changes) {
+            *why = arena_printf(arena,
+                                "%.*s: Cairn cannot add, remove or change a listener dynamically. Change "
+                                "server.properties and restart the broker.",
+                                STR_ARG(config->name));
+            return KE_INVALID_REQUEST;
+        }
+    }
+    return KE_NONE;
+}
+
+/* What nobody else can judge. */
+static int16_t check_own(const struct request *request, const resource *asked, struct arena *arena,
+                         struct str *why)
 {
     const struct node *node = request->server->owner;
-    if (!count_own(node, asked, 1))
+    char id[16];
+    snprintf(id, sizeof id, "%d", node->id);
+    if (!str_is(asked->resource_name, id))
         return KE_NONE;
-    if (times > 1) {
-        *why = STR("Duplicate resource.");
-        return KE_INVALID_REQUEST;
-    }
     int16_t error = check_references(node, asked, arena, why);
     if (!error)
         error = check_dirs(node, asked, arena, why);
-    return error ? error : check_keys(request, asked, arena, why);
-}
-
-/* ---- the old request, which replaces all that was set ---- */
-
-static resource as_changes(const struct alter_configs_request_resource *from, struct arena *arena)
-{
-    resource to = {.resource_type = from->resource_type, .resource_name = from->resource_name};
-    wire_array(arena, &to.configs, incremental_alter_configs_request_config, from->configs.count);
-    for (int32_t i = 0; i < from->configs.count; i++)
-        to.configs.items[i] = (change){from->configs.items[i].name, OP_SET, from->configs.items[i].value};
-    return to;
-}
-
-bool local_configs_refuse(struct node *node, struct request *request)
-{
-    const struct alter_configs_request *asked = request->body;
-    struct arena *arena = &request->arena;
-    struct str why;
-    int16_t error = KE_NONE;
-    for (int32_t i = 0, times = 0; i < asked->resources.count && !error; i++) {
-        resource one = as_changes(&asked->resources.items[i], arena);
-        times += count_own(node, &one, 1);
-        error = check_own(request, &one, times, arena, &why);
-    }
     if (!error)
-        return false;
-    struct alter_configs_response *response = wire_new(arena, alter_configs_response);
-    wire_array(arena, &response->responses, alter_configs_response_response, asked->resources.count);
-    for (int32_t i = 0; i < asked->resources.count; i++)
-        response->responses.items[i] = (struct alter_configs_response_response){
-            error, why, asked->resources.items[i].resource_type, asked->resources.items[i].resource_name};
-    request_reply(request, response);
-    return true;
+        error = check_listeners(node, asked, arena, why);
+    return error ? error : check_keys(request, asked, arena, why);
 }
 
 /* ---- taking apart and putting together ---- */
 
-struct taken { /* What was asked in all, and which part of the answer is there already. */
-    int32_t count;
-    struct incremental_alter_configs_response_response *results;
+typedef struct incremental_alter_configs_response_response outcome;
+
+struct taken { /* A result for each resource, and which of them are final without the controller. */
+    struct incremental_alter_configs_response response;
     bool *here;
 };
 
@@ -268,54 +272,85 @@ bool local_configs_alone(const struct request *request)
     return true;
 }
 
-bool local_configs_take(struct node *node, struct request *request)
+/* true: `result` is final, and the resource does not go to the controller. */
+static bool take(struct request *request, const resource *asked, bool validate_only, outcome *result)
 {
-    struct incremental_alter_configs_request *asked = request->body;
     struct arena *arena = &request->arena;
+    int8_t type = asked->resource_type;
+    if (result->error_code)
+        return true;
+    if (type == RESOURCE_BROKER_LOGGER && request->key == API_INCREMENTAL_ALTER_CONFIGS) {
+        /* To turn a controller's own knobs takes more, in Kafka. */
+        enum acl_operation operation = request->conn->controller ? ACL_CLUSTER_ACTION : ACL_ALTER_CONFIGS;
+        result->error_code =
+            may(request, operation, ACL_CLUSTER, ACL_CLUSTER_NAME)
+                ? change_levels(request->server->owner, asked, validate_only, arena, &result->error_message)
+                : KE_CLUSTER_AUTHORIZATION_FAILED;
+        return true;
+    }
+    if (type == RESOURCE_BROKER) {
+        result->error_code = check_own(request, asked, arena, &result->error_message);
+    } else if (type != RESOURCE_TOPIC && type != RESOURCE_GROUP && type != RESOURCE_CLIENT_METRICS) {
+        result->error_code = KE_INVALID_REQUEST;
+        result->error_message = arena_printf(arena, "Unknown resource type %d", type);
+    }
+    return result->error_code != KE_NONE;
+}
+
+bool local_configs_take(struct request *request)
+{
+    struct arena *arena = &request->arena;
+    struct alter_configs_request *legacy = request->key == API_ALTER_CONFIGS ? request->body : NULL;
+    struct incremental_alter_configs_request converted, *asked = legacy ? &converted : request->body;
     struct taken *taken = arena_zalloc(arena, sizeof *taken);
-    int32_t left = 0, own = count_own(node, asked->resources.items, asked->resources.count);
-    /* To turn a controller's own knobs takes more, in Kafka. */
-    enum acl_operation operation = request->conn->controller ? ACL_CLUSTER_ACTION : ACL_ALTER_CONFIGS;
-    taken->count = asked->resources.count;
-    taken->results = arena_zalloc(arena, ((size_t)taken->count + 1) * sizeof *taken->results);
-    taken->here = arena_zalloc(arena, (size_t)taken->count + 1);
-    for (int32_t i = 0; i < taken->count; i++) {
-        const resource one = asked->resources.items[i];
-        struct incremental_alter_configs_response_response *result = &taken->results[i];
-        result->resource_type = one.resource_type;
-        result->resource_name = one.resource_name;
-        result->error_message = STR_NULL;
-        if (one.resource_type == RESOURCE_BROKER_LOGGER &&
-            !may(request, operation, ACL_CLUSTER, ACL_CLUSTER_NAME))
-            result->error_code = KE_CLUSTER_AUTHORIZATION_FAILED;
-        else if (one.resource_type == RESOURCE_BROKER_LOGGER)
-            result->error_code =
-                change_levels(node, &one, asked->validate_only, arena, &result->error_message);
-        else if (one.resource_type == RESOURCE_BROKER)
-            result->error_code = check_own(request, &one, own, arena, &result->error_message);
-        taken->here[i] = result->error_code || one.resource_type == RESOURCE_BROKER_LOGGER;
-        if (!taken->here[i])
-            asked->resources.items[left++] = one;
+    int32_t left = 0;
+    if (legacy)
+        converted = config_request_from_legacy(legacy, arena);
+    int32_t count = asked->resources.count;
+    config_request_check(asked, arena, &taken->response);
+    taken->here = arena_zalloc(arena, (size_t)count + 1);
+    for (int32_t i = 0; i < count; i++) {
+        taken->here[i] = take(request, &asked->resources.items[i], asked->validate_only,
+                              &taken->response.responses.items[i]);
+        if (taken->here[i])
+            continue;
+        if (legacy)
+            legacy->resources.items[left] = legacy->resources.items[i];
+        asked->resources.items[left++] = asked->resources.items[i];
     }
     request->context = taken;
     asked->resources.count = left;
-    if (left > 0 || taken->count == 0)
+    if (legacy)
+        legacy->resources.count = left;
+    if (left > 0 || count == 0)
         return false;
     request_reply(request, local_configs_join(request, NULL));
     return true;
 }
 
-const void *local_configs_join(struct request *request,
-                               const struct incremental_alter_configs_response *others)
+const void *local_configs_join(struct request *request, const void *others)
 {
-    const struct taken *taken = request->context;
-    struct incremental_alter_configs_response *response =
-        wire_new(&request->arena, incremental_alter_configs_response);
-    int32_t next = 0;
-    for (int32_t i = 0; i < taken->count; i++)
-        if (!taken->here[i] && others && next < others->responses.count)
-            taken->results[i] = others->responses.items[next++];
-    response->responses.items = taken->results;
-    response->responses.count = taken->count;
+    struct taken *taken = request->context;
+    const struct alter_configs_response *legacy = request->key == API_ALTER_CONFIGS ? others : NULL;
+    const struct incremental_alter_configs_response *incremental = legacy ? NULL : others;
+    int32_t count = legacy ? legacy->responses.count : incremental ? incremental->responses.count : 0;
+    for (int32_t i = 0, next = 0; i < taken->response.responses.count && next < count; i++) {
+        outcome *result = &taken->response.responses.items[i];
+        if (taken->here[i])
+            continue;
+        result->error_code =
+            legacy ? legacy->responses.items[next].error_code : incremental->responses.items[next].error_code;
+        result->error_message = legacy ? legacy->responses.items[next].error_message
+                                       : incremental->responses.items[next].error_message;
+        /* A Kafka broker answers so for every id but its own. Here any broker forwards for any other that
+         * exists. */
+        if (result->error_code == KE_BROKER_ID_NOT_REGISTERED)
+            result->error_code = KE_INVALID_REQUEST;
+        next++;
+    }
+    if (request->key != API_ALTER_CONFIGS)
+        return &taken->response;
+    struct alter_configs_response *response = wire_new(&request->arena, alter_configs_response);
+    config_response_to_legacy(&taken->response, &request->arena, response);
     return response;
 }

@@ -1,237 +1,27 @@
-/* configs.c - settings that are changed while the cluster runs (KIP-226, KIP-339). */
+/*
+ * configs.c - settings that are changed while the cluster runs (KIP-226, KIP-339).
+ *
+ * The order of checks is Kafka's, since it decides which error a client gets: the form of the request
+ * (config_request.h), then check_broker() or check_other().
+ */
+#include "broker/controller/config_request.h"
+#include "broker/controller/config_values.h"
 #include "broker/controller/roster.h"
-#include "broker/telemetry/subscriptions.h"
-#include "common/providers.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-
-enum { OP_SET, OP_DELETE, OP_APPEND, OP_SUBTRACT };
-
-/* Removed in Kafka 4, but tools of older versions still send them. */
-static const char *const retired[] = {"message.format.version", "message.downconversion.enable",
-                                      "message.timestamp.difference.max.ms"};
-
-static bool is_retired(struct str key)
+static int16_t check_name(int32_t type, struct str name, struct buf *why)
 {
-    for (size_t i = 0; i < countof(retired); i++)
-        if (str_is(key, retired[i]))
-            return true;
-    return false;
-}
-
-void controller_tell_retired(struct controller *controller, struct str topic, struct str key)
-{
-    for (size_t i = 0; i < countof(retired); i++)
-        if (str_is(key, retired[i]) && !(controller->retired_told & 1u << i)) {
-            controller->retired_told |= 1u << i;
-            log_event(controller->logger, LOG_WARN, "controller",
-                      "dropped a setting that Kafka 4 no longer has", "setting=%s topic=%.*s", retired[i],
-                      STR_ARG(topic));
-        }
-}
-
-int16_t controller_check_topic_config(struct str key, struct str value, struct buf *why)
-{
-    const struct topic_option *option = topic_option(key);
-    if (is_retired(key))
-        return KE_NONE;
-    if (!option) {
-        buf_printf(why, "Unknown topic config name: %.*s", STR_ARG(key));
-        return KE_INVALID_CONFIG;
-    }
-    if (value.size < 0) {
-        buf_printf(why, "Null value not supported for topic configs: %.*s", STR_ARG(key));
-        return KE_INVALID_CONFIG;
-    }
-    if (!option_check(&option->option, value, why))
-        return KE_INVALID_CONFIG;
-    return KE_NONE;
-}
-
-static int16_t check_group_config(const struct config *config, struct str key, struct str value,
-                                  struct buf *why)
-{
-    static const struct {
-        const char *name, *min, *max;
-    } limits[] = {{"consumer.session.timeout.ms", "group.consumer.min.session.timeout.ms",
-                   "group.consumer.max.session.timeout.ms"},
-                  {"consumer.heartbeat.interval.ms", "group.consumer.min.heartbeat.interval.ms",
-                   "group.consumer.max.heartbeat.interval.ms"},
-                  {"consumer.assignment.interval.ms", "group.consumer.min.assignment.interval.ms",
-                   "group.consumer.max.assignment.interval.ms"},
-                  {"share.session.timeout.ms", "group.share.min.session.timeout.ms",
-                   "group.share.max.session.timeout.ms"},
-                  {"share.heartbeat.interval.ms", "group.share.min.heartbeat.interval.ms",
-                   "group.share.max.heartbeat.interval.ms"},
-                  {"share.assignment.interval.ms", "group.share.min.assignment.interval.ms",
-                   "group.share.max.assignment.interval.ms"},
-                  {"streams.session.timeout.ms", "group.streams.min.session.timeout.ms",
-                   "group.streams.max.session.timeout.ms"},
-                  {"streams.heartbeat.interval.ms", "group.streams.min.heartbeat.interval.ms",
-                   "group.streams.max.heartbeat.interval.ms"},
-                  {"streams.assignment.interval.ms", "group.streams.min.assignment.interval.ms",
-                   "group.streams.max.assignment.interval.ms"},
-                  {"streams.num.standby.replicas", NULL, "group.streams.max.standby.replicas"},
-                  {"share.record.lock.duration.ms", "group.share.min.record.lock.duration.ms",
-                   "group.share.max.record.lock.duration.ms"},
-                  {"share.delivery.count.limit", "group.share.min.delivery.count.limit",
-                   "group.share.max.delivery.count.limit"},
-                  {"share.partition.max.record.locks", "group.share.min.partition.max.record.locks",
-                   "group.share.max.partition.max.record.locks"}};
-    const struct topic_option *option = group_option(key);
-    if (!option)
-        buf_printf(why, "Unknown group config name: %.*s", STR_ARG(key));
-    if (!option || !option_check(&option->option, value, why))
-        return KE_INVALID_CONFIG;
-    char text[64];
-    snprintf(text, sizeof text, "%.*s", STR_ARG(value));
-    int64_t number = strtoll(text, NULL, 10);
-    if (str_is(key, "share.auto.offset.reset") && !share_reset_parse(text, &number)) {
-        buf_printf(why,
-                   "Invalid value %s for configuration share.auto.offset.reset: Invalid value `%s` for "
-                   "configuration share.auto.offset.reset. The value must be either 'earliest', 'latest' or "
-                   "of the format 'by_duration:<PnDTnHnMn.nS>'.",
-                   text, text);
-        return KE_INVALID_CONFIG;
-    }
-    for (size_t i = 0; i < countof(limits); i++) {
-        if (!str_is(key, limits[i].name))
-            continue;
-        const char *broken = limits[i].min && number < config_int(config, limits[i].min) ? limits[i].min
-                             : number > config_int(config, limits[i].max)                ? limits[i].max
-                                                                                         : NULL;
-        if (!broken)
-            continue;
-        buf_printf(why, "%s: %lld is beyond %s, which is %lld", limits[i].name, (long long)number, broken,
-                   (long long)config_int(config, broken));
-        return KE_INVALID_CONFIG;
-    }
-    return KE_NONE;
-}
-
-/* What would be taken and have no effect, or stop groups for weeks. */
-static int16_t check_broker_value(const struct controller *controller, struct str name, struct str key,
-                                  struct str value, struct buf *why)
-{
-    const struct option *option = broker_option(key);
-    for (int32_t i = 0; i < key.size; i++)
-        if (key.data[i] >= 'A' && key.data[i] <= 'Z') {
-            buf_printf(why, "%.*s: a listener is named in lower case here.", STR_ARG(key));
-            return KE_INVALID_CONFIG;
-        }
-    if (str_is(key, "min.insync.replicas") && !str_empty(name) &&
-        image_feature(controller->image, "eligible.leader.replicas.version") > 0) {
-        buf_printf(why, "Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
-        return KE_INVALID_CONFIG;
-    }
-    if (!option_check(option, value, why) ||
-        (str_is(key, "log.retention.ms") && !retention_check(value, why)))
-        return KE_INVALID_CONFIG;
-    if (!text_ends_with(option->name, ".assignment.interval.ms"))
-        return KE_NONE;
-    struct str own = str_of(option->name + strlen("group."));
-    return group_option(own) ? check_group_config(controller->settings.config, own, value, why) : KE_NONE;
-}
-
-/* `name`: of the broker; empty: all of them. */
-static int16_t check_broker_config(const struct controller *controller, struct str name, struct str key,
-                                   struct str value, struct buf *why)
-{
-    const struct option *option = broker_option(key);
-    if (!option) {
-        buf_printf(why, "Unknown broker config name: %.*s", STR_ARG(key));
-        return KE_INVALID_CONFIG;
-    }
-    if (!option_is_dynamic(option)) {
-        buf_printf(why, "Cannot update these configs dynamically: %.*s", STR_ARG(key));
-        return KE_INVALID_REQUEST;
-    }
-    if (strncmp(option->name, "ssl.", 4) == 0 && !option_is_key(key)) {
-        buf_printf(why,
-                   "These security configs can be dynamically updated only per-listener using the listener "
-                   "prefix: %.*s",
-                   STR_ARG(key));
-        return KE_INVALID_REQUEST;
-    }
-    if ((option_is_key(key) || str_is(key, "cordoned.log.dirs")) && str_empty(name)) {
-        buf_printf(why,
-                   "Cannot update these configs at default cluster level, broker id must be specified: %.*s",
-                   STR_ARG(key));
-        return KE_INVALID_REQUEST;
-    }
-    if (str_is(key, "cordoned.log.dirs") &&
-        image_feature(controller->image, "metadata.version") < METADATA_CORDONS) {
-        buf_printf(why, "cordoned.log.dirs needs metadata.version %d; see kafka-features upgrade",
-                   METADATA_CORDONS);
-        return KE_INVALID_CONFIG;
-    }
-    if (providers_are_meant(config_text(controller->settings.config, "config.providers"), value)) {
-        buf_printf(why, "%.*s: " PROVIDERS_TOO_LATE, STR_ARG(key));
-        return KE_INVALID_CONFIG;
-    }
-    return value.size < 0 ? KE_NONE : check_broker_value(controller, name, key, value, why);
-}
-
-/* Which clients a subscription means. */
-static bool check_match(struct str value, struct buf *why)
-{
-    char *text = mem_copy_text(value.data, (size_t)value.size);
-    struct client_match match;
-    bool good = client_match_parse(text, &match, why);
-    if (good)
-        client_match_free(&match);
-    mem_free(text);
-    return good;
-}
-
-static int16_t check_metrics_config(struct str key, struct str value, struct buf *why)
-{
-    const struct option *option = metrics_option(key);
-    if (!option) {
-        buf_printf(why, "Unknown client metrics configuration: %.*s", STR_ARG(key));
-        return KE_INVALID_REQUEST;
-    }
-    if (value.size >= 0 && !option_check(option, value, why)) {
-        if (str_is(key, "interval.ms") && value.size > 0 && value.data[0] >= '0' && value.data[0] <= '9') {
-            why->size = 0;
-            buf_printf(
-                why, "Invalid value %.*s for interval.ms, interval must be between 100 and 3600000 (1 hour)",
-                STR_ARG(value));
-        }
-        return KE_INVALID_REQUEST;
-    }
-    return !str_is(key, "match") || value.size < 0 || check_match(value, why) ? KE_NONE : KE_INVALID_CONFIG;
-}
-
-static int16_t check_resource(const struct controller *controller, int32_t type, struct str name,
-                              struct buf *why)
-{
+    int32_t id;
     switch (type) {
     case RESOURCE_TOPIC:
-        if (image_topic(controller->image, name))
+        if (!topic_name_fault(name))
             return KE_NONE;
-        if (topic_name_fault(name)) {
-            buf_printf(why, "%s", topic_name_fault(name));
-            return str_empty(name) ? KE_INVALID_REQUEST : KE_INVALID_TOPIC_EXCEPTION;
-        }
-        buf_printf(why, "The topic '%.*s' does not exist.", STR_ARG(name));
-        return KE_UNKNOWN_TOPIC_OR_PARTITION;
-    case RESOURCE_BROKER: {
-        int32_t id;
-        if (str_empty(name))
+        buf_printf(why, "%s", topic_name_fault(name));
+        return str_empty(name) ? KE_INVALID_REQUEST : KE_INVALID_TOPIC_EXCEPTION;
+    case RESOURCE_BROKER:
+        if (str_empty(name) || (name.size < 16 && item_number(name, &id)))
             return KE_NONE;
-        if (name.size >= 16 || !item_number(name, &id)) {
-            buf_printf(why, "'%.*s' is not the number of a broker.", STR_ARG(name));
-            return KE_INVALID_REQUEST;
-        }
-        /* What one has left behind can be taken away. */
-        if (image_broker(controller->image, id) || ids_has(&controller->voters, id) ||
-            roster_has(controller->image, id) || image_config_set(controller->image, type, name))
-            return KE_NONE;
-        buf_printf(why, "No node with id %d found.", id);
-        return KE_BROKER_ID_NOT_REGISTERED;
-    }
+        buf_printf(why, "'%.*s' is not the number of a broker.", STR_ARG(name));
+        return KE_INVALID_REQUEST;
     case RESOURCE_GROUP:
         if (name.size > 0 && name.size < 250 && !str_has_nul(name))
             return KE_NONE;
@@ -246,34 +36,28 @@ static int16_t check_resource(const struct controller *controller, int32_t type,
     }
 }
 
-static int16_t check_value(const struct controller *controller, int32_t type, struct str name, struct str key,
-                           struct str value, struct buf *why)
+static int16_t check_exists(const struct controller *controller, int32_t type, struct str name,
+                            struct buf *why)
 {
-    if (value.size > INT16_MAX) { /* A list can grow beyond what messages carry. */
-        buf_printf(why, "%.*s: the value would have %d characters; %d are the most", STR_ARG(key), value.size,
-                   INT16_MAX);
-        return KE_INVALID_CONFIG;
+    int32_t id;
+    if (type == RESOURCE_TOPIC && !image_topic(controller->image, name)) {
+        buf_printf(why, "The topic '%.*s' does not exist.", STR_ARG(name));
+        return KE_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    if (str_has_nul(value)) {
-        buf_printf(why, "%.*s: the value has a NUL in it", STR_ARG(key));
-        return KE_INVALID_CONFIG;
-    }
-    switch (type) {
-    case RESOURCE_TOPIC: return controller_check_topic_config(key, value, why);
-    case RESOURCE_GROUP: return check_group_config(controller->settings.config, key, value, why);
-    case RESOURCE_CLIENT_METRICS: return check_metrics_config(key, value, why);
-    default: return check_broker_config(controller, name, key, value, why);
-    }
+    /* The configs of a broker that is gone can still be deleted. */
+    if (type != RESOURCE_BROKER || !item_number(name, &id) || image_broker(controller->image, id) ||
+        ids_has(&controller->voters, id) || roster_has(controller->image, id) ||
+        image_config_set(controller->image, type, name))
+        return KE_NONE;
+    buf_printf(why, "No node with id %d found.", id);
+    return KE_BROKER_ID_NOT_REGISTERED;
 }
 
 void controller_set_config(struct controller *controller, int32_t type, struct str name, struct str key,
                            struct str value)
 {
     const struct topic_option *topic = type == RESOURCE_TOPIC ? topic_option(key) : NULL;
-    const struct option *option = topic                     ? &topic->option
-                                  : type == RESOURCE_BROKER ? broker_option(key)
-                                                            : NULL;
-    if (option && option_is_inert(option) && value.size >= 0)
+    if (topic && option_is_inert(&topic->option) && value.size >= 0) /* Each broker logs its own. */
         log_event(controller->logger, LOG_INFO, "config", "accepted, but it has no effect here",
                   "setting=%.*s of=\"%.*s\"", STR_ARG(key), STR_ARG(name));
     struct meta_record record = {.type = META_CONFIG};
@@ -354,36 +138,62 @@ static const char *list_now(const struct controller *controller, int32_t type, s
                                   : option->value;
 }
 
-/* Makes the new value of what is to change, and checks it. */
-static int16_t prepare(const struct controller *controller, int32_t type, struct str name,
-                       struct change *change, struct arena *arena, struct buf *why)
+/* The changes that a request asks of one resource. */
+struct alteration {
+    int32_t type;
+    struct str name;
+    struct change *changes;
+    int32_t count;
+};
+
+static int16_t check_operations(const struct alteration *asked, struct buf *why)
 {
-    if (change->operation == OP_DELETE) {
-        change->value = STR_NULL;
-        return KE_NONE;
-    }
-    if (change->value.size < 0 || change->operation < OP_SET || change->operation > OP_SUBTRACT) {
-        if (change->value.size < 0)
-            buf_printf(why, "Null value not supported for : %.*s", STR_ARG(change->key));
-        else
-            buf_printf(why, "Unknown operations type %d", change->operation);
-        return KE_INVALID_REQUEST;
-    }
-    if (change->operation != OP_SET) {
-        /* Kafka does not take the lists of subscriptions for such here. */
-        const struct option *option = type == RESOURCE_CLIENT_METRICS ? NULL : option_of(type, change->key);
-        if (!option || option->type != OPTION_LIST) {
-            buf_printf(why, "Can't %s to key %.*s because its type is not LIST.",
-                       change->operation == OP_APPEND ? "append" : "subtract", STR_ARG(change->key));
-            return KE_INVALID_CONFIG;
+    for (int32_t i = 0; i < asked->count; i++)
+        if (asked->changes[i].operation < OP_SET || asked->changes[i].operation > OP_SUBTRACT) {
+            buf_printf(why, "Unknown operations type %d", asked->changes[i].operation);
+            return KE_INVALID_REQUEST;
         }
-        char number[NUMBER_TEXT];
-        change->value =
-            edit_list(list_now(controller, type, name, option, number), arena_str(arena, change->value).data,
-                      change->operation == OP_APPEND, arena);
+    return KE_NONE;
+}
+
+/* Gives each change the value that its key would have afterwards: null if it is deleted. */
+static int16_t resolve_values(const struct controller *controller, const struct alteration *asked,
+                              struct arena *arena, struct buf *why)
+{
+    int16_t error = check_operations(asked, why);
+    for (int32_t i = 0; i < asked->count && !error; i++) {
+        struct change *change = &asked->changes[i];
+        if (change->operation == OP_APPEND || change->operation == OP_SUBTRACT) {
+            /* Kafka takes neither the lists of subscriptions nor those of a listener for such here. */
+            const struct option *option =
+                asked->type == RESOURCE_CLIENT_METRICS ? NULL : option_of(asked->type, change->key);
+            if (!option || option->type != OPTION_LIST ||
+                (asked->type == RESOURCE_BROKER && !str_is(change->key, option->name))) {
+                buf_printf(why, "Can't %s to key %.*s because its type is not LIST.",
+                           change->operation == OP_APPEND ? "append" : "subtract", STR_ARG(change->key));
+                return KE_INVALID_CONFIG;
+            }
+            char number[NUMBER_TEXT];
+            change->value =
+                edit_list(list_now(controller, asked->type, asked->name, option, number),
+                          arena_str(arena, change->value).data, change->operation == OP_APPEND, arena);
+        }
+        change->value = change->operation == OP_DELETE
+                            ? STR_NULL
+                            : controller_plain_value(asked->type, change->key, change->value, arena);
     }
-    change->value = controller_plain_value(type, change->key, change->value, arena);
-    return check_value(controller, type, name, change->key, change->value, why);
+    return error;
+}
+
+static int16_t check_values(const struct controller *controller, const struct alteration *asked,
+                            struct buf *why)
+{
+    int16_t error = KE_NONE;
+    for (int32_t i = 0; i < asked->count && !error; i++)
+        if (asked->changes[i].operation != OP_DELETE)
+            error = config_value_check(controller, asked->type, asked->name, asked->changes[i].key,
+                                       asked->changes[i].value, why);
+    return error;
 }
 
 static int16_t check_right(const struct controller *controller, int32_t type, struct str name,
@@ -404,7 +214,7 @@ static bool is_idle(const struct controller *controller, int32_t type, struct st
                     const struct change *change)
 {
     const struct config_set *set = image_config_set(controller->image, type, name);
-    return is_retired(change->key) ||
+    return (type == RESOURCE_TOPIC && topic_config_is_retired(change->key)) ||
            (change->operation == OP_DELETE && !(set && map_get_str(&set->values, change->key)));
 }
 
@@ -458,143 +268,155 @@ static int16_t check_door(const struct controller *controller, struct str name, 
     return KE_INVALID_REQUEST;
 }
 
-/* Nothing of a resource changes unless everything that is asked of it is right. */
-static int16_t change_resource(struct controller *controller, int32_t type, struct str name,
-                               struct change *changes, int32_t count, bool validate_only, struct arena *arena,
-                               struct buf *why)
+/* Broker configs that depend on the level of a feature. */
+static int16_t check_features(const struct controller *controller, const struct alteration *asked,
+                              struct buf *why)
 {
-    struct map seen = {0};
-    int16_t error = check_right(controller, type, name, why);
-    if (!error)
-        error = check_resource(controller, type, name, why);
-    if (!error)
-        error = check_room(controller, type, name, changes, count, why);
-    for (int32_t i = 0; i < count && !error; i++) {
-        bool again = map_put_str(&seen, changes[i].key, changes) != NULL;
-        if (again)
-            buf_printf(why, "Error due to duplicate config keys: %.*s", STR_ARG(changes[i].key));
-        error = again ? KE_INVALID_REQUEST : prepare(controller, type, name, &changes[i], arena, why);
+    for (int32_t i = 0; i < asked->count; i++) {
+        struct str key = asked->changes[i].operation == OP_DELETE ? STR_NULL : asked->changes[i].key;
+        if (str_is(key, "min.insync.replicas") && !str_empty(asked->name) &&
+            image_feature(controller->image, "eligible.leader.replicas.version") > 0) {
+            buf_printf(why, "Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
+            return KE_INVALID_CONFIG;
+        }
+        if (str_is(key, "cordoned.log.dirs") &&
+            image_feature(controller->image, "metadata.version") < METADATA_CORDONS) {
+            buf_printf(why, "cordoned.log.dirs needs metadata.version %d; see kafka-features upgrade",
+                       METADATA_CORDONS);
+            return KE_INVALID_CONFIG;
+        }
     }
-    map_free(&seen);
-    if (!error && type == RESOURCE_BROKER)
-        error = check_door(controller, name, changes, count, why);
-    if (!error && type == RESOURCE_TOPIC)
-        error = controller_check_lags(
-            own_after(controller, type, name, "min.compaction.lag.ms", changes, count),
-            own_after(controller, type, name, "max.compaction.lag.ms", changes, count), why);
-    for (int32_t i = 0; i < count && !error && !validate_only; i++) {
-        if (type == RESOURCE_TOPIC && changes[i].operation != OP_DELETE)
-            controller_tell_retired(controller, name, changes[i].key);
-        if (is_idle(controller, type, name, &changes[i]))
-            continue;
-        controller_set_config(controller, type, name, changes[i].key, changes[i].value);
-        controller->review_due |= str_is(changes[i].key, "min.insync.replicas") ||
-                                  str_is(changes[i].key, "unclean.leader.election.enable");
-    }
-    return error;
+    return KE_NONE;
 }
 
-/* Once, however many settings were changed: it looks at all partitions. */
-static void end_changes(struct controller *controller, struct map *named)
+/* A Kafka broker validates its configs before it forwards them, so authorization comes late. */
+static int16_t check_broker(const struct controller *controller, const struct alteration *asked,
+                            struct arena *arena, struct buf *why)
 {
-    map_free(named);
-    if (controller->review_due)
+    int16_t error = check_name(asked->type, asked->name, why);
+    if (!error)
+        error = check_exists(controller, asked->type, asked->name, why);
+    if (!error)
+        error = check_room(controller, asked->type, asked->name, asked->changes, asked->count, why);
+    if (!error)
+        error = resolve_values(controller, asked, arena, why);
+    if (!error)
+        error = check_values(controller, asked, why);
+    if (!error)
+        error = check_door(controller, asked->name, asked->changes, asked->count, why);
+    if (!error)
+        error = check_right(controller, asked->type, asked->name, why);
+    return error ? error : check_features(controller, asked, why);
+}
+
+/* Kafka's controller authorizes first, and looks last whether a topic exists. */
+static int16_t check_other(const struct controller *controller, const struct alteration *asked,
+                           struct arena *arena, struct buf *why)
+{
+    int16_t error = check_right(controller, asked->type, asked->name, why);
+    if (!error)
+        error = check_room(controller, asked->type, asked->name, asked->changes, asked->count, why);
+    if (!error)
+        error = resolve_values(controller, asked, arena, why);
+    if (!error)
+        error = check_name(asked->type, asked->name, why);
+    if (!error)
+        error = check_values(controller, asked, why);
+    if (!error && asked->type == RESOURCE_TOPIC)
+        error = controller_check_lags(own_after(controller, asked->type, asked->name, "min.compaction.lag.ms",
+                                                asked->changes, asked->count),
+                                      own_after(controller, asked->type, asked->name, "max.compaction.lag.ms",
+                                                asked->changes, asked->count),
+                                      why);
+    return error ? error : check_exists(controller, asked->type, asked->name, why);
+}
+
+static void apply(struct controller *controller, const struct alteration *asked)
+{
+    for (int32_t i = 0; i < asked->count; i++) {
+        const struct change *change = &asked->changes[i];
+        if (asked->type == RESOURCE_TOPIC && change->operation != OP_DELETE)
+            controller_tell_retired(controller, asked->name, change->key);
+        if (is_idle(controller, asked->type, asked->name, change))
+            continue;
+        controller_set_config(controller, asked->type, asked->name, change->key, change->value);
+        controller->review_due |= str_is(change->key, "min.insync.replicas") ||
+                                  str_is(change->key, "unclean.leader.election.enable");
+    }
+}
+
+/* `replace`: the request states the whole set, and what it does not name falls back to its default. */
+static struct alteration alteration_of(const struct controller *controller,
+                                       const struct incremental_alter_configs_request_resource *resource,
+                                       bool replace, struct arena *arena)
+{
+    struct alteration asked = {.type = resource->resource_type, .name = resource->resource_name};
+    const struct config_set *set = /* With more keys it is refused, whatever it has. */
+        !replace || resource->configs.count > 2 * KEYS_MOST
+            ? NULL
+            : image_config_set(controller->image, asked.type, asked.name);
+    size_t most = (size_t)resource->configs.count + (set ? set->values.count : 0);
+    asked.changes = arena_alloc(arena, most * sizeof *asked.changes);
+    for (int32_t i = 0; i < resource->configs.count; i++)
+        asked.changes[asked.count++] =
+            (struct change){resource->configs.items[i].name, resource->configs.items[i].value,
+                            resource->configs.items[i].config_operation};
+    struct str key;
+    char *value;
+    for (size_t at = 0; set && map_next_key(&set->values, &at, &key, &value);) {
+        bool named = false;
+        for (int32_t i = 0; i < resource->configs.count; i++)
+            named |= str_eq(resource->configs.items[i].name, key);
+        if (!named)
+            asked.changes[asked.count++] = (struct change){arena_str(arena, key), STR_NULL, OP_DELETE};
+    }
+    return asked;
+}
+
+/* Nothing of a resource changes unless everything that is asked of it is right. */
+static void alter(struct controller *controller, const struct incremental_alter_configs_request *request,
+                  bool replace, struct arena *arena, struct incremental_alter_configs_response *response)
+{
+    /* Bounds the work for a client without the right. Kafka validates two: the broker asked, and the
+     * defaults. */
+    enum { VALIDATED_UNAUTHORIZED_MAX = 2 };
+    int32_t brokers = 0;
+    config_request_check(request, arena, response);
+    for (int32_t r = 0; r < request->resources.count; r++) {
+        struct incremental_alter_configs_response_response *result = &response->responses.items[r];
+        struct buf why = {0};
+        if (result->error_code)
+            continue;
+        struct alteration asked = alteration_of(controller, &request->resources.items[r], replace, arena);
+        bool broker = asked.type == RESOURCE_BROKER;
+        if (broker && ++brokers > VALIDATED_UNAUTHORIZED_MAX)
+            result->error_code = check_right(controller, asked.type, asked.name, &why);
+        if (!result->error_code)
+            result->error_code = broker ? check_broker(controller, &asked, arena, &why)
+                                        : check_other(controller, &asked, arena, &why);
+        if (result->error_code)
+            result->error_message = arena_str(arena, (struct str){(char *)why.data, (int32_t)why.size});
+        else if (!request->validate_only)
+            apply(controller, &asked);
+        buf_free(&why);
+    }
+    if (controller->review_due) /* Once, however many settings were changed: it looks at all partitions. */
         controller_review_leaders(controller);
     controller->review_due = false;
-}
-
-/* `times`: how often the request names each resource. Yields this one's number. */
-static intptr_t *times_of(struct map *times, int8_t type, struct str name, struct arena *arena)
-{
-    struct str key = arena_printf(arena, "%d %.*s", type, STR_ARG(name));
-    intptr_t *count = map_get_str(times, key);
-    if (!count)
-        map_put_str(times, key, count = arena_zalloc(arena, sizeof *count));
-    return count;
-}
-
-static struct str take_text(struct buf *why, struct arena *arena)
-{
-    struct str text =
-        why->size ? arena_str(arena, (struct str){(char *)why->data, (int32_t)why->size}) : STR_NULL;
-    buf_free(why);
-    return text;
 }
 
 void controller_change_configs(struct controller *controller,
                                const struct incremental_alter_configs_request *request, struct arena *arena,
                                struct incremental_alter_configs_response *response)
 {
-    struct map times = {0};
-    wire_array(arena, &response->responses, incremental_alter_configs_response_response,
-               request->resources.count);
-    for (int32_t r = 0; r < request->resources.count; r++)
-        ++*times_of(&times, request->resources.items[r].resource_type,
-                    request->resources.items[r].resource_name, arena);
-    for (int32_t r = 0; r < request->resources.count; r++) {
-        const struct incremental_alter_configs_request_resource *asked = &request->resources.items[r];
-        struct incremental_alter_configs_response_response *result = &response->responses.items[r];
-        struct change *changes = arena_alloc(arena, (size_t)asked->configs.count * sizeof *changes);
-        for (int32_t i = 0; i < asked->configs.count; i++)
-            changes[i] = (struct change){asked->configs.items[i].name, asked->configs.items[i].value,
-                                         asked->configs.items[i].config_operation};
-        struct buf why = {0};
-        result->resource_type = asked->resource_type;
-        result->resource_name = asked->resource_name;
-        if (*times_of(&times, asked->resource_type, asked->resource_name, arena) > 1) {
-            result->error_code = KE_INVALID_REQUEST;
-            result->error_message = STR("Duplicate resource.");
-            continue;
-        }
-        result->error_code = change_resource(controller, asked->resource_type, asked->resource_name, changes,
-                                             asked->configs.count, request->validate_only, arena, &why);
-        result->error_message = take_text(&why, arena);
-    }
-    end_changes(controller, &times);
+    alter(controller, request, false, arena, response);
 }
 
-/* The older request states the whole set: what it does not name falls back to its default. */
 void controller_alter_configs(struct controller *controller, const struct alter_configs_request *request,
                               struct arena *arena, struct alter_configs_response *response)
 {
-    struct map times = {0};
-    wire_array(arena, &response->responses, alter_configs_response_response, request->resources.count);
-    for (int32_t r = 0; r < request->resources.count; r++)
-        ++*times_of(&times, request->resources.items[r].resource_type,
-                    request->resources.items[r].resource_name, arena);
-    for (int32_t r = 0; r < request->resources.count; r++) {
-        const struct alter_configs_request_resource *asked = &request->resources.items[r];
-        struct alter_configs_response_response *result = &response->responses.items[r];
-        result->resource_type = asked->resource_type;
-        result->resource_name = asked->resource_name;
-        if (*times_of(&times, asked->resource_type, asked->resource_name, arena) > 1) {
-            result->error_code = KE_INVALID_REQUEST;
-            result->error_message = STR("Duplicate resource.");
-            continue;
-        }
-        const struct config_set *set = /* With more keys it is refused, whatever it has. */
-            asked->configs.count > 2 * KEYS_MOST
-                ? NULL
-                : image_config_set(controller->image, asked->resource_type, asked->resource_name);
-        size_t most = (size_t)asked->configs.count + (set ? set->values.count : 0);
-        struct change *changes = arena_alloc(arena, most * sizeof *changes);
-        int32_t count = 0;
-        for (int32_t i = 0; i < asked->configs.count; i++)
-            changes[count++] =
-                (struct change){asked->configs.items[i].name, asked->configs.items[i].value, OP_SET};
-        struct str key;
-        char *value;
-        for (size_t at = 0; set && map_next_key(&set->values, &at, &key, &value);) {
-            bool named = false;
-            for (int32_t i = 0; i < asked->configs.count; i++)
-                named |= str_eq(asked->configs.items[i].name, key);
-            if (!named)
-                changes[count++] = (struct change){arena_str(arena, key), STR_NULL, OP_DELETE};
-        }
-        struct buf why = {0};
-        result->error_code = change_resource(controller, asked->resource_type, asked->resource_name, changes,
-                                             count, request->validate_only, arena, &why);
-        result->error_message = take_text(&why, arena);
-    }
-    end_changes(controller, &times);
+    struct incremental_alter_configs_request changes = config_request_from_legacy(request, arena);
+    struct incremental_alter_configs_response results = {0};
+    alter(controller, &changes, true, arena, &results);
+    config_response_to_legacy(&results, arena, response);
 }

@@ -10,6 +10,8 @@
 #include "broker/node/node.h"
 #include "broker/replica/strays.h"
 
+#include "broker/node/stored_configs.h"
+
 enum {
     SOON_MS = 50,
     REFUSED_AGAIN_MS = 10000,
@@ -227,6 +229,7 @@ static void publish(struct node *node)
 {
     struct topic *topic;
     node->published = true;
+    stored_configs_log_all(node);
     replicas_set_rates(&node->replicas);
     shards_configure(&node->replicas.shards, &node->settings, env_cores(node->env));
     limits_apply(node);

@@ -5,6 +5,7 @@
 #include "broker/api/api.h"
 #include "broker/group/group.h"
 #include "broker/node/kafka_metadata.h"
+#include "broker/node/stored_configs.h"
 #include "broker/replica/strays.h"
 #include "broker/share/ledger.h"
 #include "common/bugs.h"
@@ -91,6 +92,8 @@ void node_apply(struct node *node, const struct meta_record *record)
         (record->type == META_CONFIG && record->config.type == RESOURCE_BROKER))
         dirs_note_cordons(node);
     note_keys(node, record);
+    if (node->published || only_controls(node))
+        stored_configs_on_record(node, record);
     if (only_controls(node) && record->type == META_CONFIG && record->config.type == RESOURCE_BROKER)
         limits_apply(node);
     if (node->published) {
@@ -137,6 +140,8 @@ void node_adopt(struct node *node, struct image *image)
     if (image->cluster_id)
         node_join_cluster(node);
     dirs_note_cordons(node);
+    if (node->published || only_controls(node))
+        stored_configs_log_all(node);
     if (only_controls(node))
         limits_apply(node);
     if (node->published) {

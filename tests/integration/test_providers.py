@@ -62,8 +62,6 @@ def test_a_password_works_and_no_client_gets_at_it(clusters, vault, tmp_path):
     cluster.create("t")
     for why, setting, *of in (("only when a node starts", "log.retention.ms=${file:%s/all:count}" % vault, "--broker", 1),
                               ("only when a node starts", "compression.type=" + word, "--broker-defaults"),
-                              ("dynamically", "config.providers=file", "--broker", 1),
-                              ("Unknown", "config.providers.file.param.allowed.paths=/", "--broker", 1),
                               (word, "retention.ms=" + word, "--topic", "t")):
         done = cluster.run("kafka-configs", "--alter", *of, "--add-config", setting)
         assert done.returncode == 1 and why in done.stdout + done.stderr and SECRET not in done.stdout + done.stderr

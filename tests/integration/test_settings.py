@@ -61,14 +61,29 @@ def test_levels_of_the_log_decide_what_is_written_until_the_process_ends(cluster
     assert heard() == {"controller", "config"}
 
 
-def test_what_a_listener_reads_only_at_the_start_is_refused_under_its_prefix_too(clusters):
-    """Kafka stores these and goes on as before. Nobody shall believe in a protection that is not in force."""
+def test_stored_configs_without_effect_are_logged_at_once_and_at_each_start(clusters):
+    """Kafka stores these too. Nobody shall believe in a protection that is not in force."""
     cluster = clusters(nodes=1, **PATIENT)
-    for setting in ("ssl.client.auth=required", "ssl.enabled.protocols=TLSv1.3", "ssl.cipher.suites=TLS_AES_128_GCM_SHA256",
-                    "ssl.endpoint.identification.algorithm=https", "sasl.enabled.mechanisms=PLAIN",
-                    "plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required;"):
-        said = cluster.cairn("config", "set", "listener.name.plaintext." + setting, "--broker", 1, status=1)
-        assert "Cannot update these configs dynamically" in said, said
+    node, secret = cluster.nodes[1], "correct-horse"
+    static = {"listener.name.plaintext." + name: value for name, value in {
+        "ssl.client.auth": "required", "ssl.enabled.protocols": "TLSv1.3", "ssl.cipher.suites": "TLS_AES_128_GCM_SHA256",
+        "ssl.endpoint.identification.algorithm": "https", "sasl.enabled.mechanisms": "PLAIN", "plain.sasl.jaas.config": secret}.items()}
+    static.update({"sasl.mechanism.inter.broker.protocol": "NONSENSE", "config.providers": "missing", "num.recovery.threads.per.data.dir": 2})
+    unknown = {"example.plugin.token": secret, "config.providers.file.param.allowed.paths": "/"}
+    cluster.cairn("kafka-configs", "--alter", "--broker", 1, "--add-config",
+                  ",".join("%s=%s" % item for item in {**static, **unknown, "log.retention.ms": 77777}.items()))
+
+    def warned(words):
+        return sorted(re.findall(r'level=warn.*%s.*" setting=(\S+) of="1"' % words, node.log(), re.I))
+
+    for times in 1, 2:
+        said = cluster.cairn("kafka-configs", "--describe", "--broker", 1)
+        assert "example.plugin.token=null sensitive=true" in said and "log.retention.ms=77777" in said
+        assert node.stop() == 0
+        assert warned("even after a restart") == sorted([*static] * times)
+        assert warned("unknown dynamic config") == sorted([*unknown] * times)
+        assert secret not in said + node.log()
+        cluster.start()
 
 
 def test_a_cordon_for_all_brokers_is_refused_but_not_its_deletion(clusters):

@@ -220,6 +220,11 @@ static int16_t ask(const struct demand *demand)
         ((struct produce_request *)body)->acks = 1;
     if (demand->key == API_DESCRIBE_CONFIGS)
         ((struct describe_configs_request *)body)->resources.items[0].resource_type = RESOURCE_BROKER;
+    if (demand->key == API_ALTER_CONFIGS) /* An unknown type is rejected before authorization. */
+        ((struct alter_configs_request *)body)->resources.items[0].resource_type = RESOURCE_CLIENT_METRICS;
+    if (demand->key == API_INCREMENTAL_ALTER_CONFIGS)
+        ((struct incremental_alter_configs_request *)body)->resources.items[0].resource_type =
+            RESOURCE_CLIENT_METRICS;
     if (demand->key == API_STREAMS_GROUP_HEARTBEAT) {
         struct streams_group_heartbeat_request *beat = body;
         beat->topology = wire_new(&arena, streams_group_heartbeat_request_topology);

@@ -1,6 +1,8 @@
 /* reassign_throttle.c - limits for what moves copy, for `kafka-reassign-partitions`; see reassign.h. */
 #include "broker/cli/kafka/reassign.h"
+
 #include "broker/cli/throttle.h"
+#include "broker/metadata/image.h"
 
 #include <stdlib.h>
 
@@ -13,7 +15,9 @@ static void must(struct admin *admin, config_answer *refusal)
 /* What has gone meanwhile has no throttle, and must not keep the others' from being lifted. */
 static void must_lift(struct admin *admin, config_answer *refusal)
 {
-    if (refusal && refusal->error_code != KE_UNKNOWN_TOPIC_OR_PARTITION &&
+    bool unknown_broker =
+        refusal && refusal->resource_type == RESOURCE_BROKER && refusal->error_code == KE_INVALID_REQUEST;
+    if (refusal && !unknown_broker && refusal->error_code != KE_UNKNOWN_TOPIC_OR_PARTITION &&
         refusal->error_code != KE_BROKER_ID_NOT_REGISTERED)
         must(admin, refusal);
 }

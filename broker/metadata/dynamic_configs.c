@@ -1,0 +1,114 @@
+/* dynamic_configs.c - see dynamic_configs.h. */
+#include "broker/metadata/dynamic_configs.h"
+
+/* Kafka accepts these for one broker. */
+static const char *const per_broker[] = {"cordoned.log.dirs",
+                                         "listeners",
+                                         "listener.security.protocol.map",
+                                         "principal.builder.class",
+                                         "sasl.enabled.mechanisms",
+                                         "sasl.jaas.config",
+                                         "sasl.kerberos.kinit.cmd",
+                                         "sasl.kerberos.min.time.before.relogin",
+                                         "sasl.kerberos.principal.to.local.rules",
+                                         "sasl.kerberos.service.name",
+                                         "sasl.kerberos.ticket.renew.jitter",
+                                         "sasl.kerberos.ticket.renew.window.factor",
+                                         "sasl.login.refresh.buffer.seconds",
+                                         "sasl.login.refresh.min.period.seconds",
+                                         "sasl.login.refresh.window.factor",
+                                         "sasl.login.refresh.window.jitter",
+                                         "sasl.mechanism.inter.broker.protocol",
+                                         "ssl.cipher.suites",
+                                         "ssl.client.auth",
+                                         "ssl.enabled.protocols",
+                                         "ssl.endpoint.identification.algorithm",
+                                         "ssl.engine.factory.class",
+                                         "ssl.keymanager.algorithm",
+                                         "ssl.protocol",
+                                         "ssl.provider",
+                                         "ssl.secure.random.implementation",
+                                         "ssl.trustmanager.algorithm",
+                                         NULL};
+
+/* Kafka accepts these for all brokers too, most because it does not know them. */
+static const char *const cluster_wide[] = {"auto.include.jmx.reporter",
+                                           "broker.id.generation.enable",
+                                           "config.providers",
+                                           "control.plane.listener.name",
+                                           "controlled.shutdown.max.retries",
+                                           "controlled.shutdown.retry.backoff.ms",
+                                           "eligible.leader.replicas.enable",
+                                           "group.consumer.assignor.offload.enable",
+                                           "group.share.assignor.offload.enable",
+                                           "group.streams.assignor.offload.enable",
+                                           "inter.broker.protocol.version",
+                                           "leader.imbalance.per.broker.percentage",
+                                           "log.message.downconversion.enable",
+                                           "log.message.format.version",
+                                           "reserved.broker.max.id",
+                                           NULL};
+
+/* The only ones that can have a listener prefix in the defaults for all brokers. */
+static const char *const cluster_wide_of_listener[] = {"max.connections", "max.connection.creation.rate",
+                                                       "num.network.threads", NULL};
+
+/* These can be set for one SASL mechanism: listener.name.LISTENER.MECHANISM.NAME. */
+static const char *const of_mechanism[] = {"connections.max.reauth.ms",
+                                           "sasl.client.callback.handler.class",
+                                           "sasl.jaas.config",
+                                           "sasl.login.callback.handler.class",
+                                           "sasl.login.class",
+                                           "sasl.server.callback.handler.class",
+                                           NULL};
+
+static bool is_among(const char *const *names, struct str name)
+{
+    while (*names && !str_is(name, *names))
+        names++;
+    return *names != NULL;
+}
+
+/* Null: there is no dot. */
+static struct str after_dot(struct str text)
+{
+    const char *dot = text.size > 0 ? memchr(text.data, '.', (size_t)text.size) : NULL;
+    return dot ? (struct str){dot + 1, (int32_t)(text.data + text.size - dot - 1)} : STR_NULL;
+}
+
+/* NAME of listener.name.LISTENER.NAME. Null: the key has no such prefix. */
+static struct str without_listener(struct str key)
+{
+    const struct str prefix = STR(LISTENER_PREFIX);
+    if (key.size < prefix.size || memcmp(key.data, prefix.data, (size_t)prefix.size) != 0)
+        return STR_NULL;
+    return after_dot((struct str){key.data + prefix.size, key.size - prefix.size});
+}
+
+static enum dynamic_effect effect_of_stored(const struct option *option)
+{
+    if (option && strcmp(option->name, "num.recovery.threads.per.data.dir") == 0)
+        return DYNAMIC_STATIC_ONLY; /* Logs are opened before the metadata is loaded. */
+    return !option                           ? DYNAMIC_UNKNOWN
+           : option->scope == OPTION_DYNAMIC ? DYNAMIC_APPLIED
+           : option_is_inert(option)         ? DYNAMIC_INERT
+                                             : DYNAMIC_STATIC_ONLY;
+}
+
+struct dynamic_config dynamic_config_of(struct str key)
+{
+    const struct option *option = broker_option(key);
+    struct str name = without_listener(key);
+    if (name.size >= 0) {
+        struct str general = is_among(of_mechanism, after_dot(name)) ? after_dot(name) : name;
+        return (struct dynamic_config){.effect = effect_of_stored(option),
+                                       .option = option ? option : broker_option(general),
+                                       .per_broker = !is_among(cluster_wide_of_listener, name)};
+    }
+    bool of_one = is_among(per_broker, key);
+    bool read_only = option ? !option_is_dynamic(option) && !of_one && !is_among(cluster_wide, key)
+                            : str_is(key, "broker.id");
+    return (struct dynamic_config){.effect = read_only ? DYNAMIC_READ_ONLY : effect_of_stored(option),
+                                   .option = option,
+                                   .per_broker = of_one};
+}

@@ -1,0 +1,32 @@
+/*
+ * dynamic_configs.h - what becomes of a broker config that is set while the cluster runs (KIP-226).
+ *
+ * WHY. Kafka stores more than it applies: any unknown name, anything under a listener prefix, and TLS and
+ * SASL configs of one broker. Tools rely on that, so Cairn stores the same names. It reads only those of
+ * DYNAMIC_APPLIED from the metadata, also at a start. No other stored value can therefore keep a node from
+ * starting, and the node logs each of them (node/stored_configs.c).
+ *
+ * SPEC: DynamicBrokerConfig.validateConfigs() of Kafka 4.3.
+ */
+#ifndef BROKER_METADATA_DYNAMIC_CONFIGS_H
+#define BROKER_METADATA_DYNAMIC_CONFIGS_H
+
+#include "common/config.h"
+
+enum dynamic_effect {
+    DYNAMIC_READ_ONLY, /* Rejected. */
+    DYNAMIC_APPLIED,
+    DYNAMIC_INERT,       /* Stored. Has no effect, wherever it is set. */
+    DYNAMIC_STATIC_ONLY, /* Stored. Has an effect only in the static configuration. */
+    DYNAMIC_UNKNOWN,     /* Stored. Its value may be a secret. */
+};
+
+struct dynamic_config {
+    enum dynamic_effect effect;
+    const struct option *option; /* Under a listener prefix, the general one. NULL: there is none. */
+    bool per_broker;             /* Cannot be a default for all brokers. */
+};
+
+struct dynamic_config dynamic_config_of(struct str key);
+
+#endif
