@@ -60,20 +60,6 @@ bool pattern_matches_in(const struct pattern *pattern, struct str name, int *ste
                        pattern->limits) >= 0;
 }
 
-struct str pattern_group(const struct pattern *pattern, struct str name, int number)
-{
-    const PCRE2_SIZE *ends = pcre2_get_ovector_pointer(pattern->match) + 2 * number;
-    verify(number >= 0 && (uint32_t)number < pcre2_get_ovector_count(pattern->match));
-    if (ends[0] == PCRE2_UNSET || ends[1] < ends[0])
-        return STR("");
-    return (struct str){name.data + ends[0], (int32_t)(ends[1] - ends[0])};
-}
-
-int pattern_group_count(const struct pattern *pattern)
-{
-    return (int)pcre2_get_ovector_count(pattern->match) - 1;
-}
-
 size_t pattern_room(const struct pattern *pattern)
 {
     size_t size = 0;

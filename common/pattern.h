@@ -19,9 +19,6 @@ struct pattern *pattern_new(struct str text, struct buf *why);
 bool pattern_matches(const struct pattern *pattern, struct str name);
 /* The same with so many steps, of which it takes off what it needed. Below zero: they were not enough. */
 bool pattern_matches_in(const struct pattern *pattern, struct str name, int *steps);
-/* What a pair of brackets enclosed in the `name` that matched last; empty: it took no part. 0: all of it. */
-struct str pattern_group(const struct pattern *pattern, struct str name, int number);
-int pattern_group_count(const struct pattern *pattern); /* Pairs of brackets. */
 /* The memory that it takes: "(a{99}){99}" is short, and means much. */
 size_t pattern_room(const struct pattern *pattern);
 void pattern_free(struct pattern *pattern);

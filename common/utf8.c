@@ -19,6 +19,17 @@ int32_t utf8_size(struct str text)
     return size > 1 && (overlong || beyond) ? 0 : size;
 }
 
+uint32_t utf8_code(struct str text)
+{
+    int32_t size = utf8_size(text);
+    uint32_t code = (uint8_t)text.data[0];
+    if (size > 1)
+        code &= 0xffU >> (size + 1);
+    for (int32_t i = 1; i < size; i++)
+        code = code << 6 | ((uint8_t)text.data[i] & 0x3fU);
+    return code;
+}
+
 struct str utf8_front(struct str text, int32_t most)
 {
     if (text.size <= most)

@@ -1,82 +1,209 @@
 /* principal.c - see principal.h. */
 #include "broker/net/principal.h"
 
-#include "common/pattern.h"
+#include "broker/net/java_regex.h"
+#include "common/letter_case.h"
+#include "common/utf8.h"
 #include "common/vec.h"
 
 #include <ctype.h>
 
+enum {
+    STEPS_MAX = 1000000,           /* Of matching one name against all rules: some milliseconds. */
+    PRINCIPAL_SIZE_MAX = 64 * 1024 /* Bytes that a replacement may yield. */
+};
+
+/* A part of a replacement. */
+struct piece {
+    int group; /* -1: it is `byte`. */
+    char byte;
+};
+
 struct rule {
-    struct pattern *pattern; /* NULL: the name stays as it is. */
-    char *replacement;
-    char letters; /* 'L' small, 'U' large, 0 as they are. */
+    struct java_regex *pattern; /* NULL: DEFAULT. */
+    VEC(struct piece) replacement;
+    bool broken;  /* Java throws an exception when it applies the replacement. */
+    char letters; /* 'L' lower case, 'U' upper case, 0 unchanged. */
 };
 
 struct principal_rules {
     VEC(struct rule) list;
+    struct buf warning;
 };
+
+/* ---- replacements ---- */
+
+/* Steps back over `count` UTF-16 units. SIZE_MAX: that is inside a character. */
+static size_t step_back(const struct buf *text, size_t at, int count)
+{
+    while (count > 0) {
+        verify(at > 0);
+        at--;
+        count -= (text->data[at] & 0xc0) == 0x80 ? 0 : text->data[at] >= 0xf0 ? 2 : 1;
+    }
+    return count == 0 ? at : SIZE_MAX;
+}
+
+/*
+ * Kafka puts a backslash before each $N whose group does not exist. It takes the positions from the original
+ * text, so each backslash lands one character earlier for each one before it. false: Java would throw.
+ */
+static bool escape_missing_groups(struct str text, int groups, struct buf *out)
+{
+    int inserted = 0;
+    for (int32_t i = 0; i < text.size; i++) {
+        bool is_reference = text.data[i] == '$' && groups > 0 && i + 1 < text.size && text.data[i + 1] != '0';
+        int64_t number = 0;
+        for (int32_t k = i + 1; is_reference && k < text.size && isdigit((uint8_t)text.data[k]); k++) {
+            number = number * 10 + (text.data[k] - '0');
+            if (number > INT32_MAX)
+                return false;
+        }
+        while (number > groups && number >= 10)
+            number /= 10;
+        if (number > groups) {
+            size_t at = step_back(out, out->size, inserted++);
+            if (at == SIZE_MAX)
+                return false;
+            buf_put_u8(out, 0);
+            memmove(out->data + at + 1, out->data + at, out->size - 1 - at);
+            out->data[at] = '\\';
+        }
+        buf_put_u8(out, (uint8_t)text.data[i]);
+    }
+    return true;
+}
+
+/* After a '$'. "$12" is group 12, or group 1 and a "2" when there are fewer. -1: Java would throw. */
+static int read_reference(const char **at, const struct java_regex *pattern)
+{
+    int groups = java_regex_group_count(pattern);
+    if (**at == '{') {
+        struct str name = {*at + 1, (int32_t)strcspn(*at + 1, "}")};
+        *at = name.data + name.size;
+        return *(*at)++ == '}' ? java_regex_group_named(pattern, name) : -1;
+    }
+    if (!isdigit((uint8_t) * *at))
+        return -1;
+    int number = *(*at)++ - '0';
+    while (isdigit((uint8_t) * *at) && number * 10 + (**at - '0') <= groups)
+        number = number * 10 + (*(*at)++ - '0');
+    return number <= groups ? number : -1;
+}
+
+static bool read_replacement(struct str text, struct rule *rule)
+{
+    struct buf escaped = {0};
+    bool good = escape_missing_groups(text, java_regex_group_count(rule->pattern), &escaped);
+    buf_put_u8(&escaped, 0);
+    for (const char *at = (const char *)escaped.data; good && *at;) {
+        struct piece piece = {-1, *at++};
+        if (piece.byte == '$') {
+            piece.group = read_reference(&at, rule->pattern);
+            good = piece.group >= 0;
+        } else if (piece.byte == '\\') {
+            piece.byte = *at++;
+            good = piece.byte != '\0';
+        }
+        vec_push(&rule->replacement, piece);
+    }
+    buf_free(&escaped);
+    return good;
+}
+
+/* ---- the list of rules ---- */
 
 static const char *skip_blank(const char *at)
 {
-    return at + strspn(at, " \t\r\n\f");
+    return at + strspn(at, " \t\r\n\f\v");
 }
 
-/* Up to the next slash that no backslash stands before. NULL: there is none. */
+static bool is_line_terminator(const char *at)
+{
+    uint32_t code = utf8_code((struct str){at, (int32_t)strnlen(at, 4)});
+    return code == '\n' || code == '\r' || code == 0x85 || code == 0x2028 || code == 0x2029;
+}
+
+/* The next slash that is not escaped. NULL: there is none. */
 static const char *find_slash(const char *at)
 {
     for (; *at && *at != '/'; at++)
-        if (*at == '\\' && !*++at)
-            break;
+        if (*at == '\\' && (!*++at || is_line_terminator(at)))
+            return NULL;
     return *at ? at : NULL;
 }
 
-/* Steps behind one rule. false: it is none. */
+/* Steps over one rule. false: it is invalid, and `why` has the reason if it lies in the pattern. */
 static bool read_rule(const char **at, struct rule *rule, struct buf *why)
 {
-    *rule = (struct rule){0};
     if (strncmp(*at, "DEFAULT", 7) == 0) {
         *at += 7;
         return true;
     }
-    const char *pattern = *at + 5, *middle = strncmp(*at, "RULE:", 5) == 0 ? find_slash(pattern) : NULL;
+    const char *middle = strncmp(*at, "RULE:", 5) == 0 ? find_slash(*at + 5) : NULL;
     const char *end = middle ? find_slash(middle + 1) : NULL;
     if (!end)
         return false;
-    rule->pattern = pattern_new((struct str){pattern, (int32_t)(middle - pattern)}, why);
-    if (!rule->pattern)
-        return false;
-    rule->replacement = mem_copy_text(middle + 1, (size_t)(end - middle - 1));
+    struct str pattern = {*at + 5, (int32_t)(middle - *at - 5)};
     *at = end + 1;
     if (**at == 'L' || **at == 'U')
         rule->letters = *(*at)++;
-    return true;
+    rule->pattern = java_regex_new(pattern, why);
+    if (rule->pattern)
+        rule->broken = !read_replacement((struct str){middle + 1, (int32_t)(end - middle - 1)}, rule);
+    return rule->pattern != NULL;
 }
 
-enum err principal_rules_new(struct str text, struct principal_rules **out, struct buf *why)
+/* A byte that is not UTF-8 counts as ISO 8859-1, the encoding of Java's properties files. */
+static void put_as_utf8(struct buf *out, struct str text)
 {
-    char *copy = mem_copy_text(text.data, text.size > 0 ? (size_t)text.size : 0);
-    struct principal_rules *rules = mem_zalloc(sizeof *rules);
+    for (int32_t at = 0, size; at < text.size; at += size ? size : 1) {
+        struct str rest = {text.data + at, text.size - at};
+        size = utf8_size(rest);
+        utf8_put(out, utf8_code(rest));
+    }
+    buf_put_u8(out, 0);
+}
+
+static enum err read_rules(const char *text, struct principal_rules *rules, struct buf *why)
+{
     struct buf reason = {0};
     enum err err = OK;
-    for (const char *at = skip_blank(copy); *at && !err; at = skip_blank(at)) {
-        struct rule rule;
+    for (const char *at = skip_blank(text); *at && !err; at = skip_blank(at)) {
         const char *begin = at;
         if (*at == ',') {
             at++;
             continue;
         }
-        bool good = read_rule(&at, &rule, &reason);
-        if (good)
-            vec_push(&rules->list, rule);
-        at = good ? skip_blank(at) : at;
-        if (!good || (*at && *at != ',')) {
-            buf_printf(why, "ssl.principal.mapping.rules: '%s' begins with no rule%s%.*s", begin,
-                       reason.size ? ": " : "", (int)reason.size, reason.data ? (char *)reason.data : "");
+        struct rule *rule = vec_add(&rules->list);
+        if (!read_rule(&at, rule, &reason) || !strchr(",", *skip_blank(at))) {
+            buf_printf(why,
+                       "ssl.principal.mapping.rules: rule %zu, '%.*s', cannot be used: ", rules->list.count,
+                       reason.size ? (int)(at - begin) : (int)strlen(begin), begin);
+            if (!reason.size)
+                buf_printf(&reason,
+                           "write RULE:PATTERN/REPLACEMENT/[L|U] or DEFAULT, with commas between them");
+            buf_put(why, reason.data, reason.size);
             err = ERR_INVALID;
+        } else if (rule->broken && !rules->warning.size) {
+            buf_printf(
+                &rules->warning,
+                "ssl.principal.mapping.rules: the replacement of rule %zu names a group that its pattern "
+                "lacks, or has a stray $ or backslash; clients that match it are rejected",
+                rules->list.count);
         }
     }
     buf_free(&reason);
-    mem_free(copy);
+    return err;
+}
+
+enum err principal_rules_new(struct str text, struct principal_rules **out, struct buf *why)
+{
+    struct principal_rules *rules = mem_zalloc(sizeof *rules);
+    struct buf copy = {0};
+    put_as_utf8(&copy, text);
+    enum err err = read_rules((const char *)copy.data, rules, why);
+    buf_free(&copy);
     if (err)
         principal_rules_free(rules);
     else
@@ -84,57 +211,9 @@ enum err principal_rules_new(struct str text, struct principal_rules **out, stru
     return err;
 }
 
-/* "$12" is the twelfth pair of brackets, or the first and a 2 when there are fewer. NULL: just a dollar. */
-static const char *read_reference(const char *at, int groups, int *number)
+struct str principal_rules_warning(const struct principal_rules *rules)
 {
-    const char *end = at + 1;
-    *number = 0;
-    if (!isdigit((unsigned char)*end))
-        return NULL;
-    do {
-        int next = *number * 10 + (*end - '0');
-        if (end > at + 1 && next > groups)
-            break;
-        *number = next;
-        end++;
-    } while (isdigit((unsigned char)*end));
-    return *number <= groups ? end : NULL;
-}
-
-static void replace(const struct rule *rule, struct str name, struct buf *user)
-{
-    int groups = pattern_group_count(rule->pattern), number;
-    for (const char *at = rule->replacement; *at;) {
-        const char *end = *at == '$' ? read_reference(at, groups, &number) : NULL;
-        if (end) {
-            struct str part = pattern_group(rule->pattern, name, number);
-            buf_put(user, part.data, (size_t)part.size);
-            at = end;
-            continue;
-        }
-        at += *at == '\\' && at[1];
-        buf_put_u8(user, (uint8_t)*at++);
-    }
-}
-
-bool principal_of(const struct principal_rules *rules, struct str name, struct buf *user)
-{
-    for (size_t i = 0; i < rules->list.count; i++) {
-        const struct rule *rule = &rules->list.items[i];
-        size_t begin = user->size;
-        if (!rule->pattern) {
-            buf_put(user, name.data, (size_t)name.size);
-            return true;
-        }
-        if (!pattern_matches(rule->pattern, name))
-            continue;
-        replace(rule, name, user);
-        for (size_t at = begin; rule->letters && at < user->size; at++)
-            user->data[at] =
-                (uint8_t)(rule->letters == 'L' ? tolower(user->data[at]) : toupper(user->data[at]));
-        return true;
-    }
-    return false;
+    return (struct str){(const char *)rules->warning.data, (int32_t)rules->warning.size};
 }
 
 void principal_rules_free(struct principal_rules *rules)
@@ -142,9 +221,65 @@ void principal_rules_free(struct principal_rules *rules)
     if (!rules)
         return;
     for (size_t i = 0; i < rules->list.count; i++) {
-        pattern_free(rules->list.items[i].pattern);
-        mem_free(rules->list.items[i].replacement);
+        java_regex_free(rules->list.items[i].pattern);
+        vec_free(&rules->list.items[i].replacement);
     }
     vec_free(&rules->list);
+    buf_free(&rules->warning);
     mem_free(rules);
+}
+
+/* ---- applying them ---- */
+
+/* Java's replaceAll() searches again from the start, so it may replace several parts, and leave others. */
+static bool replace_all(const struct rule *rule, struct java_matcher *matcher, struct buf *out)
+{
+    const char *done = matcher->text.data;
+    while (out->size <= PRINCIPAL_SIZE_MAX && java_matcher_find(matcher)) {
+        struct str match = matcher->groups[0];
+        buf_put(out, done, (size_t)(match.data - done));
+        done = match.data + match.size;
+        for (size_t i = 0; i < rule->replacement.count && out->size <= PRINCIPAL_SIZE_MAX; i++) {
+            const struct piece *piece = &rule->replacement.items[i];
+            struct str part =
+                piece->group < 0 ? (struct str){&piece->byte, 1} : matcher->groups[piece->group];
+            buf_put(out, part.data, (size_t)part.size);
+        }
+    }
+    buf_put(out, done, (size_t)(matcher->text.data + matcher->text.size - done));
+    return !matcher->failed && out->size <= PRINCIPAL_SIZE_MAX;
+}
+
+static bool apply(const struct rule *rule, struct java_matcher *matcher, struct buf *user)
+{
+    struct buf replaced = {0};
+    size_t begin = user->size;
+    bool good = !rule->broken && replace_all(rule, matcher, &replaced);
+    struct str text = {(const char *)replaced.data, good ? (int32_t)replaced.size : 0};
+    if (rule->letters == 'L')
+        good &= letter_case_put_lower(user, text);
+    else if (rule->letters == 'U')
+        letter_case_put_upper(user, text);
+    else
+        buf_put(user, text.data, (size_t)text.size);
+    if (!good)
+        user->size = begin;
+    buf_free(&replaced);
+    return good;
+}
+
+bool principal_of(const struct principal_rules *rules, struct str name, struct buf *user)
+{
+    struct java_matcher matcher = {.text = name.size > 0 ? name : STR(""), .steps = STEPS_MAX};
+    for (size_t i = 0; i < rules->list.count && !matcher.failed; i++) {
+        const struct rule *rule = &rules->list.items[i];
+        if (!rule->pattern) {
+            buf_put(user, matcher.text.data, (size_t)matcher.text.size);
+            return true;
+        }
+        matcher.regex = rule->pattern;
+        if (java_matcher_matches(&matcher))
+            return apply(rule, &matcher, user);
+    }
+    return false;
 }

@@ -1,9 +1,13 @@
 /*
- * principal.h - from the name in a client's certificate to that of a user, by ssl.principal.mapping.rules.
+ * principal.h - maps the distinguished name of a client certificate to a principal, as Kafka's
+ * SslPrincipalMapper does with ssl.principal.mapping.rules.
  *
- * "RULE:PATTERN/REPLACEMENT/[L|U], ..., DEFAULT": the first rule whose regular expression matches the whole
- * name makes the user's, with $1 for what the first brackets enclosed, in small or large letters. DEFAULT
- * leaves the name as it is.
+ * "RULE:PATTERN/REPLACEMENT/[L|U], ..., DEFAULT": the first rule whose pattern matches the whole name
+ * decides. The principal is Java's name.replaceAll(PATTERN, REPLACEMENT), in lower or upper case. DEFAULT
+ * keeps the name.
+ *
+ * A rule that fails on a name rejects the client. It never passes the name on to the next rule, since another
+ * principal could escape a DENY.
  *
  * PURE.
  */
@@ -15,9 +19,11 @@
 
 struct principal_rules;
 
-/* ERR_INVALID: `why` says which rule is none. */
+/* ERR_INVALID: `why` names the rule that is invalid, or whose meaning in Java cannot be reproduced. */
 NODISCARD enum err principal_rules_new(struct str text, struct principal_rules **rules, struct buf *why);
-/* Appends the user's name. false: no rule is meant for him, and he is nobody. */
+/* Names a rule that rejects every name it matches, as it does in Kafka. Empty: there is none. */
+struct str principal_rules_warning(const struct principal_rules *rules);
+/* Appends the principal's name. false: no rule matches, or one failed; nothing is appended. */
 bool principal_of(const struct principal_rules *rules, struct str name, struct buf *user);
 void principal_rules_free(struct principal_rules *rules);
 

@@ -147,6 +147,8 @@ enum err keys_open(struct shell *shell, const struct config *config, struct keys
     enum err err = listeners_parse(config, roles_parse(config), &listeners, why);
     if (!err)
         err = admin_listeners_parse(config, &consoles, why);
+    if (!err) /* As in Kafka, also where no listener uses it. */
+        err = tls_check_client_auth(config_text(config, "ssl.client.auth"), why);
     for (int i = 0; i < REMOTE_KINDS && !err; i++) {
         if (has_tls(listeners.ways[i].security))
             err = open_lock(keys, LISTENERS_MAX + i, listeners.ways[i].listener, owner, why);
@@ -284,14 +286,21 @@ static void on_timer(evutil_socket_t fd, short what, void *context)
         remind(keys);
 }
 
+static void warn(const struct lock *lock, struct str reason)
+{
+    if (reason.size > 0)
+        log_event(&lock->keys->node->logger, LOG_WARN, "net", "part of the TLS config cannot be applied",
+                  "listener=%s reason=\"%.*s\"", lock->listener, STR_ARG(reason));
+}
+
 static void log_warnings(const struct keys *keys)
 {
     for (int i = 0; i < LOCKS; i++) {
         const struct lock *lock = &keys->locks[i];
-        bool outgoing = i >= LISTENERS_MAX && i != CONSOLE;
-        if (lock->tls && !outgoing && tls_warnings(lock->tls).size > 0)
-            log_event(&keys->node->logger, LOG_WARN, "net", "part of the TLS config has no effect",
-                      "listener=%s reason=\"%.*s\"", lock->listener, STR_ARG(tls_warnings(lock->tls)));
+        if (lock->tls && (i < LISTENERS_MAX || i == CONSOLE))
+            warn(lock, tls_warnings(lock->tls));
+        if (lock->rules)
+            warn(lock, principal_rules_warning(lock->rules));
     }
 }
 

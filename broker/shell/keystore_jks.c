@@ -34,11 +34,7 @@ static void put_utf16(struct buf *out, const char *password)
 {
     for (struct str rest = str_of(password); rest.size > 0;) {
         int32_t size = utf8_size(rest);
-        uint32_t code = (uint8_t)rest.data[0];
-        if (size > 1)
-            code &= 0xffU >> (size + 1);
-        for (int32_t i = 1; i < size; i++)
-            code = code << 6 | ((uint8_t)rest.data[i] & 0x3fU);
+        uint32_t code = utf8_code(rest);
         if (code >= 0x10000) {
             buf_put_u16(out, (uint16_t)(0xd800 + ((code - 0x10000) >> 10)));
             code = 0xdc00 + (code & 0x3ff);

@@ -19,7 +19,8 @@
 enum tls_side { TLS_SERVER, TLS_CLIENT };
 
 /* Why somebody is sent away whose certificate is good. */
-#define TLS_NOBODY "no rule of ssl.principal.mapping.rules is meant for this certificate"
+#define TLS_NOBODY \
+    "no rule of ssl.principal.mapping.rules is meant for this certificate, or it failed on its name"
 
 /* The keys of one listener, or of connections that this process opens. */
 struct tls;
@@ -40,6 +41,9 @@ struct tls_owner {
  */
 NODISCARD enum err tls_open(const struct config *config, const char *listener, enum tls_side side,
                             const struct tls_owner *owner, struct tls **tls, struct buf *why);
+
+/* ERR_INVALID: this is no value of ssl.client.auth. NULL and empty mean none. */
+NODISCARD enum err tls_check_client_auth(const char *value, struct buf *why);
 
 /* Versions and cipher suites that the configs list and that stay disabled. Empty: none. */
 struct str tls_warnings(const struct tls *tls);

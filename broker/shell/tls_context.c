@@ -18,6 +18,15 @@ static bool make_context(struct tls *tls)
     return !server || SSL_CTX_set_session_id_context(tls->context, (const unsigned char *)"cairn", 5) == 1;
 }
 
+enum err tls_check_client_auth(const char *value, struct buf *why)
+{
+    if (!value || !*value || strcasecmp(value, "none") == 0 || strcasecmp(value, "requested") == 0 ||
+        strcasecmp(value, "required") == 0)
+        return OK;
+    buf_printf(why, "ssl.client.auth: '%s' is not one of none|requested|required", value);
+    return ERR_INVALID;
+}
+
 static enum err read_client_auth(const struct config *config, struct tls *tls, struct buf *why)
 {
     /* Where SASL asks for a name, the general setting is not meant (KIP-684). */
@@ -25,17 +34,13 @@ static enum err read_client_auth(const struct config *config, struct tls *tls, s
     listener_option_name(tls->listener ? tls->listener : "", "ssl.client.auth", own);
     const char *auth = tls->owner.on_peer ? tls_setting(config, tls->listener, "ssl.client.auth")
                                           : config_given(config, own);
-    int mode = SSL_VERIFY_PEER;
-    if (!auth || !*auth || strcasecmp(auth, "none") == 0) {
-        mode = SSL_VERIFY_NONE;
-    } else if (strcasecmp(auth, "required") == 0) {
-        mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
-    } else if (strcasecmp(auth, "requested") != 0) {
-        buf_printf(why, "ssl.client.auth: '%s' is not one of none|requested|required", auth);
-        return ERR_INVALID;
-    }
+    int mode = SSL_VERIFY_NONE;
+    if (auth && strcasecmp(auth, "required") == 0)
+        mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+    else if (auth && strcasecmp(auth, "requested") == 0)
+        mode = SSL_VERIFY_PEER;
     SSL_CTX_set_verify(tls->context, mode, NULL);
-    return OK;
+    return tls_check_client_auth(auth, why);
 }
 
 /* Java also has LDAP and LDAPS, which check the same names. `none` is librdkafka's word for empty. */

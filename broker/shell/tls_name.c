@@ -25,9 +25,9 @@ static const char *keyword_of(const ASN1_OBJECT *kind)
 static void put_text(struct buf *out, const unsigned char *text, int size)
 {
     int first = 0, last = size;
-    while (first < size && text[first] == ' ')
+    while (first < size && (text[first] == ' ' || text[first] == '\r'))
         first++;
-    while (last > first && text[last - 1] == ' ')
+    while (last > first && (text[last - 1] == ' ' || text[last - 1] == '\r'))
         last--;
     for (int i = 0; i < size; i++) {
         if (text[i] == '\0') {
@@ -43,16 +43,24 @@ static void put_text(struct buf *out, const unsigned char *text, int size)
 /* "1.2.840.113549.1.9.1=#160d...": the value as it stands in the certificate. */
 static void put_unnamed(struct buf *out, const ASN1_OBJECT *kind, const ASN1_STRING *value)
 {
-    char number[80];
+    char number[4096]; /* OpenSSL prints no identifier of more than 586 bytes. */
     unsigned char *bytes = NULL;
     ASN1_TYPE type = {.type = ASN1_STRING_type(value)};
     type.value.asn1_string = (ASN1_STRING *)(uintptr_t)value;
     OBJ_obj2txt(number, sizeof number, kind, 1);
-    buf_printf(out, "%s=#", number);
+    buf_printf(out, "%s=#", keyword_of(kind) ? keyword_of(kind) : number);
     int size = i2d_ASN1_TYPE(&type, &bytes);
     for (int i = 0; i < size; i++)
         buf_printf(out, "%02x", bytes[i]);
     OPENSSL_free(bytes);
+}
+
+/* Java prints other string types, such as UniversalString and NumericString, in hex. */
+static bool is_text(const ASN1_STRING *value)
+{
+    int type = ASN1_STRING_type(value);
+    return type == V_ASN1_UTF8STRING || type == V_ASN1_PRINTABLESTRING || type == V_ASN1_IA5STRING ||
+           type == V_ASN1_T61STRING || type == V_ASN1_BMPSTRING;
 }
 
 static void put_entry(struct buf *out, const X509_NAME_ENTRY *entry)
@@ -61,7 +69,7 @@ static void put_entry(struct buf *out, const X509_NAME_ENTRY *entry)
     const ASN1_STRING *value = X509_NAME_ENTRY_get_data(entry);
     const char *keyword = keyword_of(kind);
     unsigned char *text = NULL;
-    int size = keyword ? ASN1_STRING_to_UTF8(&text, value) : -1;
+    int size = keyword && is_text(value) ? ASN1_STRING_to_UTF8(&text, value) : -1;
     if (size < 0) {
         put_unnamed(out, kind, value);
         return;
