@@ -312,6 +312,7 @@ static enum err ask_watching(struct client *client, struct peer *peer, const str
     if (client->no_controller)
         *other_route = controller_watch_other_route(client->watch);
     controller_watch_free(client->watch);
+    client->skipped_ms = 0;
     client->watch = NULL;
     return err;
 }
@@ -380,8 +381,11 @@ enum err client_ask(struct client *client, int32_t broker, int16_t key, int16_t 
         struct peer *peer = client_peer(client, broker);
         return peer ? ask_watching(client, peer, &how, request, response, &other_route) : ERR_MISSING;
     }
-    if (!client->begun)
+    if (!client->begun) {
+        int64_t begin = client_now(client);
         find_awake(client, arena);
+        client->skipped_ms = client_now(client) - begin;
+    }
     enum err err = ERR_MISSING;
     for (size_t i = 0; i < client->peers.count; i++, client->next_peer++) {
         err = ask_watching(client, client->peers.items[client->next_peer % client->peers.count], &how,

@@ -39,6 +39,8 @@ struct client {
     bool forward_timed_out; /* It was a request for the controller, and had all its time. */
     bool no_controller;     /* The last client_ask() was given up because that broker knows no controller. */
     struct controller_watch *watch; /* While client_ask() waits for the controller. */
+    int64_t
+        skipped_ms; /* Spent on bootstrap servers that hang, before the first request for the controller. */
     struct buf said;
 };
 

@@ -3,7 +3,7 @@
 
 #include "broker/api/api.h"
 
-enum { PROBE_PAUSE_MS = 500, PROBE_TIMEOUT_MS = 2000, PROBES_MAX = 8 };
+enum { PROBE_PAUSE_MS = 500, PROBE_TIMEOUT_MS = 2000, PROBES_MAX = 8, CREDIT_MS_MAX = 3000 };
 
 struct probe {
     struct controller_watch *watch;
@@ -19,6 +19,9 @@ struct controller_watch {
     struct probe probes[PROBES_MAX]; /* The first one is of the broker that has the request. */
     size_t count;
     int64_t leaderless_since_ms; /* INT64_MAX: WAITING. */
+    /* Bootstrap servers that hang may be the missing voters: time spent on them counts, until a leader is
+     * seen. */
+    int64_t credit_ms;
 };
 
 bool needs_controller(int16_t key)
@@ -81,10 +84,12 @@ static void on_probe_answered(void *context, enum err err, void *response, struc
               client_now(watch->client) + (probe->has_leader ? PROBE_PAUSE_MS : LOOK_MS));
     if (probe->origin)
         return;
+    if (probe->has_leader)
+        watch->credit_ms = 0;
     if (!leaderless) {
         watch->leaderless_since_ms = INT64_MAX;
     } else if (watch->leaderless_since_ms == INT64_MAX) {
-        watch->leaderless_since_ms = probe->sent_ms;
+        watch->leaderless_since_ms = probe->sent_ms - watch->credit_ms;
         probe_others(watch);
     }
 }
@@ -106,6 +111,7 @@ struct controller_watch *controller_watch_new(struct client *client, const struc
     struct controller_watch *watch = mem_zalloc(sizeof *watch);
     watch->client = client;
     watch->leaderless_since_ms = INT64_MAX;
+    watch->credit_ms = client->skipped_ms < CREDIT_MS_MAX ? client->skipped_ms : CREDIT_MS_MAX;
     add_probe(watch, asked);
     return watch;
 }

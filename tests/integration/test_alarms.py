@@ -88,6 +88,7 @@ NEED_THE_CONTROLLER = [
                          ids=["the leader survives a crash", "a follower survives a hang"])
 def test_a_lost_quorum_is_named(clusters, survivor_leads, fault):
     cluster = clusters()
+    healthy = clusters(nodes=1)  # Plays a broker that still reaches a controller.
     cluster.create("t")
     leader = cluster.controller()
     survivor = next(node for node in cluster.nodes.values() if (node is leader) == survivor_leads)
@@ -98,22 +99,32 @@ def test_a_lost_quorum_is_named(clusters, survivor_leads, fault):
     calls.append((f"{survivor.host}:{CONTROLLER_PORT}", "kafka-configs --alter --entity-type topics --entity-name t "
                   "--add-config retention.ms=1", "--bootstrap-controller"))
     wait_for(lambda: "no leader" in survivor.get("/readyz", None), "the survivor to miss the others")
-    with ThreadPoolExecutor(len(calls)) as pool:
+    with ThreadPoolExecutor(len(calls) + 1) as pool:
+        rerouted = pool.submit(run_at, survivor.address + "," + healthy.bootstrap, "topic create rerouted")
         for done in pool.map(lambda call: run_at(*call), calls):
             assert done.returncode == 1 and "no active controller" in done.stdout, (done.args, done.stdout)
             assert "until more than half" in done.stdout
+    assert rerouted.result().returncode == 0 and healthy.partition("rerouted")["leader"] == 1
 
 
-def test_a_controller_that_returns_is_waited_for():
-    cluster = OneController(2).start()
+@pytest.mark.parametrize("fault, seconds", [(signal.SIGKILL, 3), (signal.SIGSTOP, 9)], ids=["an election", "a slow controller"])
+def test_a_controller_that_returns_is_waited_for(fault, seconds):
+    """The slow one takes longer than a lost quorum is waited for, and the broker does not give up on it."""
+    cluster = OneController(2, controller_quorum_fetch_timeout_ms=60000, controller_quorum_request_timeout_ms=60000,
+                            **PATIENT) if fault == signal.SIGSTOP else OneController(2)
     try:
+        cluster.start()
         broker, controller = cluster.nodes[1], cluster.nodes[2]
-        controller.kill()
+        controller.signal(fault)
         with ThreadPoolExecutor(2) as pool:
             waiting = [pool.submit(run_at, broker.address, line)
-                       for line in ("topic create t --replication-factor 1", "quorum describe")]
-            time.sleep(3)  # The outage: as long as an election with a split vote.
-            controller.start()
+                       for line in ("config set log.retention.ms=1000 --all-brokers", "quorum describe")]
+            time.sleep(seconds)  # The outage.
+            if fault == signal.SIGSTOP:
+                controller.signal(signal.SIGCONT)
+            else:
+                controller.process.wait()
+                controller.start()
             assert [future.result().returncode for future in waiting] == [0, 0], [future.result() for future in waiting]
     finally:
         cluster.close()

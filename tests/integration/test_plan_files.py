@@ -49,3 +49,10 @@ def test_the_last_duplicate_key_counts_and_trailing_text_is_named(on):
 def test_a_bad_csv_line_is_reported_with_its_number(on):
     done = on.run(*RESET, "/dev/stdin", text="t,0,0\r\n\r\nt;1;2\r\n")
     assert "/dev/stdin, line 3: " in done.stdout + done.stderr and "t;1;2" in done.stdout + done.stderr
+
+
+def test_no_csv_line_is_dropped_in_silence(on):
+    done = on.run(*RESET, "/dev/stdin", text="t,0,0\nt,1,1,500\n")
+    assert done.stdout.split() == ["t,0,0"] and "lines of three and of four fields" in done.stderr
+    done = on.run(*RESET, "/dev/stdin", text="t,0,0\n\0t,1,1\n")
+    assert "has a NUL byte" in done.stdout + done.stderr

@@ -41,6 +41,24 @@ void admin_open_by(struct admin *admin, const struct opts *opts, const char *fla
     props_free(&props);
 }
 
+/* Controllers go on naming a leader for a few seconds after it has crashed or begun to hang. */
+static bool leader_answers(struct admin *admin)
+{
+    enum { ANSWER_MS = 2000 };
+    struct client *client = admin->client;
+    const struct describe_cluster_response_broker *leader =
+        cluster_broker(admin->cluster, admin->cluster->controller_id);
+    void *answer;
+    if (!leader)
+        return false;
+    client_learn(client, leader->broker_id, leader->host, leader->port);
+    client->patience = &(struct patience){&(bool){false}, client_now(client) + ANSWER_MS};
+    enum err err = client_ask(client, leader->broker_id, API_API_VERSIONS, 0,
+                              &(struct api_versions_request){0}, &admin->arena, &answer);
+    client->patience = NULL;
+    return !err;
+}
+
 /* Until somebody answers and, of controllers, one is the active one. */
 static void find_cluster(struct admin *admin, const char *servers, bool controllers)
 {
@@ -58,8 +76,13 @@ static void find_cluster(struct admin *admin, const char *servers, bool controll
             admin->cluster = answer;
             if (admin->cluster->error_code)
                 opts_refuse(admin->opts, admin->cluster->error_code, admin->cluster->error_message);
-            if (!controllers || admin->cluster->controller_id >= 0)
+            if (!controllers)
                 return;
+            if (admin->cluster->controller_id >= 0) { /* A leader that stays the same is only slow. */
+                if (leader_answers(admin) || now - begin > NO_CONTROLLER_MS)
+                    return;
+                continue;
+            }
             leaderless_since = now < leaderless_since ? now : leaderless_since;
             if (now - leaderless_since > NO_CONTROLLER_MS)
                 opts_fail(admin->opts,

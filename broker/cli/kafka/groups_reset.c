@@ -111,6 +111,9 @@ static void read_plan(struct places *places, struct admin *admin, const char *gr
     static struct str text; /* Read once for all groups: it may be a pipe. */
     if (!text.data)
         text = places_read_file(admin, path);
+    if (str_has_nul(text))
+        opts_fail(admin->opts, "%s has a NUL byte, so it is not CSV text; save it as CSV in UTF-8", path);
+    bool with_group = false, without_group = false;
     char *rest = (char *)arena_str(&admin->arena, text).data;
     for (int number = 1; rest; number++) {
         size_t size = strcspn(rest, "\r\n");
@@ -132,9 +135,16 @@ static void read_plan(struct places *places, struct admin *admin, const char *gr
             opts_fail(admin->opts,
                       "%s, line %d: a line is not GROUP,TOPIC,PARTITION,OFFSET; or name one --group", path,
                       number);
+        with_group |= topic != NULL;
+        without_group |= topic == NULL;
         if (!topic || str_is(unquoted(line), group))
             places_add(places, unquoted(topic ? topic : line), (int32_t)partition)->timestamp = offset;
     }
+    if (with_group && without_group) /* Like t,0,1,500 for offset 1500. */
+        fprintf(stderr,
+                "WARN: %s has lines of three and of four fields. Those of four are read as "
+                "GROUP,TOPIC,PARTITION,OFFSET, and skipped if the group is not %s\n",
+                path, group);
     if (!places->items.count)
         groups_complain("No reset plan for group %s found", group);
 }

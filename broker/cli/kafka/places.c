@@ -252,8 +252,9 @@ struct place *places_add_json(struct places *places, struct admin *admin, const 
     if (topic.size < 0)
         places_json_fail(admin, list, index, "Each partition needs the name of its \"topic\"");
     if (!json_int(json_object_get(item, "partition"), 0, INT32_MAX, &partition))
-        places_json_fail(admin, list, index,
-                         "Each partition needs its number as \"partition\", without quotes");
+        places_json_fail(
+            admin, list, index,
+            "Each partition needs \"partition\": a whole number without quotes or a decimal point");
     return places_add(places, topic, (int32_t)partition);
 }
 
