@@ -56,3 +56,8 @@ def test_no_csv_line_is_dropped_in_silence(on):
     assert done.stdout.split() == ["t,0,0"] and "lines of three and of four fields" in done.stderr
     done = on.run(*RESET, "/dev/stdin", text="t,0,0\n\0t,1,1\n")
     assert "has a NUL byte" in done.stdout + done.stderr
+
+
+def test_a_missing_file_has_kafkas_first_line_and_the_cause(on):
+    done = on.run(*COMMANDS[1].split(), "none.json")
+    assert done.stderr.endswith("Unable to read file none.json\nCaused by: No such file or directory\n")

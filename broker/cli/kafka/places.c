@@ -216,7 +216,8 @@ struct str places_read_file(struct admin *admin, const char *path)
     struct str text = STR_NULL;
     struct buf why = {0};
     if (!text_file_read(path, &admin->arena, &text, &why))
-        opts_fail(admin->opts, "Unable to read file %s: %.*s", path, (int)why.size, (char *)why.data);
+        opts_fail(admin->opts, "Unable to read file %s\nCaused by: %.*s", path, (int)why.size,
+                  (char *)why.data);
     return text;
 }
 
