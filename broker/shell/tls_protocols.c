@@ -14,7 +14,7 @@ enum { TLS12 = 1, TLS13 = 2, BOTH = TLS12 | TLS13 };
 static bool is_one_of(struct str name, const char *list)
 {
     struct str item;
-    while (list_next(&list, &item))
+    while (name.size > 0 && list_next(&list, &item))
         if (name.size == item.size && strncasecmp(name.data, item.data, (size_t)name.size) == 0)
             return true;
     return false;
