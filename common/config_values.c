@@ -147,7 +147,8 @@ void option_normalize(const struct option *option, struct str value, struct buf 
         return;
     }
     char *copy = mem_copy_str(value);
-    if (is_one_of(option, "group.consumer.migration.policy, log.format, log.level"))
+    if (option->type == OPTION_BOOLEAN ||
+        is_one_of(option, "group.consumer.migration.policy, log.format, log.level"))
         for (char *at = copy; *at; at++)
             *at = (char)tolower((unsigned char)*at);
     const char *text = is_one_of(option, "log.level") ? level_spelling(copy) : copy;

@@ -256,7 +256,7 @@ Test(config, spellings_of_a_value_become_one)
     static const struct {
         const char *name, *written, *value;
     } cases[] = {
-        {"auto.create.topics.enable", "\t false \n", "false"},
+        {"auto.create.topics.enable", "\t False \n", "false"},
         {"ssl.client.auth", " required", "required"},
         {"listener.name.a.ssl.client.auth", "required ", "required"},
         {"log.dirs", "/a, /b,/a", "/a,/b"},
