@@ -58,7 +58,7 @@ static void put_list(const struct option *option, const char *text, struct buf *
         kept = map_put_str(&items, key, mem_copy_str(spelling));
         changed |= kept || spelling.data != item.data;
         if (kept && !str_is(spelling, kept) && !note->size)
-            buf_printf(note, "the id %.*s is listed twice, and only its last address counts", STR_ARG(key));
+            buf_printf(note, "an id is listed twice, and only its last address counts");
         mem_free(kept);
     }
     if (!changed)
