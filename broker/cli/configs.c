@@ -7,6 +7,7 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/cluster.h"
 #include "broker/cli/table.h"
+#include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/image.h"
 #include "common/config.h"
 
@@ -110,6 +111,11 @@ static bool check_names(const struct args *args, int8_t type, bool with_value)
                                     name, &guess);
         } else if (with_value && option_is_inert(option)) {
             fprintf(stderr, "cairn: %s is accepted, but has no effect here\n", name);
+        } else if (with_value && type == RESOURCE_BROKER &&
+                   dynamic_config_of(str_of(name)).effect == DYNAMIC_STATIC_ONLY) {
+            fprintf(stderr,
+                    "cairn: %s has no effect as a dynamic config; set it in server.properties and restart\n",
+                    name);
         }
         mem_free(name);
     }

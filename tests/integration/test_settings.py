@@ -84,6 +84,8 @@ def test_stored_configs_without_effect_are_logged_at_once_and_at_each_start(clus
         assert warned("unknown dynamic config") == sorted([*unknown] * times)
         assert secret not in said + node.log()
         cluster.start()
+    done = cluster.run("config", "set", "ssl.client.auth=required", "--broker", 1)
+    assert done.returncode == 0 and "set it in server.properties" in done.stderr
 
 
 def test_a_cordon_for_all_brokers_is_refused_but_not_its_deletion(clusters):

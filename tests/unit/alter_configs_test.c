@@ -133,10 +133,10 @@ Test(alter_configs, errors_come_in_the_order_of_kafka)
     const change unknown = {STR("segment.bytes"), 7, STR("1")}, fixed = {STR("node.id"), OP_SET, STR("1")};
     const change other = {STR("segment.jitter.ms"), OP_SET, STR("1")};
     struct {
-        int8_t type;
+        int type;
         const char *name;
         change changes[2];
-        int16_t allowed, denied; /* For a user with the right, and for one without. */
+        int allowed, denied; /* For a user with the right, and for one without. */
     } cases[] = {
         {RESOURCE_TOPIC, "absent", {bad, good}, KE_INVALID_REQUEST, KE_INVALID_REQUEST},
         {RESOURCE_TOPIC, "absent", {bad, null}, KE_INVALID_REQUEST, KE_INVALID_REQUEST},
@@ -160,7 +160,7 @@ Test(alter_configs, errors_come_in_the_order_of_kafka)
     lab_begin_with(1, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
                       "super.users=User:node;User:admin\n");
     for (size_t i = 0; i < countof(cases); i++) {
-        resource one = {cases[i].type, str_of(cases[i].name), {cases[i].changes, 2}};
+        resource one = {(int8_t)cases[i].type, str_of(cases[i].name), {cases[i].changes, 2}};
         lab_be("admin");
         cr_expect_eq(alter(false, &one, 1), cases[i].allowed, "case %zu: %d", i, errors[0]);
         lab_be("guest");

@@ -41,9 +41,9 @@ static int check_defaults(int16_t key, const struct wire_struct *schema)
 Test(error_messages, every_api_defaults_to_what_kafka_sends)
 {
     int count = 0;
-    for (int16_t key = 0; key < WIRE_API_COUNT; key++)
+    for (int key = 0; key < WIRE_API_COUNT; key++)
         if (wire_apis[key].name)
-            count += check_defaults(key, wire_apis[key].response->fields);
+            count += check_defaults((int16_t)key, wire_apis[key].response->fields);
     cr_expect_gt(count, 50);
 }
 
