@@ -142,6 +142,7 @@ static struct str read_value(struct config_sources *sources, const struct draft_
 static void add_value(struct config_sources *sources, struct draft *draft, struct draft_line line,
                       const char *text)
 {
+    verify(line.name.data != NULL);
     line.value = read_value(sources, &line, text);
     draft_add(draft, line);
     struct str written = read_as_written(&sources->arena, text);
