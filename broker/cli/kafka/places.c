@@ -225,7 +225,8 @@ struct json_list places_json(struct admin *admin, const char *path, const char *
 {
     struct json_file file = json_read(&admin->arena, places_read_file(admin, path));
     if (!file.root)
-        opts_fail(admin->opts, "The input string is not a valid JSON: %s, %.*s", path, STR_ARG(file.error));
+        opts_fail(admin->opts, "The input string is not a valid JSON\nCaused by: %s, %.*s", path,
+                  STR_ARG(file.error));
     if (file.trailing_line)
         fprintf(stderr, "WARN: %s, line %d: the text after the first JSON value is ignored\n", path,
                 file.trailing_line);
