@@ -270,7 +270,7 @@ $(RUFF):
 	/usr/bin/python3 -m pip install -q --root-user-action=ignore --target build/lint ruff==0.17.8
 
 .PHONY: lint
-lint: ## clang-tidy, ruff and shellcheck on all files that tests/tidy/exempt does not list (FILES="..." picks some)
+lint: ## clang-tidy, ruff, shellcheck and mypy on all files that tests/tidy/exempt does not list (FILES="..." picks some)
 	@deploy/deps.sh lint
 	@$(MAKE) --no-print-directory -s $(GENERATED) $(RUFF)
 	@/usr/bin/python3 -B tests/tidy/lint.py $(B)/gen $(RUFF) $(FILES)

@@ -13,7 +13,7 @@ debian='debootstrap'
 case ${1:-all} in
 build) wanted=$build ;;
 gates) wanted="$build $tests $gates" ;;
-lint) wanted="$build $tests clang-tidy shellcheck python3-pip" ;;
+lint) wanted="$build $tests clang-tidy shellcheck mypy python3-pip" ;;
 fuzz) wanted="$build $tests clang libclang-rt-dev" ;; # libFuzzer is only recommended by clang.
 bench) wanted="$build $tests linux-perf" ;; # It tells where the time goes when an aim is missed.
 drill) wanted="$build $tests iproute2 iptables" ;;
