@@ -175,20 +175,20 @@ static bool shares_stem(const char *folded, const char *name)
 /* The config that `folded` is a typo of. NULL: none. */
 static const struct option *closest_option(const char *folded)
 {
-    size_t size = strlen(folded), limit = size < 12 ? 2 : size < 20 ? 3 : 4;
+    size_t size = strlen(folded);
+    /* Only a candidate that is closer than `away` replaces `best`. */
+    struct guess guess = {.best = "", .away = size < 12 ? 2 : size < 20 ? 3 : 4};
     const struct option *option, *closest = NULL, *same_stem = NULL;
+    char own[OPTION_NAME_MAX];
     for (size_t i = 0; (option = broker_option_at(i)); i++) {
-        char own[OPTION_NAME_MAX];
-        fold(option->name, own);
-        size_t own_size = strlen(own);
-        size_t distance =
-            own_size < size + limit && size < own_size + limit ? edit_distance(folded, own) : limit;
-        if (distance < limit) {
-            limit = distance;
-            closest = option;
-        }
-        if (!same_stem && shares_stem(folded, option->name))
+        size_t away = guess.away, dotted = strlen(option->name);
+        if (!same_stem && size >= 10 && *folded == *option->name && shares_stem(folded, option->name))
             same_stem = option;
+        if (dotted + away <= size || dotted * 2 / 3 >= size + away) /* At most a third of a name is dots. */
+            continue;
+        fold(option->name, own);
+        guess_try(&guess, folded, own);
+        closest = guess.away < away ? option : closest;
     }
     return closest ? closest : same_stem;
 }
