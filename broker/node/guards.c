@@ -230,7 +230,7 @@ bool guard_is_misspelt(const struct config *config, const char *name, const char
         buf_printf(reason, "; correct the key, or remove it to run the provider without a limit");
         return true;
     }
-    char all[OPTION_NAME_MAX];
+    char all[OPTION_NAME_MAX] = "";
     fold(name, all);
     const char *folded = skip_prefix(skip_prefix(all, "kafka"), "cfg");
     const struct option *meant = closest_option(folded);
