@@ -3,10 +3,11 @@
 import sys
 import textwrap
 import unicodedata
+from collections.abc import Callable
 
 
-def runs(convert):
-    found = []
+def runs(convert: Callable[[str], str]) -> list[str]:
+    found: list[tuple[int, int, int, int]] = []
     for code in range(sys.maxunicode + 1):
         other = convert(chr(code))
         if len(other) != 1 or ord(other) == code:
@@ -20,7 +21,7 @@ def runs(convert):
     return ["{%#x,%#x,%d,%d}," % run for run in found]
 
 
-def table(declaration, rows):
+def table(declaration: str, rows: list[str]) -> str:
     lines = textwrap.fill(" ".join(rows), 110, initial_indent="    ", subsequent_indent="    ")
     return "static const %s = {\n%s\n};" % (declaration, lines)
 
