@@ -244,6 +244,24 @@ bool plog_is_saved(const struct plog *log)
            !log->epochs_unsynced && !log->tally_unsaved;
 }
 
+/*
+ * A power failure can undo the truncation of a segment and keep the segment after it. If the old records end
+ * where that one begins, recovery cannot tell, and the replica differs from its leader for good. So a segment
+ * does not roll at an offset that truncated records reached until the truncation is on disk. That is rare
+ * enough to wait for here.
+ */
+static enum err sync_truncation(struct plog *log)
+{
+    if (log->end_offset > log->truncated_end && !log->may_be_truncated)
+        return OK;
+    enum err err = plog_flush_now(log, true);
+    if (err == ERR_IO)
+        log->behind = err; /* A failed sync is final, also if the caller can do without the roll. */
+    if (!err)
+        log->truncated_end = 0;
+    return err;
+}
+
 enum err plog_roll(struct plog *log)
 {
     struct segment *last = plog_active(log);
@@ -253,6 +271,8 @@ enum err plog_roll(struct plog *log)
     enum err err = segment_file(last, false, &file);
     if (!err && (log->config.preallocate || last->reserved))
         err = file->ops->truncate(file, last->size);
+    if (!err)
+        err = sync_truncation(log);
     if (!err)
         err = finish_segment(log, last);
     if (err)

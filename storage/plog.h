@@ -68,6 +68,9 @@ struct plog {
     VEC(char *) garbage; /* Files that were set aside, for the owner to remove. */
     int64_t saved_end;   /* Where it ended when plog_save() last ran; -1: it has to run. */
     int64_t cut_since_flush; /* Lowest end that the log was cut to since the last flush began. */
+    int64_t truncated_end; /* The highest end offset that a truncation took away: see sync_truncation()... */
+    bool may_be_truncated; /* ...or the previous process may have truncated it, and no flush has ended since.
+                            */
     int64_t last_append_ms;
     struct fresh fresh[2]; /* The older one first. */
     int64_t midway[2];     /* Offsets of the last snapshots of producers within segments, 0: none... */

@@ -187,6 +187,7 @@ enum err plog_cut_end(struct plog *log, int64_t offset)
         return err;
     }
     segment->size = pos;
+    log->truncated_end = log->end_offset > log->truncated_end ? log->end_offset : log->truncated_end;
     producers_clear(&log->producers);
     log->producers = producers;
     end_at(log, end);

@@ -134,6 +134,7 @@ void plog_flush_end(struct plog *log, struct plog_flush *flush)
         log->flushes--;
     if (!log || flush->err)
         return;
+    log->may_be_truncated &= !flush->is_new; /* The first flush after recovery has all unflushed segments. */
     /* What was cut meanwhile may have been written anew since. */
     int64_t end = flush->end_offset < log->cut_since_flush ? flush->end_offset : log->cut_since_flush;
     if (end > log->recovery_point)

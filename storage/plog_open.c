@@ -516,6 +516,7 @@ enum err plog_open(const struct plog_how *how, struct plog **out)
         plog_close(log);
         return err;
     }
+    log->may_be_truncated = !how->clean && log->end_offset > 0;
     log->saved_end = how->clean ? log->end_offset : -1;
     plog_check(log);
     *out = log;
