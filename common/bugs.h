@@ -67,11 +67,14 @@ enum bug {
     BUG_CRASH_FORGIVEN,    /* P12: after a crash a broker's replicas still count as complete. */
     BUG_TOO_FEW_TAKE,      /* P13: records with acks=all are taken while too few replicas are in sync. */
     BUG_NOTHING_FLUSHED,   /* P16: a log whose settings are not known yet is flushed again and again. */
+    BUG_STALE_JOINER,      /* P17: the broker epoch of a replica that joins the ISR is not compared. */
 
     /* Idempotence and storage. */
     BUG_REPEAT_WRITTEN,    /* I1: what a producer sends twice is written twice. */
     BUG_PRODUCERS_UNCUT,   /* I2: a log that is cut remembers the batches that it has lost. */
     BUG_ONE_BATCH_LOADED,  /* I2: of each producer in a snapshot only one batch is read. */
+    BUG_STALE_SNAPSHOT,    /* I2: a producer snapshot beyond the truncation point survives it. */
+    BUG_STALE_ABORTED,     /* I5: a transaction stays aborted after its marker was truncated. */
     BUG_HOLD_IGNORED,      /* I3: batches overtake one that a helper is still looking at. */
     BUG_SHARD_GOES_ON,     /* I3: a shard goes on behind a batch that it had to leave to the node. */
     BUG_LINE_OVERTAKES,    /* I3: who stood in line behind a batch goes on while a helper looks at it. */
@@ -88,6 +91,7 @@ enum bug {
     BUG_ABORTED_FORGOTTEN, /* S3: lists of aborted transactions are not made anew with the other indexes. */
     BUG_ABORTED_TRUSTED,   /* S3: nobody looks whether a list of aborted transactions is what it was. */
     BUG_DAMAGE_CUT,        /* S4: damage in what was flushed is cut away like a torn end. */
+    BUG_TRUNCATE_UNSYNCED, /* S9: a truncated segment rolls before the truncation is on disk. */
     BUG_LATEST_CLEANED,    /* C1: compaction takes the last record of a key, too. */
     BUG_KEPT_RENUMBERED,   /* C2: records that it keeps move up to the beginning of their batch. */
     BUG_FULL_UNTOLD,       /* S5: a disk is full, and the log does not say so. */
@@ -107,6 +111,10 @@ enum bug {
     BUG_OPEN_SHOWN,         /* T2: they get what is not decided yet. */
     BUG_MARKERS_FORGOTTEN,  /* P15: a new coordinator does not finish what the last one had decided. */
     BUG_ZOMBIES_WRITE,      /* T4: who was a producer in an earlier epoch still is one. */
+    BUG_MARKERS_EARLY,      /* T5: markers are sent when the decision is appended, not committed. */
+    BUG_STALE_PRODUCER,     /* T6: a leader accepts a marker with a stale producer epoch. */
+    BUG_STALE_COORDINATOR,  /* T6: a leader accepts a marker with a stale coordinator epoch. */
+    BUG_MARKER_ENDS_NEXT,   /* T6: a duplicate marker ends the transaction of the epoch that it began. */
     BUG_EPOCHS_REPEATED,    /* T4: a producer that has used up its epochs begins them anew. */
     BUG_ACCEPTED_UNWRITTEN, /* Q1: a record of a share group is done with before that is written down. */
 };

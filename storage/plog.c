@@ -252,7 +252,7 @@ bool plog_is_saved(const struct plog *log)
  */
 static enum err sync_truncation(struct plog *log)
 {
-    if (log->end_offset > log->truncated_end && !log->may_be_truncated)
+    if ((log->end_offset > log->truncated_end && !log->may_be_truncated) || has_bug(BUG_TRUNCATE_UNSYNCED))
         return OK;
     enum err err = plog_flush_now(log, true);
     if (err == ERR_IO)

@@ -68,7 +68,7 @@ static void end_at(struct plog *log, int64_t offset)
         log->cut_since_flush = offset;
     if (log->clean_offset > offset)
         log->clean_offset = offset;
-    plog_keep_snapshots(log, 0, offset);
+    plog_keep_snapshots(log, 0, has_bug(BUG_STALE_SNAPSHOT) ? INT64_MAX : offset);
     log->midway_pos = 0;
     for (size_t i = 0; i < countof(log->midway); i++)
         log->midway[i] = log->midway[i] <= offset ? log->midway[i] : 0;
@@ -191,7 +191,7 @@ enum err plog_cut_end(struct plog *log, int64_t offset)
     producers_clear(&log->producers);
     log->producers = producers;
     end_at(log, end);
-    err = plog_cut_aborted(log, segment, end);
+    err = plog_cut_aborted(log, segment, has_bug(BUG_STALE_ABORTED) ? INT64_MAX : end);
     if (!err)
         err = segment_cut_index(segment, end, log->config.index_interval_bytes);
     plog_check(log);

@@ -68,9 +68,12 @@ int16_t producers_check_marker(const struct producers *producers, int64_t id, in
     const struct producer *producer = producers_find(producers, id);
     if (!producer)
         return KE_NONE;
-    if (epoch < producer->epoch || (raised && epoch == producer->epoch && producer->txn_first_offset >= 0))
+    bool duplicate = raised && epoch == producer->epoch && producer->txn_first_offset >= 0;
+    if ((epoch < producer->epoch && !has_bug(BUG_STALE_PRODUCER)) ||
+        (duplicate && !has_bug(BUG_MARKER_ENDS_NEXT)))
         return KE_INVALID_PRODUCER_EPOCH;
-    return coordinator_epoch < producer->coordinator_epoch ? KE_TRANSACTION_COORDINATOR_FENCED : KE_NONE;
+    bool fenced = coordinator_epoch < producer->coordinator_epoch && !has_bug(BUG_STALE_COORDINATOR);
+    return fenced ? KE_TRANSACTION_COORDINATOR_FENCED : KE_NONE;
 }
 
 static struct producer *find_or_add(struct producers *producers, int64_t id)

@@ -276,6 +276,8 @@ static int16_t check_isr(const struct controller *controller,
         int64_t epoch = with_epochs ? asked->new_isr_with_epochs.items[i].broker_epoch : -1;
         if (!ids_has(&now->replicas, id) || ids_has(isr, id))
             return KE_INVALID_REQUEST;
+        if (has_bug(BUG_STALE_JOINER) && !ids_has(&now->isr, id))
+            epoch = -1;
         /* KIP-903: an old life of the broker may have been in sync, the present one must prove it. */
         eligible &= can_lead(controller, now, id) &&
                     (epoch < 0 || epoch == image_broker(controller->image, id)->epoch);

@@ -6,6 +6,7 @@
  */
 #include "broker/coordinator/partition_key.h"
 #include "broker/txn/txn.h"
+#include "common/bugs.h"
 #include "messages.h"
 
 enum { RETRY_MS = 50, CALL_MS = 10000 };
@@ -179,4 +180,6 @@ void txn_mark(struct txn *txn)
     struct errand *errand = errand_new(txn);
     errand->wait.done = on_decided;
     coordinator_wait(txn->txns->shard, &errand->wait);
+    if (has_bug(BUG_MARKERS_EARLY) && txn->partitions.count > 0)
+        send_missing(txn);
 }

@@ -4,6 +4,7 @@
 #include "broker/txn/txn.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"
+#include "tests/sim/late.h"
 
 /* ---- starting and starting again ---- */
 
@@ -299,6 +300,7 @@ void faults_begin(struct world *world)
 {
     world->fault.fire = on_fault;
     world->heal.fire = on_heal;
+    late_begin(world);
     for (int i = 1; i <= world->machine_count; i++) {
         struct machine *machine = &world->machines[i];
         machine->on_end = on_end;

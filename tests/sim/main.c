@@ -15,9 +15,11 @@
 #include "tests/sim/client.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/ghost.h"
+#include "tests/sim/late.h"
 #include "tests/sim/ledger.h"
 #include "tests/sim/shares.h"
 #include "tests/sim/spoil.h"
+#include "tests/sim/truncation.h"
 
 #include <malloc.h>
 #include <signal.h>
@@ -213,6 +215,9 @@ static void do_mischief(struct world *world)
         world_run(world, world->now_us + STEP_US);
         get_well(world);
     }
+    if (late_reregister(world))
+        get_well(world);
+    truncation_run(world);
 }
 
 struct result {
@@ -275,6 +280,7 @@ static void run_trial(const struct trial *trial, bool trace, struct result *resu
     if (!scenario)
         do_mischief(world);
     check_told(world);
+    late_end(world);
     *result = (struct result){world->hash, world->now_us, world->machines[1].flaw.seen, ""};
     for (int i = 1; i <= world->machine_count; i++) {
         process_kill(&world->machines[i]);

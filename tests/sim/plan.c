@@ -206,6 +206,23 @@ static void draw_cold(struct plan *plan, struct prng of)
     plan->cold_percent = prng_below(prng, 4) ? 0 : (int)PICK(5, 30, 100);
 }
 
+/* More often with transactions, which only a quarter of the seeds have. */
+static void draw_late(struct plan *plan, struct prng of)
+{
+    of.state ^= 0x6c617465;
+    if (prng_below(&of, 4) >= (plan->copiers ? 2 : 1))
+        return;
+    plan->late_seed = prng_next(&of) | 1;
+    plan->reregisters = plan->replicas > 2 && prng_below(&of, 2);
+}
+
+static void draw_truncation(struct plan *plan, struct prng of)
+{
+    of.state ^= 0x7472756e63;
+    if (prng_below(&of, 3) == 0)
+        plan->truncation_seed = prng_next(&of) | 1;
+}
+
 void plan_draw(struct plan *plan, struct prng *prng)
 {
     *plan = (struct plan){0};
@@ -231,6 +248,8 @@ void plan_draw(struct plan *plan, struct prng *prng)
     draw_proofs(plan, *prng);
     draw_shards(plan, *prng);
     draw_cold(plan, *prng);
+    draw_late(plan, *prng);
+    draw_truncation(plan, *prng);
 }
 
 const char *plan_topic(int i)
@@ -279,6 +298,8 @@ void plan_print(const struct plan *plan, struct buf *out)
         buf_printf(out, "; compacted with %d keys every %d ms", plan->keys, plan->cleaner_ms);
     if (plan->cold_percent)
         buf_printf(out, "; %d %% cold", plan->cold_percent);
+    if (plan->late_seed)
+        buf_printf(out, "; late requests");
     if (plan->uneven)
         buf_printf(out, "; uneven files");
     if (plan->garbage)
@@ -307,5 +328,13 @@ bool plan_may_break(uint64_t seed, const char *invariant)
 {
     struct plan plan;
     plan_draw(&plan, &(struct prng){seed});
+    if (strcmp(invariant, "P17") == 0)
+        return plan.late_seed != 0;
+    if (strcmp(invariant, "I5") == 0 || strcmp(invariant, "S9") == 0)
+        return plan.truncation_seed != 0;
+    if (strcmp(invariant, "T5") == 0)
+        return plan.copiers > 0;
+    if (strcmp(invariant, "T6") == 0)
+        return plan.copiers > 0 && plan.late_seed != 0;
     return plan.faults[FAULT_ROT] || (strcmp(invariant, "S7") != 0 && strcmp(invariant, "S8") != 0);
 }

@@ -87,6 +87,10 @@ struct plan {
     int cold_percent; /* Of the places in files, which are not in memory when a node looks. */
     bool proves_all;  /* Even fresh records are checked before they are sent. */
 
+    uint64_t late_seed;       /* Of the random stream of late.h; 0: no request is late. */
+    bool reregisters;         /* The run ends with late_reregister(). */
+    uint64_t truncation_seed; /* Of the random stream of truncation.h; 0: that is left out. */
+
     int chaos_ms; /* How long things go wrong... */
     int fault_ms; /* ...and how often, on average; 0: never by chance. */
     bool faults[FAULT_COUNT];

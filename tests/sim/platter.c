@@ -207,6 +207,17 @@ static void note_opened(const struct world *world, const struct machine *machine
     check_batches(world, machine, watched);
 }
 
+static void check_replay(const struct world *world, const struct machine *machine,
+                         const struct watched *watched, int64_t watermark)
+{
+    int64_t committed = truth_end(world, watched->place);
+    bool complete =
+        !world->plan.compact && watched->log->start_offset == 0 && !rot_was_in(world, watched->place);
+    replay_check(world, machine, watched->log, watched->gaps);
+    if (world->plan.copiers && complete)
+        replay_check_txns(machine, watched->log, committed > watermark ? committed : watermark);
+}
+
 /* ---- watching the nodes ---- */
 
 static void watch_partition(const struct world *world, const struct machine *machine,
@@ -224,7 +235,7 @@ static void watch_partition(const struct world *world, const struct machine *mac
         note_opened(world, machine, watched);
     }
     if (opened || watched->changes != log->cuts + log->swaps || (leads && !watched->leads))
-        replay_check(world, machine, log, watched->gaps);
+        check_replay(world, machine, watched, watermark);
     note_flushed(world, machine, watched, log->recovery_point);
     if (world->plan.flush && leads && watermark > watched->watermark)
         check_committed(world, partition, watched->gaps);

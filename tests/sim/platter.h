@@ -24,4 +24,12 @@ void platter_restart(struct world *world, const struct machine *machine); /* Its
 void replay_check(const struct world *world, const struct machine *machine, const struct plog *log,
                   bool gaps);
 
+/*
+ * replay_txns.c, for a log that has every batch from offset 0 on. I5: its open and aborted transactions, its
+ * last stable offset and its coordinator epochs are those of its batches. The check does not touch the log.
+ */
+void replay_check_txns(const struct machine *machine, const struct plog *log, int64_t high_watermark);
+/* The same for the aborted transactions that a fetch of [from, to) gets. This reads the log's index files. */
+void replay_check_fetch(const struct machine *machine, struct plog *log, int64_t from, int64_t to);
+
 #endif

@@ -5,7 +5,9 @@
 #include "tests/sim/brokers.h"
 #include "tests/sim/decisions.h"
 #include "tests/sim/keys.h"
+#include "tests/sim/late.h"
 #include "tests/sim/ledger.h"
+#include "tests/sim/markers.h"
 #include "tests/sim/platter.h"
 #include "tests/sim/quorum.h"
 #include "tests/sim/replication.h"
@@ -35,6 +37,7 @@ void truth_init(struct world *world)
     snprintf(world->truth->metadata.name, sizeof world->truth->metadata.name, "%s", METADATA_TOPIC);
     brokers_init(world);
     platter_init(world);
+    markers_init(world);
 }
 
 static void free_history(struct history *history)
@@ -68,6 +71,7 @@ void truth_free(struct world *world)
     decisions_free(world);
     brokers_free(world);
     platter_free(world);
+    markers_free(world);
     shares_free(world);
     takings_free(world);
     void *next;
@@ -157,6 +161,9 @@ static void extend(struct world *world, struct history *history, int64_t start_o
     history->end = batch_next_offset(batch);
     if (history->compacted)
         keys_note(history, batch);
+    markers_note(world, history, batch);
+    if (batch->attributes & BATCH_TRANSACTIONAL)
+        late_on_txn_batch(world);
     ledger_note(world, history, batch);
     if (history == &world->truth->metadata)
         decisions_note(world, batch);
@@ -340,6 +347,7 @@ void truth_watch(struct world *world, struct machine *machine)
             *history = history_of(world, partition);
         watch_partition(world, machine, partition, *history);
     }
+    markers_watch(world, machine);
 }
 
 void truth_restart(struct world *world, struct machine *machine)
@@ -349,6 +357,7 @@ void truth_restart(struct world *world, struct machine *machine)
     decisions_restart(world, machine);
     brokers_restart(world, machine);
     platter_restart(world, machine);
+    markers_restart(world);
     for (size_t at = 0; history;) {
         replication_forget(history, machine);
         history->unseen |= machine->blown && history->leads[machine->number] >= 0;

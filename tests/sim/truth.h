@@ -101,6 +101,7 @@ struct truth {
     struct map progress;      /* How far each partition was copied; see ledger.h. */
     struct brokers *brokers;  /* See brokers.h. */
     struct platter *platters; /* By machine; see platter.h. */
+    struct markers *markers;  /* See markers.h. */
     struct spot rot;
     VEC(struct place) rotted; /* Wherever that was the case. */
 };

@@ -13,6 +13,7 @@
  *   faults.c   what goes wrong, and when        truth.c     what must hold; README.md names the rest
  *   main.c     one seed, or a swarm of them     heap.c      memory, quickly
  *   spoil.c    files that go bad                ghost*.c    processes that should not be
+ *   late.c     late and duplicate requests      truncation.c   a log that is truncated repeatedly
  *   scenario.c, flaw.c   a disk that fails at each of its operations, one after the other
  *
  * DEATH IN THE MIDDLE OF A TURN. A fuse can freeze a process at any of its disk operations. What the code
@@ -33,6 +34,7 @@
 
 enum { MACHINES_MAX = 24, DOORS_MAX = 4, HOST_TEXT = 13, INVARIANT_TEXT = 8 };
 
+struct late;
 struct world;
 struct truth;
 
@@ -111,8 +113,9 @@ struct world {
     int machine_count;
     struct link links[MACHINES_MAX + 1][MACHINES_MAX + 1];
     struct truth *truth;
-    char *broken;  /* Where world_fail() leaves the invariant's id for the parent process. */
-    uint64_t hash; /* Of all that happened so far. */
+    struct late *late; /* See late.h; NULL: no request is late. */
+    char *broken;      /* Where world_fail() leaves the invariant's id for the parent process. */
+    uint64_t hash;     /* Of all that happened so far. */
     uint64_t turns, packets;
     bool trace;
     struct timer fault, heal; /* In faults.c. */
