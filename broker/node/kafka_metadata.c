@@ -8,36 +8,40 @@
 
 enum { PATH_SIZE = SEGMENT_PATH_MAX + 512, STATE_SIZE_MAX = 4096 };
 
+enum author { AUTHOR_UNKNOWN, AUTHOR_KAFKA, AUTHOR_CAIRN };
+
 struct search {
     struct disk *disk;
     char dir[SEGMENT_PATH_MAX + 32];
-    char found[PATH_SIZE]; /* The first file that is Kafka's; empty: none. */
-    bool has_topic_id, has_batches, has_own_state;
+    char found[PATH_SIZE]; /* A log segment or a snapshot that is Kafka's; empty: none. */
+    enum author state;     /* Of quorum-state. */
+    bool has_topic_id, has_batches, has_own_records;
 };
 
 /*
  * Kafka's values begin with the version of their frame, 0 or 1. No protobuf message does: as a tag, both name
  * field 0. The first data record of a file decides.
  */
-static bool has_kafka_records(struct file *file)
+static enum author author_of_records(struct file *file)
 {
     struct batch_scan scan;
     struct record_batch batch;
     struct record_iter iter;
     struct record record;
     enum err err;
-    bool has = false;
+    enum author author = AUTHOR_UNKNOWN;
     scan_init(&scan, file, 0, file->ops->size(file), true);
     do
         err = scan_next(&scan, &batch);
     while (!err && (batch.attributes & BATCH_CONTROL));
     if (!err) {
-        has = !record_iter_init(&iter, &batch, BATCH_UNPACKED_MAX) && record_next(&iter, &record) &&
-              record.value.size > 0 && record.value.data[0] <= 1;
+        if (!record_iter_init(&iter, &batch, BATCH_UNPACKED_MAX) && record_next(&iter, &record) &&
+            record.value.size > 0)
+            author = record.value.data[0] <= 1 ? AUTHOR_KAFKA : AUTHOR_CAIRN;
         record_iter_free(&iter);
     }
     scan_free(&scan);
-    return has;
+    return author;
 }
 
 /* Both versions of Kafka's have these fields. Damage does not take all of Cairn's own and leave those. */
@@ -63,9 +67,12 @@ static void check_file(void *context, const char *name)
         snprintf(path, sizeof path, "%s/%s", search->dir, name) < 0 ||
         search->disk->ops->open(search->disk, path, FILE_READ_ONLY, &file))
         return;
-    if (is_state ? is_kafka_state(file) : has_kafka_records(file))
+    enum author records = is_state ? AUTHOR_UNKNOWN : author_of_records(file);
+    if (records == AUTHOR_KAFKA)
         memcpy(search->found, path, sizeof path);
-    search->has_own_state |= is_state;
+    if (is_state)
+        search->state = is_kafka_state(file) ? AUTHOR_KAFKA : AUTHOR_CAIRN;
+    search->has_own_records |= records == AUTHOR_CAIRN;
     search->has_batches |= is_log && file->ops->size(file) > 0;
     file_unref(file);
 }
@@ -76,8 +83,18 @@ enum err kafka_metadata_refuse(struct disk *disk, const char *dir, struct buf *w
     if (snprintf(search.dir, sizeof search.dir, "%s/%s-0", dir, METADATA_TOPIC) < 0 ||
         disk->ops->list(disk, search.dir, check_file, &search))
         return OK;
+    /* Kafka opens the metadata log before it takes the lock, and fails only when it applies a record. */
+    if (!*search.found && search.has_own_records && search.state == AUTHOR_KAFKA) {
+        buf_printf(
+            why,
+            "%s/quorum-state was written by Apache Kafka, which was started on Cairn's metadata. Stop "
+            "Kafka and remove that file; a controller votes again once it has heard from all other voters",
+            search.dir);
+        return ERR_INVALID;
+    }
     /* Control records are the same in both. Only Kafka gives the metadata log a partition.metadata. */
-    if (!*search.found && !(search.has_topic_id && search.has_batches && !search.has_own_state))
+    bool only_control = search.has_batches && !search.has_own_records && search.state == AUTHOR_UNKNOWN;
+    if (!*search.found && search.state != AUTHOR_KAFKA && !(only_control && search.has_topic_id))
         return OK;
     buf_printf(
         why,

@@ -266,6 +266,20 @@ def test_kafkas_metadata_is_refused_before_anything_is_written(clusters, kind):
         shutil.rmtree(log)
 
 
+def test_own_metadata_on_which_kafka_was_started_is_not_called_kafkas(clusters):
+    cluster = clusters(nodes=1)
+    node = cluster.nodes[1]
+    cluster.create("t")
+    assert node.stop() == 0
+    log = Path(node.disks[0], "__cluster_metadata-0")
+    place(log, {**METADATA["static quorum"], "partition.metadata": topic_id_file(b"A" * 21 + b"Q")})
+    said = refusal(node)
+    assert "quorum-state was written by Apache Kafka" in said and "remove that file" in said
+    (log / "quorum-state").unlink()
+    cluster.start()
+    assert cluster.partition("t")["replicas"] == [1]
+
+
 def test_a_damaged_bootstrap_checkpoint_is_reported(clusters):
     cluster = clusters(nodes=1, start=False)
     node = cluster.nodes[1]
