@@ -1,6 +1,7 @@
 /* gaps_test.c - logs that Kafka compacted: their gaps are no damage, and later holes still are. */
 #include "common/crc32c.h"
 #include "common/cursor.h"
+#include "storage/scrub.h"
 #include "tests/unit/log_world.h"
 
 #include <criterion/criterion.h>
@@ -238,6 +239,34 @@ Test(gaps, a_later_hole_is_not_taken_for_one)
         check_reads(&copy, true);
         end_world(world);
     }
+}
+
+Test(gaps, the_last_batch_before_one_is_repaired)
+{
+    int repaired = 0;
+    for (uint64_t seed = 0; seed < 20; seed++) {
+        struct copy copy;
+        struct buf good = {0};
+        struct file *file;
+        bool all;
+        begin_copy(&copy, seed);
+        struct plog *log = copy.world.log;
+        struct segment *first = log->segments.items[0];
+        if (first->size > 0 && !copy.has_batch[log->segments.items[1]->base - 1]) {
+            cr_assert_eq(plog_read_file(copy.disk, first->path, &good), OK);
+            cr_assert_eq(segment_file(first, false, &file), OK);
+            cr_assert_eq(file->ops->write(file, first->size - 1, "?", 1), OK);
+            cr_assert_eq(scrub_all(&copy.world, NULL), 1);
+            struct rot rot = log->rotten.items[0];
+            cr_assert_eq(plog_mend(log, &rot, good.data + rot.pos, good.size - (size_t)rot.pos, &all), OK);
+            cr_assert(all);
+            check_reads(&copy, true);
+            repaired++;
+        }
+        buf_free(&good);
+        end_world(&copy.world);
+    }
+    cr_assert_gt(repaired, 0);
 }
 
 Test(gaps, a_damaged_checkpoint_of_them_is_rebuilt)
