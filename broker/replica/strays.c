@@ -1,6 +1,7 @@
 /* strays.c - see strays.h. */
 #include "broker/replica/strays.h"
 
+#include "common/bugs.h"
 #include "common/prng.h"
 #include "storage/partition_metadata.h"
 
@@ -158,6 +159,13 @@ static void prefer_own_name(struct replicas *replicas, const struct unclaimed *o
     partition_begin_log(partition_add(replicas, other->dir, name, other->topic_id, other->index), false);
 }
 
+/* Is a partition of the same name, in another topic, assigned to this broker? */
+static bool has_successor(const struct partition *partition)
+{
+    const struct topic *topic = image_topic(partition->replicas->settings->image, str_of(partition->topic));
+    return topic && assigned_topic(partition->replicas, topic->id, partition->index);
+}
+
 void strays_sort_out(struct replicas *replicas)
 {
     struct partition *partition;
@@ -169,6 +177,8 @@ void strays_sort_out(struct replicas *replicas)
     }
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
         if (assigned_topic(replicas, partition->topic_id, partition->index))
+            continue;
+        if (has_bug(BUG_NAME_INHERITS) && has_successor(partition))
             continue;
         if (!partition->dropped) {
             partition_disown(partition);
