@@ -4,6 +4,7 @@ import fcntl
 import os
 import re
 import shutil
+import signal
 import struct
 import subprocess
 from pathlib import Path
@@ -206,6 +207,37 @@ def test_what_was_deleted_or_reassigned_while_a_broker_was_down_frees_its_disk(c
     cluster.wait_ready()
     wait_for(lambda: [path.name for path in Path(node.disks[0]).glob("[a-z]*-0*")] == ["again-0"], "the deletions")
     assert "stray" not in node.log()
+
+
+@pytest.mark.parametrize("cluster_class", [OneController])
+@pytest.mark.parametrize("running", [True, False], ids=["paused", "stopped"])
+def test_a_topic_that_a_snapshot_lacks_is_deleted_only_by_a_running_broker(clusters, running):
+    cluster = clusters(nodes=2, log_segment_delete_delay_ms=0, metadata_log_max_record_bytes_between_snapshots=3000)
+    node, controller = cluster.nodes.values()
+
+    def snapshots():
+        return set(Path(controller.disks[0]).glob("__cluster_metadata-0/*.checkpoint"))
+
+    cluster.place("t", "1:2")
+    cluster.cairn("produce", "t", text="one\n")
+    if running:
+        node.signal(signal.SIGSTOP)
+    else:
+        assert node.stop() == 0
+    wait_for(lambda: cluster.partition("t")["isr"] == [2], "the broker to be fenced")
+    cluster.cairn("topic", "delete", "t")
+    for filler in "ab":
+        before = snapshots()
+        cluster.place(filler, ",".join("2" * 100))
+        wait_for(lambda before=before: snapshots() - before, "a snapshot")
+    if running:
+        node.signal(signal.SIGCONT)
+    else:
+        node.start()
+    cluster.wait_ready()
+    disk = Path(node.disks[0])
+    wait_for(lambda: not (disk / "t-0").exists() and not list(disk.glob("*-delete")), "the replica to be put away")
+    assert list(strays(disk)) == ([] if running else ["t-0"])
 
 
 # ---- locks ----
