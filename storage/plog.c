@@ -257,9 +257,11 @@ static enum err sync_truncation(struct plog *log)
     enum err err = plog_flush_now(log, true);
     if (err == ERR_IO)
         log->behind = err; /* A failed sync is final, also if the caller can do without the roll. */
-    if (!err)
-        log->truncated_end = 0;
-    return err;
+    if (err)
+        return err;
+    log->truncated_end = 0;
+    log->may_be_truncated = false;
+    return OK;
 }
 
 enum err plog_roll(struct plog *log)
