@@ -77,6 +77,10 @@ static void plan_topic(struct node *node, int index, struct arena *arena, topic_
         return;
     struct candidates candidates = find_candidates(node->image, arena);
     int32_t wanted = candidates.count < factor ? candidates.count : factor, fewest = INT32_MAX, count = 0;
+    /* With no replica to spare, writes would need every one of these brokers. */
+    if (wanted < factor &&
+        wanted <= topic_setting_int(&node->settings, str_of(own->name), "min.insync.replicas"))
+        return;
     wire_array(arena, &moves->partitions, alter_partition_reassignments_request_partition,
                topic->partition_count);
     for (int32_t i = 0; i < topic->partition_count; i++) {

@@ -7,7 +7,8 @@
  *
  * The leader of such a partition adds brokers by an ordinary reassignment. A process does so only until it
  * has seen the whole topic with that many replicas, so an operator can take some away, for example to remove
- * a broker. A factor that is configured is never adapted, as in Kafka.
+ * a broker. A factor that is configured is never adapted, as in Kafka. A step below the factor is left out
+ * unless it exceeds min.insync.replicas.
  *
  * OWNER: struct node. THREAD: the node's.
  */

@@ -47,6 +47,17 @@ Test(internal_topics, a_reassignment_to_fewer_replicas_holds_until_the_leader_re
     lab_end();
 }
 
+Test(internal_topics, no_replica_is_added_that_writes_would_depend_on)
+{
+    lab_begin_with(2, "offsets.topic.num.partitions=1\nmin.insync.replicas=2\n");
+    cr_assert_eq(replicas_after_a_while(), 2);
+    move_to_first_broker();
+    cr_assert_eq(replicas_after_a_while(), 1);
+    restart_first_broker();
+    cr_expect_eq(replicas_after_a_while(), 1);
+    lab_end();
+}
+
 Test(internal_topics, with_a_configured_factor_no_replica_is_added)
 {
     lab_begin_with(3, "offsets.topic.num.partitions=1\noffsets.topic.replication.factor=3\n");
