@@ -4,6 +4,7 @@
 #include "broker/cli/client.h"
 #include "broker/cli/librdkafka.h"
 #include "broker/net/login.h"
+#include "broker/node/config_review.h"
 #include "broker/node/config_sources.h"
 #include "broker/shell/lookup.h"
 #include "broker/shell/tls.h"
@@ -73,6 +74,11 @@ void secure_expand(struct draft *draft)
         fail(&why);
 }
 
+const char *secure_key_to_show(const char *name, const char *value)
+{
+    return config_key_may_be_secret(name, value ? value : "") ? "on a line that is not KEY=VALUE" : name;
+}
+
 void secure_read(const char *path)
 {
     struct draft all = {0}, used = {0};
@@ -84,7 +90,8 @@ void secure_read(const char *path)
         if (secure_knows(line->name.data) || secure_is_provider_key(line->name.data))
             draft_add(&used, *line);
         else
-            fprintf(stderr, "cairn: the setting %s has no effect here\n", line->name.data);
+            fprintf(stderr, "cairn: the setting %s has no effect here\n",
+                    secure_key_to_show(line->name.data, line->value.data));
     }
     secure_expand(&used);
     for (size_t i = 0; i < used.lines.count; i++)

@@ -26,4 +26,7 @@ void secure_read(const char *path); /* A properties file. */
 /* Ends the command if keys or passwords are missing. */
 void secure_apply(struct client *client);
 
+/* The key of a client's file, unless it may be part of a secret. */
+const char *secure_key_to_show(const char *name, const char *value);
+
 #endif

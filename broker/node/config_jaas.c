@@ -242,6 +242,14 @@ struct use {
     bool accepts, logs_in;
 };
 
+static bool has_users(const struct buf *line)
+{
+    char *text = mem_copy_text((char *)line->data, line->size);
+    bool has = strstr(text, " \"user_") != NULL;
+    mem_free(text);
+    return has;
+}
+
 static enum err configure(struct reader *reader, const struct use *use, struct config *config,
                           struct buf *why)
 {
@@ -259,7 +267,12 @@ static enum err configure(struct reader *reader, const struct use *use, struct c
     const char *general = config_listener_text(config, use->listener, "sasl.jaas.config");
     struct buf line = {0};
     enum err err = OK;
-    if (put_line(reader, &need, plain ? JAAS_PLAIN_MODULE : JAAS_SCRAM_MODULE, &line)) {
+    bool found = put_line(reader, &need, plain ? JAAS_PLAIN_MODULE : JAAS_SCRAM_MODULE, &line);
+    if (found && need.users && general && *general && !has_users(&line)) {
+        sources_warn(
+            reader->sources,
+            arena_printf(arena, "%s lists no PLAIN users, so sasl.jaas.config is used", reader->path));
+    } else if (found) {
         err = config_set(config, key, (struct str){(char *)line.data, (int32_t)line.size}, why);
         if (general && *general)
             sources_warn(reader->sources,

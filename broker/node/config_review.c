@@ -62,11 +62,16 @@ static enum config_verdict review_unknown(const struct config *config, const cha
     return CONFIG_IGNORED;
 }
 
-/* A line of a PEM key or a password whose previous line lacks its backslash is parsed as a key. */
+bool config_key_may_be_secret(const char *name, const char *value)
+{
+    enum { WORD_MAX = 32 };
+    bool has_value = value[strspn(value, "=")] != '\0';
+    return strchr(name, '"') || (!strchr(name, '.') && (!has_value || strlen(name) > WORD_MAX));
+}
+
 static bool may_be_secret(const char *name, const char *value, const char *origin)
 {
-    bool has_value = value[strspn(value, "=")] != '\0';
-    return strchr(name, '"') || (strstr(origin, ", line ") && !has_value && !strchr(name, '.'));
+    return (strchr(name, '"') || strstr(origin, ", line ")) && config_key_may_be_secret(name, value);
 }
 
 /* Bytes that a terminal would hide or obey are shown as \xNN. */

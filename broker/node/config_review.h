@@ -37,4 +37,7 @@ struct config_review {
 void config_review_init(struct config_review *review, const struct config *config);
 void config_review_deinit(struct config_review *review);
 
+/* A line of a PEM key or a password whose previous line lacks its backslash is parsed as a key. */
+bool config_key_may_be_secret(const char *name, const char *value);
+
 #endif

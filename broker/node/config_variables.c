@@ -160,15 +160,17 @@ static bool has_value(const struct draft *draft, const char *name)
     return line && line->value.size > 0;
 }
 
-/* Kafka does not start with the others empty: such a variable comes from a template with nothing to put in.
+/*
+ * Kafka does not start with the others empty, or loses a protection of the file: such a variable comes from a
+ * template with nothing to put in.
  */
 static bool may_be_empty(const struct draft *draft, struct str name)
 {
     static const char *const never[] = {
-        "listeners",   "listener.names", "listener.name", "protocol.map", "bootstrap.servers",
-        "cluster.id",  ".dir",           "log.dirs",      ".location",    ".protocol",
-        ".mechanisms", ".protocols",     ".rules",        ".jaas.config", ".type",
-        "client.auth", ".roles"};
+        "listeners",   "listener.names", "listener.name", "protocol.map",     "bootstrap.servers",
+        "cluster.id",  ".dir",           "log.dirs",      ".location",        ".protocol",
+        ".mechanisms", ".protocols",     ".rules",        ".jaas.config",     ".type",
+        "client.auth", ".roles",         ".class.name",   "config.providers", ".certificates"};
     const struct option *option = broker_option(name);
     if (!option ||
         (option->type != OPTION_STRING && option->type != OPTION_LIST && option->type != OPTION_PASSWORD))
@@ -250,7 +252,9 @@ static enum err add_secret(struct config_sources *sources, struct draft *draft, 
     struct draft_line line = {.name = str_of(secret->name), .variable = str_of(secret->variable)};
     struct str path = arena_printf(&sources->arena, SECRETS_DIR "%s", file.data);
     struct buf text = {0};
-    if (!sources->world->real_path(path.data, &sources->arena, fault))
+    /* Without its trust store a listener would trust the system's CAs: whatever uses it has to fail. */
+    bool is_kept = secret->of_truststore && !secret->is_password && !is_required(sources, secret);
+    if (!is_kept && !sources->world->real_path(path.data, &sources->arena, fault))
         return ERR_MISSING;
     if (!secret->is_password) {
         line.value = path;

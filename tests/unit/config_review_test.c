@@ -198,6 +198,8 @@ Test(config_review, kafkas_own_classes_and_keys_for_other_nodes_start)
 Test(config_review, neither_secrets_nor_control_characters_are_shown)
 {
     cr_expect_str_eq(review("MIIEvQIBADANBgkq+hkiG9w0/BAQEFAASC==").name, "(not shown)");
+    cr_expect_str_eq(review("MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0-----END=PRIVATE KEY-----").name,
+                     "(not shown)");
     cr_expect_str_eq(review("hunter2=").name, "(not shown)");
     cr_expect_str_eq(review("a.\033[2J=1").name, "a.\\x1b[2J");
 }

@@ -196,6 +196,9 @@ Test(config_sources, other_empty_variables_leave_the_file_alone)
         {"KAFKA_CONTROLLER_QUORUM_VOTERS=", "controller.quorum.voters", "1@a:1,2@b:1"},
         {"KAFKA_SSL_CLIENT_AUTH=", "ssl.client.auth", "required"},
         {"KAFKA_SSL_TRUSTSTORE_LOCATION=", "ssl.truststore.location", "/trust"},
+        {"KAFKA_SSL_TRUSTSTORE_CERTIFICATES=", "ssl.truststore.certificates", "pem"},
+        {"KAFKA_AUTHORIZER_CLASS_NAME=", "authorizer.class.name",
+         "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
     };
     for (size_t i = 0; i < countof(cases); i++) {
         char file[100];
@@ -204,6 +207,10 @@ Test(config_sources, other_empty_variables_leave_the_file_alone)
         EXPECT(cases[i][1], cases[i][2]);
         EXPECT_IN(warnings, "is empty and is ignored");
     }
+    START(.file = "config.providers=file\nconfig.providers.file.class="
+                  "org.apache.kafka.common.config.provider.FileConfigProvider\n",
+          .variables = LIST("KAFKA_CONFIG_PROVIDERS="));
+    EXPECT("config.providers", "file");
     START(.variables = LIST("KAFKA_CFG_BROKER_RACK=r", "KAFKA_BROKER_RACK="));
     EXPECT("broker.rack", "r");
 }
@@ -233,6 +240,13 @@ Test(config_sources, secrets_override_where_kafkas_image_reads_them)
                                                       "KAFKA_SSL_CLIENT_AUTH=required",
                                                       "KAFKA_SSL_TRUSTSTORE_FILENAME=none")}));
     EXPECT_IN(error, "KAFKA_SSL_TRUSTSTORE_FILENAME: /etc/kafka/secrets/none");
+}
+
+Test(config_sources, a_missing_trust_store_is_not_replaced_by_the_systems)
+{
+    START(.variables =
+              LIST("KAFKA_ADVERTISED_LISTENERS=EXTERNAL://a:1", "KAFKA_SSL_TRUSTSTORE_FILENAME=none"));
+    EXPECT("ssl.truststore.location", "/etc/kafka/secrets/none");
 }
 
 Test(config_sources, a_variable_replaces_all_keys_of_a_default)
@@ -338,6 +352,14 @@ Test(config_sources, each_listener_gets_its_entry_of_the_jaas_file)
           .variables = LIST(JAAS_OPTION " -Dsecret=1"), .files = jaas);
     EXPECT("listener.name.out.plain.sasl.jaas.config", PLAIN "user_e=e;");
     EXPECT("listener.name.in.plain.sasl.jaas.config", PLAIN "\"user_a\"=\"1\" \"user_b\"=\"2\";");
+}
+
+Test(config_sources, a_jaas_file_without_plain_users_leaves_those_of_the_config)
+{
+    START(.file = SASL_NODE "sasl.jaas.config=" PLAIN "user_bob=b;", .variables = LIST(JAAS_OPTION),
+          .files = LIST("/jaas=KafkaServer {" SCRAM "username=node password=p; };"));
+    EXPECT("listener.name.out.plain.sasl.jaas.config", "");
+    EXPECT_IN(warnings, "/jaas lists no PLAIN users, so sasl.jaas.config is used");
 }
 
 Test(config_sources, the_jaas_file_can_be_named_in_many_ways)

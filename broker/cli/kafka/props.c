@@ -127,6 +127,7 @@ void props_check(struct props *props, const struct opts *opts, const char *serve
             continue;
         if (secure_take(setting->name, setting->value) || secure_is_provider_key(setting->name))
             continue;
-        fprintf(stderr, "%s: the setting %s has no effect here\n", opts->tool->name, setting->name);
+        fprintf(stderr, "%s: the setting %s has no effect here\n", opts->tool->name,
+                secure_key_to_show(setting->name, setting->value));
     }
 }
