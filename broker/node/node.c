@@ -189,7 +189,7 @@ static enum err open_dirs(struct node *node, struct buf *why)
 {
     const char *list = config_given(node->config, "log.dirs");
     struct str item;
-    enum err err = kafka_metadata_refuse_all(node->env->disk, node->config, why);
+    enum err err = OK;
     for (const char *at = list ? list : config_text(node->config, "log.dir");
          !err && list_next(&at, &item);) {
         uint8_t random[16];
@@ -352,9 +352,12 @@ static void init_basics(struct node *node, struct env *env, const struct config 
 
 enum err node_create(struct env *env, const struct config *config, struct node **out, struct buf *why)
 {
+    enum err err = kafka_metadata_refuse_all(env->disk, config, why);
+    if (err)
+        return err;
     struct node *node = mem_zalloc(sizeof *node);
     init_basics(node, env, config);
-    enum err err = check_config(node, why);
+    err = check_config(node, why);
     if (!err)
         err = open_dirs(node, why);
     if (!err) {

@@ -64,10 +64,18 @@ void keystore_extend_chain(struct keystore_entry *entry, X509 *certificate)
     mem_require(X509_add_cert(entry->chain, certificate, X509_ADD_FLAG_UP_REF) == 1);
 }
 
+static OSSL_PROVIDER *legacy; /* It stays loaded until the process exits. */
+
+static void load_legacy(void)
+{
+    legacy = OSSL_PROVIDER_try_load(NULL, "legacy", 1);
+}
+
 /* On demand only: the module costs memory. */
 bool keystore_load_legacy_ciphers(void)
 {
-    return OSSL_PROVIDER_available(NULL, "legacy") || OSSL_PROVIDER_try_load(NULL, "legacy", 1);
+    static CRYPTO_ONCE once = CRYPTO_ONCE_STATIC_INIT;
+    return CRYPTO_THREAD_run_once(&once, load_legacy) && legacy;
 }
 
 EVP_PKEY *keystore_decrypt_key(const X509_SIG *encrypted, const char *password)
