@@ -201,6 +201,10 @@ test: ## Install what is missing, build, and run all quick tests (SUITES="unit f
 	@$(MAKE) --no-print-directory -s -j$$(nproc) tests-built
 	@tests/run.sh $(MODE) $(or $(SUITES),unit fuzz sim faults integration)
 
+.PHONY: test-long
+test-long: ## All checks of .ci/run, each in its full amount
+	@LONG=1 .ci/run
+
 tests-built: $(B)/cairn $(B)/unit $(B)/fuzz $(B)/sim
 
 build/release/load: tests/bench/load.c

@@ -49,7 +49,8 @@ static bool replay(const struct fuzz_target *target, const char *path)
     fprintf(stderr, "%s\n", path);
     run(target, data, size);
     struct prng prng = {size};
-    for (int i = 0; i < DAMAGES; i++) {
+    const char *asked = getenv("DAMAGES"); /* For a quicker run. */
+    for (long i = 0; i < (asked ? strtol(asked, NULL, 10) : DAMAGES); i++) {
         memcpy(damaged, data, size);
         run(target, damaged, damage(&prng, damaged, size));
     }
