@@ -2,7 +2,7 @@
 # Runs suites and adds up what they report: tests/run.sh MODE SUITE...
 #   unit         tests of single modules (Criterion)
 #   fuzz         decoders and loaders with the inputs in tests/fuzz/corpus
-#   sim          whole clusters from the seeds in tests/sim/seeds
+#   sim          whole clusters from the seeds in tests/sim/seeds, or in the file SEEDS
 #   faults       short scenarios in which a disk operation fails (tests/sim/scenario.h)
 #   gates        what no test sees: layers, purity, headers, shape (tests/tidy)
 #   integration  three real processes and stock clients (pytest, four tests at a time: they mostly wait); FILES="..." picks some
@@ -31,7 +31,7 @@ for suite; do
     case $suite in
     unit) "build/$mode/unit" --color=never >"$log" 2>&1 ;;
     fuzz) terse "build/$mode/fuzz" tests/fuzz/corpus >"$log" 2>&1 ;;
-    sim) terse "build/$mode/sim" --list tests/sim/seeds >"$log" 2>&1 ;;
+    sim) terse "build/$mode/sim" --list "${SEEDS:-tests/sim/seeds}" >"$log" 2>&1 ;;
     faults) "build/$mode/sim" --scenarios 1 >"$log" 2>&1 ;;
     gates) /usr/bin/python3 -m pytest -p no:cacheprovider -q --tb=short tests/tidy >"$log" 2>&1 ;;
     integration | interop)
