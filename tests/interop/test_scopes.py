@@ -25,29 +25,8 @@ DESCRIBED = Schema(("throttle", Int32), ("results", Array(
 
 # Of what, how it is in Kafka, how it is here, and which settings.
 DIFFERENCES = [
-    # Seen on a running Kafka 4.3. It refuses to remove a listener that is advertised, or to change a listener's protocol.
-    # Another port is stored, and the old one serves until a restart. A new listener opens at once but is not registered
-    # until a restart: Metadata names no broker there, so a producer delivers nothing.
-    ("broker", "per-broker", "read-only", "listeners listener.security.protocol.map"),
-    # Seen there too: they are stored, and listeners that stand admit whom they did, and as they did. The first four count
-    # after a restart, and those of TLS for a new listener. Under the prefix of one that stands none counted even then.
-    ("broker", "per-broker", "read-only", """ssl.cipher.suites ssl.client.auth ssl.enabled.protocols sasl.enabled.mechanisms
-        sasl.jaas.config"""),
-    # Stored as well. They are for calls to other brokers, and by Kafka's source nothing that runs reads them again: only a
-    # fetcher thread that happens to begin later has them before a restart.
-    ("broker", "per-broker", "read-only", "ssl.endpoint.identification.algorithm sasl.mechanism.inter.broker.protocol"),
-    # Of Java, Kerberos and OAuth, so without effect. Who changes how a broker is protected must not hear that it worked.
-    ("broker", "per-broker", "read-only", """principal.builder.class ssl.engine.factory.class ssl.keymanager.algorithm
-        ssl.protocol ssl.provider ssl.secure.random.implementation ssl.trustmanager.algorithm sasl.kerberos.kinit.cmd
-        sasl.kerberos.min.time.before.relogin sasl.kerberos.principal.to.local.rules sasl.kerberos.service.name
-        sasl.kerberos.ticket.renew.jitter sasl.kerberos.ticket.renew.window.factor sasl.login.refresh.buffer.seconds
-        sasl.login.refresh.min.period.seconds sasl.login.refresh.window.factor sasl.login.refresh.window.jitter"""),
     # They are read for each new topic: nothing needs a restart.
     ("broker", "read-only", "cluster-wide", "num.partitions default.replication.factor"),
-    # It is taken as another name of node.id, and described as that.
-    ("broker", "there", "absent", "broker.id"),
-    # No client shall make a node read files or variables.
-    ("broker", "cluster-wide", "read-only", "config.providers"),
     # Undocumented, for segments below a megabyte. Here segment.bytes can be that small.
     ("topic", "there", "absent", "internal.segment.bytes"),
 ]
