@@ -46,9 +46,10 @@ enum err config_file_read(const char *path, struct buf *text, struct buf *why)
         buf_printf(why, "%s: %s%s", path, strerror(error), cure_for(error));
         return ERR_IO;
     }
-    size_t before = why->size;
-    buf_printf(why, "%s: ", path);
-    enum err err = properties_check((struct str){(const char *)text->data, (int32_t)text->size}, why);
-    why->size = err ? why->size : before;
+    struct buf cause = {0};
+    enum err err = properties_check((struct str){(const char *)text->data, (int32_t)text->size}, &cause);
+    if (err)
+        buf_printf(why, "%s: %.*s", path, (int)cause.size, (char *)cause.data);
+    buf_free(&cause);
     return err;
 }
