@@ -280,6 +280,22 @@ int file_cache_open_briefly(const char *path, int flags)
     return open_fd(path, flags, is_metadata(path));
 }
 
+int file_cache_yield_to(int fd)
+{
+    lock();
+    while (range_of(fd) == RANGE_HIGH && cache.counts[RANGE_LOW] > cache.limits.open_max / 4 &&
+           !list_empty(&cache.idle[RANGE_LOW])) {
+        evict(container_of(cache.idle[RANGE_LOW].next, struct cached_file, idle));
+        int lower = fcntl(fd, F_DUPFD_CLOEXEC, 0); /* Another thread may have been faster. */
+        if (lower < 0)
+            break;
+        close(lower < fd ? fd : lower);
+        fd = lower < fd ? lower : fd;
+    }
+    unlock();
+    return fd;
+}
+
 void file_cache_refill(void)
 {
     int error = errno;

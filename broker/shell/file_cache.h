@@ -60,6 +60,12 @@ void file_cache_refill(void); /* Such a descriptor is closed again: it may have 
 /* After EMFILE or ENFILE for `path`: has a descriptor been closed, so that another try makes sense? */
 bool file_cache_make_room(const char *path);
 
+/*
+ * For a client's socket with a number from `high_fd` on: an idle file gives up a lower one, and `fd` is
+ * closed. Returns `fd` itself when files are down to a quarter of `open_max`.
+ */
+int file_cache_yield_to(int fd);
+
 int file_cache_check(void); /* Verifies the invariants; returns how many descriptors the limits count. */
 
 #endif

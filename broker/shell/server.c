@@ -179,6 +179,8 @@ static void on_door(evutil_socket_t fd, short what, void *context)
         }
         getsockname(accepted, (struct sockaddr *)&local, &local_size);
         shell_print_address(&peer, peer_text);
+        if (is_for_others(door, accepted))
+            accepted = file_cache_yield_to(accepted);
         if (is_for_others(door, accepted)) {
             complain(process, peer_text);
             close(accepted);

@@ -1,10 +1,11 @@
 """Brokers with many more partitions than file descriptors."""
 import glob
 import os
+import socket
 
 from bad_disk import break_disk, failing_disks
-from clients import Writer, check_complete, kcat
-from cluster import CAIRN, wait_for
+from clients import Writer, check_complete, dropped, kcat
+from cluster import CAIRN, GUARD_S, wait_for
 
 PARTITIONS = 300
 
@@ -50,7 +51,12 @@ def test_segments_roll_are_flushed_and_deleted(clusters):
     cluster.create("t", partitions=PARTITIONS, segment_bytes=300, flush_messages=1)
     writer = Writer(cluster, "t", batch_num_messages=1)
     write_to_all(writer, 2)
+    writer.finish()
+    clients = [socket.create_connection((node.host, node.port), GUARD_S) for _ in range(30)]
     check_complete(cluster, "t", writer, PARTITIONS)
+    assert dropped(node, "crowd") == 0, "idle files give way to clients"
+    for client in clients:
+        client.close()
     assert len(glob.glob(node.disks[0] + "/t-*/*.log")) == 2 * PARTITIONS
     assert node.stop() == 0
     assert os.path.exists(node.disks[0] + "/.kafka_cleanshutdown")
