@@ -28,12 +28,8 @@ SNAPPY := $(if $(filter release debug,$(MODE)),-Wl$(comma)-Bstatic -lsnappy -lst
 JANSSON := -l:libjansson.a
 LIBS := -levent_core -lssl -lcrypto -lprotobuf-c -llz4 -lzstd -lz $(SNAPPY) -lisal -lpcre2-8 $(JANSSON)
 
-# Everything but the shell and the command line runs in the simulator as well.
-CORE := $(wildcard common/*.c protocol/*.c storage/*.c raft/*.c broker/metadata/*.c broker/controller/*.c \
-	broker/replica/*.c broker/coordinator/*.c broker/net/*.c broker/node/*.c broker/api/*.c broker/group/*.c \
-	broker/txn/*.c broker/share/*.c broker/quota/*.c broker/sasl/*.c broker/acl/*.c broker/admin/*.c \
-	broker/telemetry/*.c)
-OUTER := $(wildcard broker/*.c broker/shell/*.c broker/cli/*.c broker/cli/kafka/*.c)
+.DEFAULT_GOAL := all
+include broker/sources.mk
 GENERATED := $(B)/gen/messages.c $(patsubst proto/%.proto,$(B)/gen/%.pb-c.c,$(wildcard proto/*.proto))
 CORE_O := $(CORE:%.c=$(B)/%.o) $(GENERATED:%.c=%.o)
 OUTER_O := $(OUTER:%.c=$(B)/%.o)
@@ -75,8 +71,6 @@ $(B)/gen/%.o: $(B)/gen/%.c
 $(B)/%.o: %.c | $(GENERATED)
 	@mkdir -p $(@D)
 	$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
-
-$(B)/broker/admin/page.o: broker/admin/console.html
 
 # ---- trying it out ----
 
@@ -211,7 +205,7 @@ build/release/load: tests/bench/load.c
 	@mkdir -p $(@D)
 	gcc -O2 -Wall -Wextra -Werror -o $@ $< -pthread -lrdkafka
 
-CROWD_O := $(patsubst %.c,build/release/%.o,broker/cli/client.c broker/cli/controller_watch.c broker/cli/terminal.c broker/cli/args.c broker/cli/secure.c $(wildcard broker/shell/*.c))
+CROWD_O := $(CLIENT:%.c=build/release/%.o)
 build/release/crowd: build/release/tests/bench/crowd.o $(CROWD_O) build/release/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
 
