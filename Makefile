@@ -160,7 +160,7 @@ faults: ## Let the disk fail in short scenarios, at so many of its operations ea
 	@$(B)/sim --scenarios $(or $(COUNT),20)
 
 # Of the commands, this one can be tested alone.
-UNIT_O := $(patsubst %.c,$(B)/%.o,$(wildcard tests/unit/*.c broker/shell/*.c) tests/sim/disk.c tests/bench/lab.c \
+UNIT_O := $(patsubst %.c,$(B)/%.o,$(wildcard tests/unit/*.c broker/shell/*.c broker/server/*.c) tests/sim/disk.c tests/bench/lab.c \
 	broker/cli/kafka/json.c broker/cli/kafka/text_file.c)
 
 # Functions of the core that tests/unit/group_world.c plays itself, or listens to.

@@ -1,7 +1,7 @@
 /* main.c - `cairn COMMAND ...`: the table of commands, from which help is printed as well. */
 #include "broker/cli/cli.h"
 #include "broker/cli/kafka/tools.h"
-#include "broker/cli/terminal.h"
+#include "broker/client/terminal.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* acls.c - `cairn acl list|add|remove`: who may do what. */
 #include "broker/acl/acl.h"
 #include "broker/cli/cli.h"
-#include "broker/cli/client.h"
 #include "broker/cli/table.h"
+#include "broker/client/client.h"
 
 #include <ctype.h>
 #include <stdio.h>

@@ -5,8 +5,8 @@
  * looks for first, JSON has all.
  */
 #include "broker/cli/cli.h"
-#include "broker/cli/cluster.h"
 #include "broker/cli/table.h"
+#include "broker/client/cluster.h"
 #include "broker/metadata/image.h"
 #include "common/config.h"
 #include "common/printable.h"

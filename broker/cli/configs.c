@@ -5,8 +5,8 @@
  * right is for the cluster to say.
  */
 #include "broker/cli/cli.h"
-#include "broker/cli/cluster.h"
 #include "broker/cli/table.h"
+#include "broker/client/cluster.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/image.h"
 #include "common/config.h"

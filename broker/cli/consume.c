@@ -1,9 +1,9 @@
 /* consume.c - `cairn consume`: records from partitions to the standard output. */
 #define _GNU_SOURCE
 #include "broker/cli/cli.h"
-#include "broker/cli/member.h"
 #include "broker/cli/sink.h"
-#include "broker/cli/when.h"
+#include "broker/client/member.h"
+#include "broker/client/when.h"
 #include "broker/replica/partition.h"
 #include "common/crypto.h"
 #include "common/printable.h"

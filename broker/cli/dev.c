@@ -1,10 +1,10 @@
 /* dev.c - `cairn dev`: a whole cluster on one machine, each node a process of its own (local.h). */
 #define _GNU_SOURCE
 #include "broker/cli/cli.h"
-#include "broker/cli/cluster.h"
 #include "broker/cli/local.h"
 #include "broker/cli/table.h"
-#include "broker/node/listeners.h"
+#include "broker/client/cluster.h"
+#include "broker/net/listeners.h"
 #include "broker/shell/shell.h"
 
 #include <errno.h>

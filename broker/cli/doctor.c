@@ -4,9 +4,9 @@
  * What has one cause is one finding: a broker that is down, not each of its thousand replicas.
  */
 #include "broker/cli/cli.h"
-#include "broker/cli/cluster.h"
 #include "broker/cli/lag.h"
 #include "broker/cli/table.h"
+#include "broker/client/cluster.h"
 #include "broker/metadata/image.h"
 #include "broker/node/node.h"
 #include "broker/shell/tls.h"

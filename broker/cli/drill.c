@@ -1,9 +1,9 @@
 /* drill.c - `cairn drill`: breaks a cluster, or lets somebody else do it, while workload.h counts. */
 #include "broker/cli/cli.h"
-#include "broker/cli/cluster.h"
 #include "broker/cli/local.h"
 #include "broker/cli/table.h"
 #include "broker/cli/workload.h"
+#include "broker/client/cluster.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -6,7 +6,7 @@
 #ifndef BROKER_CLI_FEED_H
 #define BROKER_CLI_FEED_H
 
-#include "broker/cli/writer.h"
+#include "broker/client/writer.h"
 
 struct feed {
     struct writer *writer;

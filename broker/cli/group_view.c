@@ -1,8 +1,8 @@
 /* group_view.c - see group_view.h. */
 #include "broker/cli/group_view.h"
 
-#include "broker/cli/cluster.h"
-#include "broker/cli/routes.h"
+#include "broker/client/cluster.h"
+#include "broker/client/routes.h"
 #include "broker/group/consumer_protocol.h"
 
 #include <stdlib.h>

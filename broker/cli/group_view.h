@@ -4,7 +4,7 @@
 #ifndef BROKER_CLI_GROUP_VIEW_H
 #define BROKER_CLI_GROUP_VIEW_H
 
-#include "broker/cli/client.h"
+#include "broker/client/client.h"
 
 struct group_place {
     struct str topic;

@@ -5,13 +5,13 @@
  * when a topic is written in bursts.
  */
 #include "broker/cli/cli.h"
-#include "broker/cli/cluster.h"
 #include "broker/cli/group_view.h"
 #include "broker/cli/lag.h"
-#include "broker/cli/routes.h"
 #include "broker/cli/table.h"
-#include "broker/cli/terminal.h"
-#include "broker/cli/when.h"
+#include "broker/client/cluster.h"
+#include "broker/client/routes.h"
+#include "broker/client/terminal.h"
+#include "broker/client/when.h"
 #include "broker/replica/partition.h"
 
 #include <stdio.h>

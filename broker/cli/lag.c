@@ -1,7 +1,7 @@
 /* lag.c - see lag.h. */
 #include "broker/cli/lag.h"
 
-#include "broker/cli/cluster.h"
+#include "broker/client/cluster.h"
 #include "broker/replica/partition.h"
 #include "protocol/record_iter.h"
 

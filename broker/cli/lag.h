@@ -6,7 +6,7 @@
 #ifndef BROKER_CLI_LAG_H
 #define BROKER_CLI_LAG_H
 
-#include "broker/cli/routes.h"
+#include "broker/client/routes.h"
 
 /* When the record at this offset was written, or the next one; -1: there is none, or nobody can tell. */
 int64_t lag_time_at(struct routes *routes, const struct routed_topic *topic, int32_t partition,

@@ -1,7 +1,7 @@
 /* local.c - see local.h. */
 #include "broker/cli/local.h"
 
-#include "broker/node/listeners.h"
+#include "broker/net/listeners.h"
 #include "broker/shell/shell.h"
 
 #include <errno.h>

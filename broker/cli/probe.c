@@ -1,7 +1,7 @@
 /* probe.c - see probe.h. */
 #include "broker/cli/probe.h"
 
-#include "broker/shell/settings.h"
+#include "broker/server/settings.h"
 
 #include <netdb.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@
 #ifndef BROKER_CLI_PROBE_H
 #define BROKER_CLI_PROBE_H
 
-#include "broker/node/listeners.h"
+#include "broker/net/listeners.h"
 
 struct probe {
     enum { PROBE_NONE, PROBE_KAFKA, PROBE_HTTP } kind; /* By a plaintext listener, or by /readyz. */

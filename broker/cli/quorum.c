@@ -1,8 +1,8 @@
 /* quorum.c - `cairn quorum`: who votes, and how voters come, move and go (KIP-853). */
-#include "broker/node/quorum.h"
+#include "broker/quorum/quorum.h"
 #include "broker/cli/cli.h"
-#include "broker/cli/cluster.h"
 #include "broker/cli/table.h"
+#include "broker/client/cluster.h"
 #include "broker/metadata/image.h"
 
 #include <stdio.h>
@@ -181,7 +181,7 @@ int cli_quorum_remove(const struct args *args)
 /* ---- update ---- */
 
 /*
- * A voter whose settings name its address reports it by itself (node/voters_ask.c); this is for one that
+ * A voter whose settings name its address reports it by itself (quorum/voters_ask.c); this is for one that
  * listens on all addresses. UpdateRaftVoter is made for voters: no broker forwards it, the leader believes
  * it, and answers before it is committed. So the command goes to the controllers, and looks for itself before
  * and after.

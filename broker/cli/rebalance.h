@@ -7,7 +7,7 @@
 #ifndef BROKER_CLI_REBALANCE_H
 #define BROKER_CLI_REBALANCE_H
 
-#include "broker/cli/cluster.h"
+#include "broker/client/cluster.h"
 #include "broker/controller/balance.h"
 
 struct carrier { /* A broker of the plan. */

@@ -1,8 +1,8 @@
 /* rebalance_run.c - carries a plan out, or takes it back, for `cairn rebalance`; see rebalance.h. */
 #include "broker/cli/rebalance.h"
 #include "broker/cli/table.h"
-#include "broker/cli/terminal.h"
 #include "broker/cli/throttle.h"
+#include "broker/client/terminal.h"
 #include "broker/metadata/image.h"
 
 #include <stdio.h>

@@ -6,7 +6,7 @@
 #ifndef BROKER_CLI_SINK_H
 #define BROKER_CLI_SINK_H
 
-#include "broker/cli/reader.h"
+#include "broker/client/reader.h"
 
 struct sink {
     struct reader *reader; /* Stopped when the output is closed, or by a signal. */

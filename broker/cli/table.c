@@ -1,7 +1,7 @@
 /* table.c - see table.h. */
 #include "broker/cli/table.h"
 
-#include "broker/cli/terminal.h"
+#include "broker/client/terminal.h"
 #include "common/printable.h"
 
 #include <ctype.h>

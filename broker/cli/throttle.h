@@ -8,7 +8,7 @@
 #ifndef BROKER_CLI_THROTTLE_H
 #define BROKER_CLI_THROTTLE_H
 
-#include "broker/cli/cluster.h"
+#include "broker/client/cluster.h"
 
 struct copy { /* What a partition is copied from, and to. */
     struct str topic;

@@ -1,9 +1,9 @@
 /* tokens.c - `cairn token create|list|renew|expire`: programs that come in a user's name for a while
  * (KIP-48). */
 #include "broker/cli/cli.h"
-#include "broker/cli/client.h"
 #include "broker/cli/table.h"
-#include "broker/cli/when.h"
+#include "broker/client/client.h"
+#include "broker/client/when.h"
 #include "common/crypto.h"
 
 #define USER_TYPE "User"

@@ -1,8 +1,8 @@
 /* topics.c - `cairn topic create|list|describe|add-partitions|elect-leaders|offsets|delete`. */
 #include "broker/cli/cli.h"
-#include "broker/cli/cluster.h"
-#include "broker/cli/routes.h"
 #include "broker/cli/table.h"
+#include "broker/client/cluster.h"
+#include "broker/client/routes.h"
 #include "broker/replica/partition.h"
 
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* txns.c - `cairn txn list|describe|abort`: transactions, and those that hang. */
 #include "broker/cli/cli.h"
-#include "broker/cli/cluster.h"
-#include "broker/cli/routes.h"
 #include "broker/cli/table.h"
+#include "broker/client/cluster.h"
+#include "broker/client/routes.h"
 
 #include <stdio.h>
 

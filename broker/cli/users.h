@@ -4,7 +4,7 @@
 #ifndef BROKER_CLI_USERS_H
 #define BROKER_CLI_USERS_H
 
-#include "broker/cli/client.h"
+#include "broker/client/client.h"
 
 struct user_change {
     struct str name, password; /* Null: he loses it. */

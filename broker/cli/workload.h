@@ -8,8 +8,8 @@
 #ifndef BROKER_CLI_WORKLOAD_H
 #define BROKER_CLI_WORKLOAD_H
 
-#include "broker/cli/reader.h"
-#include "broker/cli/writer.h"
+#include "broker/client/reader.h"
+#include "broker/client/writer.h"
 
 enum { WORKLOAD_PARTITIONS = 6, WORKLOAD_REPLICAS = 3 };
 

@@ -2,7 +2,7 @@
  * roster.h - which controllers there are, and where they listen (KIP-919).
  *
  * WHY. The quorum knows its voters, by one address each. Clients also come by other listeners, and look for
- * controllers that have no vote. node/enrol.c says who gets in here, and for how long.
+ * controllers that have no vote. quorum/enrol.c says who gets in here, and for how long.
  *
  * It is kept as settings, which versions that know nothing of it carry along: of RESOURCE_CONTROLLER
  * "listeners", with a node's id as the key and "NAME://host:port,..." as the value.

@@ -11,7 +11,7 @@
  * whole session, until it has done well for some minutes. And a controller that slept itself, or is not heard
  * by a majority, accuses nobody: see controller_pardon().
  *
- * PURE. The question itself is in broker/node/watchman.c.
+ * PURE. The question itself is in broker/quorum/watchman.c.
  */
 #include "broker/controller/controller.h"
 

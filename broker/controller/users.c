@@ -71,7 +71,7 @@ static void upsert(struct controller *controller, const upsertion *asked)
     buf_free(&text);
 }
 
-/* The marker keeps the user out where a JAAS line has its password: see node/scram_fallback.h. */
+/* The marker keeps the user out where a JAAS line has its password: see cluster/scram_fallback.h. */
 static void delete_credential(struct controller *controller, const deletion *asked)
 {
     struct str mechanism = str_of(sasl_names[mechanism_of(asked->mechanism)]);

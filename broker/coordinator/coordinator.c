@@ -88,7 +88,8 @@ static enum err read_good(struct shard *shard, const struct plog_want *want, str
 
 /*
  * A piece at a time, so that a long log does not hold up everything else on this thread. Damaged records come
- * back from another replica after a while (node/mend.c). Where there is none, it has to do without them.
+ * back from another replica after a while (replication/mend.c). Where there is none, it has to do without
+ * them.
  */
 static void replay_some(struct timer *timer)
 {

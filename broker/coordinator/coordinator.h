@@ -122,7 +122,7 @@ int64_t coordinator_put(struct shard *shard, const struct wire_message *key_type
                         const struct wire_message *value_type, int16_t version, const void *value);
 /* The way back, for replay: a key or a value. NULL: it is of another type, or not what it should be. */
 void *coordinator_decode(const struct wire_message *type, struct bytes bytes, struct arena *arena);
-/* Anybody may have written a record (api/produce.c), with numbers that no arithmetic stands. */
+/* Anybody may have written a record (api/data/produce.c), with numbers that no arithmetic stands. */
 static inline int64_t coordinator_time(int64_t recorded_ms)
 {
     return recorded_ms < 0 ? -1 : span_of(recorded_ms);

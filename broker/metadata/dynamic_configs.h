@@ -4,7 +4,7 @@
  * WHY. Kafka stores more than it applies: any unknown name, anything under a listener prefix, and TLS and
  * SASL configs of one broker. Tools rely on that, so Cairn stores the same names. It reads only those of
  * DYNAMIC_APPLIED from the metadata, also at a start. No other stored value can therefore keep a node from
- * starting, and the node logs each of them (node/stored_configs.c).
+ * starting, and the node logs each of them (cluster/stored_configs.c).
  *
  * SPEC: DynamicBrokerConfig.validateConfigs() of Kafka 4.3.
  */

@@ -45,8 +45,8 @@ enum resource_type {
     RESOURCE_SECRET = 103,        /* The same: what only nodes may know. It has no name. */
     RESOURCE_CONTROLLER = 104,    /* The same: see controller/features.c and controller/roster.h. */
     RESOURCE_UNREGISTERED = 105,  /* The same: the disks that a broker had, see controller/brokers.c. */
-    RESOURCE_SCRAM_DELETED = 106, /* The same: a user's deleted mechanisms, see node/scram_fallback.h. */
-    RESOURCE_CLIENT = 102,        /* Nowhere but in DescribeConfigs: see api/telemetry.c. */
+    RESOURCE_SCRAM_DELETED = 106, /* The same: a user's deleted mechanisms, see cluster/scram_fallback.h. */
+    RESOURCE_CLIENT = 102,        /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };
 
 #define SECRET_SALTS "salts" /* Of RESOURCE_SECRET: see sasl/sasl.h. */

@@ -1,11 +1,11 @@
 /* node.c - putting the parts together; see node.h. */
 #include "broker/node/node.h"
 
-#include "broker/admin/admin.h"
 #include "broker/api/api.h"
+#include "broker/cluster/kafka_metadata.h"
+#include "broker/cluster/stored_configs.h"
 #include "broker/group/group.h"
-#include "broker/node/kafka_metadata.h"
-#include "broker/node/stored_configs.h"
+#include "broker/http/admin.h"
 #include "broker/replica/strays.h"
 #include "broker/share/ledger.h"
 #include "common/bugs.h"

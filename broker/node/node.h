@@ -11,11 +11,11 @@
 
 #include "broker/controller/controller.h"
 #include "broker/coordinator/coordinator.h"
+#include "broker/lifecycle/internal_topics.h"
 #include "broker/net/conn.h"
+#include "broker/net/listeners.h"
 #include "broker/net/peer.h"
-#include "broker/node/internal_topics.h"
-#include "broker/node/listeners.h"
-#include "broker/node/quorum.h"
+#include "broker/quorum/quorum.h"
 #include "broker/quota/quota.h"
 #include "broker/replica/replicas.h"
 #include "broker/telemetry/telemetry.h"
@@ -71,13 +71,13 @@ struct mender {
 };
 
 /* Batches that this broker turned away lately, since those behind them were under way already:
- * api/refusals.c. */
+ * api/data/refusals.c. */
 enum { REFUSALS = 16384 };
 struct refusals {
     struct map all; /* Partition and producer -> struct refusal; the oldest first. */
 };
 
-struct line { /* Batches that wait for the next round of the shards, in api/produce_line.c. */
+struct line { /* Batches that wait for the next round of the shards, in api/data/produce_line.c. */
     struct list batches;
     size_t bytes;       /* That they come to at worst, unpacked. */
     size_t shard_bytes; /* So many for each shard are enough for a round. */
@@ -113,30 +113,30 @@ struct node {
     struct map fetchers;       /* Leader's id -> struct fetcher. */
     struct list knocks;        /* In watchman.c. */
     struct map colleagues;     /* struct peer, two for each broker: see ask_broker(). */
-    struct map txn_questions;  /* In api/txn_guard.c, */
+    struct map txn_questions;  /* In api/common/txn_guard.c, */
     size_t txn_question_bytes; /* and what they take. */
     struct fetch_sessions *sessions;
-    struct sharing *sharing; /* In api/share_sessions.c. */
+    struct sharing *sharing; /* In api/share/share_sessions.c. */
     struct coordinators coordinators;
     struct quotas quotas;
     struct telemetry telemetry;
     struct admin *admin; /* Answers over HTTP. */
     struct acl_rules acl_rules;
     struct map fenced_since; /* Broker id -> when it went out of service, plus one. */
-    struct list id_waits;    /* Producers without an id, in api/producer_ids.c. */
-    struct list seekers;     /* Who wants to know a leader or coordinator, in api/seekers.c. */
-    struct list retries;     /* Who waits for the next controller, in api/envelope.c. */
-    struct list listings;    /* Who asks for transactions by a pattern, in api/txn_list.c. */
+    struct list id_waits;    /* Producers without an id, in api/txn/producer_ids.c. */
+    struct list seekers;     /* Who wants to know a leader or coordinator, in api/common/seekers.c. */
+    struct list retries;     /* Who waits for the next controller, in api/common/envelope.c. */
+    struct list listings;    /* Who asks for transactions by a pattern, in api/txn/txn_list.c. */
     struct line line;
-    struct list reviews; /* Batches that wait for a helper, in api/produce_review.c... */
+    struct list reviews; /* Batches that wait for a helper, in api/data/produce_review.c... */
     int reviewing;       /* ...and how many of them have one. */
     size_t review_most;  /* Batches that unfold to more bytes need one. */
     struct codec_spare codec_spares[SHARDS_MAX]; /* For the others. */
-    struct list findings;      /* Who looks for a time in many partitions, in api/offsets.c... */
+    struct list findings;      /* Who looks for a time in many partitions, in api/data/offsets.c... */
     struct timer finding_turn; /* ...and when one of them goes on. */
     struct refusals refusals;
-    struct map astray; /* Producers that came to the wrong broker: see api/astray.c. */
-    struct map unmade; /* Topics that clients miss -> why they could not be made, in api/admin.c. */
+    struct map astray; /* Producers that came to the wrong broker: see api/data/astray.c. */
+    struct map unmade; /* Topics that clients miss -> why they could not be made, in api/admin/admin.c. */
     uint64_t unheard;  /* So often nobody said what became of such topics. */
     bool fetching_ids;
 
@@ -168,7 +168,7 @@ struct node {
     int64_t producer_id, producer_id_end; /* The rest of a block. */
     struct certificate certificates[LISTENERS_MAX + 1]; /* Those that it shows. */
     int certificate_count;
-    /* Their keys, and those of others, are the shell's: see shell/keys.h. Could it go on with these settings
+    /* Their keys, and those of others, are the shell's: see server/keys.h. Could it go on with these settings
      * of this broker (name -> text)? Otherwise `why` says why not. NULL: there are no keys. */
     bool (*try_keys)(void *keys, const struct map *own, struct buf *why);
     void *keys;

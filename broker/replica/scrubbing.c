@@ -4,7 +4,7 @@
  * One log after the other, beginning with the node, and each again log.scrub.interval.ms later. The pause
  * after each piece keeps the broker below log.scrub.bytes.per.second. Where a reader came upon something that
  * cannot be right, that part of the log is read at once, beside all this. What is found is mended by
- * node/mend.c. The metadata has a scrubber of its own, node/quorum_scrub.c.
+ * replication/mend.c. The metadata has a scrubber of its own, quorum/quorum_scrub.c.
  */
 #include "broker/replica/replicas.h"
 #include "storage/scrub.h"

@@ -1,7 +1,7 @@
 /* lab.c - see lab.h. */
 #include "tests/bench/lab.h"
 
-#include "broker/admin/admin.h"
+#include "broker/http/admin.h"
 #include "broker/node/node.h"
 #include "tests/sim/world.h"
 

@@ -1,7 +1,7 @@
 /* broker.c - what brokers write for themselves and each other, and what operators and consumers write; see
  * fuzz.h. */
+#include "broker/config/config_review.h"
 #include "broker/group/group.h"
-#include "broker/node/config_review.h"
 #include "broker/node/node.h"
 #include "broker/share/ledger.h"
 #include "broker/txn/txn.h"

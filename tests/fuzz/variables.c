@@ -1,5 +1,5 @@
 /* variables.c - a container's environment, and the files that it names; see fuzz.h. */
-#include "broker/node/config_sources.h"
+#include "broker/config/config_sources.h"
 #include "broker/sasl/jaas.h"
 #include "tests/fuzz/fuzz.h"
 

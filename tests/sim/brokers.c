@@ -221,7 +221,7 @@ void brokers_restart(struct world *world, const struct machine *machine)
     world->truth->brokers->applied_us[machine->number] = world->now_us;
 }
 
-/* For one session a fenced broker is still listed, though it leads nothing: see api/metadata.c. */
+/* For one session a fenced broker is still listed, though it leads nothing: see api/data/metadata.c. */
 void brokers_told(const struct world *world, int32_t node, int64_t asked_us,
                   const struct metadata_response *response)
 {

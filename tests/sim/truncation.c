@@ -149,7 +149,8 @@ static void remove_garbage(struct follower_log *self)
 
 /* ---- truncating and restarting ---- */
 
-/* A new leader has another history. The checkpoint is lowered first, as in broker/node/fetcher_answer.c. */
+/* A new leader has another history. The checkpoint is lowered first, as in
+ * broker/replication/fetcher_answer.c. */
 static void truncate_log(struct follower_log *self)
 {
     int64_t offset = draw_boundary(self);

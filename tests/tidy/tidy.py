@@ -18,10 +18,16 @@ TOP = {"LICENSE", "Makefile", "README.md", "broker", "common", "deploy", "docs",
 # A folder sees itself and what stands here; "" is the generated messages.h.
 CORE = {"common", "protocol", ""}
 DATA = CORE | {"storage", "broker/metadata", "broker/acl"}
-NODE = DATA | {"raft", "broker/admin", "broker/api", "broker/controller", "broker/coordinator", "broker/group", "broker/net",
+NODE = DATA | {"raft", "broker/api", "broker/controller", "broker/coordinator", "broker/group", "broker/net",
                "broker/node", "broker/quota", "broker/replica", "broker/sasl", "broker/share",
                "broker/telemetry", "broker/txn"}
+MOVED = {"broker/" + name for name in ("config", "cluster", "quorum", "replication", "lifecycle", "http", "api/common",
+         "api/data", "api/txn", "api/group", "api/share", "api/admin", "api/security")}
+NODE |= MOVED
 MAY_SEE = {
+    **{folder: NODE for folder in MOVED},
+    "broker/client": NODE | {"broker/shell", "broker/cli"},
+    "broker/server": NODE | {"broker/shell", "broker/cli"},
     "common": set(),
     "protocol": {"common"},
     "raft": {"common"},
@@ -39,16 +45,15 @@ MAY_SEE = {
     "broker/share": DATA | {"broker/coordinator", "broker/net", "broker/replica"},
     "broker/txn": DATA | {"broker/coordinator", "broker/net", "broker/replica"},
     "broker/node": NODE,
-    "broker/admin": NODE,
     "broker/api": NODE,
     "broker/shell": NODE | {"broker/cli"},
-    "broker/cli": NODE | {"broker/shell"},
-    "broker/cli/kafka": NODE | {"broker/shell", "broker/cli"},
-    "broker": {"broker/cli", "broker/cli/kafka"},
+    "broker/cli": NODE | {"broker/shell", "broker/client", "broker/server"},
+    "broker/cli/kafka": NODE | {"broker/shell", "broker/client", "broker/server", "broker/cli"},
+    "broker": {"broker/client", "broker/cli", "broker/cli/kafka"},
 }
 FREE = ("tests/", "protocol/gen/")           # Tests see everything; the schema compiler runs at build time.
 PROTOBUF = {"broker/metadata/meta_codec.c", "broker/telemetry/figures.c"}
-OUTER = ("broker/shell", "broker/cli", "broker/cli/kafka")       # May know the operating system.
+OUTER = ("broker/shell", "broker/client", "broker/server", "broker/cli", "broker/cli/kafka")       # May know the operating system.
 SYSTEM = re.compile(r"event2/|pthread|threads\.h|openssl/|unistd|fcntl|dirent|signal\.h|sys/(?!uio)|netdb|"
                     r"netinet|arpa|poll\.h")
 

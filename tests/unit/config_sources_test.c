@@ -1,6 +1,6 @@
 /* config_sources_test.c - variables, secrets, the image's defaults and JAAS files, in a world of a few files.
  */
-#include "broker/node/config_sources.h"
+#include "broker/config/config_sources.h"
 #include "broker/sasl/jaas.h"
 #include "common/prng.h"
 

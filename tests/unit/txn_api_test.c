@@ -1,4 +1,4 @@
-/* txn_api_test.c - what transactional producers hear from a coordinator: see api/txns.c. */
+/* txn_api_test.c - what transactional producers hear from a coordinator: see api/txn/txns.c. */
 #include "broker/api/api.h"
 #include "broker/txn/txn.h"
 #include "tests/unit/group_world.h"

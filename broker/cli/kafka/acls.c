@@ -2,7 +2,7 @@
 #include "broker/acl/acl.h"
 #include "broker/cli/kafka/admin.h"
 #include "broker/cli/kafka/tools.h"
-#include "broker/cli/terminal.h"
+#include "broker/client/terminal.h"
 
 #include <stdlib.h>
 #include <strings.h>

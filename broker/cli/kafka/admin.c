@@ -1,8 +1,8 @@
 /* admin.c - see admin.h. */
 #include "broker/cli/kafka/admin.h"
 
-#include "broker/cli/controller_watch.h"
 #include "broker/cli/kafka/props.h"
+#include "broker/client/controller_watch.h"
 #include "common/pattern.h"
 
 #include <ctype.h>

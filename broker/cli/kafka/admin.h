@@ -4,8 +4,8 @@
 #ifndef BROKER_CLI_KAFKA_ADMIN_H
 #define BROKER_CLI_KAFKA_ADMIN_H
 
-#include "broker/cli/cluster.h"
 #include "broker/cli/kafka/opts.h"
+#include "broker/client/cluster.h"
 
 /* How an option of these names is described, the same everywhere. */
 #define FLAG_BOOTSTRAP                                     \

@@ -1,7 +1,7 @@
 /* all_groups.c - `kafka-groups`: the names of all groups, whatever their kind. */
 #include "broker/cli/kafka/admin.h"
 #include "broker/cli/kafka/tools.h"
-#include "broker/cli/terminal.h"
+#include "broker/client/terminal.h"
 
 static const struct flag flags[] = {
     FLAG_BOOTSTRAP,

@@ -1,7 +1,7 @@
 /* checkpoint.c - see checkpoint.h. */
 #include "broker/cli/kafka/checkpoint.h"
 
-#include "broker/node/bootstrap.h"
+#include "broker/quorum/bootstrap.h"
 #include "messages.h"
 #include "protocol/record_batch.h"
 

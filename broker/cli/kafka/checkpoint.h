@@ -7,7 +7,7 @@
 #define BROKER_CLI_KAFKA_CHECKPOINT_H
 
 #include "broker/cli/kafka/releases.h"
-#include "broker/node/listeners.h"
+#include "broker/net/listeners.h"
 #include "broker/sasl/sasl.h"
 #include "common/buf.h"
 #include "common/uuid.h"

@@ -1,7 +1,7 @@
 /* client_metrics.c - `kafka-client-metrics`: which of their metrics clients send to the brokers (KIP-714). */
 #include "broker/cli/kafka/admin.h"
 #include "broker/cli/kafka/tools.h"
-#include "broker/cli/terminal.h"
+#include "broker/client/terminal.h"
 #include "common/uuid.h"
 
 #include <stdlib.h>

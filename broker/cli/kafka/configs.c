@@ -4,7 +4,7 @@
 #include "broker/cli/kafka/errors.h"
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/kafka/tools.h"
-#include "broker/cli/terminal.h"
+#include "broker/client/terminal.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* configs_quotas.c - `kafka-configs` for users, clients and addresses: their quotas. */
 #include "broker/cli/kafka/configs.h"
 #include "broker/cli/kafka/numbers.h"
-#include "broker/cli/terminal.h"
+#include "broker/client/terminal.h"
 
 #include <stdlib.h>
 

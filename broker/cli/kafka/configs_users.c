@@ -1,7 +1,7 @@
 /* configs_users.c - `kafka-configs` for users: the passwords that SASL/SCRAM asks for. */
 #include "broker/cli/kafka/configs.h"
-#include "broker/cli/terminal.h"
 #include "broker/cli/users.h"
+#include "broker/client/terminal.h"
 #include "broker/sasl/sasl.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #include "broker/cli/kafka/groups.h"
 #include "broker/cli/kafka/places.h"
 #include "broker/cli/kafka/tools.h"
-#include "broker/cli/terminal.h"
+#include "broker/client/terminal.h"
 #include "common/pattern.h"
 
 #include <stdlib.h>

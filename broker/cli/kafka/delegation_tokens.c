@@ -1,8 +1,8 @@
 /* delegation_tokens.c - `kafka-delegation-tokens`: who lets whom speak for him, and until when (KIP-48). */
 #include "broker/cli/kafka/admin.h"
 #include "broker/cli/kafka/tools.h"
-#include "broker/cli/terminal.h"
-#include "broker/cli/when.h"
+#include "broker/client/terminal.h"
+#include "broker/client/when.h"
 #include "common/crypto.h"
 
 static const struct flag flags[] = {

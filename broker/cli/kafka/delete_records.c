@@ -2,7 +2,7 @@
 #include "broker/cli/kafka/errors.h"
 #include "broker/cli/kafka/places.h"
 #include "broker/cli/kafka/tools.h"
-#include "broker/cli/routes.h"
+#include "broker/client/routes.h"
 
 enum { PATIENCE_MS = 30000, PAUSE_MS = 50 };
 

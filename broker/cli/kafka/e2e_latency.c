@@ -2,8 +2,8 @@
 #include "broker/cli/kafka/admin.h"
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/kafka/tools.h"
-#include "broker/cli/reader.h"
-#include "broker/cli/writer.h"
+#include "broker/client/reader.h"
+#include "broker/client/writer.h"
 #include "broker/replica/partition.h"
 #include "common/prng.h"
 

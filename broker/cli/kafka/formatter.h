@@ -5,7 +5,7 @@
 #define BROKER_CLI_KAFKA_FORMATTER_H
 
 #include "broker/cli/kafka/opts.h"
-#include "broker/cli/reader.h"
+#include "broker/client/reader.h"
 
 /* clang-format off */
 #define FORMATTER_FLAGS                                                                                        \

@@ -1,7 +1,7 @@
 /* groups_describe.c - `kafka-consumer-groups --describe`. */
 #include "broker/cli/kafka/groups.h"
 #include "broker/cli/kafka/places.h"
-#include "broker/cli/terminal.h"
+#include "broker/client/terminal.h"
 #include "broker/replica/partition.h"
 
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* intake.c - see intake.h. */
 #include "broker/cli/kafka/intake.h"
 
-#include "broker/cli/member.h"
+#include "broker/client/member.h"
 
 #include <stdlib.h>
 #include <strings.h>

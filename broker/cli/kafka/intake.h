@@ -7,7 +7,7 @@
 #include "broker/cli/kafka/admin.h"
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/sink.h"
-#include "broker/cli/taker.h"
+#include "broker/client/taker.h"
 
 struct intake {
     struct sink sink; /* First. Records may be put there. */

@@ -3,8 +3,8 @@
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/kafka/tabbed.h"
 #include "broker/cli/kafka/tools.h"
-#include "broker/cli/secure.h"
-#include "broker/node/listeners.h"
+#include "broker/client/secure.h"
+#include "broker/net/listeners.h"
 
 static const struct flag flags[] = {
     FLAG_BOOTSTRAP,

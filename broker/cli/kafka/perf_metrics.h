@@ -7,8 +7,8 @@
 #ifndef BROKER_CLI_KAFKA_PERF_METRICS_H
 #define BROKER_CLI_KAFKA_PERF_METRICS_H
 
-#include "broker/cli/reader.h"
-#include "broker/cli/writer.h"
+#include "broker/client/reader.h"
+#include "broker/client/writer.h"
 
 void perf_metrics_print_writer(const struct writer *writer, const char *client_id, int64_t elapsed_ms);
 void perf_metrics_print_reader(const struct reader *reader, const char *client_id, int64_t elapsed_ms);

@@ -2,7 +2,7 @@
 #include "broker/cli/kafka/places.h"
 
 #include "broker/cli/kafka/text_file.h"
-#include "broker/cli/routes.h"
+#include "broker/client/routes.h"
 #include "broker/replica/partition.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #include "broker/cli/kafka/perf_metrics.h"
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/kafka/tools.h"
-#include "broker/cli/writer.h"
+#include "broker/client/writer.h"
 #include "common/prng.h"
 
 #include <stdlib.h>

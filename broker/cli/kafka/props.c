@@ -1,7 +1,7 @@
 /* props.c - see props.h. */
 #include "broker/cli/kafka/props.h"
 
-#include "broker/cli/secure.h"
+#include "broker/client/secure.h"
 #include "broker/shell/config_file.h"
 #include "common/providers.h"
 

@@ -2,7 +2,7 @@
  */
 #include "broker/cli/kafka/checkpoint.h"
 #include "broker/cli/kafka/storage.h"
-#include "broker/node/kafka_metadata.h"
+#include "broker/cluster/kafka_metadata.h"
 #include "broker/shell/locks.h"
 #include "broker/shell/shell.h"
 #include "storage/log_dir.h"

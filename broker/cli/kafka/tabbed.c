@@ -1,7 +1,7 @@
 /* tabbed.c - see tabbed.h. */
 #include "broker/cli/kafka/tabbed.h"
 
-#include "broker/cli/terminal.h"
+#include "broker/client/terminal.h"
 #include "common/buf.h"
 
 #include <stdarg.h>

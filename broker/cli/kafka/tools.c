@@ -1,7 +1,7 @@
 /* tools.c - see tools.h. */
 #include "broker/cli/kafka/tools.h"
 
-#include "broker/cli/terminal.h"
+#include "broker/client/terminal.h"
 #include "common/mem.h"
 
 static const struct tool *const tools[] = {&kafka_topics,           &kafka_console_producer,

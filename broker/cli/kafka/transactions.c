@@ -3,7 +3,7 @@
 #include "broker/cli/kafka/places.h"
 #include "broker/cli/kafka/tabbed.h"
 #include "broker/cli/kafka/tools.h"
-#include "broker/cli/routes.h"
+#include "broker/client/routes.h"
 
 #include <stdlib.h>
 

@@ -1,0 +1,447 @@
+/*
+ * fetch.c - Fetch: records for consumers and followers, by long poll and in sessions (fetch_sessions.h). A
+ * request without a session gets one that ends with it: there is one way through here.
+ */
+#include "broker/api/api.h"
+#include "broker/api/data/fetch_proofs.h"
+
+#include <stdlib.h>
+
+/* So long a consumer's answer waits for records that are coming from a disk, whatever his own time is. */
+enum { COLD_MS = 500 };
+
+/* One partition's part of the answer in the making. */
+struct part {
+    struct slot *slot;
+    struct topic_traffic *traffic; /* NULL: the partition is not here. */
+    struct read_result read;
+    int32_t preferred;
+    int64_t awaited_ms; /* Until when the answer waits for its disk; 0: it does not. */
+};
+
+/* ---- putting an answer together ---- */
+
+/* KIP-392: a consumer in another rack than the leader is sent to a replica in his own. */
+static int32_t preferred_replica(const struct node *node, const struct request *request,
+                                 const struct partition *partition, int64_t offset)
+{
+    const struct fetch_request *asked = request->body;
+    const char *selector = config_given(node->config, "replica.selector.class");
+    const struct meta_broker *self = image_broker(node->image, node->id);
+    if (!selector || !strstr(selector, "RackAware") || str_empty(asked->rack_id) || request->version < 11 ||
+        partition->role != PARTITION_LEADER || !self || str_eq(self->rack, asked->rack_id))
+        return -1;
+    for (int32_t i = 0; i < partition->isr.count; i++) {
+        const struct follower *follower = &partition->isr.followers[i];
+        const struct meta_broker *broker = image_broker(node->image, follower->id);
+        if (follower->member && follower->start_offset <= offset && follower->end_offset >= offset &&
+            broker && !broker->fenced && str_eq(broker->rack, asked->rack_id))
+            return follower->id;
+    }
+    return -1;
+}
+
+static struct partition *partition_of(struct node *node, const struct slot *slot)
+{
+    return replicas_find(&node->replicas, slot->topic_id, slot->index);
+}
+
+static int16_t missing_error(const struct node *node, const struct request *request, const struct slot *slot)
+{
+    const struct topic *topic = image_topic_by_id(node->image, slot->topic_id);
+    return topic || request->version < 13 ? absent_error(topic, slot->index) : KE_UNKNOWN_TOPIC_ID;
+}
+
+static struct read_result no_records(int16_t error)
+{
+    return (struct read_result){
+        .error = error, .high_watermark = -1, .stable_offset = -1, .start_offset = -1};
+}
+
+int32_t fetch_replica(const struct request *request)
+{
+    const struct fetch_request *asked = request->body;
+    return request->version >= 15 ? asked->replica_state.replica_id : asked->replica_id;
+}
+
+/* Copies are for brokers alone: whoever said that he is one could move the watermark (CVE-2018-1288). */
+static int16_t check_right(const struct request *request, const struct slot *slot)
+{
+    if (fetch_replica(request) < 0)
+        return check_topic_access(request, ACL_READ, slot->topic, slot->topic_id);
+    return may(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME) ? KE_NONE
+                                                                           : KE_TOPIC_AUTHORIZATION_FAILED;
+}
+
+static void read_slot(struct fetch_session *session, struct slot *slot, int32_t room, bool first,
+                      struct part *part)
+{
+    struct node *node = session->node;
+    struct request *request = session->request;
+    const struct fetch_request *asked = request->body;
+    struct partition *partition = partition_of(node, slot);
+    *part = (struct part){.slot = slot, .preferred = -1};
+    int16_t error = check_right(request, slot);
+    if (error || !partition) {
+        part->read = no_records(error ? error : missing_error(node, request, slot));
+        return;
+    }
+    part->traffic = partition->traffic;
+    part->traffic->fetches++;
+    if (!slot->watch.link.next)
+        list_push(&partition->watches, &slot->watch.link);
+    struct read_want want = {.offset = slot->offset,
+                             .leader_epoch = slot->leader_epoch,
+                             .last_epoch = slot->last_epoch,
+                             .replica_id = fetch_replica(request),
+                             .replica_epoch =
+                                 request->version >= 15 ? asked->replica_state.replica_epoch : -1,
+                             .replica_start = slot->start_offset,
+                             .max_bytes = slot->max_bytes < room ? slot->max_bytes : room,
+                             .any_replica = request->version >= 11,
+                             .committed_only = asked->isolation_level == 1,
+                             .full = session->follower && slot->max_bytes == 0};
+    want.whole_batch = first && !want.full;
+    int64_t wait_ms = session->follower ? partition_copy_wait_ms(partition, COPY_OUT, want.replica_id) : 0;
+    if (wait_ms > 0) { /* It says what it has, but gets nothing. */
+        int64_t again_ms = env_now(node->env) + wait_ms;
+        session->look_ms = again_ms < session->look_ms ? again_ms : session->look_ms;
+        want.max_bytes = 0;
+        want.whole_batch = false;
+    }
+    if (partition->codec == CODEC_ZSTD && request->version < 10)
+        part->read = no_records(KE_UNSUPPORTED_COMPRESSION_TYPE);
+    else
+        partition_read(partition, &want, env_now(node->env), &part->read);
+    /* A follower comes again at once. Who mends his log has no session, and would take no records for a no.
+     */
+    if (part->read.cold && (!session->follower || asked->session_epoch == -1))
+        part->awaited_ms = partition->warmth[WARMTH_READERS].begun_ms + COLD_MS;
+    if (session->follower && part->read.slice.size)
+        partition_copied(partition, COPY_OUT, part->read.slice.size);
+    if (!part->read.error && want.replica_id == -1)
+        part->preferred = preferred_replica(node, request, partition, slot->offset);
+    if (part->preferred >= 0) {
+        file_unref(part->read.slice.file);
+        part->read.slice = (struct plog_slice){0};
+    }
+}
+
+static void drop_parts(struct part *parts, int32_t count)
+{
+    for (int32_t i = 0; i < count; i++) {
+        const struct slot *slot = parts[i].slot;
+        if (parts[i].read.slice.file && slot->session->follower) /* It was not sent after all. */
+            partition_copied(partition_of(slot->session->node, slot), COPY_OUT, -parts[i].read.slice.size);
+        file_unref(parts[i].read.slice.file);
+        vec_free(&parts[i].read.aborted);
+    }
+}
+
+static void fill_partition(struct arena *arena, const struct request *request, const struct part *part,
+                           struct fetch_response_partition *out)
+{
+    const struct fetch_request *asked = request->body;
+    const struct read_result *read = &part->read;
+    out->partition_index = part->slot->index;
+    out->error_code = read->error;
+    out->high_watermark = read->high_watermark;
+    out->last_stable_offset = read->stable_offset;
+    out->log_start_offset = read->start_offset;
+    out->preferred_read_replica = part->preferred;
+    out->records =
+        read->slice.size
+            ? (struct records){.size = read->slice.size, .file = read->slice.file, .pos = read->slice.pos}
+            : (struct records){.size = 0};
+    if (read->diverged) {
+        out->diverging_epoch.epoch = read->common.epoch;
+        out->diverging_epoch.end_offset = read->common.offset;
+    }
+    out->aborted_transactions.count = asked->isolation_level == 1 ? 0 : -1;
+    if (read->aborted.count) {
+        wire_array(arena, &out->aborted_transactions, fetch_response_aborted_transaction,
+                   (int32_t)read->aborted.count);
+        for (size_t i = 0; i < read->aborted.count; i++)
+            out->aborted_transactions.items[i] = (struct fetch_response_aborted_transaction){
+                read->aborted.items[i].producer_id, read->aborted.items[i].first_offset};
+    }
+}
+
+static void count_part(const struct part *part, bool follower)
+{
+    *(follower ? &part->traffic->replica_bytes_out : &part->traffic->bytes_out) +=
+        (uint64_t)part->read.slice.size;
+    part->traffic->failed_fetches += traffic_is_failure(part->read.error);
+}
+
+static bool same_topic(const struct part *a, const struct part *b)
+{
+    struct str x = a->slot->topic,
+               y = b->slot->topic; /* A name may be long, and have a million partitions. */
+    return uuid_eq(a->slot->topic_id, b->slot->topic_id) &&
+           ((x.data == y.data && x.size == y.size) || str_eq(x, y));
+}
+
+static void send(struct fetch_session *session, struct request *request, struct part *parts, int32_t count)
+{
+    struct node *node = session->node;
+    struct arena *arena = &request->arena;
+    struct fetch_response *response = wire_new(arena, fetch_response);
+    response->session_id = session->id;
+    wire_array(arena, &response->topics, fetch_response_topic, count);
+    struct fetch_proofs *proofs = NULL;
+    int32_t topics = 0;
+    int64_t bytes = 0;
+    for (int32_t i = 0; i < count; i++) {
+        const struct slot *slot = parts[i].slot;
+        struct fetch_response_topic *topic = &response->topics.items[topics];
+        if (i > 0 && same_topic(&parts[i], &parts[i - 1])) {
+            topic = &response->topics.items[topics - 1];
+        } else {
+            int32_t here = 1;
+            while (i + here < count && same_topic(&parts[i], &parts[i + here]))
+                here++;
+            topics++;
+            topic->topic = slot->topic;
+            topic->topic_id = slot->topic_id;
+            wire_array(arena, &topic->partitions, fetch_response_partition, here);
+            topic->partitions.count = 0;
+        }
+        struct fetch_response_partition *out = &topic->partitions.items[topic->partitions.count++];
+        fill_partition(arena, request, &parts[i], out);
+        if (parts[i].read.unproved && parts[i].read.slice.size && request->conn)
+            fetch_proofs_add(&proofs, slot, &parts[i].read.slice, out);
+        const struct meta_partition *partition =
+            topic_partition(image_topic_by_id(node->image, slot->topic_id), slot->index);
+        if (partition && request->conn &&
+            (out->error_code == KE_NOT_LEADER_OR_FOLLOWER || out->error_code == KE_FENCED_LEADER_EPOCH))
+            HINT_LEADER(node, request, partition, out, response);
+        parts[i].slot->told_watermark = parts[i].read.high_watermark;
+        parts[i].slot->told_start = parts[i].read.start_offset;
+        bytes += parts[i].read.slice.size;
+        if (parts[i].traffic)
+            count_part(&parts[i], session->follower);
+        parts[i].read.slice.file = NULL; /* Its reference goes out with the answer. */
+    }
+    response->topics.count = topics;
+    if (!session->follower) /* He has it by then: the next time he pauses. */
+        throttle(node, request, QUOTA_FETCH, (double)bytes);
+    session->used_ms = env_now(node->env);
+    if (proofs)
+        fetch_proofs_begin(proofs, request, response);
+    else
+        request_reply(request, response);
+    session->request = NULL; /* Only now: the connection may have ended with the answer. */
+    drop_parts(parts, count);
+    if (!session->id)
+        fetch_session_free(session);
+}
+
+static bool has_news(const struct part *part, bool full)
+{
+    const struct slot *slot = part->slot;
+    return full || part->read.error || part->read.diverged || part->read.slice.size || part->preferred >= 0 ||
+           part->read.high_watermark != slot->told_watermark || part->read.start_offset != slot->told_start;
+}
+
+static int32_t room_for(const struct fetch_session *session)
+{
+    struct node *node = session->node;
+    const struct fetch_request *asked = session->request->body;
+    int64_t room = session->follower ? config_int(node->config, "fetch.max.bytes")
+                                     : fetch_bytes_max(node, session->request);
+    return asked->max_bytes < 0 ? 0 : asked->max_bytes < room ? asked->max_bytes : (int32_t)room;
+}
+
+/* Whoever had something comes after those for whom there was no room, or he would starve them. */
+static void pass_turn(const struct part *part)
+{
+    const struct read_result *read = &part->read;
+    if (read->error || read->diverged || (read->more && !read->slice.size))
+        return;
+    list_unlink(&part->slot->ready);
+    part->slot->is_ready = false;
+    if (read->more)
+        fetch_slot_ready(part->slot);
+}
+
+/* For a disk. false: it has had its time. */
+static bool hold(struct fetch_session *session, int64_t until_ms)
+{
+    until_ms = until_ms < session->used_ms + COLD_MS ? until_ms : session->used_ms + COLD_MS;
+    if (until_ms <= env_now(session->node->env))
+        return false;
+    session->look_ms = until_ms;
+    return true;
+}
+
+/* Looks at what is ready, and answers if that is enough or if the client will wait no longer. */
+static void serve(struct fetch_session *session, bool expired)
+{
+    struct node *node = session->node;
+    struct request *request = session->request;
+    const struct fetch_request *asked = request->body;
+    int32_t room = room_for(session);
+    bool full = asked->session_epoch <= 0,
+         urgent = expired || asked->max_wait_ms <= 0 || session->slots.count == 0;
+    urgent |= session->follower && session->id &&
+              full; /* It cannot name more partitions until it knows the session. */
+    int64_t bytes = 0, awaited_ms = 0;
+    int32_t count = 0;
+    urgent |=
+        session->look_ms > session->expires_ms && env_now(node->env) >= session->expires_ms; /* See hold(). */
+    size_t left = 0;
+    session->look_ms = session->expires_ms;
+    list_each(&session->ready, link)
+        left++;
+    struct part *parts = mem_alloc(left * sizeof *parts);
+    list_each_safe(&session->ready, link) {
+        if (left-- == 0)
+            break;
+        struct slot *slot = container_of(link, struct slot, ready);
+        struct part *part = &parts[count];
+        read_slot(session, slot, room - (int32_t)bytes, bytes == 0, part);
+        bytes += part->read.slice.size;
+        awaited_ms = part->awaited_ms > awaited_ms ? part->awaited_ms : awaited_ms;
+        urgent |= part->read.error || part->read.diverged || part->preferred >= 0 || part->read.slice.goes_on;
+        if (has_news(part, full)) {
+            count++;
+            continue;
+        }
+        pass_turn(part);
+        drop_parts(part, 1);
+    }
+    bool held = awaited_ms && !expired && hold(session, awaited_ms);
+    if (!held && (urgent || bytes >= asked->min_bytes || (bytes > 0 && bytes >= room))) {
+        for (int32_t i = 0; i < count; i++)
+            pass_turn(&parts[i]);
+        send(session, request, parts, count);
+    } else {
+        /* Whatever was found waits with the request: look at all of it again next time. In this order, since
+         * Sarama forgets the first part of a topic that stands twice in an answer. */
+        drop_parts(parts, count);
+        timer_set(&node->timers, &request->timer, session->look_ms);
+    }
+    mem_free(parts);
+}
+
+static void on_expired(struct timer *timer)
+{
+    struct fetch_session *session = container_of(timer, struct request, timer)->context;
+    serve(session, !session->request->conn || env_now(session->node->env) >= session->expires_ms);
+}
+
+void fetch_settle(struct node *node)
+{
+    while (!list_empty(&node->sessions->woken)) {
+        struct list *link = node->sessions->woken.next;
+        struct fetch_session *session = container_of(link, struct fetch_session, woken);
+        list_unlink(link);
+        session->is_woken = false;
+        if (session->request)
+            serve(session, session->request->conn == NULL);
+    }
+}
+
+static void refuse(struct request *request, int16_t error)
+{
+    struct fetch_response *response = wire_new(&request->arena, fetch_response);
+    response->error_code = error;
+    request_reply(request, response);
+}
+
+/* A consumer that had more than he may gets nothing at all, at once, and pauses (KIP-219). */
+static bool is_held_back(struct fetch_session *session, struct request *request)
+{
+    int32_t ms = session->follower ? 0 : throttle(session->node, request, QUOTA_FETCH, 0);
+    if (ms <= 0)
+        return false;
+    struct fetch_response *response = wire_new(&request->arena, fetch_response);
+    bool stays = ((const struct fetch_request *)request->body)->session_epoch > 0;
+    response->throttle_time_ms = ms;
+    response->session_id = stays ? session->id : 0;
+    if (!stays) /* He does not know of it, and opens it again. */
+        fetch_session_free(session);
+    request_reply(request, response);
+    return true;
+}
+
+static struct fetch_session *find_session(struct node *node, struct request *request, bool follower,
+                                          int16_t *error)
+{
+    const struct fetch_request *asked = request->body;
+    *error = KE_NONE;
+    struct fetch_session *session = map_get_int(&node->sessions->by_id, asked->session_id);
+    bool anew = asked->session_epoch <= 0; /* 0 opens one, -1 wants none; both end an older one. */
+    /* The client has something new to ask, or goes: its last question need not wait any longer. */
+    if (session && session->request && (anew || session->epoch == asked->session_epoch)) {
+        serve(session, true);
+        session = map_get_int(&node->sessions->by_id, asked->session_id); /* It may have ended with that. */
+    }
+    if (anew) {
+        if (session)
+            fetch_session_free(session);
+        return fetch_session_new(node, request, follower);
+    }
+    if (!session)
+        *error = KE_FETCH_SESSION_ID_NOT_FOUND;
+    else if (session->epoch != asked->session_epoch || session->request)
+        *error = KE_INVALID_FETCH_SESSION_EPOCH;
+    else if (request->version < 13) /* Its names would be gone with it, and the session goes on. */
+        *error = KE_FETCH_SESSION_TOPIC_ID_ERROR;
+    else
+        session->epoch = session->epoch == INT32_MAX ? 1 : session->epoch + 1;
+    return *error ? NULL : session;
+}
+
+void handle_fetch(struct node *node, struct request *request)
+{
+    const struct fetch_request *asked = request->body;
+    bool metadata = asked->topics.count == 1 && asked->topics.items[0].partitions.count == 1 &&
+                    (request->version < 13 ? str_is(asked->topics.items[0].topic, METADATA_TOPIC)
+                                           : uuid_eq(asked->topics.items[0].topic_id, METADATA_TOPIC_ID));
+    if (request->conn->controller) {
+        if (!may(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME))
+            refuse(request, KE_CLUSTER_AUTHORIZATION_FAILED);
+        else if (metadata)
+            quorum_on_fetch(node, request);
+        else
+            refuse(request, KE_INVALID_REQUEST);
+        return;
+    }
+    if (metadata && request->of_broker) {
+        quorum_on_seek(node, request);
+        return;
+    }
+    int16_t error;
+    struct fetch_session *session = find_session(node, request, request->of_broker, &error);
+    if (error) {
+        refuse(request, error);
+        return;
+    }
+    /* A partition that went and came back meanwhile is named in both lists: it stays. */
+    fetch_session_forget(session, asked);
+    for (int32_t t = 0; t < asked->topics.count; t++)
+        for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++)
+            fetch_session_put(session, request->version < 13 ? asked->topics.items[t].topic : STR_NULL,
+                              asked->topics.items[t].topic_id, &asked->topics.items[t].partitions.items[p]);
+    bool fits = fetch_session_fits(session);
+    if (!fits && asked->session_epoch > 0) {
+        fetch_session_free(session); /* He opens another, and gets none that stays. */
+        refuse(request, KE_FETCH_SESSION_ID_NOT_FOUND);
+        return;
+    }
+    if (!fits)
+        fetch_session_unlist(session);
+    if (is_held_back(session, request))
+        return;
+    session->request = request;
+    if (!session->id)
+        request->apart_bytes = session->slots.count * SLOT_BYTES;
+    session->used_ms = env_now(node->env);
+    session->expires_ms = session->used_ms + asked->max_wait_ms;
+    request->context = session;
+    request->timer.fire = on_expired;
+    request->impatient = true;
+    serve(session, false);
+}

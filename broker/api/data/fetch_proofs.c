@@ -1,0 +1,171 @@
+/* fetch_proofs.c - see fetch_proofs.h. */
+#include "broker/api/data/fetch_proofs.h"
+
+#include "storage/proof.h"
+
+enum { TURN_BYTES = 1024 * 1024 };
+
+struct proved { /* One partition's records. */
+    struct proof proof;
+    struct uuid topic_id;
+    const struct log_dir *dir;
+    struct fetch_response_partition *out;
+};
+
+struct fetch_proofs {
+    struct job job;   /* First. */
+    struct list link; /* In sessions->proofs. */
+    struct node *node;
+    struct request *request; /* NULL: answered. */
+    const struct fetch_response *response;
+    VEC(struct proved) parts;
+    size_t done;               /* So many of them. */
+    struct fetch_proofs *next; /* Of the same connection: it begins when this one has ended. */
+};
+
+static void refuse(struct fetch_response_partition *out, int16_t error)
+{
+    file_unref(out->records.file);
+    out->records = (struct records){.size = 0};
+    out->error_code = error;
+}
+
+void fetch_proofs_add(struct fetch_proofs **proofs, const struct slot *slot, const struct plog_slice *slice,
+                      struct fetch_response_partition *out)
+{
+    struct node *node = slot->session->node;
+    const struct partition *partition = replicas_find(&node->replicas, slot->topic_id, slot->index);
+    if (!partition || !partition->log) { /* Its disk has failed while another one was read. */
+        refuse(out, KE_KAFKA_STORAGE_ERROR);
+        return;
+    }
+    if (!*proofs)
+        *proofs = mem_zalloc(sizeof **proofs);
+    struct proved part = {.topic_id = slot->topic_id, .dir = partition->dir, .out = out};
+    proof_begin(&part.proof, partition->log, slot->offset, slice);
+    (*proofs)->node = node;
+    vec_push(&(*proofs)->parts, part);
+}
+
+static void work(struct job *job)
+{
+    struct fetch_proofs *proofs = (struct fetch_proofs *)(void *)job;
+    struct proved *parts = proofs->parts.items;
+    const struct log_dir *dir = parts[proofs->done].dir;
+    for (int64_t bytes = TURN_BYTES;
+         bytes > 0 && proofs->done < proofs->parts.count && parts[proofs->done].dir == dir;)
+        proofs->done += !proof_work(&parts[proofs->done].proof, &bytes);
+}
+
+static void go_on(struct fetch_proofs *proofs)
+{
+    /* One for each disk, and not that of its flushes: they take their time, and writers wait for them. */
+    proofs->job.lane = proofs->parts.items[proofs->done].dir->path;
+    proofs->node->env->ops->submit(proofs->node->env, &proofs->job);
+}
+
+static void take_out_damage(struct node *node, const struct proved *part)
+{
+    const struct proof *proof = &part->proof;
+    struct partition *partition = replicas_find(&node->replicas, part->topic_id, part->out->partition_index);
+    bool is_there = partition && partition->log && partition->dir == part->dir;
+    int16_t error = is_there ? partition_fail_proof(partition, proof) : KE_KAFKA_STORAGE_ERROR;
+    if (proof->good > proof->first)
+        part->out->records.size = (int32_t)(proof->good - proof->first);
+    else
+        refuse(part->out, error);
+}
+
+static void answer(struct fetch_proofs *proofs)
+{
+    struct conn *conn = proofs->request->conn;
+    list_unlink(&proofs->link);
+    request_reply(proofs->request, proofs->response);
+    proofs->request = NULL;
+    if (conn && conn->stream.socket)
+        conn_release(conn);
+}
+
+static void end_parts(struct fetch_proofs *proofs)
+{
+    for (size_t i = 0; i < proofs->parts.count; i++) {
+        if (proofs->request && proofs->parts.items[i].proof.err)
+            take_out_damage(proofs->node, &proofs->parts.items[i]);
+        proof_free(&proofs->parts.items[i].proof);
+    }
+    vec_free(&proofs->parts);
+}
+
+static void done(struct job *job)
+{
+    struct fetch_proofs *proofs = (struct fetch_proofs *)(void *)job;
+    if (proofs->request && proofs->request->conn && proofs->done < proofs->parts.count) {
+        go_on(proofs);
+        return;
+    }
+    end_parts(proofs);
+    if (proofs->request)
+        answer(proofs);
+    if (proofs->next && proofs->next->request && proofs->next->request->conn)
+        go_on(proofs->next);
+    else if (proofs->next)
+        done(&proofs->next->job);
+    mem_free(proofs);
+}
+
+/* A client can have many requests waiting before the first one is held. NULL: none has come so far. */
+static struct fetch_proofs *last_of(struct list *all, const struct conn *conn)
+{
+    for (struct list *link = all->prev; conn->holds && link != all; link = link->prev)
+        if (container_of(link, struct fetch_proofs, link)->request->conn == conn)
+            return container_of(link, struct fetch_proofs, link);
+    return NULL;
+}
+
+static size_t memory_of(const struct fetch_proofs *proofs)
+{
+    size_t bytes = proofs->parts.count * sizeof(struct proved);
+    for (size_t i = 0; i < proofs->parts.count; i++)
+        bytes += proofs->parts.items[i].proof.epochs.list.count * sizeof(struct epoch_start);
+    return bytes;
+}
+
+/* Then it need not wait for a helper, behind those who really need the disk. */
+static bool is_light(const struct fetch_proofs *proofs)
+{
+    const struct proved *part = proofs->parts.items;
+    return proofs->parts.count == 1 && part->dir->disk->may_wait && proof_is_light(&part->proof);
+}
+
+void fetch_proofs_begin(struct fetch_proofs *proofs, struct request *request,
+                        const struct fetch_response *response)
+{
+    struct fetch_proofs *before = last_of(&proofs->node->sessions->proofs, request->conn);
+    proofs->job = (struct job){.work = work, .done = done};
+    proofs->request = request;
+    proofs->response = response;
+    if (!before && is_light(proofs)) {
+        work(&proofs->job);
+        verify(proofs->done == 1);
+        end_parts(proofs);
+        mem_free(proofs);
+        request_reply(request, response);
+        return;
+    }
+    list_push(&proofs->node->sessions->proofs, &proofs->link);
+    timer_cancel(&proofs->node->timers, &request->timer);
+    request->apart_bytes = memory_of(proofs);
+    request_count(request);
+    conn_hold(request->conn);
+    if (before)
+        before->next = proofs;
+    else
+        go_on(proofs);
+}
+
+/* Each ends when its helper comes back, or that of the one before it. */
+void fetch_proofs_free(struct node *node)
+{
+    list_each_safe(&node->sessions->proofs, link)
+        answer(container_of(link, struct fetch_proofs, link));
+}

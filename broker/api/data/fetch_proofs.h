@@ -1,0 +1,27 @@
+/*
+ * fetch_proofs.h - an answer to Fetch that waits while helpers read its old records through
+ * (storage/proof.h).
+ *
+ * The answer is complete by then, and its session has gone on. What does not pass is taken out of it: the
+ * reader gets what stands in front of the damage, and an error when that is nothing. His connection is not
+ * heard meanwhile, and answers take turns by the megabyte: nobody gets more of a disk by asking for more.
+ *
+ * OWNER: struct fetch_sessions. Nobody but fetch.c looks in here.
+ */
+#ifndef BROKER_API_DATA_FETCH_PROOFS_H
+#define BROKER_API_DATA_FETCH_PROOFS_H
+
+#include "broker/api/data/fetch_sessions.h"
+
+struct fetch_proofs;
+
+/* `slice` was read for `slot` in this turn, and stands in `out`. *proofs is NULL before the first one. */
+void fetch_proofs_add(struct fetch_proofs **proofs, const struct slot *slot, const struct plog_slice *slice,
+                      struct fetch_response_partition *out);
+/* Takes over `proofs`, and replies, mostly later. `response` must point to nothing that ends before the
+ * request. */
+void fetch_proofs_begin(struct fetch_proofs *proofs, struct request *request,
+                        const struct fetch_response *response);
+void fetch_proofs_free(struct node *node); /* When all connections are closed. */
+
+#endif

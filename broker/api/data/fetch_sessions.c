@@ -1,0 +1,206 @@
+/* fetch_sessions.c - see fetch_sessions.h. */
+#include "broker/api/data/fetch_sessions.h"
+
+#include "broker/api/api.h"
+#include "broker/api/data/fetch_proofs.h"
+
+enum { EVICT_AFTER_MS = 120000 };
+
+void fetch_slot_ready(struct slot *slot)
+{
+    if (slot->is_ready)
+        return;
+    slot->is_ready = true;
+    list_push(&slot->session->ready, &slot->ready);
+}
+
+static void on_moved(struct partition_watch *watch, bool urgent)
+{
+    struct slot *slot = (struct slot *)(void *)watch;
+    struct fetch_session *session = slot->session;
+    fetch_slot_ready(slot);
+    if (urgent && session->request && !session->is_woken) {
+        session->is_woken = true;
+        list_push(&session->node->sessions->woken, &session->woken);
+    }
+}
+
+static void free_slot(struct slot *slot)
+{
+    slot->session->node->sessions->slot_count--;
+    list_unlink(&slot->watch.link);
+    list_unlink(&slot->ready);
+    mem_free(slot);
+}
+
+void fetch_session_unlist(struct fetch_session *session)
+{
+    if (session->id)
+        map_remove_int(&session->node->sessions->by_id, session->id);
+    session->id = 0;
+}
+
+void fetch_session_free(struct fetch_session *session)
+{
+    struct slot *slot;
+    for (size_t at = 0; map_next(&session->slots, &at, &slot);)
+        free_slot(slot);
+    map_free(&session->slots);
+    list_unlink(&session->woken);
+    list_unlink(&session->link);
+    fetch_session_unlist(session);
+    mem_free(session);
+}
+
+void fetch_init(struct node *node)
+{
+    node->sessions = mem_zalloc(sizeof *node->sessions);
+    list_init(&node->sessions->all);
+    list_init(&node->sessions->woken);
+    list_init(&node->sessions->proofs);
+    list_init(&node->id_waits);
+}
+
+void fetch_free(struct node *node)
+{
+    fetch_proofs_free(node);
+    list_each_safe(&node->sessions->all, link) {
+        struct fetch_session *session = (struct fetch_session *)(void *)link;
+        if (session->request)
+            request_done(session->request);
+        fetch_session_free(session);
+    }
+    map_free(&node->sessions->by_id);
+    mem_free(node->sessions);
+    map_free(&node->fenced_since);
+}
+
+/* Nobody would come back to these, and they remember all partitions that the follower copies. */
+void fetch_conn_closed(const struct conn *conn)
+{
+    struct node *node = conn->server->owner;
+    if (!conn->copies)
+        return;
+    list_each_safe(&node->sessions->all, link) {
+        struct fetch_session *session = (struct fetch_session *)(void *)link;
+        if (session->conn != conn)
+            continue;
+        session->conn = NULL;
+        if (session->request)
+            fetch_session_unlist(session);
+        else
+            fetch_session_free(session);
+    }
+}
+
+struct slot_key {
+    struct uuid topic_id;
+    int32_t index;
+    uint32_t name_hash; /* Unknown topics have no id yet but must be told apart. */
+};
+
+static struct slot_key key_of(struct uuid topic_id, struct str name, int32_t index)
+{
+    struct slot_key key = {topic_id, index, 0};
+    for (int32_t i = 0; i < name.size && i <= TOPIC_NAME_MAX && uuid_is_zero(topic_id); i++)
+        key.name_hash = key.name_hash * 31 + (uint8_t)name.data[i];
+    return key;
+}
+
+void fetch_session_put(struct fetch_session *session, struct str name, struct uuid topic_id,
+                       const struct fetch_request_partition *asked)
+{
+    struct node *node = session->node;
+    const struct topic *topic = name.size > 0 ? image_topic(node->image, name) : NULL;
+    if (topic)
+        topic_id = topic->id;
+    struct slot_key key = key_of(topic_id, name, asked->partition);
+    struct slot *slot = map_get(&session->slots, &key, sizeof key);
+    if (!slot) {
+        slot = mem_zalloc(sizeof *slot);
+        slot->watch.moved = on_moved;
+        slot->watch.follower = session->follower;
+        slot->session = session;
+        slot->topic_id = topic_id;
+        slot->topic = name;
+        slot->index = asked->partition;
+        node->sessions->slot_count++;
+        slot->told_watermark = slot->told_start = -2;
+        map_put(&session->slots, &key, sizeof key, slot);
+    }
+    if (session->follower) /* It passes over what it is told of a partition that it names anew meanwhile. */
+        slot->told_watermark = slot->told_start = -2;
+    slot->offset = asked->fetch_offset;
+    slot->start_offset = asked->log_start_offset;
+    slot->leader_epoch = asked->current_leader_epoch;
+    slot->last_epoch = asked->last_fetched_epoch;
+    slot->max_bytes = asked->partition_max_bytes;
+    fetch_slot_ready(slot);
+}
+
+void fetch_session_forget(struct fetch_session *session, const struct fetch_request *asked)
+{
+    for (int32_t t = 0; t < asked->forgotten.count; t++)
+        for (int32_t p = 0; p < asked->forgotten.items[t].partitions.count; p++) {
+            struct slot_key key = key_of(asked->forgotten.items[t].topic_id, STR_NULL,
+                                         asked->forgotten.items[t].partitions.items[p]);
+            struct slot *slot = map_remove(&session->slots, &key, sizeof key);
+            if (slot)
+                free_slot(slot);
+        }
+}
+
+/* Ends the one that was not used for the longest time, for the sake of `needy`. false: none has to go. */
+static bool evict(const struct fetch_session *needy, bool followers_too)
+{
+    struct node *node = needy->node;
+    struct fetch_session *session, *oldest = NULL;
+    for (size_t at = 0; map_next(&node->sessions->by_id, &at, &session);)
+        if (session != needy && !session->request && (!session->follower || followers_too) &&
+            (!oldest || session->used_ms < oldest->used_ms))
+            oldest = session;
+    if (!oldest || (!needy->follower && env_now(node->env) - oldest->used_ms < EVICT_AFTER_MS))
+        return false;
+    fetch_session_free(oldest);
+    return true;
+}
+
+bool fetch_session_fits(const struct fetch_session *session)
+{
+    const struct node *node = session->node;
+    while ((int64_t)(node->sessions->slot_count * SLOT_BYTES) > node->server.budget.most / 8)
+        if (!session->id || !evict(session, false))
+            return false;
+    return true;
+}
+
+static bool make_room(const struct fetch_session *session)
+{
+    const struct node *node = session->node;
+    return (int64_t)node->sessions->by_id.count <
+               config_int(node->config, "max.incremental.fetch.session.cache.slots") ||
+           evict(session, session->follower);
+}
+
+struct fetch_session *fetch_session_new(struct node *node, const struct request *request, bool follower)
+{
+    const struct fetch_request *asked = request->body;
+    struct fetch_session *session = mem_zalloc(sizeof *session);
+    session->node = node;
+    session->follower = follower;
+    if (follower && request->conn) {
+        session->conn = request->conn;
+        request->conn->copies = true;
+    }
+    list_init(&session->ready);
+    list_push(&node->sessions->all, &session->link);
+    /* Only clients that go by topic ids get one to keep: names may change their meaning meanwhile. */
+    if (request->version >= 13 && asked->session_epoch == 0 && make_room(session)) {
+        do
+            session->id = (int32_t)(prng_next(&node->prng) & INT32_MAX);
+        while (session->id == 0 || map_get_int(&node->sessions->by_id, session->id));
+        session->epoch = 1;
+        map_put_int(&node->sessions->by_id, session->id, session);
+    }
+    return session;
+}

@@ -1,0 +1,188 @@
+/* share_acknowledge.c - ShareAcknowledge: what became of records that a member of a share group got. */
+#include "broker/api/share/share_sessions.h"
+
+/*
+ * So long an acknowledgement may take to be written down: coordinators that hang are replaced in less, and
+ * Kafka's clients wait twice as long for an answer. It is written down later all the same.
+ */
+enum { SAFE_MS = 15000 };
+
+/* Kafka takes these for a broken request, not for a record in another state. */
+static bool is_sound(const struct share_acks *acks, bool renews)
+{
+    int64_t before = -1;
+    for (int32_t i = 0; i < acks->count; i++) {
+        const struct share_acks_batch *batch = &acks->items[i];
+        int32_t types = batch->acknowledge_types.count;
+        if (batch->first_offset <= before || batch->last_offset < batch->first_offset ||
+            batch->last_offset == INT64_MAX || types < 1 ||
+            (types > 1 && types - 1 != batch->last_offset - batch->first_offset))
+            return false;
+        for (int32_t t = 0; t < types; t++)
+            if (batch->acknowledge_types.items[t] < ACK_GAP ||
+                batch->acknowledge_types.items[t] > (renews ? ACK_RENEW : ACK_REJECT))
+                return false;
+        before = batch->last_offset;
+    }
+    return true;
+}
+
+/* Does any of them renew a delivery, or end one? */
+static bool has_any(const struct share_acks *acks, bool renewal)
+{
+    for (int32_t i = 0; i < acks->count; i++)
+        for (int32_t t = 0; t < acks->items[i].acknowledge_types.count; t++)
+            if ((acks->items[i].acknowledge_types.items[t] == ACK_RENEW) == renewal)
+                return true;
+    return false;
+}
+
+static void on_safe(struct share_wait *wait, int16_t error)
+{
+    struct share_part *part = (struct share_part *)(void *)wait;
+    part->ack_error = error;
+    part->task->uncertain |= error == KE_NETWORK_EXCEPTION;
+    share_task_done(part->task);
+}
+
+static void on_late(struct timer *timer)
+{
+    struct share_task *task = container_of(timer, struct share_task, late);
+    struct share_part *part;
+    int32_t late = 0;
+    for (size_t at = 0; map_next(&task->parts, &at, &part);) {
+        if (!part->wait.link.next)
+            continue;
+        list_unlink(&part->wait.link);
+        part->ack_error = KE_COORDINATOR_NOT_AVAILABLE;
+        late++;
+    }
+    while (late-- > 0) /* With the last one it may end. */
+        share_task_done(task);
+}
+
+static void wait_for(struct share_leader *leader, struct share_part *part)
+{
+    struct share_task *task = part->task;
+    part->wait.done = on_safe;
+    if (!share_leader_wait(leader, &part->wait))
+        return;
+    task->waiting++;
+    task->late.fire = on_late;
+    timer_set(&task->node->timers, &task->late, env_now(task->node->env) + SAFE_MS);
+}
+
+static int16_t acknowledge(struct share_part *part, const struct share_acker *who,
+                           const struct share_acks *acks)
+{
+    struct node *node = part->task->node;
+    struct share_id id = {who->group, part->topic_id, part->index};
+    struct share_leader *leader = share_leader_find(&node->sharing->leaders, id);
+    const struct partition *partition = replicas_find(&node->replicas, part->topic_id, part->index);
+    const struct topic *topic = image_topic_by_id(node->image, part->topic_id);
+    if (!topic)
+        return KE_UNKNOWN_TOPIC_ID;
+    if (!may(part->task->request, ACL_READ, ACL_TOPIC, str_of(topic->name)))
+        return KE_TOPIC_AUTHORIZATION_FAILED;
+    if (!share_part_state(part))
+        return KE_UNKNOWN_TOPIC_OR_PARTITION;
+    if (!is_sound(acks, who->renews))
+        return KE_INVALID_REQUEST;
+    if (!partition || partition_check_leader(partition, -1))
+        return KE_NOT_LEADER_OR_FOLLOWER;
+    if (!leader || leader->phase != LEADER_ACTIVE)
+        return KE_INVALID_RECORD_STATE;
+    const char *renewal = group_setting(&node->settings, who->group, "share.renew.acknowledge.enable");
+    if (has_any(acks, true) && strcmp(renewal, "true") != 0)
+        return KE_INVALID_RECORD_STATE;
+    struct share_ack *list = arena_alloc(&part->task->request->arena, (size_t)acks->count * sizeof *list);
+    for (int32_t i = 0; i < acks->count; i++)
+        list[i] = (struct share_ack){acks->items[i].first_offset, acks->items[i].last_offset,
+                                     acks->items[i].acknowledge_types.items,
+                                     acks->items[i].acknowledge_types.count};
+    int16_t error = share_acknowledge(&leader->share, who->member, list, acks->count, env_now(node->env));
+    if (error)
+        return error;
+    share_leader_changed(leader);
+    if (has_any(acks, false)) /* Nobody writes down who holds a record. */
+        wait_for(leader, part);
+    return KE_NONE;
+}
+
+void share_acknowledge_part(struct share_task *task, const struct share_acker *who, struct uuid topic_id,
+                            int32_t index, const struct share_acks *acks)
+{
+    struct share_part *part = share_task_part(task, topic_id, index);
+    if (part->acknowledged) { /* Named twice: only one of them can be told. */
+        part->ack_error = KE_INVALID_REQUEST;
+        return;
+    }
+    part->acknowledged = true;
+    if (acks->count > 0)
+        part->ack_error = acknowledge(part, who, acks);
+}
+
+/* ---- ShareAcknowledge ---- */
+
+static const void *answer(struct share_task *task)
+{
+    struct arena *arena = &task->request->arena;
+    const struct share_acknowledge_request *asked = task->request->body;
+    struct share_acknowledge_response *response = wire_new(arena, share_acknowledge_response);
+    response->acquisition_lock_timeout_ms =
+        (int32_t)group_setting_int(&task->node->settings, asked->group_id, "share.record.lock.duration.ms");
+    wire_array(arena, &response->responses, share_acknowledge_response_response, asked->topics.count);
+    for (int32_t t = 0; t < asked->topics.count; t++) {
+        const struct share_acknowledge_request_topic *topic = &asked->topics.items[t];
+        struct share_acknowledge_response_response *out = &response->responses.items[t];
+        out->topic_id = topic->topic_id;
+        wire_array(arena, &out->partitions, share_acknowledge_response_partition, topic->partitions.count);
+        for (int32_t p = 0; p < topic->partitions.count; p++) {
+            struct share_acknowledge_response_partition *result = &out->partitions.items[p];
+            const struct share_part *part =
+                share_task_part(task, topic->topic_id, topic->partitions.items[p].partition_index);
+            const struct meta_partition *partition = share_part_state(part);
+            result->partition_index = part->index;
+            result->error_code = part->ack_error;
+            /* Kafka leaves 0 there, and at any error franz-go before 1.22.3 turns to a broker 0 for good. */
+            result->current_leader.leader_id = result->current_leader.leader_epoch = -1;
+            if (part->ack_error == KE_NOT_LEADER_OR_FOLLOWER && partition && task->request->conn)
+                HINT_LEADER(task->node, task->request, partition, result, response);
+        }
+    }
+    return response;
+}
+
+void handle_share_acknowledge(struct node *node, struct request *request)
+{
+    const struct share_acknowledge_request *asked = request->body;
+    struct share_session *session = NULL;
+    int16_t error = share_check_member(node, asked->group_id, asked->member_id);
+    if (!error && asked->share_session_epoch == 0)
+        error = KE_INVALID_SHARE_SESSION_EPOCH;
+    if (!error) {
+        session = share_session_find(node, asked->group_id, asked->member_id);
+        error = share_session_next(session, asked->share_session_epoch);
+    }
+    if (error) {
+        struct share_acknowledge_response *response = wire_new(&request->arena, share_acknowledge_response);
+        response->error_code = error;
+        request_reply(request, response);
+        return;
+    }
+    struct share_task *task = share_task_new(node, request, answer);
+    struct share_acker who = {asked->group_id, session->member, request->version >= 2 && asked->is_renew_ack};
+    for (int32_t t = 0; t < asked->topics.count; t++)
+        for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++) {
+            const struct share_acknowledge_request_partition *partition =
+                &asked->topics.items[t].partitions.items[p];
+            _Static_assert(sizeof *partition->acknowledgement_batches.items ==
+                               sizeof(struct share_acks_batch),
+                           "another layout");
+            share_acknowledge_part(task, &who, asked->topics.items[t].topic_id, partition->partition_index,
+                                   (const void *)&partition->acknowledgement_batches);
+        }
+    if (asked->share_session_epoch == -1)
+        share_session_end(session);
+    share_task_done(task);
+}

@@ -1,0 +1,313 @@
+/*
+ * share_fetch.c - ShareFetch: records for members of share groups, by long poll.
+ *
+ * One request does two things at once: it ends deliveries of before, and waits for new records. It is
+ * answered when what it ended is safe and there is something to give, or nothing after all that time.
+ */
+#include "broker/api/share/share_sessions.h"
+
+typedef struct share_fetch_request fetch;
+
+/* ---- the answer ---- */
+
+static void fill(struct share_part *part, struct share_fetch_response *response,
+                 struct share_fetch_response_partition *out)
+{
+    struct share_task *task = part->task;
+    const struct meta_partition *partition = share_part_state(part);
+    out->partition_index = part->index;
+    out->error_code = part->error;
+    out->acknowledge_error_code = part->ack_error;
+    out->current_leader.leader_id = out->current_leader.leader_epoch = -1; /* See share_acknowledge.c. */
+    out->records = (struct records){
+        .size = part->taken.slice.size, .file = part->taken.slice.file, .pos = part->taken.slice.pos};
+    wire_array(&task->request->arena, &out->acquired_records, share_fetch_response_acquired_record,
+               (int32_t)part->taken.records.count);
+    for (size_t i = 0; i < part->taken.records.count; i++) {
+        const struct share_batch *batch = &part->taken.records.items[i];
+        out->acquired_records.items[i] =
+            (struct share_fetch_response_acquired_record){batch->first, batch->last, batch->deliveries};
+    }
+    if ((part->error == KE_NOT_LEADER_OR_FOLLOWER || part->ack_error == KE_NOT_LEADER_OR_FOLLOWER) &&
+        partition && task->request->conn)
+        HINT_LEADER(task->node, task->request, partition, out, response);
+}
+
+/* How many parts follow each other for one topic, from `at` on. */
+static int32_t count_run(const struct share_task *task, size_t at, struct uuid topic_id)
+{
+    const struct share_part *part;
+    int32_t count = 0;
+    while (map_next(&task->parts, &at, &part) && uuid_eq(part->topic_id, topic_id))
+        count++;
+    return count;
+}
+
+static const void *answer(struct share_task *task)
+{
+    struct arena *arena = &task->request->arena;
+    const fetch *asked = task->request->body;
+    struct share_fetch_response *response = wire_new(arena, share_fetch_response);
+    struct share_fetch_response_response *topic = NULL;
+    struct share_part *part;
+    int64_t bytes = 0;
+    response->acquisition_lock_timeout_ms =
+        (int32_t)group_setting_int(&task->node->settings, asked->group_id, "share.record.lock.duration.ms");
+    wire_array(arena, &response->responses, share_fetch_response_response, (int32_t)task->parts.count);
+    response->responses.count = 0;
+    for (size_t at = 0; map_next(&task->parts, &at, &part);) {
+        if (!topic || !uuid_eq(topic->topic_id, part->topic_id)) {
+            topic = &response->responses.items[response->responses.count++];
+            topic->topic_id = part->topic_id;
+            wire_array(arena, &topic->partitions, share_fetch_response_partition,
+                       1 + count_run(task, at, part->topic_id));
+            topic->partitions.count = 0;
+        }
+        fill(part, response, &topic->partitions.items[topic->partitions.count++]);
+        bytes += part->taken.slice.size;
+    }
+    /* He pauses the next time, when he has acknowledged these: their locks would run out meanwhile. */
+    int32_t pause_ms = throttle(task->node, task->request, QUOTA_FETCH, (double)bytes);
+    response->throttle_time_ms = bytes ? 0 : pause_ms;
+    return response;
+}
+
+/* ---- looking for records ---- */
+
+static struct share_leader *lead(const struct request *request, struct share_slot *slot, int16_t *error)
+{
+    struct node *node = slot->session->node;
+    struct share_id id = {slot->session->group, slot->topic_id, slot->index};
+    struct share_leader *leader = NULL;
+    struct partition *partition = replicas_find(&node->replicas, slot->topic_id, slot->index);
+    const struct topic *topic = image_topic_by_id(node->image, slot->topic_id);
+    *error = !topic                                                    ? KE_UNKNOWN_TOPIC_ID
+             : !may(request, ACL_READ, ACL_TOPIC, str_of(topic->name)) ? KE_TOPIC_AUTHORIZATION_FAILED
+             : partition ? share_lead(&node->sharing->leaders, id, &leader)
+                         : absent_error(topic, slot->index);
+    if (partition && !slot->log.link.next)
+        list_push(&partition->watches, &slot->log.link);
+    if (leader)
+        share_leader_watch(leader, &slot->share);
+    return *error || leader->phase != LEADER_ACTIVE ? NULL : leader;
+}
+
+/* fetch.min.bytes: a member may rather wait than get little. */
+static bool is_enough(struct share_session *session, const fetch *asked)
+{
+    struct share_slot *slot;
+    int64_t bytes = 0;
+    int16_t error;
+    for (size_t at = 0; bytes < asked->min_bytes && map_next(&session->slots, &at, &slot);) {
+        struct share_leader *leader = lead(session->fetch->request, slot, &error);
+        if (leader)
+            bytes += share_leader_offers(leader, asked->max_bytes);
+    }
+    return bytes >= asked->min_bytes;
+}
+
+struct serving {
+    struct share_session *session;
+    struct share_task *task;
+    const fetch *asked;
+    bool expired, urgent;
+    int32_t records, bytes; /* That it may still get. */
+    VEC(struct share_slot *) served;
+    struct share_slot *unfinished; /* There was too much to look at; NULL: all are done. */
+    bool looked;                   /* That one has had its turn. */
+};
+
+static void tell_error(struct serving *serving, const struct share_slot *slot, int16_t error)
+{
+    /* He can do something about it at once. What else is wrong will not be better in a moment. */
+    bool urgent = error == KE_NOT_LEADER_OR_FOLLOWER || error == KE_TOPIC_AUTHORIZATION_FAILED;
+    serving->urgent |= urgent;
+    if (urgent || serving->expired)
+        share_task_part(serving->task, slot->topic_id, slot->index)->error = error;
+}
+
+static void serve_slot(struct serving *serving, struct share_slot *slot)
+{
+    int16_t error;
+    struct share_taken taken;
+    struct share_leader *leader = lead(serving->task->request, slot, &error);
+    if (error)
+        tell_error(serving, slot, error);
+    if (!leader)
+        return;
+    struct share_take take = {.member = serving->session->member,
+                              .max_bytes = serving->bytes,
+                              .max_records = serving->records,
+                              .whole_batch = serving->served.count == 0,
+                              .strict = serving->asked->share_acquire_mode == 1,
+                              .batch_size = serving->asked->batch_size > 0 ? serving->asked->batch_size : 1,
+                              .looks = &serving->session->node->sharing->looks};
+    serving->looked = *take.looks > 0;
+    share_leader_take(leader, &take, &taken);
+    share_leader_changed(leader);
+    if (taken.error)
+        tell_error(serving, slot, taken.error);
+    if (taken.unfinished)
+        serving->unfinished = slot;
+    if (taken.count == 0)
+        return;
+    serving->records -= taken.count;
+    serving->bytes -= taken.slice.size;
+    share_task_part(serving->task, slot->topic_id, slot->index)->taken = taken;
+    vec_push(&serving->served, slot);
+    /* He watches on, but behind the others: or whoever came first would get all that ever comes. */
+    list_unlink(&slot->log.link);
+    list_unlink(&slot->share.link);
+    lead(serving->task->request, slot, &error);
+}
+
+void share_fetch_serve(struct share_session *session, bool expired)
+{
+    struct share_task *task = session->fetch;
+    const fetch *asked = task->request->body;
+    int64_t most = fetch_bytes_max(task->node, task->request);
+    bool in_debt = throttle(task->node, task->request, QUOTA_FETCH, 0) > 0;
+    struct serving serving = {.session = session,
+                              .task = task,
+                              .asked = asked,
+                              .expired = expired,
+                              .urgent = in_debt,
+                              .records = asked->max_records,
+                              .bytes = asked->max_bytes < most ? asked->max_bytes : (int32_t)most};
+    struct share_slot *slot;
+    if (!expired && asked->min_bytes > 1 && !is_enough(session, asked))
+        return;
+    if (!task->request->conn || in_debt) /* He would take them with him, or into his pause. */
+        serving.records = 0;
+    for (size_t at = 0; serving.records > 0 && serving.bytes > 0 && !serving.unfinished &&
+                        map_next(&session->slots, &at, &slot);)
+        serve_slot(&serving, slot);
+    if (serving.unfinished && serving.looked)
+        share_slot_to_end(serving.unfinished);
+    for (size_t i = 0; i < serving.served.count; i++)
+        share_slot_to_end(serving.served.items[i]);
+    if (serving.served.count > 0 || serving.urgent || expired) {
+        session->fetch = NULL;
+        task->session = NULL;
+        timer_cancel(&task->node->timers, &task->request->timer);
+        share_task_done(task);
+    } else if (serving.unfinished) {
+        share_session_wake(session);
+    }
+    vec_free(&serving.served);
+}
+
+static void on_expired(struct timer *timer)
+{
+    struct share_task *task = container_of(timer, struct request, timer)->context;
+    if (task->session) /* Otherwise it waits for acknowledgements alone. */
+        share_fetch_serve(task->session, true);
+}
+
+/* ---- the request ---- */
+
+static void refuse(struct request *request, int16_t error)
+{
+    struct share_fetch_response *response = wire_new(&request->arena, share_fetch_response);
+    response->error_code = error;
+    request_reply(request, response);
+}
+
+static bool has_acks(const fetch *asked)
+{
+    for (int32_t t = 0; t < asked->topics.count; t++)
+        for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++)
+            if (asked->topics.items[t].partitions.items[p].acknowledgement_batches.count > 0)
+                return true;
+    return false;
+}
+
+/* KIP-1222: whoever renews wants his answer at once, and no more records. */
+static bool asks_for_nothing(const fetch *asked)
+{
+    return asked->max_bytes == 0 && asked->min_bytes == 0 && asked->max_records == 0 &&
+           asked->max_wait_ms == 0;
+}
+
+static int16_t open_session(struct node *node, struct request *request, struct share_session **session)
+{
+    const fetch *asked = request->body;
+    int16_t error = share_check_member(node, asked->group_id, asked->member_id);
+    if (!error && request->version >= 2 && asked->is_renew_ack && !asks_for_nothing(asked))
+        error = KE_INVALID_REQUEST;
+    if (!error && asked->share_session_epoch == 0 && has_acks(asked))
+        error = KE_INVALID_REQUEST;
+    if (error)
+        return error;
+    *session = share_session_find(node, asked->group_id, asked->member_id);
+    if (asked->share_session_epoch != 0)
+        return share_session_next(*session, asked->share_session_epoch);
+    if (!*session &&
+        (int64_t)node->sharing->sessions.count >= config_int(node->config, "group.share.max.share.sessions"))
+        return KE_SHARE_SESSION_LIMIT_REACHED;
+    *session = share_session_new(node, request, asked->group_id, asked->member_id);
+    return KE_NONE;
+}
+
+/* Partitions that the member gives up may be named for the sake of their last acknowledgements. */
+static void update_session(struct share_session *session, const fetch *asked)
+{
+    for (int32_t t = 0; t < asked->topics.count; t++)
+        for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++)
+            share_session_add(session, asked->topics.items[t].topic_id,
+                              asked->topics.items[t].partitions.items[p].partition_index);
+    for (int32_t t = 0; t < asked->forgotten_topics_data.count; t++)
+        for (int32_t p = 0; p < asked->forgotten_topics_data.items[t].partitions.count; p++)
+            share_session_remove(session, asked->forgotten_topics_data.items[t].topic_id,
+                                 asked->forgotten_topics_data.items[t].partitions.items[p]);
+}
+
+static void take_acks(struct share_task *task, const struct share_session *session)
+{
+    const fetch *asked = task->request->body;
+    struct share_acker who = {asked->group_id, session->member,
+                              task->request->version >= 2 && asked->is_renew_ack};
+    for (int32_t t = 0; t < asked->topics.count; t++)
+        for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++) {
+            const struct share_fetch_request_partition *partition =
+                &asked->topics.items[t].partitions.items[p];
+            _Static_assert(sizeof *partition->acknowledgement_batches.items ==
+                               sizeof(struct share_acks_batch),
+                           "another layout");
+            if (partition->acknowledgement_batches.count > 0)
+                share_acknowledge_part(task, &who, asked->topics.items[t].topic_id,
+                                       partition->partition_index,
+                                       (const void *)&partition->acknowledgement_batches);
+        }
+}
+
+void handle_share_fetch(struct node *node, struct request *request)
+{
+    const fetch *asked = request->body;
+    struct share_session *session;
+    int16_t error = open_session(node, request, &session);
+    if (error == KE_SHARE_SESSION_LIMIT_REACHED) /* He will ask again and again: not too often. */
+        conn_throttle(request->conn, asked->max_wait_ms < 500 ? asked->max_wait_ms : 500);
+    if (error) {
+        refuse(request, error);
+        return;
+    }
+    struct share_task *task = share_task_new(node, request, answer);
+    take_acks(task, session);
+    if (asked->share_session_epoch == -1) {
+        share_session_end(session);
+    } else {
+        update_session(session, asked);
+        if (asked->max_records > 0 && asked->max_bytes > 0 && session->slots.count > 0) {
+            session->fetch = task;
+            task->session = session;
+            task->waiting++;
+            request->context = task;
+            request->impatient = true;
+            request->timer.fire = on_expired;
+            timer_set(&node->timers, &request->timer, env_now(node->env) + asked->max_wait_ms);
+            share_fetch_serve(session, asked->max_wait_ms <= 0);
+        }
+    }
+    share_task_done(task);
+}

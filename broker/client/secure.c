@@ -1,0 +1,185 @@
+/* secure.c - see secure.h. */
+#include "broker/client/secure.h"
+
+#include "broker/client/client.h"
+#include "broker/client/librdkafka.h"
+#include "broker/config/config_review.h"
+#include "broker/config/config_sources.h"
+#include "broker/net/login.h"
+#include "broker/shell/lookup.h"
+#include "broker/shell/tls.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+extern char **environ;
+
+static struct {
+    struct config config;       /* What brokers have as well. */
+    char *protocol, *mechanism; /* What only clients have. */
+    struct librdkafka_keys librdkafka;
+} chosen;
+
+static _Noreturn void fail(const struct buf *why)
+{
+    fprintf(stderr, "cairn: %.*s\n", (int)why->size, (char *)why->data);
+    exit(1);
+}
+
+static void replace(char **text, const char *value)
+{
+    mem_free(*text);
+    *text = mem_copy_text(value, strlen(value));
+}
+
+bool secure_knows(const char *name)
+{
+    if (strncmp(name, "ssl.", 4) == 0 && broker_option(str_of(name)))
+        return true;
+    return strcmp(name, "security.protocol") == 0 || strcmp(name, "sasl.mechanism") == 0 ||
+           strcmp(name, "sasl.jaas.config") == 0 || librdkafka_knows(name);
+}
+
+bool secure_is_provider_key(const char *name)
+{
+    return strcmp(name, "config.providers") == 0 || strncmp(name, "config.providers.", 17) == 0;
+}
+
+bool secure_take(const char *name, const char *value)
+{
+    struct buf why = {0};
+    if (!secure_knows(name))
+        return false;
+    if (strcmp(name, "ssl.endpoint.identification.algorithm") == 0 && strcasecmp(value, "none") == 0)
+        value = ""; /* librdkafka's word for it. */
+    if (strcmp(name, "security.protocol") == 0)
+        replace(&chosen.protocol, value);
+    else if (strcmp(name, "sasl.mechanism") == 0)
+        replace(&chosen.mechanism, value);
+    else if (librdkafka_knows(name))
+        librdkafka_take(&chosen.librdkafka, name, value);
+    else if (config_set(&chosen.config, str_of(name), str_of(value), &why))
+        fail(&why);
+    return true;
+}
+
+void secure_expand(struct draft *draft)
+{
+    const struct draft_line *providers = draft_last(draft, STR("config.providers"));
+    struct buf why = {0};
+    bool refers = false;
+    for (size_t i = 0; providers && i < draft->lines.count; i++)
+        refers |= providers_are_meant(providers->value.data, draft->lines.items[i].value);
+    if (refers && providers_expand(draft, &lookup_world, &why))
+        fail(&why);
+}
+
+const char *secure_key_to_show(const char *name, const char *value)
+{
+    return config_key_may_be_secret(name, value ? value : "") ? "on a line that is not KEY=VALUE" : name;
+}
+
+void secure_read(const char *path)
+{
+    struct draft all = {0}, used = {0};
+    struct buf why = {0};
+    if (lookup_draft_file(&all, path, &why))
+        fail(&why);
+    for (size_t i = 0; i < all.lines.count; i++) {
+        const struct draft_line *line = &all.lines.items[i];
+        if (secure_knows(line->name.data) || secure_is_provider_key(line->name.data))
+            draft_add(&used, *line);
+        else
+            fprintf(stderr, "cairn: the setting %s has no effect here\n",
+                    secure_key_to_show(line->name.data, line->value.data));
+    }
+    secure_expand(&used);
+    for (size_t i = 0; i < used.lines.count; i++)
+        if (used.lines.items[i].value.data)
+            secure_take(used.lines.items[i].name.data, used.lines.items[i].value.data);
+    draft_free(&all);
+    draft_free(&used);
+}
+
+/* Once is enough: commands try again and again. */
+static void on_tls_failure(void *context, struct socket *socket, const char *host, const char *why)
+{
+    struct client *client = context;
+    (void)socket;
+    if (!client->complained)
+        fprintf(stderr, "cairn: TLS with %s failed: %s\n", host, why);
+    client->complained = true;
+}
+
+/* To try it again would change nothing. */
+static void on_refused(struct login *login, const struct peer *peer, struct str why)
+{
+    fprintf(stderr, "cairn: %s:%d does not let %s in: %.*s\n", peer->host, peer->port, login->user,
+            STR_ARG(why));
+    exit(1);
+}
+
+/* sasl.jaas.config, or else sasl.username and sasl.password, or else the JAAS file. */
+static const char *find_login(void)
+{
+    struct config_sources sources = {.world = &lookup_world, .environment = environ};
+    struct buf why = {0};
+    if (librdkafka_apply_sasl(&chosen.librdkafka, &chosen.config, &why))
+        fail(&why);
+    if (!config_given(&chosen.config, "sasl.jaas.config") &&
+        jaas_configure_client(&sources, &chosen.config, &why))
+        fail(&why);
+    for (size_t i = 0; i < sources.warnings.count; i++)
+        fprintf(stderr, "cairn: %s\n", sources.warnings.items[i]);
+    sources_free(&sources);
+    return config_given(&chosen.config, "sasl.jaas.config");
+}
+
+static void open_tls(struct client *client)
+{
+    const struct tls_owner owner = {client->shell.base, client, NULL, on_tls_failure};
+    struct buf why = {0};
+    if (librdkafka_apply_tls(&chosen.librdkafka, &chosen.config, &why) ||
+        tls_open(&chosen.config, NULL, TLS_CLIENT, &owner, &client->shell.tls[REMOTE_BROKER], &why))
+        fail(&why);
+    if (librdkafka_trusts_all(&chosen.librdkafka)) {
+        fprintf(stderr,
+                "cairn: the broker's certificate is not checked (enable.ssl.certificate.verification)\n");
+        tls_skip_verification(client->shell.tls[REMOTE_BROKER]);
+    }
+    client->shell.tls[REMOTE_CONTROLLER] = client->shell.tls[REMOTE_BROKER];
+}
+
+static void log_in(struct client *client)
+{
+    struct buf why = {0};
+    const char *name = chosen.mechanism ? chosen.mechanism : librdkafka_mechanism(&chosen.librdkafka);
+    int mechanism = sasl_find_any_case(str_of(name ? name : "GSSAPI"));
+    if (mechanism < 0) {
+        buf_printf(&why, "sasl.mechanism: choose PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
+        fail(&why);
+    }
+    const char *jaas = find_login();
+    if (login_new((enum sasl_mechanism)mechanism, str_of(jaas ? jaas : ""), &client->login, &why))
+        fail(&why);
+    client->login->on_refused = on_refused;
+}
+
+void secure_apply(struct client *client)
+{
+    static const char *const protocols[] = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
+    struct buf why = {0};
+    size_t protocol = 0;
+    while (chosen.protocol && protocol < countof(protocols) &&
+           strcasecmp(protocols[protocol], chosen.protocol) != 0)
+        protocol++;
+    if (protocol == countof(protocols)) {
+        buf_printf(&why, "security.protocol: %s is none of PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL",
+                   chosen.protocol);
+        fail(&why);
+    }
+    if (protocol % 2 == 1)
+        open_tls(client);
+    if (protocol >= 2)
+        log_in(client);
+}

@@ -1,0 +1,436 @@
+/* writer.c - see writer.h. */
+#include "broker/client/writer.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { BATCH_LEAST = 16 * 1024, RECORD_OVERHEAD = 32, ANSWER_MS = 30000 };
+
+struct batch {
+    struct list link; /* First: in lane->sealed. */
+    struct lane *lane;
+    struct buf data;
+    int64_t first; /* Number of its first record in the lane. */
+    int32_t count;
+    size_t plain_size; /* Of its records before compression. */
+    int64_t opened_ms, born_ms, sent_ms;
+    bool sent, tried; /* The latter stays when it has to go again. */
+};
+
+/* What goes to one partition. */
+struct lane {
+    struct writer *writer;
+    int32_t partition;
+    struct batch_writer open;
+    int64_t opened_ms;
+    struct list sealed; /* Not acknowledged yet, oldest first. */
+    int sealed_count, in_flight;
+    bool again; /* One failed: all of them go out again when the answers are in and the routes were asked. */
+    bool known; /* The log has something of ours, so it refuses gaps. */
+    int16_t error; /* Why the last one failed. */
+    int64_t next;  /* Number of the first record that is not sealed yet. */
+    int32_t sent_to;
+    int64_t sent_ms;
+};
+
+static void pump(struct lane *lane);
+
+/* ---- beginning and end ---- */
+
+static void get_id(struct writer *writer)
+{
+    struct client *client = writer->routes->client;
+    struct init_producer_id_response *response;
+    int64_t until = client_now(client) + CALL_MS;
+    do {
+        struct arena arena = {0};
+        struct init_producer_id_request *request = wire_new(&arena, init_producer_id_request);
+        request->transactional_id = STR_NULL;
+        request->transaction_timeout_ms = INT32_MAX;
+        response = client_must_ask(client, ANY_BROKER, API_INIT_PRODUCER_ID, 4, request, &arena);
+        writer->id = response->producer_id;
+        writer->epoch = response->producer_epoch;
+        int16_t error = response->error_code;
+        arena_free(&arena);
+        if (!error)
+            return;
+        if (!routes_heal(error) || client_now(client) > until)
+            exit(client_complain("no producer id for", str_of(writer->topic->name), error, STR_NULL));
+    } while (true);
+}
+
+/* The topic's max.message.bytes, so that no batch is refused for what it gathered. */
+static int64_t largest_batch(struct writer *writer)
+{
+    struct arena arena = {0};
+    struct describe_configs_request *request = wire_new(&arena, describe_configs_request);
+    void *body;
+    int64_t most = INT32_MAX;
+    wire_array(&arena, &request->resources, describe_configs_request_resource, 1);
+    struct describe_configs_request_resource *resource = &request->resources.items[0];
+    resource->resource_type = 2;
+    resource->resource_name = str_of(writer->topic->name);
+    struct str *key = arena_alloc(&arena, sizeof *key);
+    *key = STR("max.message.bytes");
+    resource->configuration_keys.items = key;
+    resource->configuration_keys.count = 1;
+    if (!client_ask(writer->routes->client, ANY_BROKER, API_DESCRIBE_CONFIGS, 4, request, &arena, &body)) {
+        const struct describe_configs_response *response = body;
+        if (response->results.count == 1 && response->results.items[0].configs.count == 1) {
+            struct str value = arena_str(&arena, response->results.items[0].configs.items[0].value);
+            most = value.size > 0 ? atoll(value.data) : most;
+        }
+    }
+    arena_free(&arena);
+    return most;
+}
+
+static void add_lanes(struct writer *writer)
+{
+    while (writer->lanes.count < (size_t)writer->topic->count) {
+        struct lane *lane = mem_zalloc(sizeof *lane);
+        lane->writer = writer;
+        lane->partition = (int32_t)writer->lanes.count;
+        list_init(&lane->sealed);
+        vec_push(&writer->lanes, lane);
+    }
+    /* Many partitions share the same memory. */
+    size_t fair = WRITER_BYTES / (writer->lanes.count * (WRITER_IN_FLIGHT + 1));
+    fair = fair < BATCH_LEAST ? BATCH_LEAST : fair;
+    writer->batch_max = fair < writer->batch_max ? fair : writer->batch_max;
+}
+
+static void free_batch(struct batch *batch)
+{
+    struct lane *lane = batch->lane;
+    list_unlink(&batch->link);
+    lane->sealed_count--;
+    lane->writer->bytes -= batch->data.size;
+    lane->writer->open -= lane->sealed_count == 0 && lane->open.count == 0;
+    buf_free(&batch->data);
+    mem_free(batch);
+}
+
+void writer_free(struct writer *writer)
+{
+    writer->closing = true;
+    timer_cancel(&writer->routes->client->timers, &writer->timer);
+    for (size_t i = 0; i < writer->lanes.count; i++) {
+        struct lane *lane = writer->lanes.items[i];
+        if (lane->in_flight)
+            peer_disconnect(client_peer(writer->routes->client, lane->sent_to));
+        while (!list_empty(&lane->sealed))
+            free_batch((struct batch *)(void *)lane->sealed.next);
+        buf_free(&lane->open.records);
+        mem_free(lane);
+    }
+    vec_free(&writer->lanes);
+    list_unlink(&writer->watch.link);
+    buf_free(&writer->failure);
+    mem_free(writer);
+}
+
+static void give_up(struct writer *writer, const struct lane *lane, int16_t error, struct str why)
+{
+    if (writer->failure.size)
+        return;
+    buf_printf(&writer->failure, "partition %d of %s: %s%s%.*s%s", lane->partition, writer->topic->name,
+               kafka_error_name(error), why.size > 0 ? " (" : "", STR_ARG(why), why.size > 0 ? ")" : "");
+}
+
+/* ---- answers ---- */
+
+static void acknowledge(struct batch *batch, int64_t base_offset)
+{
+    struct writer *writer = batch->lane->writer;
+    struct writer_ack ack = {batch->lane->partition, batch->count, batch->first, base_offset};
+    batch->lane->known = true;
+    free_batch(batch);
+    if (writer->how.acked)
+        writer->how.acked(writer->how.context, &ack);
+}
+
+static void refused(struct batch *batch, int16_t error, struct str why)
+{
+    struct lane *lane = batch->lane;
+    struct writer *writer = lane->writer;
+    bool oldest = lane->sealed.next == &batch->link;
+    if (error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER && oldest)
+        give_up(writer, lane, error, STR("records that were acknowledged are gone from the log"));
+    else if (error != KE_OUT_OF_ORDER_SEQUENCE_NUMBER && !routes_heal(error))
+        give_up(writer, lane, error, why);
+    lane->error = error;
+    lane->again = true;
+}
+
+static void on_reply(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct batch *batch = context;
+    struct lane *lane = batch->lane;
+    struct writer *writer = lane->writer;
+    const struct produce_response *response = body;
+    const struct produce_response_partition *result = NULL;
+    (void)arena;
+    lane->in_flight--;
+    if (writer->closing)
+        return;
+    if (!err) {
+        tally_add(&writer->tallies.latency_ms, client_now(writer->routes->client) - batch->sent_ms);
+        tally_add(&writer->tallies.throttle_ms, response->throttle_time_ms);
+    }
+    if (!err && response->topics.count == 1 && response->topics.items[0].partitions.count == 1)
+        result = &response->topics.items[0].partitions.items[0];
+    if (!result)
+        refused(batch, KE_NETWORK_EXCEPTION, STR_NULL);
+    else if (result->error_code && result->error_code != KE_DUPLICATE_SEQUENCE_NUMBER)
+        refused(batch, result->error_code, result->error_message);
+    else
+        acknowledge(batch, result->base_offset);
+    pump(lane);
+}
+
+/* ---- sending ---- */
+
+static void note_sending(struct batch *batch, int64_t now)
+{
+    struct writer_tallies *tallies = &batch->lane->writer->tallies;
+    int64_t size = (int64_t)batch->data.size;
+    tally_add(&tallies->records, batch->count);
+    tally_add(&tallies->bytes, size);
+    tally_add(&tallies->queue_ms, now - batch->opened_ms);
+    tally_add(&tallies->packed_ppm, (size - BATCH_HEADER) * 1000000 / (int64_t)batch->plain_size);
+    tallies->retried += batch->tried ? batch->count : 0;
+    batch->tried = true;
+    batch->sent_ms = now;
+}
+
+static void send_batch(struct batch *batch, struct peer *peer)
+{
+    struct lane *lane = batch->lane;
+    struct writer *writer = lane->writer;
+    struct arena arena = {0};
+    struct produce_request *request = wire_new(&arena, produce_request);
+    request->transactional_id = writer->how.txn ? str_of(writer->how.txn->id) : STR_NULL;
+    request->acks = writer->how.all ? -1 : 1;
+    request->timeout_ms = ANSWER_MS;
+    wire_array(&arena, &request->topics, produce_request_topic, 1);
+    request->topics.items[0].name = str_of(writer->topic->name);
+    wire_array(&arena, &request->topics.items[0].partitions, produce_request_partition, 1);
+    request->topics.items[0].partitions.items[0].index = lane->partition;
+    request->topics.items[0].partitions.items[0].records =
+        (struct records){.data = batch->data.data, .size = (int32_t)batch->data.size};
+    batch->sent = true;
+    lane->in_flight++;
+    lane->sent_to = writer->topic->partitions[lane->partition].leader;
+    lane->sent_ms = client_now(writer->routes->client);
+    note_sending(batch, lane->sent_ms);
+    peer_call(peer,
+              &(struct call){.on_reply = on_reply,
+                             .context = batch,
+                             .key = API_PRODUCE,
+                             .version = 10,
+                             .timeout_ms = ANSWER_MS + HANG_MS},
+              request);
+    arena_free(&arena);
+}
+
+static void seal(struct lane *lane)
+{
+    struct writer *writer = lane->writer;
+    struct batch *batch = mem_zalloc(sizeof *batch);
+    struct batch_meta meta = BATCH_META_NONE;
+    meta.attributes = (int16_t)(writer->how.codec | (writer->how.txn ? BATCH_TRANSACTIONAL : 0));
+    if (writer->how.all) {
+        meta.producer_id = writer->id;
+        meta.producer_epoch = writer->epoch;
+        meta.base_sequence = (int32_t)(lane->next & INT32_MAX);
+    }
+    *batch = (struct batch){.lane = lane, .first = lane->next, .count = lane->open.count};
+    batch->plain_size = lane->open.records.size;
+    batch->opened_ms = lane->opened_ms;
+    batch->born_ms = client_now(writer->routes->client);
+    writer->bytes -= lane->open.records.size;
+    batch_finish(&lane->open, &meta, &batch->data);
+    writer->bytes += batch->data.size;
+    lane->next += batch->count;
+    lane->sealed_count++;
+    list_push(&lane->sealed, &batch->link);
+    if (writer->sticky == lane->partition)
+        writer->sticky = (int32_t)((size_t)(lane->partition + 1) % writer->lanes.count);
+}
+
+static void pump(struct lane *lane)
+{
+    struct writer *writer = lane->writer;
+    if (lane->again || writer->failure.size) {
+        if (!lane->in_flight && !writer->failure.size)
+            routes_doubt(writer->routes);
+        return;
+    }
+    if (writer->flushing && lane->open.count && !lane->sealed_count)
+        seal(lane);
+    if (!lane->sealed_count)
+        return;
+    struct peer *peer = routes_leader(writer->routes, writer->topic, lane->partition);
+    bool moved = lane->in_flight && lane->sent_to != writer->topic->partitions[lane->partition].leader;
+    int most = writer->how.all && lane->known ? WRITER_IN_FLIGHT : 1;
+    list_each(&lane->sealed, link) {
+        struct batch *batch = (struct batch *)(void *)link;
+        if (!peer || moved || lane->in_flight >= most)
+            break;
+        if (!batch->sent)
+            send_batch(batch, peer);
+    }
+}
+
+/* The cluster has said how things are: a good moment to try again what failed. */
+static void on_routes(struct routes_watch *watch)
+{
+    struct writer *writer = (struct writer *)(void *)watch;
+    struct client *client = writer->routes->client;
+    for (size_t i = 0; i < writer->lanes.count; i++) {
+        struct lane *lane = writer->lanes.items[i];
+        const struct route *route = &writer->topic->partitions[i];
+        if (lane->in_flight && client_now(client) - lane->sent_ms > HANG_MS && route->leader >= 0 &&
+            route->leader != lane->sent_to)
+            peer_disconnect(client_peer(client, lane->sent_to)); /* It hangs, and another one leads by now. */
+        if (lane->again && !lane->in_flight &&
+            routes_leader(writer->routes, writer->topic, lane->partition)) {
+            lane->again = false;
+            list_each(&lane->sealed, link)
+                ((struct batch *)(void *)link)->sent = false;
+        }
+        pump(lane);
+    }
+}
+
+/* An election takes less time: whoever is without a leader then lacks the broker that has its records. */
+static void tell_of_waiting(struct writer *writer, const struct lane *lane)
+{
+    enum { ELECTION_MS = 3000 };
+    const struct batch *oldest = (struct batch *)(void *)lane->sealed.next;
+    if (writer->said || writer->topic->partitions[lane->partition].leader >= 0 ||
+        client_now(writer->routes->client) - oldest->born_ms < ELECTION_MS)
+        return;
+    writer->said = true;
+    fprintf(stderr, "cairn: records wait, as %s-%d has no leader. See `cairn doctor`\n", writer->topic->name,
+            lane->partition);
+}
+
+static void look_for_trouble(struct timer *timer)
+{
+    struct writer *writer = container_of(timer, struct writer, timer);
+    int64_t now = client_now(writer->routes->client);
+    for (size_t i = 0; i < writer->lanes.count; i++) {
+        struct lane *lane = writer->lanes.items[i];
+        if (lane->in_flight && now - lane->sent_ms > HANG_MS)
+            routes_doubt(writer->routes);
+        if (lane->sealed_count)
+            tell_of_waiting(writer, lane);
+        if (lane->sealed_count &&
+            now - ((struct batch *)(void *)lane->sealed.next)->born_ms > writer->how.give_up_ms)
+            give_up(writer, lane, lane->error ? lane->error : KE_REQUEST_TIMED_OUT,
+                    STR("and it did not get better"));
+    }
+    timer_set(&writer->routes->client->timers, timer, now + LOOK_MS);
+}
+
+struct writer *writer_new(struct routes *routes, struct routed_topic *topic, const struct writer_how *how)
+{
+    struct writer *writer = mem_zalloc(sizeof *writer);
+    *writer =
+        (struct writer){.routes = routes, .topic = topic, .how = *how, .timer = {.fire = look_for_trouble}};
+    if (how->txn) {
+        writer->id = how->txn->producer_id;
+        writer->epoch = how->txn->producer_epoch;
+    } else if (how->all) {
+        get_id(writer);
+    }
+    int64_t most = largest_batch(writer) - BATCH_HEADER;
+    writer->batch_max = most < WRITER_BATCH ? (size_t)(most > 0 ? most : 0) : WRITER_BATCH;
+    add_lanes(writer);
+    routes_watch(routes, &writer->watch, on_routes);
+    look_for_trouble(&writer->timer);
+    return writer;
+}
+
+/* ---- putting records in ---- */
+
+/* As Kafka's Java clients hash keys, so that a key goes to one partition whoever writes it. */
+static uint32_t murmur2(const uint8_t *data, uint32_t size)
+{
+    const uint32_t m = 0x5bd1e995;
+    uint32_t hash = 0x9747b28c ^ size;
+    for (; size >= 4; data += 4, size -= 4) {
+        uint32_t word = __builtin_bswap32(get_be32(data)) * m;
+        hash = hash * m ^ (word ^ word >> 24) * m;
+    }
+    for (uint32_t i = size; i > 0; i--)
+        hash ^= (uint32_t)data[i - 1] << (i - 1) * 8;
+    if (size)
+        hash *= m;
+    hash = (hash ^ hash >> 13) * m;
+    return hash ^ hash >> 15;
+}
+
+static struct lane *choose(struct writer *writer, int32_t partition, struct bytes key)
+{
+    if (partition != ANY_PARTITION)
+        return writer->lanes.items[partition];
+    if (routes_grow(writer->topic))
+        add_lanes(writer);
+    size_t count = writer->lanes.count;
+    if (key.size >= 0)
+        return writer->lanes.items[(murmur2(key.data, (uint32_t)key.size) & INT32_MAX) % count];
+    for (size_t i = 0; i < count; i++) {
+        struct lane *lane = writer->lanes.items[((size_t)writer->sticky + i) % count];
+        if (!lane->again && writer->topic->partitions[lane->partition].leader >= 0) {
+            writer->sticky = lane->partition;
+            return lane;
+        }
+    }
+    return writer->lanes.items[writer->sticky];
+}
+
+static size_t size_of(const struct record_data *record)
+{
+    size_t size = RECORD_OVERHEAD;
+    size += (size_t)(record->key.size > 0 ? record->key.size : 0) +
+            (size_t)(record->value.size > 0 ? record->value.size : 0);
+    for (int32_t i = 0; i < record->header_count; i++)
+        size += (size_t)record->headers[i].key.size + (size_t)record->headers[i].value.size + 10;
+    return size;
+}
+
+bool writer_put(struct writer *writer, int32_t partition, const struct record_data *record)
+{
+    struct lane *lane = choose(writer, partition, record->key);
+    if (writer->bytes >= WRITER_BYTES || writer->failure.size)
+        return false;
+    if (lane->open.count && lane->open.records.size + size_of(record) > writer->batch_max) {
+        if (lane->sealed_count >= WRITER_IN_FLIGHT)
+            return false;
+        seal(lane);
+        pump(lane);
+    }
+    if (partition == ANY_PARTITION && !lane->open.count)
+        routes_refresh(writer->routes);
+    if (!lane->open.count)
+        lane->opened_ms = client_now(writer->routes->client);
+    writer->flushing = false;
+    writer->open += lane->sealed_count == 0 && lane->open.count == 0;
+    size_t before = lane->open.records.size;
+    batch_add(&lane->open, record);
+    writer->bytes += lane->open.records.size - before;
+    return true;
+}
+
+void writer_flush(struct writer *writer)
+{
+    if (writer->flushing)
+        return;
+    writer->flushing = true;
+    for (size_t i = 0; i < writer->lanes.count; i++)
+        if (writer->lanes.items[i]->open.count)
+            pump(writer->lanes.items[i]);
+}

@@ -1,0 +1,248 @@
+/* guards.c - see guards.h. */
+#include "broker/config/guards.h"
+
+#include <ctype.h>
+
+/* ---- guards that name Java code ---- */
+
+#define SECURITY "org.apache.kafka.common.security."
+#define NO_LOGINS \
+    "remove the key, and create the users with `cairn user` (SCRAM) or in sasl.jaas.config (PLAIN)"
+#define OWN_LOGIN "remove the key, and put this node's username and password into sasl.jaas.config"
+#define OPENSSL "remove the key to use OpenSSL with ssl.keystore.location and ssl.truststore.location"
+
+static const struct java_guard {
+    const char *name;
+    const char *built_in; /* A list of the values whose behaviour Cairn has. */
+    const char *cure;
+    bool tls_only; /* Kafka looks at it only for TLS. */
+} java_guards[] = {
+    {"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+     "set it to org.apache.kafka.metadata.authorizer.StandardAuthorizer, and write the rules as ACLs", false},
+    {"create.topic.policy.class.name", "",
+     "remove the key to run without the policy, and limit who creates topics with ACLs", false},
+    {"alter.config.policy.class.name", "",
+     "remove the key to run without the policy, and limit who alters configs with ACLs", false},
+    {"client.quota.callback.class", "", "remove the key, and set the quotas with kafka-configs", false},
+    {"principal.builder.class", SECURITY "authenticator.DefaultKafkaPrincipalBuilder",
+     "remove the key, map certificates to users with ssl.principal.mapping.rules, and check the names in "
+     "your ACLs",
+     false},
+    {"sasl.server.callback.handler.class",
+     SECURITY "plain.internals.PlainServerCallbackHandler," SECURITY
+              "scram.internals.ScramServerCallbackHandler," SECURITY
+              "authenticator.SaslServerCallbackHandler",
+     NO_LOGINS, false},
+    {"sasl.client.callback.handler.class", SECURITY "authenticator.SaslClientCallbackHandler", OWN_LOGIN,
+     false},
+    {"sasl.login.callback.handler.class", SECURITY "authenticator.AbstractLogin$DefaultLoginCallbackHandler",
+     OWN_LOGIN, false},
+    {"sasl.login.class", SECURITY "authenticator.DefaultLogin", OWN_LOGIN, false},
+    {"security.providers", "", OPENSSL, false},
+    {"ssl.engine.factory.class", SECURITY "ssl.DefaultSslEngineFactory", OPENSSL, false},
+    {"ssl.provider", "SunJSSE", OPENSSL, true},
+    {"ssl.keymanager.algorithm", "SunX509,NewSunX509,PKIX,IbmX509", OPENSSL, true},
+    {"ssl.trustmanager.algorithm", "PKIX,SunPKIX,SunX509,X509,X.509,IbmX509,IbmPKIX", OPENSSL, true},
+};
+
+static const struct java_guard *find_java_guard(const char *name)
+{
+    for (size_t i = 0; i < countof(java_guards); i++)
+        if (strcmp(name, java_guards[i].name) == 0)
+            return &java_guards[i];
+    return NULL;
+}
+
+static bool is_built_in(const struct java_guard *guard, const char *value)
+{
+    struct str item;
+    for (const char *at = guard->built_in; list_next(&at, &item);)
+        if (guard->tls_only ? str_is_any_case(item, value) : str_is(item, value))
+            return true;
+    return !*value;
+}
+
+static bool mentions(const char *text, const char *word)
+{
+    for (; text && *text; text++)
+        if (strncasecmp(text, word, strlen(word)) == 0)
+            return true;
+    return false;
+}
+
+/* Errs on the side of yes: a protocol map may name listeners of other nodes. */
+static bool may_use_tls(const struct config *config)
+{
+    return mentions(config_text(config, "listeners"), "SSL") ||
+           mentions(config_text(config, "controller.listener.names"), "SSL") ||
+           mentions(config_text(config, "listener.security.protocol.map"), "SSL");
+}
+
+bool guard_needs_java(const struct config *config, const char *name, const char *value, struct buf *reason)
+{
+    const struct java_guard *guard = find_java_guard(name);
+    if (!guard || is_built_in(guard, value) || (guard->tls_only && !may_use_tls(config)))
+        return false;
+    buf_printf(reason,
+               "Java classes cannot be loaded, so the node would run without what this key asks for; %s",
+               guard->cure);
+    return true;
+}
+
+/* ---- guards that Cairn has ---- */
+
+static const struct native_guard {
+    const char *name;
+    const char *open; /* The value that restricts nothing. */
+} native_guards[] = {
+    {"allow.everyone.if.no.acl.found", "true"},
+    {"config.providers", ""}, /* Without it a password is the text ${...}. */
+    {"connections.max.reauth.ms", "0"},
+    {"inter.broker.listener.name", "PLAINTEXT"},
+    {"listener.security.protocol.map", ""},
+    {"listeners", ""},
+    {"security.inter.broker.protocol", "PLAINTEXT"},
+    {"ssl.cipher.suites", ""},
+    {"ssl.client.auth", "none"},
+    {"ssl.enabled.protocols", ""},
+    {"ssl.endpoint.identification.algorithm", ""},
+    {"ssl.principal.mapping.rules", "DEFAULT"},
+    {"ssl.truststore.certificates", ""}, /* Without them every CA of the machine is trusted. */
+    {"ssl.truststore.location", ""},
+};
+
+/* GSSAPI, the default, lets nobody in. */
+static bool has_other_mechanism(const char *in_force, const char *wanted)
+{
+    for (struct str item; list_next(&in_force, &item);) {
+        char name[OPTION_NAME_MAX];
+        text_join(name, sizeof name, item, "");
+        if (!str_is(item, "GSSAPI") && !mentions(wanted, name))
+            return true;
+    }
+    return false;
+}
+
+bool guard_is_lost(const char *name, const char *wanted, const char *in_force)
+{
+    if (!*wanted || (in_force && strcasecmp(wanted, in_force) == 0))
+        return false;
+    const struct java_guard *java = find_java_guard(name);
+    if (java)
+        return !is_built_in(java, wanted) || strcmp(name, "authorizer.class.name") == 0;
+    if (strcmp(name, "listeners") == 0 || strcmp(name, "listener.security.protocol.map") == 0)
+        return mentions(wanted, "SSL") || mentions(wanted, "SASL");
+    if (strcmp(name, "sasl.enabled.mechanisms") == 0)
+        return has_other_mechanism(in_force, wanted);
+    if (strcmp(name, "ssl.client.auth") == 0 && strcasecmp(wanted, "false") == 0)
+        return false;
+    for (size_t i = 0; i < countof(native_guards); i++)
+        if (strcmp(name, native_guards[i].name) == 0)
+            return strcasecmp(wanted, native_guards[i].open) != 0;
+    return false;
+}
+
+/* ---- misspellings ---- */
+
+/* Only the letters and digits, in lower case: case, separators, quotes and invisible characters do not count.
+ */
+static void fold(const char *name, char out[OPTION_NAME_MAX])
+{
+    size_t size = 0;
+    for (; *name && size + 1 < OPTION_NAME_MAX; name++)
+        if ((uint8_t)*name < 0x80 && isalnum((unsigned char)*name))
+            out[size++] = (char)tolower((unsigned char)*name);
+    out[size] = '\0';
+}
+
+static const char *skip_prefix(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : text;
+}
+
+/* Keys that are often cut short or drawn out: authorizer.class, ssl.client.authentication. */
+static bool shares_stem(const char *folded, const char *name)
+{
+    char own[OPTION_NAME_MAX];
+    if (!find_java_guard(name) && strcmp(name, "ssl.client.auth") != 0 && !mentions(name, "allow.everyone"))
+        return false;
+    fold(name, own);
+    size_t size = strlen(folded), own_size = strlen(own);
+    return size < own_size ? 2 * size >= own_size && size >= 10 && strncmp(folded, own, size) == 0
+                           : size <= own_size + 10 && strncmp(folded, own, own_size) == 0;
+}
+
+/* The config that `folded` is a typo of. NULL: none. */
+static const struct option *closest_option(const char *folded)
+{
+    size_t size = strlen(folded);
+    /* Only a candidate that is closer than `away` replaces `best`. */
+    struct guess guess = {.best = "", .away = size < 12 ? 2 : size < 20 ? 3 : 4};
+    const struct option *option, *closest = NULL, *same_stem = NULL;
+    char own[OPTION_NAME_MAX];
+    for (size_t i = 0; (option = broker_option_at(i)); i++) {
+        size_t away = guess.away, dotted = strlen(option->name);
+        if (!same_stem && size >= 10 && *folded == *option->name && shares_stem(folded, option->name))
+            same_stem = option;
+        if (dotted + away <= size || dotted * 2 / 3 >= size + away) /* At most a third of a name is dots. */
+            continue;
+        fold(option->name, own);
+        guess_try(&guess, folded, own);
+        closest = guess.away < away ? option : closest;
+    }
+    return closest ? closest : same_stem;
+}
+
+/* A guard under a wrong prefix: listeners.name.NAME.ssl.client.auth, or Bitnami's tls.NAME.client.auth. */
+static const struct option *misprefixed_option(const char *name, const char *folded)
+{
+    if (strncmp(folded, "tls", 3) == 0 && text_ends_with(folded, "clientauth"))
+        return broker_option(STR("ssl.client.auth"));
+    char first[OPTION_NAME_MAX];
+    text_join(first, sizeof first, (struct str){name, (int32_t)strcspn(name, ".")}, "");
+    if (strncmp(folded, "listener", 8) != 0 && edit_distance(first, "listener") > 2)
+        return NULL;
+    for (const char *dot = strchr(name, '.'); dot; dot = strchr(dot + 1, '.')) {
+        const struct option *option = broker_option(str_of(dot + 1));
+        if (option)
+            return option;
+    }
+    return NULL;
+}
+
+/* config.providers.NAME.param.allowed.path: the provider would read any file. */
+static bool is_provider_limit(const struct config *config, const char *name)
+{
+    const char *rest = skip_prefix(name, "config.providers.");
+    struct str provider;
+    for (const char *at = config_text(config, "config.providers"); rest != name && list_next(&at, &provider);)
+        if (strncmp(rest, provider.data, (size_t)provider.size) == 0 && rest[provider.size] == '.' &&
+            (mentions(rest + provider.size, "allow") || mentions(rest + provider.size, "paths") ||
+             mentions(rest + provider.size, "pattern")))
+            return true;
+    return false;
+}
+
+bool guard_is_misspelt(const struct config *config, const char *name, const char *value, struct buf *reason)
+{
+    if (*value && is_provider_limit(config, name)) {
+        option_explain_unknown(name, reason);
+        buf_printf(reason, "; correct the key, or remove it to run the provider without a limit");
+        return true;
+    }
+    char all[OPTION_NAME_MAX] = "";
+    fold(name, all);
+    const char *folded = skip_prefix(skip_prefix(all, "kafka"), "cfg");
+    const struct option *meant = closest_option(folded);
+    bool misprefixed = !meant;
+    meant = meant ? meant : misprefixed_option(name, folded);
+    if (!meant || !guard_is_lost(meant->name, value, config_text(config, meant->name)))
+        return false;
+    buf_printf(reason, "unknown key that looks like a security config, which the node would run without; ");
+    if (option_is_inert(meant))
+        buf_printf(reason, "Java classes cannot be loaded under any spelling, so remove it");
+    else
+        buf_printf(reason, "did you mean %s%s? Correct the key, or remove it",
+                   misprefixed && meant->per_listener ? LISTENER_PREFIX "NAME." : "", meant->name);
+    return true;
+}

@@ -1,0 +1,175 @@
+/* admin.c - who answers which path; see admin.h. */
+#include "broker/http/admin.h"
+
+#define TEXT "text/plain; charset=utf-8"
+#define JSON "application/json"
+
+static void on_alive(struct http_conn *conn, const struct http_request *request)
+{
+    struct buf body = {0};
+    (void)request;
+    buf_printf(&body, "ok\n");
+    http_reply(conn, 200, TEXT, &body);
+}
+
+static void on_ready(struct http_conn *conn, const struct http_request *request)
+{
+    const struct admin *admin = conn->http->owner;
+    struct buf body = {0};
+    bool verbose = http_value(request, "verbose").size >= 0;
+    bool ready = health_report(admin->node, verbose, &body);
+    http_reply(conn, ready ? 200 : 503, verbose ? JSON : TEXT, &body);
+}
+
+static void on_metrics(struct http_conn *conn, const struct http_request *request)
+{
+    (void)request;
+    metrics_answer(conn->http->owner, conn);
+}
+
+static void on_page(struct http_conn *conn, const struct http_request *request)
+{
+    struct buf body = {0};
+    (void)request;
+    page_print(&body);
+    http_reply(conn, 200, "text/html; charset=utf-8", &body);
+}
+
+static void on_cluster(struct http_conn *conn, const struct http_request *request)
+{
+    struct buf body = {0};
+    (void)request;
+    status_print_cluster(conn->http->owner, &body);
+    http_reply(conn, 200, JSON, &body);
+}
+
+static void on_topic(struct http_conn *conn, const struct http_request *request)
+{
+    const struct admin *admin = conn->http->owner;
+    struct buf body = {0};
+    struct str name = http_value(request, "name"); /* What a topic can be called needs no escaping. */
+    if (status_print_topic(admin->node, name, &body)) {
+        http_reply(conn, 200, JSON, &body);
+        return;
+    }
+    buf_printf(&body, "There is no such topic.\n");
+    http_reply(conn, 404, TEXT, &body);
+}
+
+struct group_question {
+    struct survey_wait wait; /* First. */
+    struct http_conn *conn;
+    struct survey *survey;
+};
+
+static void on_surveyed(struct survey_wait *wait)
+{
+    struct group_question *question = (struct group_question *)(void *)wait;
+    struct buf body = {0};
+    if (!http_puts_off(question->conn)) {
+        status_print_groups(question->survey, &body);
+        http_reply(question->conn, 200, JSON, &body);
+    }
+    mem_free(question);
+}
+
+static void on_asker_gone(struct http_conn *conn)
+{
+    struct group_question *question = conn->work;
+    list_unlink(&question->wait.link);
+    mem_free(question);
+}
+
+static void on_groups(struct http_conn *conn, const struct http_request *request)
+{
+    struct admin *admin = conn->http->owner;
+    (void)request;
+    if (admin->node->listeners.inter_broker < 0) {
+        struct buf body = {0};
+        buf_printf(&body, "This node is only a controller: ask a broker about groups.\n");
+        http_reply(conn, 404, TEXT, &body);
+        return;
+    }
+    struct group_question *question = mem_zalloc(sizeof *question);
+    *question = (struct group_question){{.done = on_surveyed}, conn, &admin->all_groups};
+    conn->work = question;
+    conn->on_gone = on_asker_gone;
+    survey_ask(question->survey, &question->wait);
+}
+
+/* clang-format off */
+static const struct {
+    const char *path;
+    void (*answer)(struct http_conn *conn, const struct http_request *request);
+} routes[] = {
+    {"/", on_page},
+    {"/v1/cluster", on_cluster},
+    {"/v1/topic", on_topic},
+    {"/v1/groups", on_groups},
+    {"/metrics", on_metrics},
+    {"/livez", on_alive},
+    {"/readyz", on_ready},
+    {"/v1/ready", on_ready},        /* Where Strimzi looks... */
+    {"/v1/status/ready", on_ready}, /* ...and Redpanda's friends. */
+};
+/* clang-format on */
+
+static void on_request(struct http_conn *conn, const struct http_request *request)
+{
+    for (size_t i = 0; i < countof(routes); i++)
+        if (str_is(request->path, routes[i].path)) {
+            /* A probe must not fail because somebody else does not read. */
+            if (routes[i].answer == on_alive || routes[i].answer == on_ready || !http_puts_off(conn))
+                routes[i].answer(conn, request);
+            return;
+        }
+    struct buf body = {0};
+    buf_printf(&body, "There is nothing here. Try");
+    for (size_t i = 0; i < countof(routes); i++)
+        buf_printf(&body, " %s", routes[i].path);
+    buf_printf(&body, "\n");
+    http_reply(conn, 404, TEXT, &body);
+}
+
+struct admin *admin_new(struct node *node)
+{
+    struct admin *admin = mem_zalloc(sizeof *admin);
+    admin->node = node;
+    admin->idle = -1;
+    list_init(&admin->reporting);
+    survey_init(&admin->own_groups, node, false);
+    survey_init(&admin->all_groups, node, true);
+    http_init(&admin->http, node->env, &node->timers);
+    admin->http.owner = admin;
+    admin->http.on_request = on_request;
+    return admin;
+}
+
+void admin_free(struct admin *admin)
+{
+    http_close_all(&admin->http);
+    survey_free(&admin->own_groups);
+    survey_free(&admin->all_groups);
+    buf_free(&admin->summary);
+    mem_free(admin);
+}
+
+void admin_on_record(struct admin *admin, const struct meta_record *record)
+{
+    const struct node *node = admin->node;
+    events_on_record(&admin->events, node->image, node->id, record, node->decided_ms);
+}
+
+void admin_on_leader(struct admin *admin, int32_t id, int32_t epoch)
+{
+    events_note(&admin->events, &(struct happening){.wall_ms = env_wall(admin->node->env),
+                                                    .type = EVENT_CONTROLLER,
+                                                    .from = -1,
+                                                    .to = id,
+                                                    .number = epoch});
+}
+
+void admin_settle(struct admin *admin)
+{
+    http_reap(&admin->http);
+}

@@ -1,0 +1,83 @@
+/*
+ * admin.h - a node explains itself over HTTP, to people and to the programs that watch it.
+ *
+ *   /livez                         the process turns
+ *   /readyz, /v1/ready, /v1/status/ready
+ *                                  clients can be sent here; ?verbose says what is missing, as JSON
+ *   /                              the console, a page that reads the next three
+ *   /v1/cluster                    brokers, topics, events, and what this node is doing
+ *   /v1/topic?name=NAME            its partitions
+ *   /v1/groups                     consumer groups, how far behind they are, and why they shared anew
+ *   /metrics                       numbers for Prometheus, under the names that Kafka's exporters give them
+ *
+ * READ ONLY. Nothing here changes anything. OWNER: struct node. THREAD: the node's.
+ */
+#ifndef BROKER_HTTP_ADMIN_H
+#define BROKER_HTTP_ADMIN_H
+
+#include "broker/http/events.h"
+#include "broker/http/survey.h"
+#include "broker/net/http.h"
+#include "broker/node/node.h"
+
+struct admin {
+    struct http http;
+    struct node *node;
+    struct events events;
+    struct survey own_groups; /* That this broker coordinates... */
+    struct survey all_groups; /* ...and those of all brokers. */
+    struct usage seen;        /* When the metrics were asked for a while ago... */
+    int64_t seen_ns;          /* ...which was then. */
+    double idle; /* Part of the time before that in which the node had nothing to do; -1: not known. */
+    uint64_t reports;
+    struct list reporting; /* Answers to Prometheus: the first one is being made, the others wait for that. */
+    struct buf summary;    /* Of brokers and topics, for status.c... */
+    int64_t summary_offset; /* ...as of so much metadata. */
+};
+
+struct admin *admin_new(struct node *node);
+void admin_free(struct admin *admin);
+void admin_settle(struct admin *admin); /* At the end of each turn. */
+
+void admin_on_record(struct admin *admin, const struct meta_record *record); /* It is about to be applied. */
+void admin_on_leader(struct admin *admin, int32_t id, int32_t epoch);        /* Of the quorum. */
+
+/* min.insync.replicas counts for no more than the replicas there are, as in Kafka's
+ * Partition.effectiveMinIsr. */
+static inline int32_t effective_min_isr(const struct partition *partition)
+{
+    int32_t replicas = partition->state.replicas.count;
+    return partition->isr.min < replicas ? partition->isr.min : replicas;
+}
+
+/* ---- health.c ---- */
+/* Can clients be sent to this node? Appends a line for each thing that is missing or not as it should be, or
+ * all of it as JSON. */
+bool health_report(const struct node *node, bool json, struct buf *out);
+
+/* ---- status.c: all of it as JSON ---- */
+void status_print_cluster(struct admin *admin, struct buf *out);
+/* false: there is no such topic. */
+bool status_print_topic(const struct node *node, struct str name, struct buf *out);
+void status_print_groups(const struct survey *survey, struct buf *out);
+
+/* ---- page.c ---- */
+void page_print(struct buf *out);
+
+/* ---- metrics.c ---- */
+void metrics_answer(struct admin *admin, struct http_conn *conn); /* Takes a few turns. */
+
+/* ---- metrics_groups.c ---- */
+void metrics_of_groups(const struct survey *survey, bool by_partition, struct buf *out);
+
+/* ---- metrics_clients.c ---- */
+/* What clients have sent of themselves; see telemetry/telemetry.h. */
+void metrics_of_clients(struct node *node, struct buf *out);
+
+/* ---- metrics_node.c ---- */
+/* What is told of the node as a whole, and by one broker for all of them. */
+void metrics_of_node(struct admin *admin, struct buf *out);
+/* Does this broker tell what nobody is in charge of? Who adds up what all tell must find it once. */
+bool metrics_for_all(const struct node *node);
+
+#endif

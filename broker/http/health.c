@@ -1,0 +1,139 @@
+/*
+ * health.c - can clients be sent to this node, and what is not as it should be?
+ *
+ * Only what another node would do better makes a node unready: taking one out of service since a disk of its
+ * own has failed, or while it loads the groups of a neighbour that has just died, would make things worse.
+ */
+#include "broker/http/admin.h"
+#include "common/printable.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+enum { NAMED_MOST = 5 };
+
+struct report {
+    struct buf *out;
+    bool json, ready;
+    int count;
+};
+
+/* `problem` may be empty: all is well. */
+static void check(struct report *report, const char *name, bool needed, const char *problem)
+{
+    bool good = !*problem;
+    report->ready &= good || !needed;
+    if (report->json) {
+        buf_printf(report->out,
+                   "%s{\"name\":\"%s\",\"ok\":%s,\"needed\":%s,\"problem\":", report->count++ ? "," : "",
+                   name, good ? "true" : "false", needed ? "true" : "false");
+        printable_put_json(report->out, good ? STR_NULL : str_of(problem));
+        buf_printf(report->out, "}");
+    } else if (!good) {
+        buf_printf(report->out, "%s: %s%s\n", name, problem, needed ? "" : " (clients are served)");
+    }
+}
+
+static const char *service_problem(const struct node *node)
+{
+    if (node->state == NODE_LEAVING || node->state == NODE_STOPPED)
+        return "this node is leaving";
+    if (!node->roles.broker)
+        return "";
+    if (node->state == NODE_STARTING)
+        return "the broker is not registered yet";
+    if (node->state == NODE_FENCED || !image_broker_alive(node->image, node->id))
+        return "the controller has fenced this broker";
+    return "";
+}
+
+static void check_dirs(struct report *report, const struct node *node)
+{
+    struct buf problem = {0};
+    for (size_t i = 0; i < node->dirs.count; i++)
+        if (node->dirs.items[i]->failed)
+            buf_printf(&problem, "%s%s", problem.size ? ", " : "offline: ", node->dirs.items[i]->path);
+    buf_put_u8(&problem, 0);
+    check(report, "directories", false, (char *)problem.data);
+    buf_free(&problem);
+}
+
+static void check_records(struct report *report, const struct node *node)
+{
+    struct buf problem = {0};
+    const struct partition *partition;
+    int64_t count = node->quorum.scrubber.damaged > 0;
+    if (count)
+        buf_printf(&problem, "damaged on disk: %s-0", METADATA_TOPIC);
+    for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);)
+        if ((partition->log ? partition->log->rotten.count > 0 : partition->damaged) && count++ < NAMED_MOST)
+            buf_printf(&problem, "%s%s-%d", problem.size ? ", " : "damaged on disk: ", partition->topic,
+                       partition->index);
+    if (count > NAMED_MOST)
+        buf_printf(&problem, " and %lld more", (long long)(count - NAMED_MOST));
+    buf_put_u8(&problem, 0);
+    check(report, "records", false, (char *)problem.data);
+    buf_free(&problem);
+}
+
+static void check_coordinators(struct report *report, const struct node *node)
+{
+    char problem[64] = "";
+    const struct shard *shard;
+    int loading = 0;
+    for (int type = 0; type < COORDINATOR_TYPES; type++)
+        for (size_t at = 0; map_next(&node->coordinators.shards[type], &at, &shard);)
+            loading += shard->loading;
+    if (loading)
+        snprintf(problem, sizeof problem, "%d still load their groups or transactions", loading);
+    check(report, "coordinators", false, problem);
+}
+
+static void check_certificates(struct report *report, const struct node *node)
+{
+    struct buf problem = {0};
+    for (int i = 0; i < node->certificate_count; i++) {
+        const struct certificate *one = &node->certificates[i];
+        double days = certificate_days(one, node->env);
+        if (days <= 0)
+            buf_printf(&problem, "%sthat of %s has ended", problem.size ? ", " : "", one->listener);
+        else if (certificate_is_due(one, node->env))
+            buf_printf(&problem, "%sthat of %s ends in %.1f days", problem.size ? ", " : "", one->listener,
+                       days);
+    }
+    buf_put_u8(&problem, 0);
+    check(report, "certificates", false, (char *)problem.data);
+    buf_free(&problem);
+}
+
+static void list_certificates(const struct node *node, struct buf *out)
+{
+    for (int i = 0; i < node->certificate_count; i++)
+        buf_printf(out, "%s{\"listener\":\"%s\",\"days\":%.1f}", i ? "," : "", node->certificates[i].listener,
+                   certificate_days(&node->certificates[i], node->env));
+}
+
+bool health_report(const struct node *node, bool json, struct buf *out)
+{
+    static const char *const states[] = {"starting", "fenced", "running", "leaving", "stopped"};
+    struct report report = {.out = out, .json = json, .ready = true};
+    if (json)
+        buf_printf(out, "{\"node\":%d,\"state\":\"%s\",\"checks\":[", node->id, states[node->state]);
+    check(&report, "quorum", true,
+          raft_known_leader(&node->quorum.raft) < 0 ? "no leader of the metadata quorum is known" : "");
+    check(&report, "metadata", true,
+          node->roles.broker && !node->published ? "the metadata of the cluster is being read" : "");
+    check(&report, "service", true, service_problem(node));
+    check_dirs(&report, node);
+    check_records(&report, node);
+    check_coordinators(&report, node);
+    check_certificates(&report, node);
+    if (json) {
+        buf_printf(out, "],\"certificates\":[");
+        list_certificates(node, out);
+        buf_printf(out, "],\"ready\":%s}\n", report.ready ? "true" : "false");
+    } else if (report.ready) {
+        buf_printf(out, "ok\n");
+    }
+    return report.ready;
+}

@@ -1,0 +1,84 @@
+/* metrics_groups.c - how far consumer groups are, as kafka_exporter tells it; see admin.h. */
+#include "broker/http/admin.h"
+#include "broker/telemetry/exposition.h"
+
+enum figure { OFFSET, LAG, OFFSET_SUM, LAG_SUM, MEMBERS, FIGURES };
+
+static const char *const names[FIGURES][2] = {
+    {"kafka_consumergroup_current_offset", "Where a group goes on reading a partition"},
+    {"kafka_consumergroup_lag", "Records of a partition that a group has not read"},
+    {"kafka_consumergroup_current_offset_sum", "The same as the offset, of a whole topic"},
+    {"kafka_consumergroup_lag_sum", "The same as the lag, of a whole topic"},
+    {"kafka_consumergroup_members", "Members of a group"},
+};
+
+struct telling {
+    struct buf out[FIGURES];
+    struct buf labels;
+    bool by_partition;
+    size_t size;
+    int64_t left_out;
+};
+
+/* What is below zero is not known, and not told. */
+static void put(struct telling *telling, enum figure figure, int64_t value)
+{
+    struct buf *out = &telling->out[figure];
+    size_t before = out->size;
+    /* Sums have more room: alarms hang on them. */
+    if (value >= 0 && telling->size >= (figure <= LAG ? EXPOSITION_MAX / 2 : EXPOSITION_MAX))
+        telling->left_out++;
+    else if (value >= 0)
+        metric_put(out, names[figure][0], &telling->labels, value);
+    telling->size += out->size - before;
+}
+
+/* A topic's places, which stand together. Yields how many there are. */
+static int32_t tell_topic(struct telling *telling, const struct surveyed_group *group, int32_t first)
+{
+    struct str topic = group->places[first].at->topic;
+    size_t size = telling->labels.size;
+    int64_t offsets = 0, lags = 0;
+    int32_t i = first;
+    label_put(&telling->labels, "topic", topic);
+    size_t topic_size = telling->labels.size;
+    for (; i < group->place_count && str_eq(group->places[i].at->topic, topic); i++) {
+        const struct group_place *place = &group->places[i];
+        int64_t lag = place_lag(place);
+        offsets = sum_capped(offsets, place->offset);
+        lags = lag < 0 || lags < 0 ? -1 : sum_capped(lags, lag);
+        if (!telling->by_partition)
+            continue;
+        buf_printf(&telling->labels, ",partition=\"%d\"", place->at->partition);
+        put(telling, OFFSET, place->offset);
+        put(telling, LAG, lag);
+        telling->labels.size = topic_size;
+    }
+    put(telling, OFFSET_SUM, offsets);
+    put(telling, LAG_SUM, lags);
+    telling->labels.size = size;
+    return i - first;
+}
+
+void metrics_of_groups(const struct survey *survey, bool by_partition, struct buf *out)
+{
+    struct telling telling = {.by_partition = by_partition};
+    for (size_t i = 0; i < survey->groups.count; i++) {
+        const struct surveyed_group *group = &survey->groups.items[i];
+        telling.labels.size = 0;
+        label_put(&telling.labels, "consumergroup", group->id);
+        put(&telling, MEMBERS, group->members);
+        for (int32_t at = 0; at < group->place_count;)
+            at += tell_topic(&telling, group, at);
+    }
+    for (int i = 0; i < FIGURES; i++) {
+        if (telling.out[i].size) {
+            metric_begin(out, names[i][0], "gauge", names[i][1]);
+            buf_put(out, telling.out[i].data, telling.out[i].size);
+        }
+        buf_free(&telling.out[i]);
+    }
+    metric_gauge(out, "kafka_consumergroup_left_out", "Figures of groups for which there is no room",
+                 telling.left_out);
+    buf_free(&telling.labels);
+}

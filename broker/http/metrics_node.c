@@ -1,0 +1,308 @@
+/* metrics_node.c - numbers of a node as a whole, and of the cluster; see admin.h. */
+#include "broker/http/admin.h"
+#include "broker/telemetry/exposition.h"
+#include "common/version.h"
+
+enum { IDLE_MS = 5000, NS_PER_MS = 1000000 };
+
+bool metrics_for_all(const struct node *node)
+{
+    const struct image_broker *broker;
+    for (size_t at = 0; map_next(&node->image->brokers, &at, &broker);)
+        if (!broker->info.fenced && broker->info.id < node->id)
+            return false;
+    return node->roles.broker && image_broker_alive(node->image, node->id);
+}
+
+/* ---- the process ---- */
+
+static void tell_process(struct admin *admin, struct buf *out)
+{
+    static const struct buf none;
+    struct env *env = admin->node->env;
+    int64_t now_ns = env_now_ns(env);
+    struct usage usage;
+    if (!env->ops->usage)
+        return;
+    env->ops->usage(env, &usage);
+    if (!admin->seen_ns) /* It began with the process. */
+        admin->seen_ns = now_ns - (env_wall(env) - usage.start_ms) * NS_PER_MS - 1;
+    if (now_ns - admin->seen_ns >= (int64_t)IDLE_MS * NS_PER_MS || admin->idle < 0) {
+        double busy = (double)(usage.loop_ns - admin->seen.loop_ns) / (double)(now_ns - admin->seen_ns);
+        admin->idle = busy < 1 ? 1 - busy : 0;
+        admin->seen = usage;
+        admin->seen_ns = now_ns;
+    }
+    metric_begin(out, "process_cpu_seconds_total", "counter", "Time on processors");
+    metric_put_real(out, "process_cpu_seconds_total", &none, (double)usage.cpu_ns / 1e9);
+    metric_begin(out, "process_start_time_seconds", "gauge", "Start of the process since 1970");
+    metric_put_real(out, "process_start_time_seconds", &none, (double)usage.start_ms / 1e3);
+    metric_begin(out, "cairn_build_info", "gauge", "Always 1; the label has the version of this node");
+    buf_printf(out, "cairn_build_info{version=\"" CAIRN_VERSION "\"} 1\n");
+    metric_gauge(out, "process_resident_memory_bytes", "Memory in use", usage.resident_bytes);
+    metric_gauge(out, "process_open_fds", "Open files and connections", usage.open_files);
+    metric_gauge(out, "process_max_fds", "How many there may be", usage.open_files_max);
+    metric_gauge(out, "kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes that came from disks",
+                 usage.read_bytes);
+    metric_gauge(out, "kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes that went to disks",
+                 usage.written_bytes);
+    /* One thread does both: the names are those that boards know. */
+    static const char *const idle[] = {"kafka_network_socketserver_networkprocessoravgidle_percent",
+                                       "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent"};
+    for (size_t i = 0; i < countof(idle); i++) {
+        metric_begin(out, idle[i], "gauge", "Part of the time in which the node had nothing to do, 0 to 1");
+        metric_put_real(out, idle[i], &none, admin->idle);
+    }
+}
+
+/* ---- requests and connections ---- */
+
+/* As Kafka writes it: init_producer_id is InitProducerId. */
+static void label_kind(struct buf *labels, int kind)
+{
+    char text[64];
+    int size = 0;
+    const char *name = kind == REQUESTS_OF_FOLLOWERS ? "fetch_follower"
+                       : kind == API_FETCH           ? "fetch_consumer"
+                                                     : wire_apis[kind].name;
+    for (const char *at = name; *at && size < (int)sizeof text; at++)
+        if (*at != '_')
+            text[size++] = (char)(at == name || at[-1] == '_' ? *at - 'a' + 'A' : *at);
+    label_put(labels, "request", (struct str){text, size});
+}
+
+static void tell_requests(const struct node *node, struct buf *out)
+{
+    static const char *const requests = "kafka_network_requestmetrics_requests_total";
+    static const double parts[] = {0.5, 0.75, 0.95, 0.99, 0.999};
+    struct buf labels = {0}, times = {0};
+    metric_begin(out, requests, "counter", "Requests that were answered");
+    metric_begin(
+        &times, "kafka_network_requestmetrics_totaltimems", "summary",
+        "Milliseconds from a request to its answer, with all waiting; quantiles of the last minutes");
+    for (int kind = 0; kind < REQUEST_KINDS; kind++) {
+        struct quantiles *taken = node->server.times[kind];
+        if (!taken)
+            continue;
+        labels.size = 0;
+        label_kind(&labels, kind);
+        metric_put(out, requests, &labels, (int64_t)taken->count);
+        metric_put_real(&times, "kafka_network_requestmetrics_totaltimems_sum", &labels,
+                        (double)taken->sum / 1000);
+        metric_put(&times, "kafka_network_requestmetrics_totaltimems_count", &labels, (int64_t)taken->count);
+        size_t size = labels.size;
+        for (size_t i = 0; i < countof(parts); i++) {
+            labels.size = size;
+            buf_printf(&labels, ",quantile=\"%g\"", parts[i]);
+            metric_put_real(&times, "kafka_network_requestmetrics_totaltimems", &labels,
+                            (double)quantiles_at(taken, parts[i], env_now(node->env)) / 1000);
+        }
+    }
+    buf_put(out, times.data, times.size);
+    buf_free(&labels);
+    buf_free(&times);
+}
+
+static void tell_connections(const struct node *node, struct buf *out)
+{
+    static const char *const name = "kafka_server_socket_server_metrics_connection_count";
+    int64_t counts[LISTENERS_MAX] = {0};
+    list_each(&node->server.conns, link)
+        counts[((const struct conn *)(void *)link)->listener]++;
+    metric_begin(out, name, "gauge", "Open connections");
+    for (int i = 0; i < node->listeners.count; i++) {
+        struct buf labels = {0};
+        label_put(&labels, "listener", str_of(node->listeners.list[i].name));
+        label_put(&labels, "networkProcessor", STR("0"));
+        metric_put(out, name, &labels, counts[i]);
+        buf_free(&labels);
+    }
+}
+
+static void tell_dropped(const struct node *node, struct buf *out)
+{
+    static const char *const name = "kafka_server_socket_server_metrics_connection_dropped_total";
+    static const char *const reasons[DROPPED_KINDS] = {"garbage", "crowd", "memory",
+                                                       "idle",    "slow",  "authentication"};
+    metric_begin(out, name, "counter", "Connections that this node has ended or turned away");
+    for (int i = 0; i < DROPPED_KINDS; i++) {
+        struct buf labels = {0};
+        label_put(&labels, "reason", str_of(reasons[i]));
+        metric_put(out, name, &labels, (int64_t)node->server.dropped[i]);
+        buf_free(&labels);
+    }
+}
+
+static void tell_certificates(const struct node *node, struct buf *out)
+{
+    static const char *const name = "kafka_server_certificate_days";
+    struct buf labels = {0};
+    if (node->certificate_count)
+        metric_begin(out, name, "gauge", "Days until a certificate ends that this node shows");
+    for (int i = 0; i < node->certificate_count; i++) {
+        labels.size = 0;
+        label_put(&labels, "listener", str_of(node->certificates[i].listener));
+        metric_put_real(out, name, &labels, certificate_days(&node->certificates[i], node->env));
+    }
+    buf_free(&labels);
+}
+
+/* ---- replicas ---- */
+
+static void tell_replicas(const struct admin *admin, struct buf *out)
+{
+    const struct node *node = admin->node;
+    const struct partition *partition;
+    const struct replicas *replicas = &node->replicas;
+    int64_t leads = 0, under = 0, under_min = 0, at_min = 0, offline = 0, dirs = 0, full = 0;
+    int64_t rotten = (int64_t)node->quorum.scrubber.damaged;
+    for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);) {
+        offline += !partition->log;
+        rotten += partition->log ? (int64_t)partition->log->rotten.count : 0;
+        if (partition->role != PARTITION_LEADER)
+            continue;
+        leads++;
+        under += partition->state.isr.count < partition->state.replicas.count;
+        under_min += partition->state.isr.count < effective_min_isr(partition);
+        at_min += partition->state.isr.count == effective_min_isr(partition);
+    }
+    for (size_t i = 0; i < node->dirs.count; i++) {
+        dirs += node->dirs.items[i]->failed;
+        full += node->dirs.items[i]->full;
+    }
+#define TELL(name, help, value) metric_gauge(out, "kafka_server_replicamanager_" name, help, value)
+    TELL("leadercount", "Partitions that this broker leads", leads);
+    TELL("partitioncount", "Replicas on this broker", (int64_t)node->replicas.partitions.count);
+    TELL("underreplicatedpartitions", "Led here, and not all replicas are in sync", under);
+    TELL("underminisrpartitioncount", "Led here, and fewer are in sync than min.insync.replicas", under_min);
+    TELL("atminisrpartitioncount", "Led here, and one less in sync would stop acks=all", at_min);
+    TELL("offlinereplicacount", "Replicas whose log cannot be used", offline);
+#undef TELL
+    metric_counter(out, "kafka_server_replicamanager_isrshrinks_total",
+                   "Times that a replica fell out of sync", admin->events.isr_shrinks);
+    metric_counter(out, "kafka_server_replicamanager_isrexpands_total", "Times that a replica came into sync",
+                   admin->events.isr_expands);
+    metric_gauge(out, "kafka_log_logmanager_offlinelogdirectorycount", "Data directories that have failed",
+                 dirs);
+    metric_gauge(out, "cairn_log_full_directories", "Data directories without room for records", full);
+    metric_gauge(out, "cairn_clock_doubted", "1 while nothing is deleted by a clock that has leapt ahead",
+                 replicas_doubt_wall(replicas));
+    metric_gauge(out, "cairn_log_damaged", "Places on disk where records are damaged", rotten);
+    metric_counter(out, "cairn_log_damage_found_total", "Such places that were found", replicas->rot_found);
+    metric_counter(out, "cairn_log_damage_repaired_total", "Such places that were repaired",
+                   replicas->rot_mended);
+    metric_counter(out, "cairn_log_scrubbed_bytes_total", "Bytes that were read in search of damage",
+                   replicas->scrubbed_bytes);
+    metric_counter(
+        out, "cairn_log_truncated_records_total",
+        "Records that were cut as a new leader lacked them; with acks=1 they may have been acknowledged",
+        replicas->records_cut);
+    metric_counter(out, "cairn_log_slow_flushes_total", "Flushes that took a second or more",
+                   replicas->slow_flushes);
+    metric_gauge(out, "cairn_shards", "Threads that may append at a time", replicas->shards.count);
+    metric_counter(out, "cairn_shard_rounds_total", "Times that they were given work",
+                   replicas->shards.rounds);
+    metric_counter(out, "cairn_shard_calls_total", "Times that one was woken for it", replicas->shards.calls);
+}
+
+/* ---- the cluster ---- */
+
+/* The others say 0, so that the sum over all nodes is right. */
+static void tell_controller(const struct admin *admin, struct buf *out)
+{
+    const struct node *node = admin->node;
+    const struct image *image = node->image;
+    const struct image_broker *broker;
+    const struct topic *topic;
+    int64_t alive = 0, fenced = 0, offline = 0, imbalance = 0, active = node->controller != NULL;
+    for (size_t at = 0; active && map_next(&image->brokers, &at, &broker);) {
+        alive += !broker->info.fenced;
+        fenced += broker->info.fenced;
+    }
+    for (size_t at = 0; active && map_next(&image->topics, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            const struct meta_partition *partition = &topic->partitions[i];
+            offline += partition->leader < 0;
+            imbalance += partition->leader != partition->replicas.ids[0];
+        }
+#define TELL(name, help, value) metric_gauge(out, "kafka_controller_kafkacontroller_" name, help, value)
+    TELL("activecontrollercount", "1: this node decides for the cluster", active);
+    TELL("activebrokercount", "Brokers in service, told by the active controller", alive);
+    TELL("fencedbrokercount", "Registered brokers out of service", fenced);
+    TELL("globaltopiccount", "Topics of the cluster", active ? (int64_t)image->topics.count : 0);
+    TELL("globalpartitioncount", "Partitions of the cluster", active ? image->partition_count : 0);
+    TELL("offlinepartitionscount", "Partitions without a leader", offline);
+    TELL("preferredreplicaimbalancecount", "Partitions that another than their first replica leads",
+         imbalance);
+#undef TELL
+    metric_counter(out, "kafka_controller_controllerstats_uncleanleaderelections_total",
+                   "Leaders that may lack acknowledged records",
+                   active ? admin->events.unclean_elections : 0);
+}
+
+static void tell_raft(const struct node *node, struct buf *out)
+{
+    const struct raft *raft = &node->quorum.raft;
+    struct buf labels = {0};
+    bool observes = raft->role == RAFT_FOLLOWER && !raft_is_voter(raft);
+    label_put(&labels, "current_state", str_of(observes ? "observer" : raft_role_name(raft->role)));
+    metric_begin(out, "kafka_server_raftmetrics_current_state", "untyped", "Part in the metadata quorum");
+    metric_put(out, "kafka_server_raftmetrics_current_state", &labels, 1);
+    buf_free(&labels);
+#define TELL(name, help, value) metric_gauge(out, "kafka_server_raftmetrics_" name, help, value)
+    TELL("current_leader", "Id of the active controller; -1: not known", raft_known_leader(raft));
+    TELL("current_epoch", "Epoch of the quorum", raft->durable.epoch);
+    TELL("current_vote", "Id of whom this node voted for in this epoch; -1: nobody", raft->durable.voted_id);
+    TELL("high_watermark", "End of the committed metadata", raft->high_watermark);
+    TELL("log_end_offset", "End of this node's metadata log", raft_last_offset(raft));
+#undef TELL
+}
+
+static void tell_for_all(const struct node *node, struct buf *out)
+{
+    const struct image_broker *broker;
+    const struct topic *topic;
+    struct buf labels = {0};
+    int64_t alive = 0;
+    metric_begin(out, "kafka_broker_info", "gauge", "Brokers in service and where they listen");
+    for (size_t at = 0; map_next(&node->image->brokers, &at, &broker);) {
+        const struct meta_broker *info = &broker->info;
+        struct buf text = {0};
+        if (info->fenced)
+            continue;
+        alive++;
+        labels.size = 0;
+        buf_printf(&labels, "id=\"%d\"", info->id);
+        if (info->endpoint_count)
+            buf_printf(&text, "%.*s:%d", STR_ARG(info->endpoints[0].host), info->endpoints[0].port);
+        label_put(&labels, "address", (struct str){(char *)text.data, (int32_t)text.size});
+        metric_put(out, "kafka_broker_info", &labels, 1);
+        buf_free(&text);
+    }
+    metric_gauge(out, "kafka_brokers", "Brokers in service", alive);
+    if (node->image->topics.count)
+        metric_begin(out, "kafka_topic_partitions", "gauge", "Partitions of a topic");
+    for (size_t at = 0; map_next(&node->image->topics, &at, &topic);) {
+        labels.size = 0;
+        label_put(&labels, "topic", str_of(topic->name));
+        metric_put(out, "kafka_topic_partitions", &labels, topic->partition_count);
+    }
+    buf_free(&labels);
+}
+
+void metrics_of_node(struct admin *admin, struct buf *out)
+{
+    const struct node *node = admin->node;
+    tell_process(admin, out);
+    tell_raft(node, out);
+    tell_requests(node, out);
+    tell_connections(node, out);
+    tell_dropped(node, out);
+    tell_certificates(node, out);
+    if (node->roles.broker)
+        tell_replicas(admin, out);
+    if (node->roles.controller)
+        tell_controller(admin, out);
+    if (metrics_for_all(node))
+        tell_for_all(node, out);
+}

@@ -1,0 +1,311 @@
+/*
+ * status.c - the cluster in JSON, for the console and for scripts; see admin.h.
+ *
+ * Every node has the metadata of all, so any of them tells the whole. What is told of ten thousand partitions
+ * is added up once for each change of the metadata, not for each look at it.
+ */
+#include "broker/http/admin.h"
+#include "common/printable.h"
+#include "common/version.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+
+enum { TOPICS_TOLD = 300, GROUPS_TOLD = 100, PLACES_TOLD = 100 };
+
+/* ---- topics and brokers ---- */
+
+struct topic_row {
+    const struct topic *topic;
+    int32_t offline, lacking; /* Partitions without a leader, and without some replica. */
+};
+
+struct broker_row {
+    int64_t leads, replicas, missing; /* The last: partitions with which it should be in sync and is not. */
+};
+
+struct summary {
+    VEC(struct topic_row) topics;
+    struct map brokers; /* Id -> struct broker_row */
+    int64_t offline, lacking;
+};
+
+static struct broker_row *row_of(struct summary *summary, int32_t id)
+{
+    struct broker_row *row = map_get_int(&summary->brokers, id);
+    if (!row) {
+        row = mem_zalloc(sizeof *row);
+        map_put_int(&summary->brokers, id, row);
+    }
+    return row;
+}
+
+static void add_topic(struct summary *summary, const struct topic *topic)
+{
+    struct topic_row row = {.topic = topic};
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        const struct meta_partition *partition = &topic->partitions[i];
+        row.offline += partition->leader < 0;
+        row.lacking += partition->isr.count < partition->replicas.count;
+        if (partition->leader >= 0)
+            row_of(summary, partition->leader)->leads++;
+        for (int32_t r = 0; r < partition->replicas.count; r++) {
+            struct broker_row *broker = row_of(summary, partition->replicas.ids[r]);
+            broker->replicas++;
+            broker->missing += !ids_has(&partition->isr, partition->replicas.ids[r]);
+        }
+    }
+    summary->offline += row.offline;
+    summary->lacking += row.lacking;
+    vec_push(&summary->topics, row);
+}
+
+/* Trouble first, then what people have made, then what the cluster keeps for itself. */
+static int rank(const struct topic_row *row)
+{
+    return (row->offline ? 0 : row->lacking ? 2 : 4) + topic_is_internal(str_of(row->topic->name));
+}
+
+static int by_interest(const void *a, const void *b)
+{
+    const struct topic_row *one = a, *other = b;
+    int order = rank(one) - rank(other);
+    return order ? order : strcmp(one->topic->name, other->topic->name);
+}
+
+static void print_brokers(const struct image *image, struct summary *summary, struct buf *out)
+{
+    const struct image_broker *broker;
+    buf_printf(out, "\"brokers\":[");
+    bool first = true;
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker); first = false) {
+        const struct meta_broker *info = &broker->info;
+        const struct broker_row *row = row_of(summary, info->id);
+        buf_printf(out,
+                   "%s{\"id\":%d,\"alive\":%s,\"leads\":%lld,\"replicas\":%lld,\"missing\":%lld,\"rack\":",
+                   first ? "" : ",", info->id, info->fenced ? "false" : "true", (long long)row->leads,
+                   (long long)row->replicas, (long long)row->missing);
+        printable_put_json(out, info->rack);
+        buf_printf(out, ",\"listeners\":[");
+        for (int32_t i = 0; i < info->endpoint_count; i++) {
+            struct buf text = {0};
+            buf_printf(&text, "%.*s://%.*s:%d", STR_ARG(info->endpoints[i].listener),
+                       STR_ARG(info->endpoints[i].host), info->endpoints[i].port);
+            buf_printf(out, "%s", i ? "," : "");
+            printable_put_json(out, (struct str){(char *)text.data, (int32_t)text.size});
+            buf_free(&text);
+        }
+        buf_printf(out, "]}");
+    }
+    buf_printf(out, "],");
+}
+
+static void print_summary(const struct image *image, struct buf *out)
+{
+    struct summary summary = {0};
+    const struct topic *topic;
+    struct broker_row *row;
+    for (size_t at = 0; map_next(&image->topics, &at, &topic);)
+        add_topic(&summary, topic);
+    if (summary.topics.count)
+        qsort(summary.topics.items, summary.topics.count, sizeof(struct topic_row), by_interest);
+    print_brokers(image, &summary, out);
+    buf_printf(
+        out, "\"topicCount\":%zu,\"partitions\":%lld,\"offline\":%lld,\"underReplicated\":%lld,\"topics\":[",
+        summary.topics.count, (long long)image->partition_count, (long long)summary.offline,
+        (long long)summary.lacking);
+    for (size_t i = 0; i < summary.topics.count && i < TOPICS_TOLD; i++) {
+        const struct topic_row *found = &summary.topics.items[i];
+        buf_printf(out, "%s{\"name\":", i ? "," : "");
+        printable_put_json(out, str_of(found->topic->name));
+        buf_printf(
+            out, ",\"partitions\":%d,\"replicas\":%d,\"offline\":%d,\"underReplicated\":%d,\"internal\":%s}",
+            found->topic->partition_count,
+            found->topic->partition_count ? found->topic->partitions[0].replicas.count : 0, found->offline,
+            found->lacking, topic_is_internal(str_of(found->topic->name)) ? "true" : "false");
+    }
+    buf_printf(out, "]");
+    for (size_t at = 0; map_next(&summary.brokers, &at, &row);)
+        mem_free(row);
+    map_free(&summary.brokers);
+    vec_free(&summary.topics);
+}
+
+/* ---- this node ---- */
+
+static void print_node(struct admin *admin, struct buf *out)
+{
+    const struct node *node = admin->node;
+    const struct traffics *traffics = &node->replicas.traffics;
+    const struct topic_traffic *traffic;
+    struct topic_traffic sum = traffics->gone;
+    struct usage usage = {0};
+    uint64_t requests = 0;
+    size_t connections = 0;
+    for (size_t at = 0; map_next(&traffics->topics, &at, &traffic);)
+        traffic_add(&sum, traffic);
+    for (int i = 0; i < REQUEST_KINDS; i++)
+        requests += node->server.times[i] ? node->server.times[i]->count : 0;
+    list_each(&node->server.conns, link)
+        connections++;
+    if (node->env->ops->usage)
+        node->env->ops->usage(node->env, &usage);
+    buf_printf(out,
+               "\"self\":{\"id\":%d,\"version\":\"" CAIRN_VERSION "\","
+               "\"startedMs\":%lld,\"recordsIn\":%llu,\"bytesIn\":%llu,\"bytesOut\":%llu,"
+               "\"replicaBytesIn\":%llu,\"replicaBytesOut\":%llu,\"requests\":%llu,\"connections\":%zu,"
+               "\"memory\":%lld,\"cpuMs\":%lld,\"p99Ms\":{",
+               node->id, (long long)usage.start_ms,
+               (unsigned long long)(sum.records_in + sum.replica_records_in),
+               (unsigned long long)sum.bytes_in, (unsigned long long)sum.bytes_out,
+               (unsigned long long)sum.replica_bytes_in, (unsigned long long)sum.replica_bytes_out,
+               (unsigned long long)requests, connections, (long long)usage.resident_bytes,
+               (long long)(usage.cpu_ns / 1000000));
+    static const int16_t kinds[] = {API_PRODUCE, API_FETCH, API_METADATA};
+    for (size_t i = 0; i < countof(kinds); i++) {
+        struct quantiles *times = node->server.times[kinds[i]];
+        buf_printf(out, "%s\"%s\":%.3f", i ? "," : "", wire_apis[kinds[i]].name,
+                   times ? (double)quantiles_at(times, 0.99, env_now(node->env)) / 1000 : 0.0);
+    }
+    buf_printf(out, "}},");
+}
+
+void status_print_cluster(struct admin *admin, struct buf *out)
+{
+    const struct node *node = admin->node;
+    const struct raft *raft = &node->quorum.raft;
+    buf_printf(out, "{\"cluster\":");
+    printable_put_json(out, str_of(node->image->cluster_id));
+    buf_printf(out, ",\"nowMs\":%lld,\"controller\":%d,\"epoch\":%d,\"voters\":[",
+               (long long)env_wall(node->env), raft_known_leader(raft), raft->durable.epoch);
+    for (size_t i = 0; i < raft->voters.count; i++)
+        buf_printf(out, "%s%d", i ? "," : "", raft->voters.items[i].id);
+    buf_printf(out, "],");
+    print_node(admin, out);
+    if (admin->summary_offset != node->image->next_offset || admin->summary.size == 0) {
+        admin->summary.size = 0;
+        admin->summary_offset = node->image->next_offset;
+        print_summary(node->image, &admin->summary);
+    }
+    buf_put(out, admin->summary.data, admin->summary.size);
+    buf_printf(out, ",\"events\":");
+    events_print(&admin->events, out);
+    buf_printf(out, "}\n");
+}
+
+/* ---- one topic ---- */
+
+static void print_ids(struct buf *out, const char *name, const struct id_list *list)
+{
+    buf_printf(out, ",\"%s\":[", name);
+    for (int32_t i = 0; i < list->count; i++)
+        buf_printf(out, "%s%d", i ? "," : "", list->ids[i]);
+    buf_put_u8(out, ']');
+}
+
+bool status_print_topic(const struct node *node, struct str name, struct buf *out)
+{
+    const struct topic *topic = image_topic(node->image, name);
+    if (!topic)
+        return false;
+    buf_printf(out, "{\"name\":");
+    printable_put_json(out, name);
+    buf_printf(out, ",\"partitions\":[");
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        const struct meta_partition *state = &topic->partitions[i];
+        const struct partition *here = replicas_find(&node->replicas, topic->id, i);
+        buf_printf(out, "%s{\"id\":%d,\"leader\":%d,\"epoch\":%d", i ? "," : "", i, state->leader,
+                   state->leader_epoch);
+        print_ids(out, "replicas", &state->replicas);
+        print_ids(out, "isr", &state->isr);
+        if (here && here->log) /* Of a follower the last it has heard. */
+            buf_printf(out, ",\"start\":%lld,\"end\":%lld,\"bytes\":%lld", (long long)here->log->start_offset,
+                       (long long)here->isr.high_watermark, (long long)plog_size(here->log));
+        buf_put_u8(out, '}');
+    }
+    buf_printf(out, "]}\n");
+    return true;
+}
+
+/* ---- groups ---- */
+
+struct group_row {
+    const struct surveyed_group *group;
+    int64_t lag;
+};
+
+static int by_lag(const void *a, const void *b)
+{
+    const struct group_row *one = a, *other = b;
+    if (one->lag != other->lag)
+        return one->lag > other->lag ? -1 : 1;
+    int32_t shared =
+        one->group->id.size < other->group->id.size ? one->group->id.size : other->group->id.size;
+    int order = memcmp(one->group->id.data, other->group->id.data, (size_t)shared);
+    return order ? order : one->group->id.size - other->group->id.size;
+}
+
+/* "MS TEXT", a line each. */
+static void print_reasons(struct buf *out, struct str lines)
+{
+    buf_printf(out, ",\"rebalances\":[");
+    for (bool first = true; !str_empty(lines); first = false) {
+        const char *end = memchr(lines.data, '\n', (size_t)lines.size);
+        struct str line = {lines.data, end ? (int32_t)(end - lines.data) : lines.size};
+        long long at = 0;
+        int32_t digits = 0;
+        for (; digits < line.size && digits < 15 && isdigit((unsigned char)line.data[digits]); digits++)
+            at = at * 10 + line.data[digits] - '0';
+        buf_printf(out, "%s{\"at\":%lld,\"reason\":", first ? "" : ",", at);
+        digits += digits < line.size; /* The blank. */
+        printable_put_json(out, (struct str){line.data + digits, line.size - digits});
+        buf_put_u8(out, '}');
+        lines = end ? (struct str){end + 1, lines.size - line.size - 1} : STR("");
+    }
+    buf_put_u8(out, ']');
+}
+
+static void print_group(struct buf *out, const struct group_row *row)
+{
+    const struct surveyed_group *group = row->group;
+    buf_printf(out, "{\"id\":");
+    printable_put_json(out, group->id);
+    buf_printf(out, ",\"state\":");
+    printable_put_json(out, group->state);
+    buf_printf(out, ",\"type\":");
+    printable_put_json(out, group->type);
+    buf_printf(out, ",\"coordinator\":%d,\"members\":%d,\"lag\":%lld", group->coordinator, group->members,
+               (long long)row->lag);
+    print_reasons(out, group->reasons);
+    buf_printf(out, ",\"partitionCount\":%d,\"partitions\":[", group->place_count);
+    for (int32_t i = 0; i < group->place_count && i < PLACES_TOLD; i++) {
+        const struct group_place *place = &group->places[i];
+        buf_printf(out, "%s{\"topic\":", i ? "," : "");
+        printable_put_json(out, place->at->topic);
+        buf_printf(out, ",\"partition\":%d,\"offset\":%lld,\"end\":%lld,\"lag\":%lld}", place->at->partition,
+                   (long long)place->offset, (long long)place->at->end, (long long)place_lag(place));
+    }
+    buf_printf(out, "]}");
+}
+
+void status_print_groups(const struct survey *survey, struct buf *out)
+{
+    size_t count = survey->groups.count;
+    struct group_row *rows = mem_alloc((count + 1) * sizeof *rows);
+    for (size_t i = 0; i < count; i++) {
+        const struct surveyed_group *group = &survey->groups.items[i];
+        rows[i] = (struct group_row){.group = group};
+        for (int32_t p = 0; p < group->place_count; p++) {
+            int64_t lag = place_lag(&group->places[p]);
+            rows[i].lag = sum_capped(rows[i].lag, lag > 0 ? lag : 0);
+        }
+    }
+    qsort(rows, count, sizeof *rows, by_lag);
+    buf_printf(out, "{\"groupCount\":%zu,\"groups\":[", count);
+    for (size_t i = 0; i < count && i < GROUPS_TOLD; i++) {
+        buf_printf(out, "%s", i ? "," : "");
+        print_group(out, &rows[i]);
+    }
+    buf_printf(out, "]}\n");
+    mem_free(rows);
+}

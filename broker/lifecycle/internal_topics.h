@@ -1,0 +1,41 @@
+/*
+ * internal_topics.h - internal topics get the replicas that they were created without.
+ *
+ * WHY. Where its replication factor is not configured, an internal topic is created with one replica for each
+ * registered broker, up to the default of 3, so that a small cluster works. If a broker was only late, the
+ * offsets and transactions of the cluster would stay short of replicas for good.
+ *
+ * The leader of such a partition adds brokers by an ordinary reassignment. A process does so only until it
+ * has seen the whole topic with that many replicas, so an operator can take some away, for example to remove
+ * a broker. A factor that is configured is never adapted, as in Kafka. A step below the factor is left out
+ * unless it exceeds min.insync.replicas.
+ *
+ * OWNER: struct node. THREAD: the node's.
+ */
+#ifndef BROKER_LIFECYCLE_INTERNAL_TOPICS_H
+#define BROKER_LIFECYCLE_INTERNAL_TOPICS_H
+
+#include "common/timers.h"
+
+#include <stdbool.h>
+
+enum { INTERNAL_TOPICS = 3 };
+
+/* The names of the configs that an internal topic is created by. */
+struct internal_topic {
+    const char *name, *cleanup;
+    const char *replicas, *partitions, *segment, *min_isr; /* The last NULL: that of all topics. */
+};
+
+const struct internal_topic *internal_topic_at(int index); /* 0 to INTERNAL_TOPICS - 1. */
+
+struct internal_growth {
+    struct timer timer;
+    int32_t reached[INTERNAL_TOPICS]; /* Replicas that all partitions of each have been seen with. */
+    bool is_calling;                  /* A request to the controller is in flight; the timer is not set. */
+};
+
+struct node;
+void internal_growth_start(struct node *node); /* When the broker is unfenced. Only the first call counts. */
+
+#endif

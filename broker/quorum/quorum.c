@@ -1,0 +1,506 @@
+/* quorum.c - the turn of the metadata quorum on this node; see quorum.h. */
+#include "broker/quorum/quorum.h"
+
+#include "broker/cluster/scram_fallback.h"
+#include "broker/http/admin.h"
+#include "broker/node/node.h"
+#include "broker/quorum/bootstrap.h"
+#include "common/bugs.h"
+#include "protocol/record_iter.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+const struct uuid METADATA_TOPIC_ID = {{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}};
+
+enum { LOST_MS = 5000, LOST_AGAIN_MS = 10000, FLUSH_AGAIN_MS = 1000, REPLAY_BYTES = 1024 * 1024 };
+enum { BATCH_MOST = 200 * 1024 * 1024 }; /* Less than FRAME_MAX of net/peer.c. */
+
+/* ---- writing ---- */
+
+struct quorum_flush {
+    struct job job; /* First. */
+    struct quorum *quorum;
+    struct plog_flush flush;
+};
+
+static void flush_work(struct job *job)
+{
+    struct plog_flush *flush = &((struct quorum_flush *)(void *)job)->flush;
+    plog_flush_work(flush);
+    if (!flush->err)
+        quorum_note_flushed(flush->disk, flush->dir, flush->end_offset);
+}
+
+static void flush_done(struct job *job)
+{
+    struct quorum_flush *done = (struct quorum_flush *)(void *)job;
+    struct quorum *quorum = done->quorum;
+    enum err err = done->flush.err;
+    plog_flush_end(quorum->log, &done->flush);
+    quorum->flushing = false;
+    int64_t now = env_now(quorum->node->env);
+    if (now - quorum->flushing_ms < quorum->raft.disk_ms)
+        quorum->raft.disk_ms = now - quorum->flushing_ms;
+    if (err == ERR_IO) {
+        dirs_metadata_failed(quorum->node, err);
+    } else if (err) {
+        quorum->flush_ms = now + FLUSH_AGAIN_MS;
+        raft_resign(&quorum->raft, now);
+    } else {
+        raft_excuse_leader(&quorum->raft, now); /* Only now he can be asked again. */
+        raft_on_flushed(&quorum->raft,
+                        has_bug(BUG_FLUSH_OVERRATED) ? quorum->log->end_offset : quorum->log->recovery_point);
+    }
+    mem_free(done);
+}
+
+void quorum_flush(struct quorum *quorum)
+{
+    if (quorum->flushing || quorum->log->recovery_point >= quorum->log->end_offset ||
+        env_now(quorum->node->env) < quorum->flush_ms)
+        return;
+    struct quorum_flush *job = mem_zalloc(sizeof *job);
+    job->job = (struct job){.work = flush_work, .done = flush_done, .lane = quorum};
+    job->quorum = quorum;
+    plog_flush_begin(quorum->log, &job->flush, true);
+    quorum->flushing = true;
+    quorum->flushing_ms = env_now(quorum->node->env);
+    quorum->node->env->ops->submit(quorum->node->env, &job->job);
+}
+
+bool quorum_still_leads(const struct quorum *quorum)
+{
+    return quorum->raft.role == RAFT_LEADER && quorum->raft.durable.epoch == quorum->seen_epoch;
+}
+
+static void append(struct quorum *quorum, struct batch_writer *writer, int16_t attributes)
+{
+    struct buf batch = {0};
+    batch_finish(writer,
+                 &(struct batch_meta){.base_offset = quorum->log->end_offset,
+                                      .leader_epoch = quorum->raft.durable.epoch,
+                                      .attributes = attributes,
+                                      .producer_id = -1,
+                                      .producer_epoch = -1,
+                                      .base_sequence = -1},
+                 &batch);
+    /* What does not fit into an answer no other node could ever fetch, nor anything behind it. */
+    enum err err = batch.size > BATCH_MOST
+                       ? ERR_LIMIT
+                       : plog_append(quorum->log, batch.data, batch.size, env_now(quorum->node->env));
+    struct record_batch written;
+    if (!err && (attributes & BATCH_CONTROL) && !batch_view(batch.data, batch.size, &written))
+        voters_note(quorum, &written, written.base_offset);
+    buf_free(&batch);
+    if (err == ERR_IO) {
+        dirs_metadata_failed(quorum->node, err);
+    } else if (err) {
+        log_event(&quorum->node->logger, LOG_ERROR, "raft", "cannot append metadata; stepping down",
+                  "error=\"%s\"", err_text(err));
+        raft_resign(&quorum->raft, env_now(quorum->node->env));
+    }
+}
+
+void quorum_append_control(struct quorum *quorum, struct batch_writer *writer)
+{
+    struct controller *controller = quorum->node->controller;
+    int64_t end = quorum->log->end_offset;
+    append(quorum, writer, BATCH_CONTROL);
+    if (controller) /* What it decides stands behind them. */
+        controller->image->next_offset += quorum->log->end_offset - end;
+}
+
+void quorum_add_control(struct quorum *quorum, struct batch_writer *writer, enum control_type type,
+                        const struct wire_message *message, const void *body)
+{
+    uint8_t key[4] = {0, 0, 0, (uint8_t)type};
+    struct buf value = {0};
+    /* Kafka reads each as version 0, whatever it says of itself. */
+    wire_encode(message, 0, body, &value, NULL);
+    batch_add(writer, &(struct record_data){.timestamp = env_wall(quorum->node->env),
+                                            .key = {key, sizeof key},
+                                            .value = {value.data, (int32_t)value.size}});
+    buf_free(&value);
+}
+
+/* The first record of an epoch: it lets everything before it become committed. */
+static void append_leader_change(struct quorum *quorum)
+{
+    struct arena arena = {0};
+    struct batch_writer writer = {0};
+    const struct raft *raft = &quorum->raft;
+    int32_t count = (int32_t)raft->voters.count;
+    struct leader_change_message *change = wire_new(&arena, leader_change_message);
+    change->leader_id = quorum->node->id;
+    wire_array(&arena, &change->voters, leader_change_message_voter, count);
+    for (int32_t i = 0; i < count; i++)
+        change->voters.items[i].voter_id = raft->voters.items[i].id;
+    quorum_add_control(quorum, &writer, CONTROL_LEADER, &leader_change_message_message, change);
+    if (quorum->log->end_offset == 0) { /* A new quorum begins with who is in it. */
+        struct kraft_version_record *version = wire_new(&arena, kraft_version_record);
+        version->kraft_version = KRAFT_VERSION;
+        quorum_add_control(quorum, &writer, CONTROL_KRAFT_VERSION, &kraft_version_record_message, version);
+        voters_add_first(quorum, &writer);
+    }
+    append(quorum, &writer, BATCH_CONTROL);
+    buf_free(&writer.records);
+    arena_free(&arena);
+}
+
+bool quorum_append_decided(struct quorum *quorum, int64_t *end)
+{
+    struct controller *controller = quorum->node->controller;
+    *end = quorum->log->end_offset;
+    if (!quorum_still_leads(quorum))
+        return true;
+    if (controller->decided.count == 0) /* Perhaps because of something that is not committed yet. */
+        return quorum->raft.high_watermark < *end;
+    append(quorum, &controller->decided, 0);
+    *end = quorum->log->end_offset;
+    return true;
+}
+
+/* ---- the turn ---- */
+
+static void end_controller(struct quorum *quorum)
+{
+    struct node *node = quorum->node;
+    if (node->controller)
+        log_event(&node->logger, LOG_INFO, "controller", "no longer the active controller", "epoch=%d",
+                  quorum->raft.durable.epoch);
+    controller_free(node->controller);
+    node->controller = NULL;
+    quorum->controller_due = false;
+    timer_cancel(&node->timers, &node->controller_timer);
+}
+
+static void forget_question(struct quorum *quorum)
+{
+    bool asked = quorum->fetching || quorum->incoming;
+    quorum->fetching = NULL;
+    quorum->incoming = NULL;
+    quorum->portion = 0;
+    /* An answer that is half here would be waited for, and on a narrow line the next ones would pile up. */
+    for (size_t i = 0; asked && i < quorum->peers.count; i++)
+        if (quorum->peers.items[i]->peer.stream.partial)
+            peer_disconnect(&quorum->peers.items[i]->peer);
+}
+
+static void note_role(struct quorum *quorum)
+{
+    struct raft *raft = &quorum->raft;
+    if (raft->role == quorum->seen_role && raft->durable.epoch == quorum->seen_epoch)
+        return;
+    bool told = raft->role == RAFT_LEADER || raft->role == RAFT_FOLLOWER || quorum->seen_role == RAFT_LEADER;
+    log_event(&quorum->node->logger, told ? LOG_INFO : LOG_DEBUG, "raft", "the quorum has changed",
+              "role=%s epoch=%d leader=%d", raft_role_name(raft->role), raft->durable.epoch,
+              raft->durable.leader_id);
+    if (raft->role == RAFT_LEADER || raft->role == RAFT_FOLLOWER)
+        admin_on_leader(quorum->node->admin, raft->durable.leader_id, raft->durable.epoch);
+    if (!has_bug(BUG_CONTROLLER_STAYS) || raft->durable.epoch != quorum->seen_epoch)
+        end_controller(quorum);
+    quorum->seen_role = raft->role;
+    quorum->seen_epoch = raft->durable.epoch;
+    quorum->seen_end = -1; /* Whoever waits for records here must look elsewhere. */
+    timer_cancel(&quorum->node->timers, &quorum->fetch_timer); /* The pause was for the last leader... */
+    forget_question(quorum); /* ...and so was the question: if he hangs, it would hold up the next one. */
+    quorum->change_due = raft->role == RAFT_LEADER;
+    if (raft->role == RAFT_LEADER) {
+        quorum->controller_due = true;
+        map_free(&quorum->known);
+    }
+    channel_follow(quorum->node);
+}
+
+/*
+ * The only voter leads without having asked anybody, and so before its epoch is written down. After a power
+ * failure it would take that epoch again, and write other records in it (R4).
+ */
+static void begin_epoch(struct quorum *quorum)
+{
+    int64_t watermark = quorum->raft.high_watermark;
+    if (!quorum->change_due || !quorum_keeps_its_word(quorum))
+        return;
+    quorum->change_due = false;
+    if (has_bug(BUG_LEADER_TIDIES) && watermark > 0 && plog_cut_end(quorum->log, watermark))
+        return;
+    append_leader_change(quorum);
+}
+
+enum err quorum_replay(struct image *image, const struct record_batch *batch,
+                       void (*apply)(void *context, const struct meta_record *record), void *context)
+{
+    enum err err = OK;
+    if (!(batch->attributes & BATCH_CONTROL)) {
+        struct record_iter iter;
+        struct record record;
+        struct arena arena = {0};
+        err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
+        while (!err && record_next(&iter, &record)) {
+            struct meta_record change;
+            size_t size = record.value.size > 0 ? (size_t)record.value.size : 0;
+            err = meta_decode(record.value.data, size, &arena, &change);
+            if (!err && !image_fits(image, &change))
+                err = ERR_CORRUPT;
+            if (!err)
+                apply(context, &change);
+            arena_free(&arena);
+        }
+        if (!err && iter.in.bad)
+            err = ERR_CORRUPT;
+        record_iter_free(&iter);
+    }
+    image->next_offset = batch_next_offset(batch);
+    image->epoch = batch->leader_epoch;
+    return err;
+}
+
+static void apply_to_node(void *context, const struct meta_record *record)
+{
+    node_apply(context, record);
+}
+
+static void apply_committed(struct quorum *quorum)
+{
+    struct node *node = quorum->node;
+    struct buf bytes = {0};
+    bool any = false;
+    while (node->image->next_offset < quorum->raft.high_watermark && !node->failed) {
+        struct plog_want want = {node->image->next_offset, quorum->raft.high_watermark, REPLAY_BYTES,
+                                 .whole_batch = true};
+        bytes.size = 0;
+        enum err err = plog_read_into(quorum->log, &want, &bytes);
+        struct record_batch batch;
+        for (size_t at = 0; !err && at < bytes.size; at += (size_t)batch.size) {
+            err = batch_view(bytes.data + at, bytes.size - at, &batch);
+            if (err == ERR_RANGE && at > 0) {
+                err = OK;
+                break;
+            }
+            if (!err && !batch_crc_ok(&batch))
+                err = ERR_CORRUPT;
+            if (!err) {
+                node->decided_ms = batch.max_timestamp;
+                err = quorum_replay(node->image, &batch, apply_to_node, node);
+            }
+        }
+        if (err_may_pass(err))
+            break; /* Turns come often enough. */
+        if (!err && bytes.size == 0)
+            break; /* A peer has put the watermark amid a batch. */
+        if (err)
+            dirs_metadata_failed(node, err);
+        any = true;
+    }
+    buf_free(&bytes);
+    node_take_settings(node);
+    node->acl_rules.known |=
+        quorum->raft.high_watermark >= 0 &&
+        (quorum->raft.role == RAFT_LEADER || node->image->next_offset >= quorum->told_watermark);
+    if (any) {
+        scram_fallback_on_metadata(node);
+        lifecycle_applied(node);
+    }
+}
+
+/* Brokers need one in common, and whoever knows it sees which users there are: see cluster/security.c. */
+static void make_secret(struct node *node)
+{
+    uint8_t random[32];
+    struct buf text = {0};
+    if (image_config(node->controller->image, RESOURCE_SECRET, STR(""), SECRET_SALTS))
+        return;
+    node->env->ops->random(node->env, random, sizeof random);
+    buf_put_base64(&text, random, sizeof random);
+    controller_set_config(node->controller, RESOURCE_SECRET, STR(""), STR(SECRET_SALTS),
+                          (struct str){(char *)text.data, (int32_t)text.size});
+    buf_free(&text);
+}
+
+/* A new cluster would know none of the topics of which there are replicas here, and remove them. */
+static bool has_lost_cluster(struct node *node)
+{
+    if (node->image->cluster_id || !node->replicas.partitions.count)
+        return false;
+    log_event(&node->logger, LOG_ERROR, "broker",
+              "here are replicas of topics, but the metadata of their cluster is gone; the node ends. Bring "
+              "back the directory of the metadata, or take these replicas away to begin a new cluster",
+              "metadata=%s replicas=%zu", node->quorum.dir, node->replicas.partitions.count);
+    node->failed = true;
+    return true;
+}
+
+static void start_controller(struct quorum *quorum)
+{
+    struct node *node = quorum->node;
+    int64_t end;
+    if (!quorum->controller_due || quorum->raft.role != RAFT_LEADER ||
+        quorum->raft.high_watermark <= quorum->raft.epoch_start ||
+        node->image->next_offset < quorum->log->end_offset)
+        return;
+    quorum->controller_due = false;
+    if (has_lost_cluster(node))
+        return;
+    node->controller = controller_new(node->image, node->config, node->id, &node->logger,
+                                      prng_next(&node->prng), env_now(node->env));
+    node->controller->wall_ms = env_wall(node->env);
+    controller_misses(node->controller, quorum->raft.silent_id, quorum->raft.silent_ms);
+    quorum->raft.silent_id = -1; /* That was said. */
+    log_event(&node->logger, LOG_INFO, "controller", "this is the active controller now",
+              "epoch=%d offset=%lld", quorum->raft.durable.epoch, (long long)node->image->next_offset);
+    if (!node->image->cluster_id) {
+        uint8_t random[16];
+        int16_t levels[FEATURES_MAX];
+        node->env->ops->random(node->env, random, sizeof random);
+        controller_found_cluster(node->controller, str_of(node_cluster_id(node)), random,
+                                 bootstrap_levels(node, levels) ? levels : NULL);
+        bootstrap_users(node);
+    }
+    make_secret(node);
+    quorum_append_decided(quorum, &end);
+    timer_set(&node->timers, &node->controller_timer, env_now(node->env));
+    watchman_look_around(node);
+}
+
+/*
+ * Have all living brokers heard that it is committed? Then a client finds it wherever he asks next. Who is to
+ * come back into service in a moment counts: he may not even have noticed that he was out of it.
+ */
+static bool is_spread(struct quorum *quorum, int64_t offset)
+{
+    const struct node *node = quorum->node;
+    const struct image *image = node->controller ? node->controller->image : node->image;
+    struct image_broker *broker;
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);) {
+        int32_t id = broker->info.id;
+        bool serves = !broker->info.fenced || image_broker_alive(node->image, id);
+        if (serves && id != quorum->node->id && (intptr_t)map_get_int(&quorum->known, id) - 1 < offset)
+            return false;
+    }
+    return true;
+}
+
+static void complete_waits(struct quorum *quorum)
+{
+    int64_t now = env_now(quorum->node->env);
+    list_each_safe(&quorum->waits, link) {
+        struct quorum_wait *wait = (struct quorum_wait *)(void *)link;
+        bool lost = wait->epoch != quorum->raft.durable.epoch || quorum->raft.role != RAFT_LEADER;
+        bool committed = !lost && quorum->raft.high_watermark >= wait->offset;
+        if (!lost && (!committed || (now < wait->spread_until_ms && !is_spread(quorum, wait->offset))))
+            continue;
+        list_unlink(link);
+        wait->done(wait, committed);
+    }
+}
+
+void quorum_wait_for(struct quorum *quorum, struct quorum_wait *wait, int64_t offset, int64_t spread_ms)
+{
+    wait->offset = offset;
+    wait->epoch = quorum->raft.durable.epoch;
+    wait->spread_until_ms =
+        spread_ms && !has_bug(BUG_NEWS_UNSPREAD) ? env_now(quorum->node->env) + spread_ms : 0;
+    list_push(&quorum->waits, &wait->link);
+}
+
+static void arm(struct quorum *quorum)
+{
+    int64_t next = quorum->raft.deadline_ms;
+    list_each(&quorum->waits, link) {
+        const struct quorum_wait *wait = (struct quorum_wait *)(void *)link;
+        if (wait->spread_until_ms && wait->spread_until_ms < next &&
+            wait->spread_until_ms > env_now(quorum->node->env))
+            next = wait->spread_until_ms;
+    }
+    if (!timer_is_set(&quorum->timer) || quorum->timer.at_ms != next)
+        timer_set(&quorum->node->timers, &quorum->timer, next);
+}
+
+static const char *why_lost(const struct quorum *quorum)
+{
+    const struct node *node = quorum->node;
+    if (node->roles.controller && !quorum->raft.voters.count && !node->replicas.partitions.count)
+        return "no leader of the metadata quorum is known; a new one needs controller.quorum.voters, or "
+               "`kafka-storage format` with --standalone or --initial-controllers";
+    if (quorum->raft.durable.lost_vote)
+        return "no leader of the metadata quorum is known, and this node has no vote before it has heard all "
+               "other voters. If one is gone for good and the rest are too few: stop this controller and the "
+               "other one with the longest log, put a copy of its " METADATA_TOPIC
+               "-0 in the place of the one "
+               "here, and start both";
+    if (node->roles.controller && quorum->raft.durable.lost_records)
+        return "no leader of the metadata quorum is known, and this node has no vote before it has heard "
+               "one. "
+               "If the others are too few: stop the controller with the longest log and this one, put a copy "
+               "of "
+               "its " METADATA_TOPIC "-0 in the place of the one here, and start both";
+    return "no leader of the metadata quorum is known";
+}
+
+/* An operator who waits for this node wants to know for whom it waits. */
+static void tell_if_lost(struct quorum *quorum)
+{
+    const struct raft *raft = &quorum->raft;
+    int64_t now = env_now(quorum->node->env);
+    if (raft_known_leader(raft) >= 0 || quorum->lost_ms == 0) {
+        quorum->lost_ms = now + LOST_MS;
+        return;
+    }
+    if (now < quorum->lost_ms)
+        return;
+    quorum->lost_ms = now + LOST_AGAIN_MS;
+    struct buf silent = {0};
+    for (size_t i = 0; i < quorum->peers.count; i++) {
+        const struct quorum_peer *peer = quorum->peers.items[i];
+        const struct raft_voter *voter =
+            raft->role == RAFT_FORMING ? raft_voter_of(&quorum->raft, peer->id) : NULL;
+        if (peer->id != quorum->node->id && (voter ? !voter->ready : !peer->peer.connected))
+            buf_printf(&silent, "%s%s:%d", silent.size ? "," : "", peer->peer.host, peer->peer.port);
+    }
+    log_event(&quorum->node->logger, LOG_WARN, "raft", why_lost(quorum), "role=%s silent=%s",
+              raft_role_name(raft->role), silent.size ? (char *)silent.data : "-");
+    buf_free(&silent);
+}
+
+void quorum_settle(struct quorum *quorum)
+{
+    struct raft *raft = &quorum->raft;
+    quorum_scrub_settle(quorum);
+    note_role(quorum);
+    begin_epoch(quorum);
+    if (raft_recall(raft, env_now(quorum->node->env)))
+        log_event(&quorum->node->logger, LOG_INFO, "raft",
+                  "has heard all other voters, and has its vote again", "epoch=%d", raft->durable.epoch);
+    if (!quorum_keeps_its_word(quorum))
+        return;
+    node_note_vote(quorum->node);
+    voters_complete(quorum);
+    enrol_settle(quorum->node);
+    quorum_flush(quorum);
+    apply_committed(quorum);
+    start_controller(quorum);
+    quorum_send_all(quorum);
+    /* To look at a voter's request again can commit more. Whoever is told of that finds it here, too. */
+    while (quorum->seen_end != quorum->log->end_offset || quorum->seen_watermark != raft->high_watermark) {
+        quorum->seen_end = quorum->log->end_offset;
+        quorum->seen_watermark = raft->high_watermark;
+        quorum_answer_fetches(quorum);
+        apply_committed(quorum);
+    }
+    complete_waits(quorum);
+    voters_settle(quorum);
+    quorum_forget_peers(quorum);
+    voters_ask(quorum);
+    quorum_fetch_next(quorum);
+    quorum_seek(quorum);
+    snapshot_make_if_due(quorum);
+    tell_if_lost(quorum);
+    arm(quorum);
+}
+
+void quorum_start(struct quorum *quorum)
+{
+    quorum_scrub_start(quorum);
+    quorum_settle(quorum);
+}

@@ -1,0 +1,243 @@
+/*
+ * quorum.h - the metadata log of this node and its place in the quorum.
+ *
+ * Joins the pure rules of raft/ with a log on disk and with Kafka's requests. Everybody has a copy of the
+ * log: voters vote and count, observers (brokers that are no controllers) only follow.
+ *
+ *   quorum_open.c   the beginning, also with damaged metadata, and the end
+ *   quorum.c        the turn: write down, send, apply what is committed, start and end a controller
+ *   quorum_rpc.c    Vote, BeginQuorumEpoch, EndQuorumEpoch and DescribeQuorum, both ways
+ *   quorum_fetch.c  the follower's fetches and the leader's answers
+ *   snapshot.c      metadata as a file, so that the log can be cut; snapshot_fetch.c gets the leader's
+ *   quorum_seek.c   finding the quorum again when its members were replaced meanwhile
+ *   quorum_scrub.c  what of all that has rotted on the disk, or was removed
+ */
+#ifndef BROKER_QUORUM_QUORUM_H
+#define BROKER_QUORUM_QUORUM_H
+
+#include "broker/metadata/image.h"
+#include "broker/net/conn.h"
+#include "broker/net/listeners.h"
+#include "broker/net/peer.h"
+#include "raft/raft.h"
+#include "storage/plog.h"
+
+struct node;
+
+/* Kafka's id of __cluster_metadata. */
+extern const struct uuid METADATA_TOPIC_ID;
+enum { KRAFT_VERSION = 1 }; /* Voters have directories, and their set can change. */
+
+struct quorum_peer {
+    struct peer peer;
+    struct node *node;
+    int32_t id;                 /* -1: a bootstrap server that has not said who it is. */
+    struct quorum_server place; /* Where it is looked for. */
+    struct quorum_server given; /* Where the configuration says that it listens; port 0: nothing. */
+};
+
+struct quorum_wait {         /* Wants a record to be committed, and perhaps known to all living brokers. */
+    struct list link;        /* First. */
+    int64_t offset;          /* One past the record. */
+    int32_t epoch;           /* Under which it was appended: another leader may not have it. */
+    int64_t spread_until_ms; /* How long to wait for the others to know; 0: not at all. */
+    void (*done)(struct quorum_wait *wait, bool committed);
+};
+
+struct metadata_snapshot {
+    int64_t offset; /* One past the last record that is in it; 0: there is none. */
+    int32_t epoch;
+};
+
+struct voter_set {
+    int64_t offset; /* Of its record in the log; -1: the snapshot has it. */
+    size_t count;
+    struct raft_voter voters[QUORUM_SERVERS_MAX];    /* Of each only id and directory... */
+    struct quorum_server places[QUORUM_SERVERS_MAX]; /* ...and where it listens. */
+};
+
+struct quorum_scrubber {
+    struct timer timer; /* For the next piece, or the next time. */
+    struct look *busy;  /* NULL: nothing is being read. */
+    int64_t begun_ms;   /* When it last was from the beginning, plus one. */
+    bool suspicious;    /* Somebody could not use what he was given, so it is read before its time. */
+    struct map given;   /* Node id -> the offset from which on it last got records, plus one. */
+    size_t damaged;     /* Places that were found and are not mended yet... */
+    bool snapshot_rotten;
+    bool made_way;      /* ...and for which another node leads. */
+    int64_t lookout_ms; /* When to look next whether the files are there. */
+};
+
+struct quorum {
+    struct node *node;
+    char *dir;
+    struct plog *log;
+    struct raft raft;
+    VEC(struct quorum_peer *) peers;  /* First those of the configuration; see quorum_forget_peers(). */
+    VEC(struct voter_set) voter_sets; /* Of the log, oldest first. */
+    bool asking;                      /* This node has asked for a change of the voters... */
+    int64_t ask_ms;                   /* ...and does not ask again before. */
+    struct peer probe;                /* To the one who is to become a voter. */
+    bool told_of_disk;                /* That the quorum knows this node by another directory. */
+    bool left;                        /* It has asked for its own removal, in order to come back. */
+    bool has_voted;                   /* This process has been a voter. */
+    bool has_others;                  /* There were other voters when this node last ended. */
+    bool place_known;                 /* `peers` has where this very node listens, by its own account. */
+    enum raft_role seen_role;         /* As of the end of the last turn. */
+    int32_t seen_epoch;
+    int64_t seen_watermark, seen_end;
+    int64_t told_watermark; /* The leader's own, which may be far beyond the end of this log. */
+    bool flushing, controller_due;
+    bool change_due;           /* It leads, and the first record of its epoch is still to be written. */
+    struct fetching *fetching; /* The question for records that counts; NULL: none is under way. */
+    int64_t portion;     /* Bytes that the next one asks for; 0: the least. See quorum_note_portion(). */
+    struct map known;    /* Node id -> the watermark that it has heard of, plus one. */
+    int64_t saved_flush; /* What the state file says is on the platter. */
+    int64_t saved_ms;
+    uint64_t saves;           /* Counts what makes an earlier text of that file untrue. */
+    bool renewing;            /* A helper writes the next one. */
+    int64_t flushing_ms;      /* When the last flush of the log began. */
+    int64_t unsaved_ms;       /* When it was last told that this file cannot be written; 0: it can. */
+    int64_t flush_ms;         /* Not before: there was no room for what a flush needs. */
+    struct timer timer;       /* Raft's. */
+    struct timer fetch_timer; /* The pause after a failure. */
+    int64_t fresh_ms;         /* What the leader said last was so then, or later. */
+    int64_t lost_ms;          /* When to say that no leader is known. */
+    int64_t knocked_ms;       /* raft.heard_ms when a broken connection to the leader was last followed up. */
+    struct list fetches;      /* Followers' requests that wait for records. */
+    struct list waits;        /* struct quorum_wait */
+    struct metadata_snapshot snapshot;
+    bool making_snapshot;
+    int64_t snapshot_ms;       /* Not before is there another attempt: the last one failed. */
+    int64_t snapshot_bytes;    /* The log may grow so much before there is a new one. */
+    struct incoming *incoming; /* A snapshot that is being fetched; NULL: none. */
+    struct map latecomers;     /* Node id -> until when it counts as catching up by this node's snapshot. */
+    int next_server;           /* Whom an observer without a leader asks next. */
+    int64_t seek_ms;           /* When to ask somebody else who leads: */
+    size_t next_told;          /* first the peers, then... */
+    VEC(struct quorum_server) brokers;
+    struct peer guide; /* One of them. */
+    struct quorum_scrubber scrubber;
+};
+
+NODISCARD enum err quorum_open(struct node *node, const char *dir, struct buf *why);
+void quorum_start(struct quorum *quorum);
+void quorum_close(struct quorum *quorum);
+void quorum_settle(struct quorum *quorum);
+
+/* In this very turn another leader may have made itself known. Records would carry his epoch. */
+bool quorum_still_leads(const struct quorum *quorum);
+/*
+ * Appends what the controller has decided. true: this, or what it was based on, is not committed yet, or this
+ * node leads no more and nothing counts; quorum_wait_for() tells. *end is one past it.
+ */
+bool quorum_append_decided(struct quorum *quorum, int64_t *end);
+void quorum_wait_for(struct quorum *quorum, struct quorum_wait *wait, int64_t offset, int64_t spread_ms);
+
+/* Does it know what was so a moment ago? One that slept or is cut off does not know who leads meanwhile. */
+bool quorum_is_fresh(const struct quorum *quorum);
+
+struct quorum_server *quorum_server_of(struct quorum *quorum, int32_t id);
+struct quorum_peer *quorum_peer_of(struct quorum *quorum, int32_t id);
+/* Learns where a controller listens; not where this node does, if its settings say that. */
+void quorum_learn(struct quorum *quorum, int32_t id, struct str host, int port);
+/* Of controllers that have left. At the end of a turn only: nobody may be in the middle of a reply of theirs.
+ */
+void quorum_forget_peers(struct quorum *quorum);
+
+/* ---- requests that come in; each answers in its own time ---- */
+void quorum_on_vote(struct node *node, struct request *request);
+void quorum_on_begin(struct node *node, struct request *request);
+void quorum_on_end(struct node *node, struct request *request);
+void quorum_on_describe(struct node *node, struct request *request);
+void quorum_on_fetch(struct node *node, struct request *request);
+void quorum_on_fetch_snapshot(struct node *node, struct request *request);
+/* A broker is asked for metadata, which it does not serve: it says who does. */
+void quorum_on_seek(struct node *node, struct request *request);
+
+void quorum_on_add_voter(struct node *node, struct request *request);
+void quorum_on_remove_voter(struct node *node, struct request *request);
+void quorum_on_update_voter(struct node *node, struct request *request);
+
+/* ---- voters.c, voters_ask.c ---- */
+/* A batch stands in the log, or (offset -1) in the snapshot: it may change who votes. */
+void voters_note(struct quorum *quorum, const struct record_batch *batch, int64_t offset);
+bool voters_have(const struct quorum *quorum, int32_t id); /* In the last set of the log. */
+int voters_index(const struct voter_set *set, int32_t id); /* -1: it is not in there. */
+bool quorum_same_place(const struct quorum_server *a, const struct quorum_server *b);
+void voters_cut(struct quorum *quorum, int64_t end);
+NODISCARD enum err voters_scan(struct quorum *quorum);
+/* Adds the record of the set that counted below this offset, if the log has one. */
+void voters_add_record(struct quorum *quorum, struct batch_writer *writer, int64_t below);
+void voters_add_first(struct quorum *quorum, struct batch_writer *writer); /* Of a new quorum. */
+void voters_complete(struct quorum *quorum);
+void voters_settle(struct quorum *quorum);
+void voters_ask(struct quorum *quorum); /* To be taken in, or for its new address, if there is a reason. */
+/* It could not be reached. The set of voters and the configuration may name different places for it. */
+void voters_look_elsewhere(struct quorum *quorum, struct quorum_peer *peer);
+
+/* ---- inside ---- */
+enum control_type { /* In the key of a control record: KIP-595, KIP-630, KIP-853. */
+                    CONTROL_LEADER = 2,
+                    CONTROL_HEADER,
+                    CONTROL_FOOTER,
+                    CONTROL_KRAFT_VERSION,
+                    CONTROL_VOTERS,
+};
+void quorum_add_control(struct quorum *quorum, struct batch_writer *writer, enum control_type type,
+                        const struct wire_message *message, const void *body);
+void quorum_append_control(struct quorum *quorum, struct batch_writer *writer);
+void quorum_send_all(struct quorum *quorum);       /* Empties raft's outbox. */
+void quorum_fetch_next(struct quorum *quorum);     /* If this node follows and is not fetching. */
+void quorum_pause_fetching(struct quorum *quorum); /* For controller.quorum.retry.backoff.ms. */
+void quorum_seek(struct quorum *quorum);           /* If no leader has been known for a while. */
+/* An answer to a question of `asked_ms` has brought `bytes` of records or of a snapshot. */
+void quorum_note_portion(struct quorum *quorum, int32_t bytes, int64_t asked_ms);
+/* How many bytes to ask for next; not more than that option says. */
+int32_t quorum_portion(const struct quorum *quorum, const char *most_key);
+void quorum_answer_fetches(struct quorum *quorum); /* Those that have got what they wait for. */
+void quorum_drop_fetches(struct quorum *quorum);
+/* OK: what raft has promised is on disk. Otherwise nothing of it may leave: this node ends, or tries again
+ * soon. */
+NODISCARD enum err quorum_save_state(struct quorum *quorum);
+/*
+ * Writes the state down if that is due. false: it could not be done, and nothing may leave that builds on it.
+ * Who leads lets others do it meanwhile.
+ */
+bool quorum_keeps_its_word(struct quorum *quorum);
+/* ERR_MISSING: this directory has never been part of a quorum, or the file is lost. ERR_CORRUPT: nobody knows
+ * what it has promised. */
+NODISCARD enum err quorum_load_state(struct quorum *quorum, struct raft_durable *durable);
+/* The log in `dir` is on the platter up to `offset`. On any thread. */
+void quorum_note_flushed(struct disk *disk, const char *dir, int64_t offset);
+int64_t quorum_flushed(const struct quorum *quorum); /* As far as the last process knew. */
+/* Before the log is cut to `offset`: the state must not claim more, or the next start takes it for damaged.
+ */
+NODISCARD enum err quorum_lower_flushed(struct quorum *quorum, int64_t offset);
+void quorum_flush(struct quorum *quorum);
+void quorum_caught_up(struct quorum *quorum); /* It has all that the leader has. */
+/* The latest good one, at the start. An error: it may be good, and could not be read. */
+NODISCARD enum err snapshot_load(struct quorum *quorum);
+void snapshot_make_if_due(struct quorum *quorum);
+/* The leader hears who needs its snapshot, and how far he has come in the log behind it. */
+void snapshot_note_fetch(struct quorum *quorum, const struct raft_fetch *fetch,
+                         const struct raft_fetch_answer *answer);
+void snapshot_path(const struct quorum *quorum, struct metadata_snapshot id, char path[SEGMENT_PATH_MAX]);
+void snapshot_make_now(struct quorum *quorum); /* Waits for the disk. Not while another one is under way. */
+/* An empty file for one that is to come, which the caller owns. NULL: the log says why not. */
+struct file *snapshot_open_part(struct quorum *quorum, struct metadata_snapshot id);
+/* All of it is in that file, and takes the place of this node's log and image. */
+NODISCARD enum err snapshot_install(struct quorum *quorum, struct metadata_snapshot id, struct file *file);
+enum { SNAPSHOT_PART_MS = 10000 }; /* So long a piece may take. */
+void snapshot_fetch(struct quorum *quorum, struct metadata_snapshot id);
+void quorum_scrub_start(struct quorum *quorum);
+void quorum_scrub_stop(struct quorum *quorum);
+void quorum_scrub_settle(struct quorum *quorum);
+/* At the end: what was removed is put back, or the node fails. */
+void quorum_last_look(struct quorum *quorum);
+void quorum_scrub_given(struct quorum *quorum, int32_t id, int64_t offset); /* Another node gets records. */
+bool quorum_wants_snapshot(const struct quorum *quorum); /* In the place of what is damaged, and now. */
+enum err quorum_replay(struct image *image, const struct record_batch *batch,
+                       void (*apply)(void *context, const struct meta_record *record), void *context);
+
+#endif

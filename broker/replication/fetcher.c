@@ -1,0 +1,417 @@
+/*
+ * fetcher.c - how followers get their records: one connection to each leader, one request at a time for
+ * all partitions that follow it.
+ *
+ * A fetch session (KIP-227) remembers the partitions, so a request names only what has changed since the
+ * last one, and an idle cluster exchanges a few bytes twice a second. The next request leaves as soon as
+ * the last answer is written: its offsets are what the leader counts as acknowledged. With flush.messages=1
+ * it therefore waits for the flush, but not for a disk that is slow: its partitions pause.
+ *
+ * A request may wait at the leader for half a second. News for it does not, be it a partition that is to be
+ * followed now or an offset: that goes into a second request, and the leader answers the first when it
+ * arrives.
+ *
+ * Only partitions that are due are looked at for a request. The others rest until an answer names them or
+ * their log moves, so a record costs the same beside any number of idle partitions.
+ */
+#include "broker/replication/fetcher.h"
+
+enum { THROTTLED_MS = 1000 }; /* At most, since the rate may change. */
+enum { MISSED_MS = 250 };     /* So long the controller may take to say what became of a leader. */
+enum { FLUSH_MS = 100 };      /* So long all partitions of a leader wait for the flush of one. */
+
+static void fetch(struct fetcher *fetcher);
+
+/* ---- who fetches what ---- */
+
+static struct fetched *fetched_of(struct list *link)
+{
+    return container_of(link, struct fetched, link);
+}
+
+static bool has_partitions(const struct fetcher *fetcher)
+{
+    return !list_empty(&fetcher->due) || !list_empty(&fetcher->resting);
+}
+
+void fetched_set_rest(struct fetched *fetched, bool rests)
+{
+    if (fetched->rests == rests)
+        return;
+    fetched->rests = rests;
+    list_unlink(&fetched->link);
+    list_push(rests ? &fetched->fetcher->resting : &fetched->fetcher->due, &fetched->link);
+}
+
+static void rouse_all(struct fetcher *fetcher)
+{
+    list_each_safe(&fetcher->resting, link)
+        fetched_set_rest(fetched_of(link), false);
+}
+
+static void on_moved(struct partition_watch *watch, bool urgent)
+{
+    (void)urgent;
+    fetched_set_rest(container_of(watch, struct fetched, watch), false);
+}
+
+static void wake_by(struct fetcher *fetcher, int64_t at_ms)
+{
+    if (!timer_is_set(&fetcher->timer) || fetcher->timer.at_ms > at_ms)
+        timer_set(&fetcher->node->timers, &fetcher->timer, at_ms);
+}
+
+static void on_timer(struct timer *timer)
+{
+    struct fetcher *fetcher = container_of(timer, struct fetcher, timer);
+    int64_t now = env_now(fetcher->node->env);
+    fetch(fetcher);
+    /* Others may still pause: without this they would wait for the next answer, which can take its time. */
+    list_each(&fetcher->due, link)
+        if (fetched_of(link)->pause_until_ms > now)
+            wake_by(fetcher, fetched_of(link)->pause_until_ms);
+}
+
+static void on_lost(struct peer *peer)
+{
+    struct fetcher *fetcher = container_of(peer, struct fetcher, peer);
+    if (!fetcher->missed_until_ms)
+        fetcher->missed_until_ms = env_now(fetcher->node->env) + MISSED_MS;
+}
+
+static struct fetcher *fetcher_of(struct node *node, int32_t leader_id)
+{
+    struct fetcher *fetcher = map_get_int(&node->fetchers, leader_id);
+    if (!fetcher) {
+        fetcher = mem_zalloc(sizeof *fetcher);
+        fetcher->node = node;
+        fetcher->leader_id = leader_id;
+        fetcher->timer.fire = on_timer;
+        list_init(&fetcher->due);
+        list_init(&fetcher->resting);
+        node_peer_init(node, &fetcher->peer, REMOTE_BROKER, "cairn-replica");
+        fetcher->peer.on_lost = on_lost;
+        map_put_int(&node->fetchers, leader_id, fetcher);
+        peer_to_broker(fetcher->node, &fetcher->peer, fetcher->leader_id);
+    }
+    return fetcher;
+}
+
+static void fetched_free(struct fetched *fetched)
+{
+    list_unlink(&fetched->link);
+    list_unlink(&fetched->watch.link);
+    fetched->partition->fetcher = NULL;
+    mem_free(fetched);
+}
+
+static void leave(struct partition *partition)
+{
+    struct fetched *fetched = partition->fetcher;
+    struct fetcher *fetcher = fetched->fetcher;
+    if (fetched->in_session)
+        vec_push(&fetcher->forgotten, ((struct partition_id){partition->topic_id, partition->index}));
+    fetched_free(fetched);
+    /* The others may have waited for its flush. */
+    timer_set(&fetcher->node->timers, &fetcher->timer, env_now(fetcher->node->env));
+}
+
+void fetcher_on_role(struct replicas *replicas, struct partition *partition)
+{
+    struct node *node = replicas->owner;
+    if (partition->fetcher)
+        leave(partition);
+    if (partition->role != PARTITION_FOLLOWER || !partition->log)
+        return;
+    struct fetcher *fetcher = fetcher_of(node, partition->state.leader);
+    struct fetched *fetched = mem_zalloc(sizeof *fetched);
+    if (!has_partitions(fetcher))
+        fetcher->missed_until_ms = 0;
+    fetched->fetcher = fetcher;
+    fetched->partition = partition;
+    partition->fetcher = fetched;
+    fetched->watch = (struct partition_watch){.follower = true, .moved = on_moved};
+    list_push(&partition->watches, &fetched->watch.link);
+    list_push(&fetcher->due, &fetched->link);
+    /* At the end of the turn, when more partitions may have come along. */
+    timer_set(&node->timers, &fetcher->timer, env_now(node->env));
+}
+
+static bool is_missed(const struct fetcher *fetcher)
+{
+    return has_partitions(fetcher) && !fetcher->peer.connected &&
+           env_now(fetcher->node->env) < fetcher->missed_until_ms;
+}
+
+bool fetchers_miss(const struct node *node, int32_t leader_id)
+{
+    const struct fetcher *fetcher = map_get_int(&node->fetchers, leader_id);
+    return fetcher && is_missed(fetcher);
+}
+
+bool fetchers_miss_any(const struct node *node)
+{
+    const struct fetcher *fetcher;
+    for (size_t at = 0; map_next(&node->fetchers, &at, &fetcher);)
+        if (is_missed(fetcher))
+            return true;
+    return false;
+}
+
+void fetchers_readdress(struct node *node)
+{
+    struct fetcher *fetcher;
+    for (size_t at = 0; map_next(&node->fetchers, &at, &fetcher);)
+        peer_to_broker(fetcher->node, &fetcher->peer, fetcher->leader_id);
+}
+
+void fetchers_free(struct node *node)
+{
+    struct fetcher *fetcher;
+    for (size_t at = 0; map_next(&node->fetchers, &at, &fetcher);) {
+        fetcher->in_flight = 2; /* Nothing is asked again. */
+        rouse_all(fetcher);
+        list_each_safe(&fetcher->due, link)
+            fetched_free(fetched_of(link));
+        peer_free(&fetcher->peer);
+        timer_cancel(&node->timers, &fetcher->timer);
+        vec_free(&fetcher->forgotten);
+        mem_free(fetcher);
+    }
+    map_free(&node->fetchers);
+}
+
+void fetcher_flushed(struct replicas *replicas, struct partition *partition)
+{
+    struct fetched *fetched = partition->fetcher;
+    (void)replicas;
+    if (!fetched)
+        return;
+    if (fetched->awaits_flush)
+        fetched->pause_until_ms = 0;
+    fetched->awaits_flush = false;
+    fetch(fetched->fetcher);
+}
+
+/* ---- answers ---- */
+
+void fetched_pause(struct fetched *fetched, int64_t ms)
+{
+    fetched->pause_until_ms = env_now(fetched->fetcher->node->env) + ms;
+    wake_by(fetched->fetcher, fetched->pause_until_ms);
+}
+
+static void forget_session(struct fetcher *fetcher)
+{
+    fetcher->session_id = fetcher->session_epoch = 0;
+    fetcher->forgotten.count = 0;
+    rouse_all(fetcher);
+    list_each(&fetcher->due, link)
+        fetched_of(link)->in_session = false;
+}
+
+static void on_fetched(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct fetcher *fetcher = context;
+    struct node *node = fetcher->node;
+    const struct fetch_response *response = body;
+    int64_t now = env_now(node->env);
+    fetcher->in_flight--;
+    fetcher->answered++;
+    if (err || response->error_code) {
+        /* A leader that was started again does not know the session: the next request opens one. */
+        bool unknown = !err && response->error_code == KE_FETCH_SESSION_ID_NOT_FOUND && fetcher->session_id;
+        /* Is it only the connection that has gone? One attempt tells. */
+        bool is_news = err && !fetcher->missed_until_ms;
+        forget_session(fetcher);
+        if (has_partitions(fetcher))
+            timer_set(&node->timers, &fetcher->timer, unknown || is_news ? now : now + RETRY_MS);
+        return;
+    }
+    fetcher->missed_until_ms = 0;
+    if (response->session_id != fetcher->session_id)
+        fetcher->session_epoch = 1;
+    fetcher->session_id = response->session_id;
+    fetcher_take(fetcher, response, arena);
+    if (!response->session_id)
+        forget_session(fetcher);
+    fetch(fetcher);
+}
+
+/* ---- questions ---- */
+
+static bool has_changed(const struct fetched *fetched)
+{
+    const struct partition *partition = fetched->partition;
+    return !fetched->in_session || fetched->full != partition->dir->full ||
+           fetched->offset != partition->log->end_offset ||
+           fetched->start_offset != partition->log->start_offset ||
+           fetched->last_epoch != epochs_last(&partition->log->epochs) ||
+           fetched->leader_epoch != partition->state.leader_epoch ||
+           fetched->broker_epoch != fetched->fetcher->node->broker_epoch;
+}
+
+static void put_partition(struct fetched *fetched, struct arena *arena, struct fetch_request_topic *topic,
+                          int32_t max_bytes)
+{
+    const struct partition *partition = fetched->partition;
+    fetched->in_session = true;
+    fetched->named_in = fetched->fetcher->asked + 1;
+    fetched->offset = partition->log->end_offset;
+    fetched->start_offset = partition->log->start_offset;
+    fetched->leader_epoch = partition->state.leader_epoch;
+    fetched->broker_epoch = fetched->fetcher->node->broker_epoch;
+    fetched->last_epoch = epochs_last(&partition->log->epochs);
+    topic->topic_id = partition->topic_id;
+    wire_array(arena, &topic->partitions, fetch_request_partition, 1);
+    struct fetch_request_partition *out = &topic->partitions.items[0];
+    out->partition = partition->index;
+    out->current_leader_epoch = fetched->leader_epoch;
+    out->fetch_offset = fetched->offset;
+    out->last_fetched_epoch = fetched->last_epoch;
+    out->log_start_offset = fetched->start_offset;
+    /* Without room it still has to hear what is deleted. Who asks for nothing does not count as keeping up.
+     */
+    fetched->full = partition->dir->full;
+    out->partition_max_bytes = fetched->full ? 0 : max_bytes > 0 ? max_bytes : 1;
+}
+
+static void put_forgotten(struct fetcher *fetcher, struct arena *arena, struct fetch_request *request)
+{
+    wire_array(arena, &request->forgotten, fetch_request_forgotten, (int32_t)fetcher->forgotten.count);
+    for (size_t i = 0; i < fetcher->forgotten.count; i++) {
+        struct fetch_request_forgotten *out = &request->forgotten.items[i];
+        out->topic_id = fetcher->forgotten.items[i].topic_id;
+        out->partitions.items = arena_alloc(arena, sizeof(int32_t));
+        out->partitions.items[0] = fetcher->forgotten.items[i].index;
+        out->partitions.count = 1;
+    }
+    fetcher->forgotten.count = 0;
+}
+
+/* Until when the others wait for its flush; 0: there is nothing to wait for. */
+static int64_t flush_limit_ms(const struct partition *partition, int64_t now)
+{
+    if (!partition->durable || !partition->log || partition->flushed_end >= partition->log->end_offset)
+        return 0;
+    if (partition->flushing)
+        return partition->flushed_ms + FLUSH_MS;
+    if (partition->flush_ms > now) /* There was no room for it. */
+        return now;
+    return now + FLUSH_MS; /* It begins soon. */
+}
+
+/* Something went wrong with it a moment ago, or throttled replicas got more than they may. */
+static bool is_pausing(struct fetched *fetched)
+{
+    const struct node *node = fetched->fetcher->node;
+    int64_t now = env_now(node->env), flush_ms = flush_limit_ms(fetched->partition, now);
+    if (fetched->pause_until_ms > now)
+        return true;
+    if (flush_ms && flush_ms <= now) {
+        fetched->awaits_flush = true;
+        fetched_pause(fetched, STORAGE_RETRY_MS);
+        return true;
+    }
+    int64_t wait_ms = partition_copy_wait_ms(fetched->partition, COPY_IN, node->id);
+    if (wait_ms > 0)
+        fetched_pause(fetched, wait_ms < THROTTLED_MS ? wait_ms : THROTTLED_MS);
+    return wait_ms > 0;
+}
+
+/* Partitions that pause leave the session; the others are named when something about them is new. */
+static bool collect(struct fetcher *fetcher, struct arena *arena, struct fetch_request *request)
+{
+    int64_t resume_ms = INT64_MAX;
+    int32_t max_bytes = (int32_t)config_int(fetcher->node->config, "replica.fetch.max.bytes");
+    int32_t count = 0, changed = 0;
+    bool active = !list_empty(&fetcher->resting);
+    list_each(&fetcher->due, link)
+        changed += fetched_of(link)->partition->log && has_changed(fetched_of(link));
+    wire_array(arena, &request->topics, fetch_request_topic, changed);
+    list_each_safe(&fetcher->due, link) {
+        struct fetched *fetched = fetched_of(link);
+        struct partition *partition = fetched->partition;
+        if (!partition->log || is_pausing(fetched)) {
+            if (fetched->in_session)
+                vec_push(&fetcher->forgotten, ((struct partition_id){partition->topic_id, partition->index}));
+            fetched->in_session = false;
+            if (partition->log && fetched->pause_until_ms < resume_ms)
+                resume_ms = fetched->pause_until_ms;
+            continue;
+        }
+        active = true;
+        if (has_changed(fetched))
+            put_partition(fetched, arena, &request->topics.items[count++], max_bytes);
+        /* What others get can make it pause, and what they delete can make room. */
+        fetched_set_rest(fetched, !partition->throttled[COPY_IN] && !fetched->full);
+    }
+    request->topics.count = count;
+    if (active)
+        put_forgotten(fetcher, arena, request);
+    else if (resume_ms != INT64_MAX)
+        timer_set(&fetcher->node->timers, &fetcher->timer, resume_ms);
+    return active;
+}
+
+static bool must_flush_first(struct fetcher *fetcher)
+{
+    struct node *node = fetcher->node;
+    int64_t now = env_now(node->env);
+    list_each(&fetcher->due, link) {
+        int64_t limit_ms = flush_limit_ms(fetched_of(link)->partition, now);
+        if (limit_ms <= now)
+            continue;
+        wake_by(fetcher, limit_ms);
+        return true;
+    }
+    return false;
+}
+
+/* Is there something to tell the leader? */
+static bool has_news(const struct fetcher *fetcher)
+{
+    list_each(&fetcher->due, link) {
+        struct fetched *fetched = fetched_of(link);
+        if (fetched->partition->log && has_changed(fetched) && !is_pausing(fetched))
+            return true;
+    }
+    return false;
+}
+
+static void fetch(struct fetcher *fetcher)
+{
+    struct node *node = fetcher->node;
+    if (fetcher->broker_epoch != node->broker_epoch)
+        rouse_all(fetcher);
+    fetcher->broker_epoch = node->broker_epoch;
+    bool may_overtake = fetcher->in_flight == 1 && fetcher->session_id && has_news(fetcher);
+    if ((fetcher->in_flight && !may_overtake) || must_flush_first(fetcher))
+        return;
+    struct arena arena = {0};
+    struct fetch_request *request = wire_new(&arena, fetch_request);
+    if (fetcher->session_id == 0)
+        forget_session(fetcher);
+    if (collect(fetcher, &arena, request)) {
+        request->replica_state.replica_id = node->id;
+        request->replica_state.replica_epoch = node->broker_epoch;
+        request->max_wait_ms = (int32_t)config_int(node->config, "replica.fetch.wait.max.ms");
+        request->min_bytes = (int32_t)config_int(node->config, "replica.fetch.min.bytes");
+        request->max_bytes = (int32_t)config_int(node->config, "replica.fetch.response.max.bytes");
+        request->session_id = fetcher->session_id;
+        request->session_epoch = fetcher->session_epoch;
+        if (fetcher->session_id)
+            fetcher->session_epoch = fetcher->session_epoch == INT32_MAX ? 1 : fetcher->session_epoch + 1;
+        fetcher->in_flight++;
+        fetcher->asked++;
+        peer_call(&fetcher->peer,
+                  &(struct call){.on_reply = on_fetched,
+                                 .context = fetcher,
+                                 .key = API_FETCH,
+                                 .version = 17,
+                                 .timeout_ms = request->max_wait_ms +
+                                               config_int(node->config, "replica.socket.timeout.ms")},
+                  request);
+    }
+    arena_free(&arena);
+}

@@ -1,0 +1,55 @@
+/* fetcher.h - what fetcher.c, which asks the leaders, shares with fetcher_answer.c. */
+#ifndef BROKER_REPLICATION_FETCHER_H
+#define BROKER_REPLICATION_FETCHER_H
+
+#include "broker/node/node.h"
+
+enum { RETRY_FIRST_MS = 2, RETRY_MS = 50, STORAGE_RETRY_MS = 1000 };
+
+struct fetcher {
+    struct node *node;
+    int32_t leader_id;
+    struct peer peer;
+    struct list due, resting; /* struct fetched. Of those that rest the leader knows all there is to know. */
+    int64_t broker_epoch;     /* Of this node, when they were put to rest. */
+    int32_t session_id, session_epoch;
+    VEC(struct partition_id) forgotten; /* To be told with the next request. */
+    int in_flight;                      /* Requests that wait for their answers: at most two. */
+    int64_t asked, answered;            /* How many there were; answers come in order. */
+    struct timer timer;                 /* For partitions that pause. */
+    int64_t missed_until_ms; /* Its connection broke, or none came about; 0: it has answered since. */
+};
+
+struct partition_id {
+    struct uuid topic_id;
+    int32_t index;
+};
+
+struct fetched {                  /* A partition as its leader last heard of it. */
+    struct partition_watch watch; /* First. */
+    struct list link;             /* In one of the fetcher's two lists. */
+    bool rests;
+    struct fetcher *fetcher;
+    struct partition *partition;
+    bool in_session;
+    int64_t named_in; /* The last request that named it, and what that said: */
+    int64_t offset, start_offset;
+    int32_t leader_epoch, last_epoch;
+    int64_t broker_epoch; /* Of this node: the leader counts only on who has the present one (KIP-903). */
+    bool full;            /* It asked for no bytes. */
+    int64_t pause_until_ms;
+    int64_t retry_ms;  /* How long it paused last; 0: all is well. */
+    bool awaits_flush; /* That is why it pauses. */
+};
+
+/* ---- fetcher.c ---- */
+
+void fetched_set_rest(struct fetched *fetched, bool rests);
+void fetched_pause(struct fetched *fetched, int64_t ms);
+
+/* ---- fetcher_answer.c ---- */
+
+/* Logs grow by it, or are cut. `arena`: that of the answer. */
+void fetcher_take(struct fetcher *fetcher, const struct fetch_response *response, struct arena *arena);
+
+#endif

@@ -1,0 +1,260 @@
+/* fetcher_answer.c - what a follower does with the answer of a leader: it appends, cuts back, or waits. */
+#include "broker/replication/fetcher.h"
+
+#include "common/bugs.h"
+
+struct portion {        /* What an answer has for one partition. */
+    struct chore chore; /* First. */
+    struct intake intake;
+    bool copied; /* It was tried to, and this has come of it: */
+    enum err err;
+};
+
+/* Mostly one of the two has heard of a new epoch a moment before the other. */
+static void try_again(struct fetched *fetched)
+{
+    fetched->retry_ms = fetched->retry_ms ? fetched->retry_ms * 2 : RETRY_FIRST_MS;
+    if (fetched->retry_ms > RETRY_MS)
+        fetched->retry_ms = RETRY_MS;
+    fetched_pause(fetched, fetched->retry_ms);
+}
+
+static struct fetched *find(struct fetcher *fetcher, struct uuid topic_id, int32_t index)
+{
+    struct partition *partition = replicas_find(&fetcher->node->replicas, topic_id, index);
+    struct fetched *fetched = partition ? partition->fetcher : NULL;
+    return fetched && fetched->fetcher == fetcher ? fetched : NULL;
+}
+
+/* The logs part ways: KIP-279, KIP-595. */
+static int64_t common_end(const struct plog *log, int32_t epoch, int64_t leader_end)
+{
+    struct epoch_start mine = epochs_end_of(&log->epochs, epoch, log->end_offset);
+    return mine.epoch >= 0 && mine.offset < leader_end ? mine.offset : leader_end;
+}
+
+static enum err cut_back(struct partition *partition, int32_t epoch, int64_t leader_end)
+{
+    struct plog *log = partition->log;
+    int64_t end =
+        has_bug(BUG_CUT_TO_WATERMARK) ? partition->isr.high_watermark : common_end(log, epoch, leader_end);
+    /* It may be only an epoch without records that goes. */
+    log_event(partition->replicas->logger, end < log->end_offset ? LOG_INFO : LOG_DEBUG, "replica",
+              "cut records that the leader does not have",
+              "topic=%s partition=%d from=%lld to=%lld watermark=%lld", partition->topic, partition->index,
+              (long long)log->end_offset, (long long)end, (long long)partition->isr.high_watermark);
+    if (end < log->end_offset)
+        partition->replicas->records_cut += (uint64_t)log->end_offset - (uint64_t)end;
+    if (end < log->end_offset && end <= log->start_offset)
+        return partition_begin_at(partition, end);
+    enum err err = plog_cut_end(log, end);
+    if (partition->isr.high_watermark > log->end_offset)
+        partition->isr.high_watermark = log->end_offset;
+    if (partition->flushed_end > log->recovery_point)
+        partition->flushed_end = log->recovery_point;
+    partition_touch(partition);
+    return err;
+}
+
+/* Is it the answer to what this log needs now? */
+static bool is_awaited(const struct fetched *fetched)
+{
+    const struct partition *partition = fetched->partition;
+    if (!partition->log || fetched->leader_epoch != partition->state.leader_epoch)
+        return false; /* The question was asked in another epoch. */
+    if (partition->dir->failed)
+        return false; /* Perhaps just now, and its checkpoint has not come down: see lower_checkpoints(). */
+    /* With two requests under way the leader will hear, or has heard, of another offset. */
+    return fetched->named_in <= fetched->fetcher->answered && fetched->offset == partition->log->end_offset;
+}
+
+static struct intake intake_of(const struct fetch_response_partition *answer)
+{
+    return (struct intake){.data = answer->records.data,
+                           .size = answer->records.size > 0 ? (size_t)answer->records.size : 0,
+                           .leader_watermark = answer->high_watermark,
+                           .leader_start = answer->log_start_offset};
+}
+
+static bool work(struct chore *chore, struct partition *partition, int shard)
+{
+    struct portion *portion = (struct portion *)(void *)chore;
+    (void)shard;
+    portion->copied = true;
+    portion->err = partition_copy(partition, &portion->intake, env_now(partition->replicas->env));
+    return true;
+}
+
+static enum err follow(struct partition *partition, const struct fetch_response_partition *answer,
+                       struct portion *portion)
+{
+    if (!portion->copied) {
+        portion->intake = intake_of(answer);
+        work(&portion->chore, partition, 0);
+    }
+    if (!portion->err)
+        partition_follow(partition, &portion->intake);
+    return portion->err;
+}
+
+static bool asks_for_cut(const struct fetch_response_partition *answer)
+{
+    return answer->diverging_epoch.epoch >= 0 || answer->error_code == KE_OFFSET_OUT_OF_RANGE;
+}
+
+static void take(struct fetched *fetched, const struct fetch_response_partition *answer,
+                 struct portion *portion)
+{
+    struct partition *partition = fetched->partition;
+    enum err err = OK;
+    fetched_set_rest(fetched, false);
+    if (portion->copied ? partition->dir->failed : !is_awaited(fetched))
+        return;
+    if (answer->diverging_epoch.epoch >= 0 && answer->diverging_epoch.end_offset < 0) {
+        try_again(fetched); /* No log ends there. */
+        return;
+    }
+    if (asks_for_cut(answer) && partition->dir->points_unsaved) { /* See lower_checkpoints(). */
+        fetched_pause(fetched, STORAGE_RETRY_MS);
+        return;
+    }
+    switch (answer->error_code) {
+    case KE_NONE: fetched->retry_ms = 0; break;
+    case KE_OFFSET_OUT_OF_RANGE:
+        /* The leader does not have what comes next any more: go on where its log begins. */
+        if (answer->log_start_offset < 0)
+            try_again(fetched);
+        else if (answer->log_start_offset > partition->log->end_offset || fetched->last_epoch < 0)
+            err = partition_begin_at(partition, answer->log_start_offset);
+        else
+            err = cut_back(partition, 0, answer->log_start_offset);
+        break;
+    case KE_KAFKA_STORAGE_ERROR: fetched_pause(fetched, STORAGE_RETRY_MS); return;
+    default: try_again(fetched); return;
+    }
+    if (!err && answer->diverging_epoch.epoch >= 0)
+        err = cut_back(partition, answer->diverging_epoch.epoch, answer->diverging_epoch.end_offset);
+    else if (!err && answer->error_code == KE_NONE)
+        err = follow(partition, answer, portion);
+    if (!err) {
+        partition_copied(partition, COPY_IN, answer->records.size > 0 ? answer->records.size : 0);
+        /* Without a session the leader serves them in the order of the request. */
+        if (answer->records.size > 0) {
+            list_unlink(&fetched->link);
+            list_push(fetched->rests ? &fetched->fetcher->resting : &fetched->fetcher->due, &fetched->link);
+        }
+        return;
+    }
+    if (err == ERR_FULL) { /* The directory has complained already. */
+        fetched_pause(fetched, STORAGE_RETRY_MS);
+        return;
+    }
+    log_event(partition->replicas->logger, LOG_WARN, "replica", "cannot follow the leader",
+              "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
+    if (err == ERR_IO || err == ERR_MISSING)
+        replicas_dir_failed(partition->replicas, partition->dir, err);
+    fetched_pause(fetched, STORAGE_RETRY_MS);
+}
+
+/*
+ * The checkpoint says how far a log was flushed. It has to come down before the log does, or a restart soon
+ * afterwards would take the log for damaged. Once for all that this answer will cut; where it fails nothing
+ * may be. The whole node waits for it, but what is cut is mostly younger than the last checkpoint.
+ */
+static void lower_checkpoints(struct fetcher *fetcher, const struct fetch_response *response)
+{
+    bool any = false;
+    for (int32_t t = 0; t < response->topics.count; t++)
+        for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
+            const struct fetch_response_partition *answer = &response->topics.items[t].partitions.items[p];
+            bool diverged = answer->diverging_epoch.epoch >= 0;
+            if (!asks_for_cut(answer))
+                continue;
+            struct fetched *fetched =
+                find(fetcher, response->topics.items[t].topic_id, answer->partition_index);
+            struct plog *log = fetched ? fetched->partition->log : NULL;
+            int64_t end = !log       ? INT64_MAX
+                          : diverged ? common_end(log, answer->diverging_epoch.epoch,
+                                                  answer->diverging_epoch.end_offset)
+                                     : answer->log_start_offset;
+            if (log && !diverged && end > log->end_offset)
+                end = 0; /* All of it goes, and the power may fail before its new start is written down. */
+            if (!log || end < 0)
+                continue;
+            any |= (end < log->recovery_point && partition_is_noted_beyond(fetched->partition, end)) ||
+                   fetched->partition->dir->points_unsaved;
+            if (end < log->recovery_point)
+                log->recovery_point = end;
+        }
+    if (any)
+        replicas_checkpoint(&fetcher->node->replicas, true);
+}
+
+/* ---- all of an answer ---- */
+
+/* Records for several partitions are written side by side. Yields a portion for each that is named. */
+static struct portion *copy_in_round(struct fetcher *fetcher, const struct fetch_response *response,
+                                     struct arena *arena)
+{
+    struct shards *shards = &fetcher->node->replicas.shards;
+    size_t count = 0;
+    for (int32_t t = 0; t < response->topics.count; t++)
+        count += (size_t)response->topics.items[t].partitions.count;
+    if (shards->count == 1 || count < 2)
+        return NULL;
+    struct portion *portions = arena_zalloc(arena, count * sizeof *portions), *portion = portions;
+    bool cuts = false;
+    for (int32_t t = 0; t < response->topics.count; t++)
+        for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++, portion++) {
+            const struct fetch_response_partition *answer = &response->topics.items[t].partitions.items[p];
+            /* The same partition may be named again, and must not grow before it is cut. */
+            cuts |= asks_for_cut(answer);
+            if (cuts || answer->error_code || answer->records.size <= 0)
+                continue;
+            struct fetched *fetched =
+                find(fetcher, response->topics.items[t].topic_id, answer->partition_index);
+            if (!fetched || !is_awaited(fetched) || fetched->partition->stint)
+                continue;
+            portion->intake = intake_of(answer);
+            portion->chore = (struct chore){.work = work, .bytes = portion->intake.size};
+            shards_add(shards, fetched->partition, &portion->chore);
+        }
+    shards_run(shards, fetcher->node->env);
+    return portions;
+}
+
+struct shift { /* What a restart would undo without a checkpoint. */
+    bool fell; /* A log begins earlier, or is less far compacted: what is copied next would be hidden, or be
+                  taken for compacted. */
+    bool rose; /* One begins later, within a segment: the leader is about to hear that the rest is deleted. */
+};
+
+static void take_and_compare(struct fetched *fetched, const struct fetch_response_partition *answer,
+                             struct portion *portion, struct shift *shift)
+{
+    const struct partition *partition = fetched->partition;
+    int64_t start = partition->log ? partition->log->start_offset : 0,
+            clean = partition->log ? partition->log->clean_offset : 0;
+    take(fetched, answer, portion);
+    const struct plog *log = partition->log;
+    shift->fell |= log && (log->start_offset < start || log->clean_offset < clean);
+    shift->rose |= log && log->start_offset > start && log->start_offset > log->segments.items[0]->base;
+}
+
+void fetcher_take(struct fetcher *fetcher, const struct fetch_response *response, struct arena *arena)
+{
+    lower_checkpoints(fetcher, response);
+    struct portion *portions = copy_in_round(fetcher, response, arena);
+    struct shift shift = {0};
+    for (int32_t t = 0; t < response->topics.count; t++)
+        for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
+            const struct fetch_response_partition *answer = &response->topics.items[t].partitions.items[p];
+            struct fetched *fetched =
+                find(fetcher, response->topics.items[t].topic_id, answer->partition_index);
+            struct portion *portion = portions ? portions++ : &(struct portion){0};
+            if (fetched)
+                take_and_compare(fetched, answer, portion, &shift);
+        }
+    if (shift.fell || shift.rose)
+        replicas_checkpoint(&fetcher->node->replicas, shift.fell);
+}

@@ -1,0 +1,336 @@
+/* keys.c - see keys.h. */
+#include "broker/server/keys.h"
+
+#include "broker/net/principal.h"
+#include "common/prng.h"
+
+#include <stdio.h>
+#include <sys/stat.h>
+
+enum { LOOK_MS = 1000, REMIND_MS = 12 * 3600 * 1000, CONSOLE = LISTENERS_MAX + REMOTE_KINDS, LOCKS };
+
+/* What the keys are for: a listener, by its number; a kind of connection, behind those; or the console. */
+struct lock {
+    struct keys *keys;
+    char listener[64];
+    struct principal_rules *rules; /* Who somebody is by his certificate; NULL: it does not tell. */
+    struct tls *tls;               /* NULL: none is spoken. */
+};
+
+struct keys {
+    bool current; /* The node has caught up. Until then keys may be many changes away from those of its file.
+                   */
+    const struct config *config; /* Static. */
+    struct config wanted;        /* With what the metadata says of this broker. */
+    struct node *node;           /* NULL: there is none yet. */
+    struct lock locks[LOCKS];
+    struct event timer;
+    uint64_t seen;       /* How its files looked the last time... */
+    uint64_t read;       /* ...and before they were read. */
+    int64_t reminded_ms; /* When the log was last told which ones end soon. */
+};
+
+/* ---- connections ---- */
+
+static bool on_peer(void *context, struct socket *socket, struct str name)
+{
+    const struct lock *lock = context;
+    struct buf user = {0};
+    if (name.size < 0)
+        return true;
+    bool known = principal_of(lock->rules, name, &user);
+    if (known)
+        conn_set_user(socket->owner, (struct str){(char *)user.data, (int32_t)user.size});
+    buf_free(&user);
+    return known;
+}
+
+static void on_client_failure(void *context, struct socket *socket, const char *host, const char *why)
+{
+    const struct lock *lock = context;
+    const struct conn *conn = socket->owner;
+    (void)host;
+    if (server_drops(conn->server, DROPPED_UNPROVED))
+        log_event(conn->server->logger, LOG_WARN, "net", "TLS with a client failed",
+                  "peer=%s listener=%s reason=\"%s\"", conn->peer, lock->listener, why);
+}
+
+static void on_node_failure(void *context, struct socket *socket, const char *host, const char *why)
+{
+    struct node *node = ((const struct lock *)context)->keys->node;
+    (void)socket;
+    if (server_may_complain(&node->server))
+        log_event(&node->logger, LOG_WARN, "net", "TLS with another node failed", "host=%s reason=\"%s\"",
+                  host, why);
+}
+
+static void on_visitor_failure(void *context, struct socket *socket, const char *host, const char *why)
+{
+    struct node *node = ((const struct lock *)context)->keys->node;
+    (void)socket;
+    (void)host;
+    if (server_may_complain(&node->server))
+        log_event(&node->logger, LOG_WARN, "net", "TLS with a visitor of the console failed", "reason=\"%s\"",
+                  why);
+}
+
+/* ---- files ---- */
+
+static uint64_t mix(uint64_t hash, uint64_t value)
+{
+    struct prng prng = {hash ^ value};
+    return prng_next(&prng);
+}
+
+/* Another number as soon as anything about its files has changed. */
+static uint64_t look(const struct lock *lock, const struct config *config)
+{
+    static const char *const names[] = {"ssl.keystore.location", "ssl.truststore.location"};
+    uint64_t hash = 0;
+    for (size_t i = 0; i < countof(names); i++) {
+        const char *path = config_listener_text(config, lock->listener, names[i]);
+        struct stat file = {0};
+        if (!path || !*path)
+            continue;
+        bool there = stat(path, &file) == 0;
+        hash = mix(mix(mix(hash, there), file.st_ino), (uint64_t)file.st_size);
+        hash = mix(mix(hash, (uint64_t)file.st_mtim.tv_sec), (uint64_t)file.st_mtim.tv_nsec);
+    }
+    return hash;
+}
+
+static uint64_t look_at_all(const struct keys *keys)
+{
+    uint64_t sum = 0;
+    for (int i = 0; i < LOCKS; i++)
+        sum += keys->locks[i].tls ? look(&keys->locks[i], &keys->wanted) : 0;
+    return sum;
+}
+
+/* ---- the beginning ---- */
+
+static bool has_tls(int security)
+{
+    return security == SECURITY_SSL || security == SECURITY_SASL_SSL;
+}
+
+static enum err open_lock(struct keys *keys, int number, const char *listener, struct tls_owner owner,
+                          struct buf *why)
+{
+    struct lock *lock = &keys->locks[number];
+    bool opens = number >= LISTENERS_MAX && number != CONSOLE;
+    owner.context = lock;
+    lock->keys = keys;
+    snprintf(lock->listener, sizeof lock->listener, "%s", listener);
+    keys->read += look(lock, keys->config);
+    return tls_open(keys->config, lock->listener, opens ? TLS_CLIENT : TLS_SERVER, &owner, &lock->tls, why);
+}
+
+static enum err open_listener(struct keys *keys, int number, const struct listener *listener,
+                              struct tls_owner owner, struct buf *why)
+{
+    const char *rules = config_listener_text(keys->config, listener->name, "ssl.principal.mapping.rules");
+    enum err err = principal_rules_new(str_of(rules), &keys->locks[number].rules, why);
+    /* With SASL a certificate does not say who somebody is. */
+    owner.on_peer = listener->security == SECURITY_SSL ? on_peer : NULL;
+    owner.on_failure = on_client_failure;
+    return err ? err : open_lock(keys, number, listener->name, owner, why);
+}
+
+enum err keys_open(struct shell *shell, const struct config *config, struct keys **out, struct buf *why)
+{
+    struct keys *keys = *out = mem_zalloc(sizeof *keys); /* After an error the process ends. */
+    struct tls_owner owner = {.base = shell->base, .on_failure = on_node_failure};
+    struct listeners listeners;
+    struct admin_listeners consoles;
+    keys->config = config;
+    enum err err = listeners_parse(config, roles_parse(config), &listeners, why);
+    if (!err)
+        err = admin_listeners_parse(config, &consoles, why);
+    if (!err) /* As in Kafka, also where no listener uses it. */
+        err = tls_check_client_auth(config_text(config, "ssl.client.auth"), why);
+    for (int i = 0; i < REMOTE_KINDS && !err; i++) {
+        if (has_tls(listeners.ways[i].security))
+            err = open_lock(keys, LISTENERS_MAX + i, listeners.ways[i].listener, owner, why);
+        shell->tls[i] = keys->locks[LISTENERS_MAX + i].tls;
+    }
+    for (int i = 0; !err && i < listeners.count; i++)
+        if (has_tls(listeners.list[i].security))
+            err = open_listener(keys, i, &listeners.list[i], owner, why);
+    bool any = false;
+    for (int i = 0; !err && i < consoles.count; i++)
+        any |= consoles.list[i].tls;
+    owner.on_failure = on_visitor_failure;
+    return err || !any ? err : open_lock(keys, CONSOLE, "ADMIN", owner, why);
+}
+
+struct tls *keys_of_listener(const struct keys *keys, int number)
+{
+    return keys->locks[number].tls;
+}
+
+struct tls *keys_of_console(const struct keys *keys)
+{
+    return keys->locks[CONSOLE].tls;
+}
+
+/* ---- how they change ---- */
+
+/* The static settings, and what the metadata says of this broker's keys. */
+static enum err put_together(const struct keys *keys, const struct map *own, struct config *out,
+                             struct buf *why)
+{
+    const struct map *const parts[] = {&keys->config->values, own};
+    struct str name;
+    char *value;
+    enum err err = OK;
+    for (int i = 0; i < 2; i++)
+        for (size_t at = 0; !err && parts[i] && map_next_key(parts[i], &at, &name, &value);)
+            if (i == 0 || option_is_key(name))
+                err = config_set(out, name, str_of(value), why);
+    return err;
+}
+
+static enum err read_all(struct keys *keys, const struct config *config, struct buf *why)
+{
+    enum err err = OK;
+    for (int i = 0; i < LOCKS && !err; i++)
+        if (keys->locks[i].tls)
+            err = tls_load(keys->locks[i].tls, config, keys->current, why);
+    return err;
+}
+
+static void forget_all(struct keys *keys)
+{
+    for (int i = 0; i < LOCKS; i++)
+        if (keys->locks[i].tls)
+            tls_forget(keys->locks[i].tls);
+}
+
+static bool try(void *owner, const struct map *own, struct buf *why)
+{
+    struct keys *keys = owner;
+    struct config config = {0};
+    bool good = !put_together(keys, own, &config, why) && !read_all(keys, &config, why);
+    forget_all(keys);
+    config_free(&config);
+    return good;
+}
+
+static void tell_node(const struct keys *keys)
+{
+    struct node *node = keys->node;
+    node->certificate_count = 0;
+    for (int i = 0; i < LOCKS; i++) {
+        struct certificate *certificate = &node->certificates[node->certificate_count];
+        bool shown = i < LISTENERS_MAX || i == CONSOLE;
+        certificate->listener = keys->locks[i].listener;
+        if (shown && keys->locks[i].tls &&
+            tls_times(keys->locks[i].tls, &certificate->begin_ms, &certificate->end_ms))
+            node->certificate_count++;
+    }
+}
+
+static void renew(struct keys *keys)
+{
+    struct node *node = keys->node;
+    const struct map *own = node_own_settings(node, node->image);
+    struct buf why = {0};
+    config_free(&keys->wanted);
+    enum err err = put_together(keys, own, &keys->wanted, &why);
+    keys->read = keys->seen = look_at_all(keys);
+    if (err || read_all(keys, &keys->wanted, &why)) {
+        forget_all(keys);
+        log_event(&node->logger, LOG_ERROR, "net", "new keys cannot be used; the old ones stay",
+                  "reason=\"%.*s\"", (int)why.size, (char *)why.data);
+        buf_free(&why);
+        return;
+    }
+    for (int i = 0; i < LOCKS; i++)
+        if (keys->locks[i].tls)
+            tls_renew(keys->locks[i].tls);
+    tell_node(keys);
+    for (int i = 0; i < node->certificate_count; i++)
+        log_event(&node->logger, LOG_INFO, "net", "new connections get these keys from now on",
+                  "listener=%s days=%.0f", node->certificates[i].listener,
+                  certificate_days(&node->certificates[i], node->env));
+}
+
+/* Others only see that connections fail, and not whose fault that is. */
+static void remind(struct keys *keys)
+{
+    struct node *node = keys->node;
+    keys->reminded_ms = env_now(node->env);
+    for (int i = 0; i < node->certificate_count; i++) {
+        const struct certificate *one = &node->certificates[i];
+        double days = certificate_days(one, node->env);
+        if (certificate_is_due(one, node->env))
+            log_event(&node->logger, days > 0 ? LOG_WARN : LOG_ERROR, "net",
+                      days > 0 ? "a certificate ends soon: replace its file"
+                               : "a certificate has ended: replace its file",
+                      "listener=%s days=%.1f", one->listener, days);
+    }
+}
+
+/* Whoever writes a file may not have finished: it has to look the same twice. */
+static void on_timer(evutil_socket_t fd, short what, void *context)
+{
+    struct keys *keys = context;
+    uint64_t now = look_at_all(keys), before = keys->seen;
+    (void)fd;
+    (void)what;
+    keys->seen = now;
+    if (now != keys->read && now == before)
+        renew(keys);
+    if (env_now(keys->node->env) - keys->reminded_ms >= REMIND_MS)
+        remind(keys);
+}
+
+static void warn(const struct lock *lock, struct str reason)
+{
+    if (reason.size > 0)
+        log_event(&lock->keys->node->logger, LOG_WARN, "net", "part of the TLS config cannot be applied",
+                  "listener=%s reason=\"%.*s\"", lock->listener, STR_ARG(reason));
+}
+
+static void log_warnings(const struct keys *keys)
+{
+    for (int i = 0; i < LOCKS; i++) {
+        const struct lock *lock = &keys->locks[i];
+        if (lock->tls && (i < LISTENERS_MAX || i == CONSOLE))
+            warn(lock, tls_warnings(lock->tls));
+        if (lock->rules)
+            warn(lock, principal_rules_warning(lock->rules));
+    }
+}
+
+void keys_serve(struct keys *keys, struct node *node)
+{
+    static const struct timeval often = {LOOK_MS / 1000, LOOK_MS % 1000 * 1000};
+    struct buf why = {0};
+    bool any = false;
+    for (int i = 0; i < LOCKS; i++)
+        any |= keys->locks[i].tls != NULL;
+    keys->node = node;
+    if (!any)
+        return;
+    enum err err = put_together(keys, NULL, &keys->wanted, &why);
+    verify(!err); /* They have been read already. */
+    keys->seen = keys->read;
+    tell_node(keys);
+    log_warnings(keys);
+    remind(keys);
+    node->try_keys = try;
+    node->keys = keys;
+    event_assign(&keys->timer, ((struct shell *)(void *)node->env)->base, -1, EV_PERSIST, on_timer, keys);
+    event_add(&keys->timer, &often);
+}
+
+void keys_settle(struct keys *keys)
+{
+    struct node *node = keys->node;
+    if (node->keys_changed && node->keys)
+        renew(keys);
+    node->keys_changed = false;
+    keys->current |= node->roles.broker ? node->published : node->acl_rules.known;
+}

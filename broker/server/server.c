@@ -1,0 +1,422 @@
+/* server.c - `cairn server`: one node with its listeners, from start to end. */
+#define _GNU_SOURCE
+#include "broker/cli/cli.h"
+
+#include "broker/http/admin.h"
+#include "broker/node/node.h"
+#include "broker/server/config_report.h"
+#include "broker/server/hosts.h"
+#include "broker/server/keys.h"
+#include "broker/server/log4j.h"
+#include "broker/server/settings.h"
+#include "broker/shell/file_cache.h"
+#include "broker/shell/locks.h"
+#include "broker/shell/relay.h"
+#include "broker/shell/tcp.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+enum { PAUSE_MS = 100 };
+
+struct process;
+
+struct door {
+    struct process *process;
+    int number, fd; /* The former in the node's list of listeners; -1: it leads to the admin's. */
+    struct event event;
+    bool shut;              /* Whoever comes waits outside... */
+    int64_t shut_ms;        /* ...at least until then. */
+    struct tls *tls;        /* NULL: this listener has none. */
+    struct relay_pool pool; /* If it has a number of network threads of its own. */
+};
+
+struct process {
+    struct shell shell;
+    struct relay relay;
+    struct relay_pool pool; /* For the doors that have none. */
+    struct node *node;
+    struct keys *keys;
+    struct hosts *hosts;
+    struct door doors[LISTENERS_MAX], admin_doors[ADMIN_LISTENERS_MAX];
+    struct event term, interrupt, hangup;
+    bool open;      /* Clients may come in. */
+    int client_fds; /* Descriptors from there on are not for clients: files and other nodes need some. */
+    int spare_fd;   /* Given up for a moment when there are no descriptors left. */
+    int status;
+};
+
+/* ---- settings ---- */
+
+/* ---- doors ---- */
+
+static int port_of(const struct sockaddr_storage *address)
+{
+    return ntohs(address->ss_family == AF_INET ? ((const struct sockaddr_in *)address)->sin_port
+                                               : ((const struct sockaddr_in6 *)address)->sin6_port);
+}
+
+static void shut(struct door *door, int64_t ms)
+{
+    door->shut = true;
+    door->shut_ms = env_now(&door->process->shell.env) + ms;
+    event_del(&door->event);
+}
+
+static void complain(struct process *process, const char *visitor)
+{
+    struct node *node = process->node;
+    if (server_drops(&node->server, DROPPED_CROWD))
+        log_event(&node->logger, LOG_WARN, "net",
+                  "turned away a connection: there are no descriptors left for it; see ulimit -n",
+                  "peer=%s limit=%d", visitor, process->client_fds);
+}
+
+/* Without a descriptor for it the visitor would stand at the door for ever, and keep the loop awake. */
+static void turn_away(struct door *door)
+{
+    struct process *process = door->process;
+    complain(process, "?");
+    if (process->spare_fd >= 0) {
+        close(process->spare_fd);
+        close(accept(door->fd, NULL, NULL));
+    }
+    process->spare_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (process->spare_fd < 0)
+        shut(door, PAUSE_MS);
+}
+
+/* The lowest free number is the next one, so this says how many there are. */
+static bool is_for_others(const struct door *door, int fd)
+{
+    const struct process *process = door->process;
+    return fd >= process->client_fds && door->number >= 0 &&
+           !process->node->listeners.list[door->number].controller &&
+           door->number != process->node->server.admission.reserved;
+}
+
+static void on_admin_door(evutil_socket_t fd, short what, void *context)
+{
+    struct door *door = context;
+    struct process *process = door->process;
+    int accepted = accept4((int)fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    (void)what;
+    if (accepted >= 0) {
+        struct socket *socket = shell_adopt(&process->shell, accepted);
+        http_accept(&process->node->admin->http, door->tls ? tls_accept(door->tls, socket) : socket);
+    } else if (errno == EMFILE || errno == ENFILE) {
+        turn_away(door);
+    }
+}
+
+/* 0: the node's own thread looks after its clients. */
+static int network_threads(const struct process *process)
+{
+    static const char name[] = "num.network.threads";
+    const char *given = broker_setting_given(&process->node->settings, name);
+    if (given)
+        return atoi(given);
+    int spare = env_cores(process->node->env) - 2, most = atoi(broker_option(STR(name))->value);
+    return spare < 0 ? 0 : spare < most ? spare : most;
+}
+
+static struct relay_pool *pool_of(struct process *process, struct door *door)
+{
+    const struct listener *listener = &process->node->listeners.list[door->number];
+    door->pool.size =
+        (int)listener_own_int(&process->node->settings, listener->name, "num.network.threads", 0);
+    /* Voters among themselves need no more than a few bytes, and those at once. */
+    if (door->pool.size || listener->controller)
+        return &door->pool;
+    process->pool.size = network_threads(process);
+    return &process->pool;
+}
+
+static struct socket *adopt_client(struct process *process, struct door *door, int fd)
+{
+    struct relay_pool *pool = pool_of(process, door);
+    if (process->node->listeners.list[door->number].controller) {
+        fd = shell_prefer(fd, false);
+        tcp_tune_for_node(fd);
+    }
+    struct socket *socket = pool->size ? relay_adopt(&process->relay, fd, pool, door->tls) : NULL;
+    if (socket)
+        return socket;
+    socket = shell_adopt(&process->shell, fd);
+    return door->tls ? tls_accept(door->tls, socket) : socket;
+}
+
+static void on_door(evutil_socket_t fd, short what, void *context)
+{
+    struct door *door = context;
+    struct process *process = door->process;
+    (void)what;
+    bool controller = process->node->listeners.list[door->number].controller;
+    /* A voter has to be heard before those behind him have pushed him out. */
+    for (int i = 0; i < (controller ? 2 : 64); i++) {
+        if (!server_lets_in(&process->node->server, door->number)) {
+            shut(door, 0);
+            return;
+        }
+        struct sockaddr_storage peer = {0}, local = {0};
+        socklen_t peer_size = sizeof peer, local_size = sizeof local;
+        char peer_text[64], local_text[64];
+        int accepted = accept4((int)fd, (struct sockaddr *)&peer, &peer_size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        if (accepted < 0) {
+            if (errno == EMFILE || errno == ENFILE)
+                turn_away(door);
+            else if (errno == ENOMEM || errno == ENOBUFS) /* He still stands there. */
+                shut(door, PAUSE_MS);
+            return;
+        }
+        getsockname(accepted, (struct sockaddr *)&local, &local_size);
+        shell_print_address(&peer, peer_text);
+        if (is_for_others(door, accepted))
+            accepted = file_cache_yield_to(accepted);
+        if (is_for_others(door, accepted)) {
+            complain(process, peer_text);
+            close(accepted);
+            continue;
+        }
+        shell_print_address(&local, local_text);
+        struct socket *socket = adopt_client(process, door, accepted);
+        socket->port = port_of(&peer);
+        server_accept(&process->node->server, socket, door->number, controller, peer_text, local_text);
+    }
+}
+
+static bool is_well(bool good, const char *host, int port)
+{
+    if (!good)
+        fprintf(stderr, "cairn: cannot listen on %s:%d: %s\n", *host ? host : "*", port, strerror(errno));
+    return good;
+}
+
+/* All have their places before the loop begins: the names of some may take a while to look up. */
+static bool place_door(struct process *process, struct door *door, const char *host, int port)
+{
+    door->process = process;
+    /* Whoever looks whether the process has ended must not find its door open. */
+    door->fd = shell_prefer(shell_bind(host, port), true);
+    return is_well(door->fd >= 0, host, port);
+}
+
+static bool open_door(struct door *door, const char *host, int port)
+{
+    struct process *process = door->process;
+    int backlog = (int)config_int(process->node->config, "socket.listen.backlog.size");
+    if (!is_well(listen(door->fd, backlog) == 0, host, port))
+        return false;
+    event_assign(&door->event, process->shell.base, door->fd, EV_READ | EV_PERSIST,
+                 door->number < 0 ? on_admin_door : on_door, door);
+    event_add(&door->event, NULL);
+    return true;
+}
+
+static void store_chosen_port(const struct door *door, struct listener *listener)
+{
+    struct sockaddr_storage local = {0};
+    socklen_t size = sizeof local;
+    getsockname(door->fd, (struct sockaddr *)&local, &size);
+    listener->port = port_of(&local);
+    if (listener->advertised_port == 0)
+        listener->advertised_port = listener->port;
+    log_event(&door->process->node->logger, LOG_INFO, "config", "bound a listener to a free port",
+              "listener=%s port=%d", listener->name, listener->port);
+}
+
+static bool place_doors(struct process *process)
+{
+    struct listeners *listeners = &process->node->listeners;
+    for (int i = 0; i < listeners->count; i++) {
+        if (!place_door(process, &process->doors[i], listeners->list[i].host, listeners->list[i].port))
+            return false;
+        if (listeners->list[i].port == 0)
+            store_chosen_port(&process->doors[i], &listeners->list[i]);
+    }
+    return true;
+}
+
+static bool open_doors(struct process *process, bool controllers)
+{
+    const struct listeners *listeners = &process->node->listeners;
+    for (int i = 0; i < listeners->count; i++) {
+        const struct listener *listener = &listeners->list[i];
+        process->doors[i].number = i;
+        process->doors[i].tls = keys_of_listener(process->keys, i);
+        if (listener->controller == controllers &&
+            !open_door(&process->doors[i], listener->host, listener->port))
+            return false;
+    }
+    return true;
+}
+
+/* These answer from the beginning: whoever waits for the node wants to know what it waits for. */
+static bool open_admin_doors(struct process *process, const struct admin_listeners *listeners)
+{
+    for (int i = 0; i < listeners->count; i++) {
+        process->admin_doors[i].number = -1;
+        process->admin_doors[i].tls = listeners->list[i].tls ? keys_of_console(process->keys) : NULL;
+        if (!place_door(process, &process->admin_doors[i], listeners->list[i].host,
+                        listeners->list[i].port) ||
+            !open_door(&process->admin_doors[i], listeners->list[i].host, listeners->list[i].port))
+            return false;
+    }
+    return true;
+}
+
+static void look_after(struct door *door)
+{
+    struct process *process = door->process;
+    if (env_now(&process->shell.env) < door->shut_ms ||
+        (door->number >= 0 && !server_lets_in(&process->node->server, door->number)))
+        return;
+    door->shut = false;
+    event_add(&door->event, NULL);
+}
+
+static void look_after_doors(struct process *process)
+{
+    for (int i = 0; i < LISTENERS_MAX; i++)
+        if (process->doors[i].shut)
+            look_after(&process->doors[i]);
+    for (int i = 0; i < ADMIN_LISTENERS_MAX; i++)
+        if (process->admin_doors[i].shut)
+            look_after(&process->admin_doors[i]);
+}
+
+/* ---- the loop ---- */
+
+static void on_signal(evutil_socket_t fd, short what, void *context)
+{
+    struct process *process = context;
+    (void)fd;
+    (void)what;
+    node_stop(process->node);
+}
+
+/* A terminal that closes sends it, and so do log rotation and `systemctl reload` by habit. */
+static void on_hangup(evutil_socket_t fd, short what, void *context)
+{
+    const struct process *process = context;
+    (void)fd;
+    (void)what;
+    log_event(&process->node->logger, LOG_INFO, "broker",
+              "ignoring SIGHUP: restart the node to read its config file again, or send SIGTERM to stop it",
+              "signal=%d", SIGHUP);
+}
+
+static void run(struct process *process)
+{
+    struct node *node = process->node;
+    int64_t end_ms = INT64_MAX;
+    while (!node->failed && (end_ms == INT64_MAX || env_now(&process->shell.env) < end_ms)) {
+        node_settle(node);
+        keys_settle(process->keys);
+        hosts_settle(process->hosts);
+        look_after_doors(process);
+        if (!process->open && node_serves_clients(node)) {
+            process->open = true;
+            if (!open_doors(process, false)) {
+                process->status = 1;
+                return;
+            }
+        }
+        /* The last words, to the voters, still have to get out. */
+        if (node->state == NODE_STOPPED && end_ms == INT64_MAX)
+            end_ms = env_now(&process->shell.env) + 50;
+        int64_t next_ms = node_next_ms(node);
+        shell_turn(&process->shell, end_ms == INT64_MAX ? next_ms : 0);
+        int64_t now = env_now(&process->shell.env);
+        if (next_ms <= now)
+            timers_fire(&node->timers, now);
+    }
+    if (!node->failed)
+        node_save(node);
+    process->status = node->failed;
+}
+
+static void look_for_descriptors(struct process *process)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+        limit.rlim_cur = limit.rlim_max;
+        setrlimit(RLIMIT_NOFILE, &limit);
+    }
+    process->client_fds = shell_client_fds();
+    bool is_known = getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur <= INT_MAX;
+    file_cache_start(file_cache_limits_for(is_known ? (int)limit.rlim_cur : INT_MAX, process->client_fds));
+    /* The table of descriptors grows while there is only one thread: later all would have to wait for that.
+     */
+    process->spare_fd = shell_prefer(process->spare_fd, true);
+}
+
+static void watch(struct process *process)
+{
+    struct event_base *base = process->shell.base;
+    event_assign(&process->term, base, SIGTERM, EV_SIGNAL | EV_PERSIST, on_signal, process);
+    event_assign(&process->interrupt, base, SIGINT, EV_SIGNAL | EV_PERSIST, on_signal, process);
+    event_assign(&process->hangup, base, SIGHUP, EV_SIGNAL | EV_PERSIST, on_hangup, process);
+    event_add(&process->hangup, NULL);
+    event_add(&process->term, NULL);
+    event_add(&process->interrupt, NULL);
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGXFSZ, SIG_IGN); /* A write beyond `ulimit -f` fails then, and that is told. */
+    process->spare_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    look_for_descriptors(process);
+}
+
+int cli_server(int argc, char **argv)
+{
+    struct config config = {0};
+    struct buf why = {0};
+    struct process process = {0};
+    struct admin_listeners admin_listeners;
+    prctl(PR_SET_NAME, "cairn"); /* `cairn dev` starts it by /proc/self/exe, and top would show "exe". */
+    signal(SIGHUP, SIG_IGN);     /* Until there is a log to report it in. */
+    enum err err = read_settings(&config, argc, argv, &why);
+    if (!err)
+        err = config_report_rejected(&config, &why);
+    if (!err)
+        err = admin_listeners_parse(&config, &admin_listeners, &why);
+    if (!err)
+        err = lock_dirs(&config, &why);
+    if (!err) {
+        shell_init(&process.shell);
+        relay_init(&process.relay, &process.shell);
+        watch(&process);
+        err = keys_open(&process.shell, &config, &process.keys, &why);
+    }
+    if (!err)
+        err = node_create(&process.shell.env, &config, &process.node, &why);
+    if (err) {
+        config_report_print(&config);
+        fprintf(stderr, "cairn: %.*s\n", (int)why.size, why.data ? (char *)why.data : err_text(err));
+        fflush(stdout);
+        _exit(1); /* Half a node is left to the kernel. */
+    }
+    if (process.node->server.budget.most == BUDGET_NONE)
+        process.node->server.budget.most = shell_memory_size("") / 4;
+    process.node->server.admission.most_apart = process.client_fds / 4;
+    log4j_set_loggers(&process.node->logger, getenv("KAFKA_LOG4J_LOGGERS"));
+    process.shell.logger = &process.node->logger;
+    process.hosts = hosts_new(&process.shell, &process.node->server.admission);
+    keys_serve(process.keys, process.node);
+    settings_log_warnings(&process.node->logger);
+    config_report_log(&config, &process.node->logger);
+    if (!place_doors(&process) || !open_doors(&process, true) ||
+        !open_admin_doors(&process, &admin_listeners))
+        return 1;
+    run(&process);
+    /* The kernel takes back the rest faster than we could. */
+    fflush(stdout);
+    _exit(process.status);
+}
