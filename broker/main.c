@@ -2,6 +2,7 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/kafka/tools.h"
 #include "broker/client/terminal.h"
+#include "broker/server/server.h"
 
 #include <stdio.h>
 #include <string.h>

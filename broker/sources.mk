@@ -6,7 +6,6 @@ CORE := $(wildcard common/*.c protocol/*.c storage/*.c raft/*.c) \
 	$(filter-out $(OUTER),$(wildcard broker/*/*.c broker/api/*/*.c))
 
 # The Kafka client of the command line, for programs that tests build on it.
-CLIENT := $(addprefix broker/client/,client.c controller_watch.c terminal.c secure.c librdkafka.c) broker/cli/args.c \
-	$(wildcard broker/shell/*.c)
+CLIENT := $(wildcard broker/client/*.c broker/shell/*.c) broker/cli/args.c broker/cli/connect.c
 
 $(B)/broker/http/page.o: broker/http/console.html

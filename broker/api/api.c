@@ -2,102 +2,101 @@
 #include "broker/api/api.h"
 
 #include "broker/group/group.h"
+#include "broker/net/forwarded.h"
 #include "broker/share/ledger.h"
 #include "broker/txn/txn.h"
 
 const struct api apis[] = {
-    {API_PRODUCE, 3, 13, 0, ON_BROKER, false, handle_produce},
-    {API_FETCH, 4, 18, 4, ON_BROKER | ON_CONTROLLER, false, handle_fetch},
-    {API_LIST_OFFSETS, 1, 11, 1, ON_BROKER, false, handle_list_offsets},
-    {API_METADATA, 0, 13, 0, ON_BROKER, false, handle_metadata},
-    {API_OFFSET_COMMIT, 2, 10, 2, ON_BROKER, false, handle_offset_commit},
-    {API_OFFSET_FETCH, 1, 10, 1, ON_BROKER, false, handle_offset_fetch},
-    {API_FIND_COORDINATOR, 0, 6, 0, ON_BROKER, false, handle_find_coordinator},
-    {API_JOIN_GROUP, 0, 9, 0, ON_BROKER, false, handle_join_group},
-    {API_HEARTBEAT, 0, 4, 0, ON_BROKER, false, handle_heartbeat},
-    {API_LEAVE_GROUP, 0, 5, 0, ON_BROKER, false, handle_leave_group},
-    {API_SYNC_GROUP, 0, 5, 0, ON_BROKER, false, handle_sync_group},
-    {API_DESCRIBE_GROUPS, 0, 6, 0, ON_BROKER, false, handle_describe_groups},
-    {API_LIST_GROUPS, 0, 5, 0, ON_BROKER, false, handle_list_groups},
-    {API_SASL_HANDSHAKE, 0, 1, 0, ON_BROKER | ON_CONTROLLER, false, handle_sasl_handshake},
-    {API_API_VERSIONS, 0, 5, 0, ON_BROKER | ON_CONTROLLER, false, handle_api_versions},
-    {API_CREATE_TOPICS, 2, 7, 2, ON_BROKER | ON_CONTROLLER, true, handle_create_topics},
-    {API_DELETE_TOPICS, 1, 6, 1, ON_BROKER | ON_CONTROLLER, true, handle_delete_topics},
-    {API_DELETE_RECORDS, 0, 2, 0, ON_BROKER, false, handle_delete_records},
-    {API_INIT_PRODUCER_ID, 0, 5, 0, ON_BROKER, false, handle_init_producer_id},
-    {API_OFFSET_FOR_LEADER_EPOCH, 2, 4, 2, ON_BROKER, false, handle_offset_for_leader_epoch},
-    {API_ADD_PARTITIONS_TO_TXN, 0, 5, 0, ON_BROKER, false, handle_add_partitions_to_txn},
-    {API_ADD_OFFSETS_TO_TXN, 0, 4, 0, ON_BROKER, false, handle_add_offsets_to_txn},
-    {API_END_TXN, 0, 5, 0, ON_BROKER, false, handle_end_txn},
-    {API_WRITE_TXN_MARKERS, 1, 2, 1, ON_BROKER, false, handle_write_txn_markers},
-    {API_TXN_OFFSET_COMMIT, 0, 5, 0, ON_BROKER, false, handle_txn_offset_commit},
-    {API_DESCRIBE_ACLS, 1, 3, 1, ON_BROKER | ON_CONTROLLER, false, handle_describe_acls},
-    {API_CREATE_ACLS, 1, 3, 1, ON_BROKER | ON_CONTROLLER, true, handle_create_acls},
-    {API_DELETE_ACLS, 1, 3, 1, ON_BROKER | ON_CONTROLLER, true, handle_delete_acls},
-    {API_DESCRIBE_CONFIGS, 1, 4, 1, ON_BROKER | ON_CONTROLLER, false, handle_describe_configs},
-    {API_ALTER_CONFIGS, 0, 2, 0, ON_BROKER | ON_CONTROLLER, true, handle_alter_configs},
-    {API_ALTER_REPLICA_LOG_DIRS, 1, 2, 1, ON_BROKER, false, handle_alter_replica_log_dirs},
-    {API_DESCRIBE_LOG_DIRS, 1, 5, 1, ON_BROKER, false, handle_describe_log_dirs},
-    {API_SASL_AUTHENTICATE, 0, 2, 0, ON_BROKER | ON_CONTROLLER, false, handle_sasl_authenticate},
-    {API_CREATE_PARTITIONS, 0, 3, 0, ON_BROKER | ON_CONTROLLER, true, handle_create_partitions},
-    {API_CREATE_DELEGATION_TOKEN, 1, 3, 1, ON_BROKER | ON_CONTROLLER, true, handle_create_delegation_token},
-    {API_RENEW_DELEGATION_TOKEN, 1, 2, 1, ON_BROKER | ON_CONTROLLER, true, handle_renew_delegation_token},
-    {API_EXPIRE_DELEGATION_TOKEN, 1, 2, 1, ON_BROKER | ON_CONTROLLER, true, handle_expire_delegation_token},
-    {API_DESCRIBE_DELEGATION_TOKEN, 1, 3, 1, ON_BROKER | ON_CONTROLLER, false,
-     handle_describe_delegation_token},
-    {API_DELETE_GROUPS, 0, 2, 0, ON_BROKER, false, handle_delete_groups},
-    {API_ELECT_LEADERS, 0, 2, 0, ON_BROKER | ON_CONTROLLER, true, handle_elect_leaders},
-    {API_INCREMENTAL_ALTER_CONFIGS, 0, 1, 0, ON_BROKER | ON_CONTROLLER, true,
-     handle_incremental_alter_configs},
-    {API_ALTER_PARTITION_REASSIGNMENTS, 0, 1, 0, ON_BROKER | ON_CONTROLLER, true, handle_alter_reassignments},
-    {API_LIST_PARTITION_REASSIGNMENTS, 0, 0, 0, ON_BROKER | ON_CONTROLLER, true, handle_list_reassignments},
-    {API_OFFSET_DELETE, 0, 0, 0, ON_BROKER, false, handle_offset_delete},
-    {API_DESCRIBE_CLIENT_QUOTAS, 0, 1, 0, ON_BROKER, false, handle_describe_client_quotas},
-    {API_ALTER_CLIENT_QUOTAS, 0, 1, 0, ON_BROKER | ON_CONTROLLER, true, handle_alter_client_quotas},
-    {API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, 0, 0, ON_BROKER, false, handle_describe_user_scram_credentials},
-    {API_ALTER_USER_SCRAM_CREDENTIALS, 0, 0, 0, ON_BROKER | ON_CONTROLLER, true,
+    {API_PRODUCE, 3, 13, 0, ON_BROKER, handle_produce},
+    {API_FETCH, 4, 18, 4, ON_BROKER | ON_CONTROLLER, handle_fetch},
+    {API_LIST_OFFSETS, 1, 11, 1, ON_BROKER, handle_list_offsets},
+    {API_METADATA, 0, 13, 0, ON_BROKER, handle_metadata},
+    {API_OFFSET_COMMIT, 2, 10, 2, ON_BROKER, handle_offset_commit},
+    {API_OFFSET_FETCH, 1, 10, 1, ON_BROKER, handle_offset_fetch},
+    {API_FIND_COORDINATOR, 0, 6, 0, ON_BROKER, handle_find_coordinator},
+    {API_JOIN_GROUP, 0, 9, 0, ON_BROKER, handle_join_group},
+    {API_HEARTBEAT, 0, 4, 0, ON_BROKER, handle_heartbeat},
+    {API_LEAVE_GROUP, 0, 5, 0, ON_BROKER, handle_leave_group},
+    {API_SYNC_GROUP, 0, 5, 0, ON_BROKER, handle_sync_group},
+    {API_DESCRIBE_GROUPS, 0, 6, 0, ON_BROKER, handle_describe_groups},
+    {API_LIST_GROUPS, 0, 5, 0, ON_BROKER, handle_list_groups},
+    {API_SASL_HANDSHAKE, 0, 1, 0, ON_BROKER | ON_CONTROLLER, handle_sasl_handshake},
+    {API_API_VERSIONS, 0, 5, 0, ON_BROKER | ON_CONTROLLER, handle_api_versions},
+    {API_CREATE_TOPICS, 2, 7, 2, ON_BROKER | ON_CONTROLLER, handle_create_topics},
+    {API_DELETE_TOPICS, 1, 6, 1, ON_BROKER | ON_CONTROLLER, handle_delete_topics},
+    {API_DELETE_RECORDS, 0, 2, 0, ON_BROKER, handle_delete_records},
+    {API_INIT_PRODUCER_ID, 0, 5, 0, ON_BROKER, handle_init_producer_id},
+    {API_OFFSET_FOR_LEADER_EPOCH, 2, 4, 2, ON_BROKER, handle_offset_for_leader_epoch},
+    {API_ADD_PARTITIONS_TO_TXN, 0, 5, 0, ON_BROKER, handle_add_partitions_to_txn},
+    {API_ADD_OFFSETS_TO_TXN, 0, 4, 0, ON_BROKER, handle_add_offsets_to_txn},
+    {API_END_TXN, 0, 5, 0, ON_BROKER, handle_end_txn},
+    {API_WRITE_TXN_MARKERS, 1, 2, 1, ON_BROKER, handle_write_txn_markers},
+    {API_TXN_OFFSET_COMMIT, 0, 5, 0, ON_BROKER, handle_txn_offset_commit},
+    {API_DESCRIBE_ACLS, 1, 3, 1, ON_BROKER | ON_CONTROLLER, handle_describe_acls},
+    {API_CREATE_ACLS, 1, 3, 1, ON_BROKER | ON_CONTROLLER, handle_create_acls},
+    {API_DELETE_ACLS, 1, 3, 1, ON_BROKER | ON_CONTROLLER, handle_delete_acls},
+    {API_DESCRIBE_CONFIGS, 1, 4, 1, ON_BROKER | ON_CONTROLLER, handle_describe_configs},
+    {API_ALTER_CONFIGS, 0, 2, 0, ON_BROKER | ON_CONTROLLER, handle_alter_configs},
+    {API_ALTER_REPLICA_LOG_DIRS, 1, 2, 1, ON_BROKER, handle_alter_replica_log_dirs},
+    {API_DESCRIBE_LOG_DIRS, 1, 5, 1, ON_BROKER, handle_describe_log_dirs},
+    {API_SASL_AUTHENTICATE, 0, 2, 0, ON_BROKER | ON_CONTROLLER, handle_sasl_authenticate},
+    {API_CREATE_PARTITIONS, 0, 3, 0, ON_BROKER | ON_CONTROLLER, handle_create_partitions},
+    {API_CREATE_DELEGATION_TOKEN, 1, 3, 1, ON_BROKER | ON_CONTROLLER, handle_create_delegation_token},
+    {API_RENEW_DELEGATION_TOKEN, 1, 2, 1, ON_BROKER | ON_CONTROLLER, handle_renew_delegation_token},
+    {API_EXPIRE_DELEGATION_TOKEN, 1, 2, 1, ON_BROKER | ON_CONTROLLER, handle_expire_delegation_token},
+    {API_DESCRIBE_DELEGATION_TOKEN, 1, 3, 1, ON_BROKER | ON_CONTROLLER, handle_describe_delegation_token},
+    {API_DELETE_GROUPS, 0, 2, 0, ON_BROKER, handle_delete_groups},
+    {API_ELECT_LEADERS, 0, 2, 0, ON_BROKER | ON_CONTROLLER, handle_elect_leaders},
+    {API_INCREMENTAL_ALTER_CONFIGS, 0, 1, 0, ON_BROKER | ON_CONTROLLER, handle_incremental_alter_configs},
+    {API_ALTER_PARTITION_REASSIGNMENTS, 0, 1, 0, ON_BROKER | ON_CONTROLLER, handle_alter_reassignments},
+    {API_LIST_PARTITION_REASSIGNMENTS, 0, 0, 0, ON_BROKER | ON_CONTROLLER, handle_list_reassignments},
+    {API_OFFSET_DELETE, 0, 0, 0, ON_BROKER, handle_offset_delete},
+    {API_DESCRIBE_CLIENT_QUOTAS, 0, 1, 0, ON_BROKER, handle_describe_client_quotas},
+    {API_ALTER_CLIENT_QUOTAS, 0, 1, 0, ON_BROKER | ON_CONTROLLER, handle_alter_client_quotas},
+    {API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, 0, 0, ON_BROKER, handle_describe_user_scram_credentials},
+    {API_ALTER_USER_SCRAM_CREDENTIALS, 0, 0, 0, ON_BROKER | ON_CONTROLLER,
      handle_alter_user_scram_credentials},
-    {API_VOTE, 0, 2, 0, ON_CONTROLLER, false, quorum_on_vote},
-    {API_BEGIN_QUORUM_EPOCH, 0, 1, 0, ON_CONTROLLER, false, quorum_on_begin},
-    {API_END_QUORUM_EPOCH, 0, 1, 0, ON_CONTROLLER, false, quorum_on_end},
-    {API_DESCRIBE_QUORUM, 0, 2, 0, ON_BROKER | ON_CONTROLLER, true, quorum_on_describe},
-    {API_ALTER_PARTITION, 2, 3, 2, ON_CONTROLLER, false, handle_alter_partition},
-    {API_UPDATE_FEATURES, 0, 2, 0, ON_BROKER | ON_CONTROLLER, true, handle_update_features},
-    {API_ENVELOPE, 0, 0, 0, ON_CONTROLLER, false, handle_envelope},
-    {API_FETCH_SNAPSHOT, 0, 1, 0, ON_CONTROLLER, false, quorum_on_fetch_snapshot},
-    {API_DESCRIBE_CLUSTER, 0, 2, 0, ON_BROKER | ON_CONTROLLER, false, handle_describe_cluster},
-    {API_DESCRIBE_PRODUCERS, 0, 0, 0, ON_BROKER, false, handle_describe_producers},
-    {API_DESCRIBE_TRANSACTIONS, 0, 0, 0, ON_BROKER, false, handle_describe_transactions},
-    {API_LIST_TRANSACTIONS, 0, 2, 0, ON_BROKER, false, handle_list_transactions},
-    {API_BROKER_REGISTRATION, 0, 4, 0, ON_CONTROLLER, false, handle_broker_registration},
-    {API_BROKER_HEARTBEAT, 0, 2, 0, ON_CONTROLLER, false, handle_broker_heartbeat},
-    {API_UNREGISTER_BROKER, 0, 0, 0, ON_BROKER | ON_CONTROLLER, true, handle_unregister_broker},
-    {API_ALLOCATE_PRODUCER_IDS, 0, 0, 0, ON_CONTROLLER, false, handle_allocate_producer_ids},
-    {API_CONSUMER_GROUP_HEARTBEAT, 0, 1, 0, ON_BROKER, false, handle_consumer_group_heartbeat},
-    {API_CONSUMER_GROUP_DESCRIBE, 0, 1, 0, ON_BROKER, false, handle_consumer_group_describe},
-    {API_CONTROLLER_REGISTRATION, 0, 0, 0, ON_CONTROLLER, false, handle_controller_registration},
-    {API_SHARE_GROUP_HEARTBEAT, 1, 1, 1, ON_BROKER, false, handle_share_group_heartbeat},
-    {API_SHARE_GROUP_DESCRIBE, 1, 1, 1, ON_BROKER, false, handle_share_group_describe},
-    {API_SHARE_FETCH, 1, 2, 1, ON_BROKER, false, handle_share_fetch},
-    {API_SHARE_ACKNOWLEDGE, 1, 2, 1, ON_BROKER, false, handle_share_acknowledge},
-    {API_ADD_RAFT_VOTER, 0, 1, 0, ON_BROKER | ON_CONTROLLER, true, quorum_on_add_voter},
-    {API_REMOVE_RAFT_VOTER, 0, 0, 0, ON_BROKER | ON_CONTROLLER, true, quorum_on_remove_voter},
-    {API_UPDATE_RAFT_VOTER, 0, 0, 0, ON_CONTROLLER, false, quorum_on_update_voter},
-    {API_GET_TELEMETRY_SUBSCRIPTIONS, 0, 0, 0, ON_BROKER, false, handle_get_telemetry_subscriptions},
-    {API_PUSH_TELEMETRY, 0, 0, 0, ON_BROKER, false, handle_push_telemetry},
-    {API_ASSIGN_REPLICAS_TO_DIRS, 0, 0, 0, ON_CONTROLLER, false, handle_assign_replicas_to_dirs},
-    {API_INITIALIZE_SHARE_GROUP_STATE, 0, 0, 0, ON_BROKER, false, handle_initialize_share_group_state},
-    {API_READ_SHARE_GROUP_STATE, 0, 0, 0, ON_BROKER, false, handle_read_share_group_state},
-    {API_WRITE_SHARE_GROUP_STATE, 0, 1, 0, ON_BROKER, false, handle_write_share_group_state},
-    {API_DELETE_SHARE_GROUP_STATE, 0, 0, 0, ON_BROKER, false, handle_delete_share_group_state},
-    {API_READ_SHARE_GROUP_STATE_SUMMARY, 0, 1, 0, ON_BROKER, false, handle_read_share_group_state_summary},
-    {API_STREAMS_GROUP_HEARTBEAT, 0, 0, 0, ON_BROKER, false, handle_streams_group_heartbeat},
-    {API_STREAMS_GROUP_DESCRIBE, 0, 0, 0, ON_BROKER, false, handle_streams_group_describe},
-    {API_LIST_CONFIG_RESOURCES, 0, 1, 0, ON_BROKER, false, handle_list_config_resources},
-    {API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, 1, 0, ON_BROKER, false, handle_describe_share_group_offsets},
-    {API_ALTER_SHARE_GROUP_OFFSETS, 0, 0, 0, ON_BROKER, false, handle_alter_share_group_offsets},
-    {API_DELETE_SHARE_GROUP_OFFSETS, 0, 0, 0, ON_BROKER, false, handle_delete_share_group_offsets},
-    {API_DESCRIBE_TOPIC_PARTITIONS, 0, 0, 0, ON_BROKER, false, handle_describe_topic_partitions},
+    {API_VOTE, 0, 2, 0, ON_CONTROLLER, quorum_on_vote},
+    {API_BEGIN_QUORUM_EPOCH, 0, 1, 0, ON_CONTROLLER, quorum_on_begin},
+    {API_END_QUORUM_EPOCH, 0, 1, 0, ON_CONTROLLER, quorum_on_end},
+    {API_DESCRIBE_QUORUM, 0, 2, 0, ON_BROKER | ON_CONTROLLER, quorum_on_describe},
+    {API_ALTER_PARTITION, 2, 3, 2, ON_CONTROLLER, handle_alter_partition},
+    {API_UPDATE_FEATURES, 0, 2, 0, ON_BROKER | ON_CONTROLLER, handle_update_features},
+    {API_ENVELOPE, 0, 0, 0, ON_CONTROLLER, handle_envelope},
+    {API_FETCH_SNAPSHOT, 0, 1, 0, ON_CONTROLLER, quorum_on_fetch_snapshot},
+    {API_DESCRIBE_CLUSTER, 0, 2, 0, ON_BROKER | ON_CONTROLLER, handle_describe_cluster},
+    {API_DESCRIBE_PRODUCERS, 0, 0, 0, ON_BROKER, handle_describe_producers},
+    {API_DESCRIBE_TRANSACTIONS, 0, 0, 0, ON_BROKER, handle_describe_transactions},
+    {API_LIST_TRANSACTIONS, 0, 2, 0, ON_BROKER, handle_list_transactions},
+    {API_BROKER_REGISTRATION, 0, 4, 0, ON_CONTROLLER, handle_broker_registration},
+    {API_BROKER_HEARTBEAT, 0, 2, 0, ON_CONTROLLER, handle_broker_heartbeat},
+    {API_UNREGISTER_BROKER, 0, 0, 0, ON_BROKER | ON_CONTROLLER, handle_unregister_broker},
+    {API_ALLOCATE_PRODUCER_IDS, 0, 0, 0, ON_CONTROLLER, handle_allocate_producer_ids},
+    {API_CONSUMER_GROUP_HEARTBEAT, 0, 1, 0, ON_BROKER, handle_consumer_group_heartbeat},
+    {API_CONSUMER_GROUP_DESCRIBE, 0, 1, 0, ON_BROKER, handle_consumer_group_describe},
+    {API_CONTROLLER_REGISTRATION, 0, 0, 0, ON_CONTROLLER, handle_controller_registration},
+    {API_SHARE_GROUP_HEARTBEAT, 1, 1, 1, ON_BROKER, handle_share_group_heartbeat},
+    {API_SHARE_GROUP_DESCRIBE, 1, 1, 1, ON_BROKER, handle_share_group_describe},
+    {API_SHARE_FETCH, 1, 2, 1, ON_BROKER, handle_share_fetch},
+    {API_SHARE_ACKNOWLEDGE, 1, 2, 1, ON_BROKER, handle_share_acknowledge},
+    {API_ADD_RAFT_VOTER, 0, 1, 0, ON_BROKER | ON_CONTROLLER, quorum_on_add_voter},
+    {API_REMOVE_RAFT_VOTER, 0, 0, 0, ON_BROKER | ON_CONTROLLER, quorum_on_remove_voter},
+    {API_UPDATE_RAFT_VOTER, 0, 0, 0, ON_CONTROLLER, quorum_on_update_voter},
+    {API_GET_TELEMETRY_SUBSCRIPTIONS, 0, 0, 0, ON_BROKER, handle_get_telemetry_subscriptions},
+    {API_PUSH_TELEMETRY, 0, 0, 0, ON_BROKER, handle_push_telemetry},
+    {API_ASSIGN_REPLICAS_TO_DIRS, 0, 0, 0, ON_CONTROLLER, handle_assign_replicas_to_dirs},
+    {API_INITIALIZE_SHARE_GROUP_STATE, 0, 0, 0, ON_BROKER, handle_initialize_share_group_state},
+    {API_READ_SHARE_GROUP_STATE, 0, 0, 0, ON_BROKER, handle_read_share_group_state},
+    {API_WRITE_SHARE_GROUP_STATE, 0, 1, 0, ON_BROKER, handle_write_share_group_state},
+    {API_DELETE_SHARE_GROUP_STATE, 0, 0, 0, ON_BROKER, handle_delete_share_group_state},
+    {API_READ_SHARE_GROUP_STATE_SUMMARY, 0, 1, 0, ON_BROKER, handle_read_share_group_state_summary},
+    {API_STREAMS_GROUP_HEARTBEAT, 0, 0, 0, ON_BROKER, handle_streams_group_heartbeat},
+    {API_STREAMS_GROUP_DESCRIBE, 0, 0, 0, ON_BROKER, handle_streams_group_describe},
+    {API_LIST_CONFIG_RESOURCES, 0, 1, 0, ON_BROKER, handle_list_config_resources},
+    {API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, 1, 0, ON_BROKER, handle_describe_share_group_offsets},
+    {API_ALTER_SHARE_GROUP_OFFSETS, 0, 0, 0, ON_BROKER, handle_alter_share_group_offsets},
+    {API_DELETE_SHARE_GROUP_OFFSETS, 0, 0, 0, ON_BROKER, handle_delete_share_group_offsets},
+    {API_DESCRIBE_TOPIC_PARTITIONS, 0, 0, 0, ON_BROKER, handle_describe_topic_partitions},
 };
 const size_t api_count = countof(apis);
 
@@ -149,12 +148,6 @@ static bool is_of_node(const struct request *request)
            may_quietly(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
 }
 
-static bool is_for_controller(int16_t key)
-{
-    const struct api *api = find_api(key);
-    return api && api->forward;
-}
-
 /*
  * What coordinators are told they do at once, but records and metadata show only when they are committed.
  * What is passed on may have to be sent again, and would be overtaken. A fetch that waits may bring records
@@ -166,14 +159,14 @@ bool api_must_wait(const struct request *last, int16_t key)
     if (last->key == API_PRODUCE)
         return key != API_PRODUCE;
     return !last->conn->sender.id &&
-           (key == API_LIST_OFFSETS || is_for_controller(key) || is_for_controller(last->key));
+           (key == API_LIST_OFFSETS || needs_controller(key) || needs_controller(last->key));
 }
 
 void api_on_request(struct request *request)
 {
     struct node *node = request->server->owner;
     const struct api *api = find_api(request->key);
-    bool from_controller = request->conn->controller;
+    bool from_controller = request->conn->controller, forwarded = needs_controller(request->key);
     if (request->conn->sasl && !sasl_admits(request))
         return;
     if (request->key == API_API_VERSIONS && request->version > api->max) {
@@ -183,7 +176,7 @@ void api_on_request(struct request *request)
         return;
     }
     if (!api || !(api->on & (from_controller ? ON_CONTROLLER : ON_BROKER)) || request->version < api->min ||
-        request->version > api->max || (request->envelope && !api->forward)) {
+        request->version > api->max || (request->envelope && !forwarded)) {
         complain(request, "a request that this listener does not serve");
         request_abort(request);
         return;
@@ -199,7 +192,7 @@ void api_on_request(struct request *request)
     }
     if (tokens_refuse(request))
         return;
-    if (!from_controller && api->forward) {
+    if (!from_controller && forwarded) {
         bool alters = request->key == API_ALTER_CONFIGS || request->key == API_INCREMENTAL_ALTER_CONFIGS;
         if (!alters || !local_configs_take(request))
             forward(request);
@@ -208,7 +201,7 @@ void api_on_request(struct request *request)
     if (from_controller && local_configs_alone(request) && local_configs_take(request))
         return;
     /* Only the active controller can answer these; whoever asked finds it and asks again. */
-    if (from_controller && api->forward && !node->controller && request->key != API_DESCRIBE_QUORUM) {
+    if (from_controller && forwarded && !node->controller && request->key != API_DESCRIBE_QUORUM) {
         request_abort(request);
         return;
     }

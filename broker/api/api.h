@@ -22,7 +22,6 @@ struct api {
     int16_t min, max;   /* Served and advertised... */
     int16_t advertised; /* ...but from here on, where clients judge by it (KAFKA-18659). */
     uint8_t on;         /* ON_BROKER, ON_CONTROLLER */
-    bool forward;       /* A broker passes it on. */
     void (*handle)(struct node *node, struct request *request);
 };
 enum { ON_BROKER = 1, ON_CONTROLLER = 2 };

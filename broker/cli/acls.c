@@ -1,6 +1,7 @@
 /* acls.c - `cairn acl list|add|remove`: who may do what. */
 #include "broker/acl/acl.h"
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
 #include "broker/cli/table.h"
 #include "broker/client/client.h"
 

@@ -34,8 +34,6 @@ int cli_explain(const char *word);
 /* Why a command does not take one of the options that all others have; NULL: it does. */
 const char *cli_refusal(const struct command *command, const char *option);
 
-int cli_server(int argc, char **argv); /* In broker/server/server.c; reads its own arguments. */
-
 int cli_certs_dev(const struct args *args);
 int cli_completion(const struct args *args);
 int cli_dev(const struct args *args);

@@ -5,6 +5,7 @@
  * looks for first, JSON has all.
  */
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
 #include "broker/metadata/image.h"

@@ -5,6 +5,7 @@
  * right is for the cluster to say.
  */
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
 #include "broker/metadata/dynamic_configs.h"

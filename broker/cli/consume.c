@@ -1,13 +1,14 @@
 /* consume.c - `cairn consume`: records from partitions to the standard output. */
 #define _GNU_SOURCE
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
 #include "broker/cli/sink.h"
 #include "broker/client/member.h"
 #include "broker/client/when.h"
-#include "broker/replica/partition.h"
 #include "common/crypto.h"
 #include "common/printable.h"
 #include "common/utf8.h"
+#include "protocol/list_offsets.h"
 
 #include <stdio.h>
 #include <stdlib.h>

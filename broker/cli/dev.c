@@ -1,6 +1,7 @@
 /* dev.c - `cairn dev`: a whole cluster on one machine, each node a process of its own (local.h). */
 #define _GNU_SOURCE
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
 #include "broker/cli/local.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"

@@ -4,11 +4,12 @@
  * What has one cause is one finding: a broker that is down, not each of its thousand replicas.
  */
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
 #include "broker/cli/lag.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
 #include "broker/metadata/image.h"
-#include "broker/node/node.h"
+#include "broker/net/certificate.h"
 #include "broker/shell/tls.h"
 #include "common/version.h"
 

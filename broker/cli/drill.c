@@ -1,5 +1,6 @@
 /* drill.c - `cairn drill`: breaks a cluster, or lets somebody else do it, while workload.h counts. */
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
 #include "broker/cli/local.h"
 #include "broker/cli/table.h"
 #include "broker/cli/workload.h"

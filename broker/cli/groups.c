@@ -5,6 +5,7 @@
  * when a topic is written in bursts.
  */
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
 #include "broker/cli/group_view.h"
 #include "broker/cli/lag.h"
 #include "broker/cli/table.h"
@@ -12,7 +13,7 @@
 #include "broker/client/routes.h"
 #include "broker/client/terminal.h"
 #include "broker/client/when.h"
-#include "broker/replica/partition.h"
+#include "protocol/list_offsets.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "broker/cli/lag.h"
 
 #include "broker/client/cluster.h"
-#include "broker/replica/partition.h"
+#include "protocol/list_offsets.h"
 #include "protocol/record_iter.h"
 
 /* The first batch at or after the offset. false: there is none, or nobody can tell. */

@@ -1,6 +1,7 @@
 /* produce.c - `cairn produce`: each line of the standard input becomes a record. */
 #define _GNU_SOURCE
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
 #include "broker/cli/feed.h"
 #include "broker/cli/table.h"
 

@@ -1,9 +1,11 @@
 /* quorum.c - `cairn quorum`: who votes, and how voters come, move and go (KIP-853). */
-#include "broker/quorum/quorum.h"
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
 #include "broker/metadata/image.h"
+#include "broker/metadata/kraft_records.h"
+#include "broker/net/listeners.h"
 
 #include <stdio.h>
 #include <stdlib.h>

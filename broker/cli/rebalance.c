@@ -2,6 +2,7 @@
 #include "broker/cli/rebalance.h"
 
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
 #include "broker/cli/table.h"
 
 #include <stdio.h>

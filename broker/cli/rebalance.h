@@ -7,6 +7,7 @@
 #ifndef BROKER_CLI_REBALANCE_H
 #define BROKER_CLI_REBALANCE_H
 
+#include "broker/cli/table.h"
 #include "broker/client/cluster.h"
 #include "broker/controller/balance.h"
 

@@ -1,4 +1,5 @@
 /* rebalance_run.c - carries a plan out, or takes it back, for `cairn rebalance`; see rebalance.h. */
+#include "broker/cli/elect.h"
 #include "broker/cli/rebalance.h"
 #include "broker/cli/table.h"
 #include "broker/cli/throttle.h"

@@ -1,6 +1,7 @@
 /* tokens.c - `cairn token create|list|renew|expire`: programs that come in a user's name for a while
  * (KIP-48). */
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
 #include "broker/cli/table.h"
 #include "broker/client/client.h"
 #include "broker/client/when.h"

@@ -1,9 +1,11 @@
 /* topics.c - `cairn topic create|list|describe|add-partitions|elect-leaders|offsets|delete`. */
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
+#include "broker/cli/elect.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
 #include "broker/client/routes.h"
-#include "broker/replica/partition.h"
+#include "protocol/list_offsets.h"
 
 #include <stdio.h>
 

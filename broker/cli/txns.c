@@ -1,5 +1,6 @@
 /* txns.c - `cairn txn list|describe|abort`: transactions, and those that hang. */
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
 #include "broker/client/routes.h"

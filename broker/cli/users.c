@@ -2,6 +2,7 @@
 #include "broker/cli/users.h"
 
 #include "broker/cli/cli.h"
+#include "broker/cli/connect.h"
 #include "broker/cli/table.h"
 #include "broker/sasl/sasl.h"
 

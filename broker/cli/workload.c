@@ -1,7 +1,7 @@
 /* workload.c - see workload.h. */
 #include "broker/cli/workload.h"
 
-#include "broker/replica/partition.h"
+#include "protocol/list_offsets.h"
 
 #include <signal.h>
 #include <stdio.h>

@@ -5,6 +5,7 @@
 #include "broker/client/controller_watch.h"
 #include "broker/client/secure.h"
 #include "broker/client/terminal.h"
+#include "broker/net/forwarded.h"
 #include "broker/net/login.h"
 #include "broker/shell/tls.h"
 
@@ -87,15 +88,6 @@ static bool add_bootstrap(struct client *client, const char *item, size_t size)
     snprintf(host, sizeof host, "%.*s", (int)(colon - item) - 2 * v6, item + v6);
     vec_push(&client->peers, new_peer(client, *host ? host : "localhost", (int)port));
     return true;
-}
-
-struct client *client_open(const struct args *args)
-{
-    const char *given = getenv("CAIRN_BOOTSTRAP"), *how = getenv("CAIRN_CONFIG");
-    how = arg_text(args, "--command-config", how && *how ? how : NULL);
-    if (how)
-        secure_read(how);
-    return client_of(arg_text(args, "--bootstrap-server", given && *given ? given : "localhost:9092"));
 }
 
 struct client *client_of(const char *servers)

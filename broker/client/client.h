@@ -7,7 +7,6 @@
 #ifndef BROKER_CLIENT_CLIENT_H
 #define BROKER_CLIENT_CLIENT_H
 
-#include "broker/cli/args.h"
 #include "broker/net/peer.h"
 #include "broker/shell/shell.h"
 #include "common/map.h"
@@ -49,8 +48,6 @@ enum { ANY_BROKER = -1, CALL_MS = 30000, CONNECT_MS = 5000 };
  * at. */
 enum { HANG_MS = 500, LOOK_MS = 100 };
 
-/* By --bootstrap-server, or CAIRN_BOOTSTRAP, or localhost:9092. Ends the process when that is no address. */
-struct client *client_open(const struct args *args);
 struct client *client_of(const char *servers);               /* "HOST:PORT,..." */
 void client_rename(struct client *client, const char *name); /* Before the first call. */
 void client_close(struct client *client);

@@ -1,12 +1,8 @@
-/* cluster.c - `cairn cluster describe` and `cairn ready`; see cluster.h. */
+/* cluster.c - see cluster.h. */
 #include "broker/client/cluster.h"
 
-#include "broker/cli/cli.h"
-#include "broker/cli/probe.h"
-#include "broker/cli/table.h"
 #include "broker/client/client.h"
 #include "broker/metadata/image.h"
-#include "common/printable.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -132,27 +128,6 @@ void reassign_add(struct arena *arena, struct alter_partition_reassignments_requ
     moved->partitions.items[0].replicas.count = count;
 }
 
-int cli_cluster_describe(const struct args *args)
-{
-    struct arena arena = {0};
-    struct client *client = client_open(args);
-    const struct describe_cluster_response *cluster = cluster_brokers(client, true, &arena);
-    struct table table = table_of(args, "cluster broker host port rack fenced");
-    for (int32_t i = 0; i < cluster->brokers.count; i++) {
-        const struct describe_cluster_response_broker *broker = &cluster->brokers.items[i];
-        table_text(&table, cluster->cluster_id);
-        table_int(&table, broker->broker_id);
-        table_text(&table, broker->host);
-        table_int(&table, broker->port);
-        table_text(&table, broker->rack);
-        table_bool(&table, broker->is_fenced);
-    }
-    table_print(&table);
-    client_close(client);
-    arena_free(&arena);
-    return 0;
-}
-
 const struct describe_quorum_request *quorum_request(struct arena *arena)
 {
     struct describe_quorum_request *request = wire_new(arena, describe_quorum_request);
@@ -195,8 +170,7 @@ int32_t cluster_controller(struct client *client)
 
 /* ---- ready ---- */
 
-/* Those that are not fenced; -1 if the answer does not tell. */
-static int32_t count_in_service(const struct describe_cluster_response *cluster)
+int32_t cluster_count_in_service(const struct describe_cluster_response *cluster)
 {
     int32_t count = 0;
     for (int32_t i = 0; i < cluster->brokers.count; i++)
@@ -245,8 +219,8 @@ static const char *quorum_lacks(struct client *client, struct arena *arena,
     return *quorum || hidden ? NULL : "the quorum has no leader";
 }
 
-/* `in_service` is left alone unless the brokers were asked for. */
-static const char *find_lack(struct client *client, int64_t brokers, struct arena *arena, int32_t *in_service)
+const char *cluster_find_lack(struct client *client, int64_t brokers, struct arena *arena,
+                              int32_t *in_service)
 {
     const struct describe_quorum_response_partition *quorum = NULL;
     const char *lack = quorum_lacks(client, arena, &quorum);
@@ -258,7 +232,7 @@ static const char *find_lack(struct client *client, int64_t brokers, struct aren
     if (client_ask(client, ANY_BROKER, API_DESCRIBE_CLUSTER, 2, request, arena, &response))
         return client_silence(client);
     const struct describe_cluster_response *cluster = response;
-    *in_service = count_in_service(cluster);
+    *in_service = cluster_count_in_service(cluster);
     if (cluster->error_code == KE_MISMATCHED_ENDPOINT_TYPE)
         return "this is a listener of a controller; ask a broker's";
     cluster_sort_brokers(cluster);
@@ -275,7 +249,7 @@ const char *cluster_lacks(struct client *client, int64_t brokers)
 {
     struct arena arena = {0};
     int32_t in_service;
-    const char *lack = find_lack(client, brokers, &arena, &in_service);
+    const char *lack = cluster_find_lack(client, brokers, &arena, &in_service);
     arena_free(&arena);
     return lack;
 }
@@ -285,92 +259,4 @@ void cluster_pause(struct client *client, int64_t ms)
     int64_t until = client_now(client) + ms;
     while (client_now(client) < until)
         client_turn(client, until);
-}
-
-/* A node lets clients in only when it can serve them: that it answers is enough. */
-static const char *self_lacks(struct client *client, struct arena *arena, int32_t *in_service)
-{
-    void *response;
-    struct describe_cluster_request *request = wire_new(arena, describe_cluster_request);
-    if (client_ask(client, ANY_BROKER, API_DESCRIBE_CLUSTER, 2, request, arena, &response))
-        return client_silence(client);
-    *in_service = count_in_service(response);
-    return NULL;
-}
-
-struct readiness {
-    const char *lack;   /* NULL: ready. */
-    int32_t in_service; /* Brokers; -1: not known. */
-};
-
-/* An address or credentials that the user gave come first. */
-static struct probe find_probe(const struct args *args)
-{
-    const char *path = arg_text(args, "--server-config", NULL);
-    const char *address = arg_text(args, "--bootstrap-server", getenv("CAIRN_BOOTSTRAP"));
-    const char *credentials = arg_text(args, "--command-config", getenv("CAIRN_CONFIG"));
-    return !path || (address && *address) || (credentials && *credentials) ? (struct probe){0}
-                                                                           : probe_find(path);
-}
-
-static struct client *open_for(const struct args *args, const struct probe *probe)
-{
-    char address[HOST_MAX + 16];
-    snprintf(address, sizeof address, "[%s]:%d", probe->host, probe->port);
-    return probe->kind == PROBE_KAFKA ? client_of(address) : client_open(args);
-}
-
-static struct readiness look(struct client *client, const struct probe *probe, bool self, int64_t brokers)
-{
-    if (probe->kind == PROBE_HTTP)
-        return (struct readiness){probe_ask_http(probe), -1};
-    struct arena arena = {0};
-    struct readiness found = {.in_service = -1};
-    found.lack = self ? self_lacks(client, &arena, &found.in_service)
-                      : find_lack(client, brokers, &arena, &found.in_service);
-    arena_free(&arena);
-    return found;
-}
-
-static void print_readiness(struct readiness found)
-{
-    struct buf out = {0};
-    buf_printf(&out, "{\"ready\":%s,\"brokers_in_service\":", found.lack ? "false" : "true");
-    if (found.in_service < 0)
-        buf_printf(&out, "null");
-    else
-        buf_printf(&out, "%d", found.in_service);
-    buf_printf(&out, ",\"reason\":");
-    if (found.lack)
-        printable_put_json(&out, str_of(found.lack));
-    else
-        buf_printf(&out, "null");
-    printf("%.*s}\n", (int)out.size, (const char *)out.data);
-    buf_free(&out);
-}
-
-int cli_ready(const struct args *args)
-{
-    bool self = arg_flag(args, "--self"), json = arg_json(args);
-    if (self && arg_text(args, "--brokers", NULL)) {
-        fprintf(stderr, "cairn: --self does not look at the others: --self or --brokers\n");
-        return 2;
-    }
-    if (!self && arg_text(args, "--server-config", NULL)) {
-        fprintf(stderr, "cairn: --server-config names the node that --self checks; add --self\n");
-        return 2;
-    }
-    struct probe probe = find_probe(args);
-    struct client *client = open_for(args, &probe);
-    int64_t until = client_now(client) + arg_int(args, "--wait", 0, 0, 86400) * 1000;
-    int64_t brokers = arg_int(args, "--brokers", 1, 1, 100000);
-    struct readiness found;
-    while ((found = look(client, &probe, self, brokers)).lack && client_now(client) < until)
-        cluster_pause(client, 20);
-    if (json)
-        print_readiness(found);
-    if (found.lack)
-        fprintf(stderr, "cairn: not ready: %s\n", found.lack);
-    client_close(client);
-    return found.lack != NULL;
 }

@@ -53,12 +53,6 @@ const struct incremental_alter_configs_request *config_request(struct arena *are
 /* Adds a partition to a request that has room for it. A count of -1: it stays where it was. */
 void reassign_add(struct arena *arena, struct alter_partition_reassignments_request *request,
                   struct str topic, int32_t partition, int32_t *replicas, int32_t count);
-struct table;
-/*
- * Lets first replicas lead again and says which of them cannot. Yields the exit status. `elected`, unless it
- * is null, gets topic and partition of the others.
- */
-int cluster_elect(struct client *client, const struct elect_leaders_request *request, struct table *elected);
 
 static inline bool has_id(const int32_t *ids, int32_t count, int32_t id)
 {
@@ -73,6 +67,11 @@ static inline bool has_id(const int32_t *ids, int32_t count, int32_t id)
  * holds until the next call.
  */
 const char *cluster_lacks(struct client *client, int64_t brokers);
+/* The same. `in_service` is left alone unless the brokers were asked for. */
+const char *cluster_find_lack(struct client *client, int64_t brokers, struct arena *arena,
+                              int32_t *in_service);
+/* Those that are not fenced; -1 if the answer does not tell. */
+int32_t cluster_count_in_service(const struct describe_cluster_response *cluster);
 int32_t cluster_controller(struct client *client);     /* The quorum's leader; -1: none at the moment. */
 void cluster_pause(struct client *client, int64_t ms); /* Lets the client's other calls go on meanwhile. */
 

@@ -1,7 +1,7 @@
 /* controller_watch.c - see controller_watch.h. */
 #include "broker/client/controller_watch.h"
 
-#include "broker/api/api.h"
+#include "broker/metadata/image.h"
 
 enum { PROBE_PAUSE_MS = 500, PROBE_TIMEOUT_MS = 2000, PROBES_MAX = 8, CREDIT_MS_MAX = 3000 };
 
@@ -23,14 +23,6 @@ struct controller_watch {
      * seen. */
     int64_t credit_ms;
 };
-
-bool needs_controller(int16_t key)
-{
-    for (size_t i = 0; i < api_count; i++)
-        if (apis[i].key == key)
-            return apis[i].forward;
-    return false;
-}
 
 bool quorum_is_leaderless(const struct describe_quorum_response *response)
 {

@@ -23,7 +23,6 @@ enum { NO_CONTROLLER_MS = 7000 };
     "the metadata quorum has no leader. Start controllers until more than half of the voters are up and " \
     "can reach each other, then try again"
 
-bool needs_controller(int16_t key);
 bool quorum_is_leaderless(const struct describe_quorum_response *response);
 
 /* For a request that is about to be sent to `asked`. Probes run in client_turn(). */

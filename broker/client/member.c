@@ -2,7 +2,7 @@
 #include "broker/client/member.h"
 
 #include "broker/client/cluster.h"
-#include "broker/replica/partition.h"
+#include "protocol/list_offsets.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* reader.c - see reader.h. */
 #include "broker/client/reader.h"
 
-#include "broker/replica/partition.h"
+#include "protocol/list_offsets.h"
 
 #include <stdio.h>
 #include <stdlib.h>

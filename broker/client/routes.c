@@ -1,7 +1,7 @@
 /* routes.c - see routes.h. */
 #include "broker/client/routes.h"
 
-#include "broker/replica/partition.h"
+#include "protocol/list_offsets.h"
 
 #include <stdio.h>
 #include <stdlib.h>

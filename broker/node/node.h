@@ -12,6 +12,7 @@
 #include "broker/controller/controller.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/lifecycle/internal_topics.h"
+#include "broker/net/certificate.h"
 #include "broker/net/conn.h"
 #include "broker/net/listeners.h"
 #include "broker/net/peer.h"
@@ -38,24 +39,6 @@ struct channel {
                    */
     bool told_of_move; /* In the log. */
 };
-
-/* A certificate that a node shows, with all that lead from it to one that others trust. */
-struct certificate {
-    const char *listener;
-    int64_t begin_ms, end_ms; /* When it holds, since 1970. */
-};
-
-/* How long it still does. */
-static inline double certificate_days(const struct certificate *certificate, struct env *env)
-{
-    return (double)(certificate->end_ms - env_wall(env)) / 86400000;
-}
-
-/* It ends soon, or has ended. Whoever renews them does so earlier, be it after days or after months. */
-static inline bool certificate_is_due(const struct certificate *certificate, struct env *env)
-{
-    return certificate->end_ms - env_wall(env) < (certificate->end_ms - certificate->begin_ms) / 10;
-}
 
 /* What has rotted on disk is replaced here, one place at a time: see mend.c. */
 struct mender {

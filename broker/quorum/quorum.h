@@ -16,6 +16,7 @@
 #define BROKER_QUORUM_QUORUM_H
 
 #include "broker/metadata/image.h"
+#include "broker/metadata/kraft_records.h"
 #include "broker/net/conn.h"
 #include "broker/net/listeners.h"
 #include "broker/net/peer.h"
@@ -26,7 +27,6 @@ struct node;
 
 /* Kafka's id of __cluster_metadata. */
 extern const struct uuid METADATA_TOPIC_ID;
-enum { KRAFT_VERSION = 1 }; /* Voters have directories, and their set can change. */
 
 struct quorum_peer {
     struct peer peer;
@@ -177,13 +177,6 @@ void voters_ask(struct quorum *quorum); /* To be taken in, or for its new addres
 void voters_look_elsewhere(struct quorum *quorum, struct quorum_peer *peer);
 
 /* ---- inside ---- */
-enum control_type { /* In the key of a control record: KIP-595, KIP-630, KIP-853. */
-                    CONTROL_LEADER = 2,
-                    CONTROL_HEADER,
-                    CONTROL_FOOTER,
-                    CONTROL_KRAFT_VERSION,
-                    CONTROL_VOTERS,
-};
 void quorum_add_control(struct quorum *quorum, struct batch_writer *writer, enum control_type type,
                         const struct wire_message *message, const void *body);
 void quorum_append_control(struct quorum *quorum, struct batch_writer *writer);

@@ -16,6 +16,7 @@
 #include "broker/replica/traffic.h"
 #include "common/list.h"
 #include "protocol/kafka_error.h"
+#include "protocol/list_offsets.h"
 #include "protocol/record_iter.h"
 #include "protocol/wire.h"
 #include "storage/cold.h"
@@ -272,14 +273,6 @@ void partition_read(struct partition *partition, const struct read_want *want, i
 NODISCARD enum err partition_aborted(struct partition *partition, int64_t from, int64_t to,
                                      aborted_list *found);
 
-enum {
-    OFFSET_LATEST = -1,
-    OFFSET_EARLIEST = -2,
-    OFFSET_MAX_TIMESTAMP = -3,
-    OFFSET_LOCAL = -4,
-    OFFSET_TIERED = -5,
-    OFFSET_PENDING = -6
-};
 struct offset_want {
     int64_t timestamp;
     int32_t leader_epoch;

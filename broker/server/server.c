@@ -1,7 +1,7 @@
 /* server.c - `cairn server`: one node with its listeners, from start to end. */
 #define _GNU_SOURCE
-#include "broker/cli/cli.h"
 
+#include "broker/server/server.h"
 #include "broker/http/admin.h"
 #include "broker/node/node.h"
 #include "broker/server/config_report.h"

@@ -49,7 +49,7 @@ MAY_SEE = {
     "broker/shell": NODE | {"broker/cli"},
     "broker/cli": NODE | {"broker/shell", "broker/client", "broker/server"},
     "broker/cli/kafka": NODE | {"broker/shell", "broker/client", "broker/server", "broker/cli"},
-    "broker": {"broker/client", "broker/cli", "broker/cli/kafka"},
+    "broker": {"broker/client", "broker/server", "broker/cli", "broker/cli/kafka"},
 }
 FREE = ("tests/", "protocol/gen/")           # Tests see everything; the schema compiler runs at build time.
 PROTOBUF = {"broker/metadata/meta_codec.c", "broker/telemetry/figures.c"}

@@ -1,13 +1,11 @@
 /* checkpoint.c - see checkpoint.h. */
 #include "broker/cli/kafka/checkpoint.h"
 
-#include "broker/quorum/bootstrap.h"
+#include "broker/metadata/kraft_records.h"
 #include "messages.h"
 #include "protocol/record_batch.h"
 
 #include <time.h>
-
-enum { HEADER = 3, FOOTER, KRAFT_VERSION, VOTERS }; /* Kinds of control records. */
 
 struct checkpoint {
     struct buf *out;
@@ -44,14 +42,15 @@ static void add_control(struct checkpoint *checkpoint, uint8_t kind, const struc
 static struct checkpoint begin(struct buf *out)
 {
     struct checkpoint checkpoint = {.out = out, .now_ms = (int64_t)time(NULL) * 1000};
-    add_control(&checkpoint, HEADER, &snapshot_header_record_message,
+    add_control(&checkpoint, CONTROL_HEADER, &snapshot_header_record_message,
                 &(struct snapshot_header_record){.last_contained_log_timestamp = checkpoint.now_ms});
     return checkpoint;
 }
 
 static void end(struct checkpoint *checkpoint)
 {
-    add_control(checkpoint, FOOTER, &snapshot_footer_record_message, &(struct snapshot_footer_record){0});
+    add_control(checkpoint, CONTROL_FOOTER, &snapshot_footer_record_message,
+                &(struct snapshot_footer_record){0});
     end_batch(checkpoint, BATCH_CONTROL);
     buf_free(&checkpoint->writer.records);
 }
@@ -120,9 +119,9 @@ void checkpoint_voters(const struct first_voters *voters, const char *listener, 
         voter->endpoints.items[0] = (struct voters_record_endpoint){
             str_of(listener), str_of(from->place.host), (uint16_t)from->place.port};
     }
-    add_control(&checkpoint, KRAFT_VERSION, &kraft_version_record_message,
+    add_control(&checkpoint, CONTROL_KRAFT_VERSION, &kraft_version_record_message,
                 &(struct kraft_version_record){.kraft_version = 1});
-    add_control(&checkpoint, VOTERS, &voters_record_message, record);
+    add_control(&checkpoint, CONTROL_VOTERS, &voters_record_message, record);
     end_batch(&checkpoint, BATCH_CONTROL);
     end(&checkpoint);
     arena_free(&arena);

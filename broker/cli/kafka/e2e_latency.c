@@ -4,8 +4,8 @@
 #include "broker/cli/kafka/tools.h"
 #include "broker/client/reader.h"
 #include "broker/client/writer.h"
-#include "broker/replica/partition.h"
 #include "common/prng.h"
+#include "protocol/list_offsets.h"
 
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
 /* get_offsets.c - `kafka-get-offsets`: where partitions begin, end, or were at a time. */
 #include "broker/cli/kafka/places.h"
 #include "broker/cli/kafka/tools.h"
-#include "broker/replica/partition.h"
 #include "common/pattern.h"
+#include "protocol/list_offsets.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "broker/cli/kafka/groups.h"
 #include "broker/cli/kafka/places.h"
 #include "broker/client/terminal.h"
-#include "broker/replica/partition.h"
+#include "protocol/list_offsets.h"
 
 #include <stdlib.h>
 

@@ -5,9 +5,9 @@
 #define _GNU_SOURCE
 #include "broker/cli/kafka/groups.h"
 #include "broker/cli/kafka/places.h"
-#include "broker/replica/partition.h"
 #include "common/duration.h"
 #include "common/utf8.h"
+#include "protocol/list_offsets.h"
 
 #include <stdlib.h>
 #include <time.h>

@@ -3,7 +3,7 @@
 
 #include "broker/cli/kafka/text_file.h"
 #include "broker/client/routes.h"
-#include "broker/replica/partition.h"
+#include "protocol/list_offsets.h"
 
 #include <stdlib.h>
 

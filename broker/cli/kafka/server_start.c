@@ -1,6 +1,7 @@
 /* server_start.c - `kafka-server-start FILE [--override NAME=VALUE]...`, as units and scripts call it. */
 #include "broker/cli/cli.h"
 #include "broker/cli/kafka/tools.h"
+#include "broker/server/server.h"
 
 static const struct flag flags[] = {{"override", "NAME=VALUE", "A config that takes precedence over FILE"},
                                     {0}};
