@@ -1,10 +1,26 @@
 /* api.c - the table of requests, and how one gets to its handler; see api.h. */
 #include "broker/api/api.h"
 
+#include "broker/controller/controller.h"
 #include "broker/group/group.h"
 #include "broker/net/forwarded.h"
 #include "broker/share/ledger.h"
 #include "broker/txn/txn.h"
+
+#define TO_QUORUM(handler)                                               \
+    static void to_##handler(struct node *node, struct request *request) \
+    {                                                                    \
+        handler(&node->quorum, request);                                 \
+    }
+
+TO_QUORUM(quorum_on_vote)
+TO_QUORUM(quorum_on_begin)
+TO_QUORUM(quorum_on_end)
+TO_QUORUM(quorum_on_describe)
+TO_QUORUM(quorum_on_fetch_snapshot)
+TO_QUORUM(quorum_on_add_voter)
+TO_QUORUM(quorum_on_remove_voter)
+TO_QUORUM(quorum_on_update_voter)
 
 const struct api apis[] = {
     {API_PRODUCE, 3, 13, 0, ON_BROKER, handle_produce},
@@ -56,14 +72,14 @@ const struct api apis[] = {
     {API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, 0, 0, ON_BROKER, handle_describe_user_scram_credentials},
     {API_ALTER_USER_SCRAM_CREDENTIALS, 0, 0, 0, ON_BROKER | ON_CONTROLLER,
      handle_alter_user_scram_credentials},
-    {API_VOTE, 0, 2, 0, ON_CONTROLLER, quorum_on_vote},
-    {API_BEGIN_QUORUM_EPOCH, 0, 1, 0, ON_CONTROLLER, quorum_on_begin},
-    {API_END_QUORUM_EPOCH, 0, 1, 0, ON_CONTROLLER, quorum_on_end},
-    {API_DESCRIBE_QUORUM, 0, 2, 0, ON_BROKER | ON_CONTROLLER, quorum_on_describe},
+    {API_VOTE, 0, 2, 0, ON_CONTROLLER, to_quorum_on_vote},
+    {API_BEGIN_QUORUM_EPOCH, 0, 1, 0, ON_CONTROLLER, to_quorum_on_begin},
+    {API_END_QUORUM_EPOCH, 0, 1, 0, ON_CONTROLLER, to_quorum_on_end},
+    {API_DESCRIBE_QUORUM, 0, 2, 0, ON_BROKER | ON_CONTROLLER, to_quorum_on_describe},
     {API_ALTER_PARTITION, 2, 3, 2, ON_CONTROLLER, handle_alter_partition},
     {API_UPDATE_FEATURES, 0, 2, 0, ON_BROKER | ON_CONTROLLER, handle_update_features},
     {API_ENVELOPE, 0, 0, 0, ON_CONTROLLER, handle_envelope},
-    {API_FETCH_SNAPSHOT, 0, 1, 0, ON_CONTROLLER, quorum_on_fetch_snapshot},
+    {API_FETCH_SNAPSHOT, 0, 1, 0, ON_CONTROLLER, to_quorum_on_fetch_snapshot},
     {API_DESCRIBE_CLUSTER, 0, 2, 0, ON_BROKER | ON_CONTROLLER, handle_describe_cluster},
     {API_DESCRIBE_PRODUCERS, 0, 0, 0, ON_BROKER, handle_describe_producers},
     {API_DESCRIBE_TRANSACTIONS, 0, 0, 0, ON_BROKER, handle_describe_transactions},
@@ -79,9 +95,9 @@ const struct api apis[] = {
     {API_SHARE_GROUP_DESCRIBE, 1, 1, 1, ON_BROKER, handle_share_group_describe},
     {API_SHARE_FETCH, 1, 2, 1, ON_BROKER, handle_share_fetch},
     {API_SHARE_ACKNOWLEDGE, 1, 2, 1, ON_BROKER, handle_share_acknowledge},
-    {API_ADD_RAFT_VOTER, 0, 1, 0, ON_BROKER | ON_CONTROLLER, quorum_on_add_voter},
-    {API_REMOVE_RAFT_VOTER, 0, 0, 0, ON_BROKER | ON_CONTROLLER, quorum_on_remove_voter},
-    {API_UPDATE_RAFT_VOTER, 0, 0, 0, ON_CONTROLLER, quorum_on_update_voter},
+    {API_ADD_RAFT_VOTER, 0, 1, 0, ON_BROKER | ON_CONTROLLER, to_quorum_on_add_voter},
+    {API_REMOVE_RAFT_VOTER, 0, 0, 0, ON_BROKER | ON_CONTROLLER, to_quorum_on_remove_voter},
+    {API_UPDATE_RAFT_VOTER, 0, 0, 0, ON_CONTROLLER, to_quorum_on_update_voter},
     {API_GET_TELEMETRY_SUBSCRIPTIONS, 0, 0, 0, ON_BROKER, handle_get_telemetry_subscriptions},
     {API_PUSH_TELEMETRY, 0, 0, 0, ON_BROKER, handle_push_telemetry},
     {API_ASSIGN_REPLICAS_TO_DIRS, 0, 0, 0, ON_CONTROLLER, handle_assign_replicas_to_dirs},
@@ -201,45 +217,45 @@ void api_on_request(struct request *request)
     if (from_controller && local_configs_alone(request) && local_configs_take(request))
         return;
     /* Only the active controller can answer these; whoever asked finds it and asks again. */
-    if (from_controller && forwarded && !node->controller && request->key != API_DESCRIBE_QUORUM) {
+    if (from_controller && forwarded && !node->quorum.controller && request->key != API_DESCRIBE_QUORUM) {
         request_abort(request);
         return;
     }
     request->of_broker = is_of_broker(request);
-    if (node->acl_rules.on && !access_granted(request))
+    if (node->view.acl_rules.on && !access_granted(request))
         return;
     if (request->of_broker)
         conn_prefer(request->conn);
     if (from_controller && request->conn->visit.next && is_of_node(request))
         conn_end_visit(request->conn);
-    quotas_sweep(&node->quotas, env_now(node->env));
+    quotas_sweep(&node->quotas, env_now(node->runtime.env));
     struct rate *rate =
         from_controller || request->of_broker ? NULL : request_quota(node, request, QUOTA_REQUEST);
     if (!rate) {
         api->handle(node, request);
         return;
     }
-    int64_t begin_ns = env_now_ns(node->env);
+    int64_t begin_ns = env_now_ns(node->runtime.env);
     api->handle(node, request);
     charge_time(node, rate, begin_ns);
 }
 
 void api_init(struct node *node)
 {
-    node->coordinators.env = node->env;
-    node->coordinators.timers = &node->timers;
-    node->coordinators.logger = &node->logger;
+    node->coordinators.env = node->runtime.env;
+    node->coordinators.timers = &node->runtime.timers;
+    node->coordinators.logger = &node->runtime.logger;
     node->coordinators.replicas = &node->replicas;
-    node->coordinators.settings = &node->settings;
-    node->coordinators.acl_rules = &node->acl_rules;
+    node->coordinators.settings = &node->view.settings;
+    node->coordinators.acl_rules = &node->view.acl_rules;
     node->coordinators.budget = &node->server.budget;
-    node->coordinators.node = node;
+    node->coordinators.node = &node->peers;
     node->coordinators.last_epoch = INT16_MAX - 1;
     node->coordinators.ask_broker = ask_broker;
     node->coordinators.kinds[COORDINATOR_GROUP] = &group_kind;
     node->coordinators.kinds[COORDINATOR_TXN] = &txn_kind;
     node->coordinators.kinds[COORDINATOR_SHARE] = &share_kind;
-    node->channel.peer.is_wanted = forward_is_wanted;
+    node->quorum.channel.peer.is_wanted = forward_is_wanted;
     telemetry_init(&node->telemetry);
     reviews_init(node);
     line_init(node);
@@ -283,7 +299,8 @@ void api_on_metadata(struct node *node, const struct meta_record *record)
     if (!record->broker.fenced)
         map_remove_int(&node->fenced_since, record->broker.id);
     else if (!since)
-        map_put_int(&node->fenced_since, record->broker.id, (void *)(intptr_t)(env_now(node->env) + 1));
+        map_put_int(&node->fenced_since, record->broker.id,
+                    (void *)(intptr_t)(env_now(node->runtime.env) + 1));
 }
 
 /* ---- ApiVersions ---- */
@@ -308,7 +325,7 @@ static void put_features(const struct node *node, int16_t version, struct arena 
                (int32_t)feature_count);
     int32_t supported = 0, finalized = 0;
     for (size_t i = 0; i < feature_count; i++) {
-        int16_t level = (int16_t)image_feature(node->image, features[i].name);
+        int16_t level = (int16_t)image_feature(node->view.image, features[i].name);
         /* Older clients take a minimum of 0 for an error (KAFKA-17492). */
         if (features[i].min > 0 || version >= 4)
             response->supported_features.items[supported++] =
@@ -320,7 +337,7 @@ static void put_features(const struct node *node, int16_t version, struct arena 
     }
     response->supported_features.count = supported;
     response->finalized_features.count = finalized;
-    response->finalized_features_epoch = finalized ? node->image->next_offset : -1;
+    response->finalized_features_epoch = finalized ? node->view.image->next_offset : -1;
 }
 
 void handle_api_versions(struct node *node, struct request *request)
@@ -340,9 +357,10 @@ void handle_api_versions(struct node *node, struct request *request)
     bool misnamed = request->version >= 3 && (!is_software_name(asked->client_software_name) ||
                                               !is_software_name(asked->client_software_version));
     bool half_addressed = (asked->cluster_id.size >= 0) != (asked->node_id >= 0);
-    bool misrouted = asked->node_id >= 0 && asked->cluster_id.size >= 0 &&
-                     (asked->node_id != node->id ||
-                      (node->image->cluster_id && !str_is(asked->cluster_id, node->image->cluster_id)));
+    bool misrouted =
+        asked->node_id >= 0 && asked->cluster_id.size >= 0 &&
+        (asked->node_id != node->runtime.id ||
+         (node->view.image->cluster_id && !str_is(asked->cluster_id, node->view.image->cluster_id)));
     response->error_code = misnamed || half_addressed ? KE_INVALID_REQUEST
                            : misrouted                ? KE_REBOOTSTRAP_REQUIRED
                                                       : KE_NONE;

@@ -212,14 +212,14 @@ static inline bool may(const struct request *request, enum acl_operation operati
                        enum acl_resource resource, struct str name)
 {
     const struct node *node = request->server->owner;
-    return !node->acl_rules.on || may_by_acls(request, operation, resource, name, false);
+    return !node->view.acl_rules.on || may_by_acls(request, operation, resource, name, false);
 }
 /* The same for what he has not asked for by name: that he may not is nothing to tell the operator. */
 static inline bool may_quietly(const struct request *request, enum acl_operation operation,
                                enum acl_resource resource, struct str name)
 {
     const struct node *node = request->server->owner;
-    return !node->acl_rules.on || may_by_acls(request, operation, resource, name, true);
+    return !node->view.acl_rules.on || may_by_acls(request, operation, resource, name, true);
 }
 /* The error for whoever may not do it; KE_NONE: he may. */
 static inline int16_t check_access(const struct request *request, enum acl_operation operation,
@@ -234,7 +234,7 @@ int16_t check_topic_access(const struct request *request, enum acl_operation ope
 static inline bool may_describe(const struct request *request, const char *topic)
 {
     const struct node *node = request->server->owner;
-    return !node->acl_rules.on || may_by_acls(request, ACL_DESCRIBE, ACL_TOPIC, str_of(topic), true);
+    return !node->view.acl_rules.on || may_by_acls(request, ACL_DESCRIBE, ACL_TOPIC, str_of(topic), true);
 }
 bool may_write_somewhere(const struct request *request); /* What an idempotent producer needs. */
 /* For clients that ask for `authorized operations`: a bit for each that he may do. */

@@ -1,180 +1,114 @@
-/*
- * dirs.c - what a node does when a data directory fails: it lives on with the others (KIP-112, KIP-858).
- *
- * The controller has to know which replicas went with it, so that others lead. It is told whenever its
- * metadata and the logs here disagree about that, in both directions, until they agree.
- *
- * A full disk is told as well. Its replicas can still be read, so they stay where nobody else could lead.
- */
-#include "broker/node/node.h"
+/* dirs.c - see dirs.h. */
+#include "broker/cluster/dirs.h"
 
-enum { CALL_TIMEOUT_MS = 4000 };
+#include <stdio.h>
 
-bool dirs_hold_metadata(const struct node *node, const char *path)
+bool dirs_hold_metadata(const struct log_dirs *log_dirs, const char *path)
 {
-    const char *given = config_given(node->config, "metadata.log.dir");
-    return strcmp(path, given ? given : node->dirs.items[0]->path) == 0;
+    const char *given = config_given(log_dirs->runtime->config, "metadata.log.dir");
+    return strcmp(path, given ? given : log_dirs->dirs.items[0]->path) == 0;
 }
 
-bool dirs_any_left(const struct node *node)
+bool dirs_any_left(const struct log_dirs *log_dirs)
 {
-    for (size_t i = 0; i < node->dirs.count; i++)
-        if (!node->dirs.items[i]->failed)
+    for (size_t i = 0; i < log_dirs->dirs.count; i++)
+        if (!log_dirs->dirs.items[i]->failed)
             return true;
     return false;
 }
 
-static void end(struct node *node, const char *why, const char *dir, enum err err)
+static void end(struct log_dirs *log_dirs, const char *why, const char *dir, enum err err)
 {
-    if (!node->failed)
-        log_event(&node->logger, LOG_ERROR, "broker", why, "dir=%s error=\"%s\"", dir, err_text(err));
-    node->failed = true;
+    if (!log_dirs->runtime->failed)
+        log_event(&log_dirs->runtime->logger, LOG_ERROR, "broker", why, "dir=%s error=\"%s\"", dir,
+                  err_text(err));
+    log_dirs->runtime->failed = true;
 }
 
-void dirs_metadata_failed(struct node *node, enum err err)
+void dirs_metadata_failed(struct log_dirs *log_dirs, const char *path, enum err err)
 {
-    end(node, "the metadata cannot be written or read; this node ends", node->quorum.dir, err);
+    end(log_dirs, "the metadata cannot be written or read; this node ends", path, err);
 }
 
-void dirs_on_failure(struct replicas *replicas, struct log_dir *dir, enum err err)
+void dirs_on_failure(struct log_dirs *log_dirs, struct log_dir *dir, enum err err)
 {
-    struct node *node = replicas->owner;
-    if (dirs_hold_metadata(node, dir->path))
-        end(node, "the directory that holds the metadata failed; this node ends", dir->path, err);
-    else if (!dirs_any_left(node))
-        end(node, "the last data directory failed; this node ends", dir->path, err);
+    if (dirs_hold_metadata(log_dirs, dir->path))
+        end(log_dirs, "the directory that holds the metadata failed; this node ends", dir->path, err);
+    else if (!dirs_any_left(log_dirs))
+        end(log_dirs, "the last data directory failed; this node ends", dir->path, err);
     else
-        log_event(&node->logger, LOG_ERROR, "replica", "a data directory failed; its replicas are offline",
-                  "dir=%s error=\"%s\"", dir->path, err_text(err));
+        log_event(&log_dirs->runtime->logger, LOG_ERROR, "replica",
+                  "a data directory failed; its replicas are offline", "dir=%s error=\"%s\"", dir->path,
+                  err_text(err));
 }
 
-struct log_dir *dirs_named(const struct node *node, struct str path)
+struct log_dir *dirs_named(const struct log_dirs *log_dirs, struct str path)
 {
-    for (size_t i = 0; i < node->dirs.count; i++)
-        if (str_is(path, node->dirs.items[i]->path))
-            return node->dirs.items[i];
+    for (size_t i = 0; i < log_dirs->dirs.count; i++)
+        if (str_is(path, log_dirs->dirs.items[i]->path))
+            return log_dirs->dirs.items[i];
     return NULL;
 }
 
-/* ---- cordons (KIP-1066) ---- */
+/* ---- opening and closing ---- */
 
-static bool is_cordoned(const struct node *node, const struct log_dir *dir)
-{
-    struct str item;
-    const char *at = image_feature(node->image, "metadata.version") < METADATA_CORDONS
-                         ? NULL
-                         : broker_setting(&node->settings, "cordoned.log.dirs");
-    while (list_next(&at, &item))
-        if (str_is(item, "*") || str_is(item, dir->path))
-            return true;
-    return false;
-}
-
-void dirs_note_cordons(struct node *node)
-{
-    bool changed = false;
-    for (size_t i = 0; i < node->dirs.count; i++) {
-        struct log_dir *dir = node->dirs.items[i];
-        bool cordoned = is_cordoned(node, dir);
-        if (cordoned == dir->cordoned)
-            continue;
-        dir->cordoned = cordoned;
-        changed = true;
-        log_event(&node->logger, LOG_INFO, "replica",
-                  cordoned ? "a directory is cordoned: it gets no new replicas"
-                           : "a directory gets new replicas again",
-                  "dir=%s", dir->path);
-    }
-    if (changed)
-        lifecycle_report_soon(node);
-}
-
-/* ---- telling the controller ---- */
-
-static void on_told(void *context, enum err err, void *body, struct arena *arena)
-{
-    struct node *node = context;
-    const struct assign_replicas_to_dirs_response *response = body;
-    (void)arena;
-    node->telling_dirs = false;
-    node->dirs_untold = err || response->error_code; /* Otherwise the metadata will say so. */
-}
-
-enum news { NEWS_LOST, NEWS_UNREADABLE, NEWS_FULL, NEWS_DAMAGED, NEWS_FOUND, NEWS_BLANK, NEWS_KINDS };
-
-/* What the controller should hear of a replica, since its metadata says something else; NEWS_KINDS: nothing.
+/*
+ * A voter is known by the directory that holds its promises. If it went by another one, it would still be
+ * believed after it had lost them.
  */
-static enum news news_of(const struct node *node, const struct partition *partition)
+static enum err find_metadata_dir(struct log_dirs *log_dirs, struct buf *why)
 {
-    const struct meta_partition *state = &partition->state;
-    bool said_offline = ids_has(&state->offline, node->id);
-    if (!partition->log) { /* An operator may have let it lead all the same. */
-        bool damaged = partition_is_unreadable(partition);
-        bool known = said_offline && !partition_damage_is_news(partition) && state->leader != node->id;
-        return known ? NEWS_KINDS : damaged ? NEWS_UNREADABLE : NEWS_LOST;
-    }
-    if (said_offline)
-        return partition->replaced && partition->log->end_offset == 0 ? NEWS_BLANK : NEWS_FOUND;
-    if (partition_is_worthless(partition))
-        return NEWS_DAMAGED;
-    /* All would have to wait here, for room or for a flush, and somebody else may be better off. */
-    bool holds_up = partition->dir->full || partition_waits_in_vain(partition);
-    return holds_up && state->isr.count > 1 && ids_has(&state->isr, node->id) ? NEWS_FULL : NEWS_KINDS;
+    const char *given = config_given(log_dirs->runtime->config, "metadata.log.dir");
+    uint8_t random[16];
+    if (!given)
+        log_dirs->metadata_dir = log_dirs->dirs.items[0];
+    for (size_t i = 0; given && i < log_dirs->dirs.count; i++)
+        if (strcmp(log_dirs->dirs.items[i]->path, given) == 0)
+            log_dirs->metadata_dir = log_dirs->dirs.items[i];
+    if (log_dirs->metadata_dir)
+        return OK;
+    log_dirs->metadata_apart = true;
+    log_dirs->runtime->env->ops->random(log_dirs->runtime->env, random, sizeof random);
+    return log_dir_open(log_dirs->runtime->env->disk, &log_dirs->runtime->logger, given,
+                        log_dirs->runtime->id, uuid_make(random), &log_dirs->metadata_dir, why);
 }
 
-static int32_t collect(const struct node *node, enum news news, struct arena *arena,
-                       struct assign_replicas_to_dirs_request_directory *out)
+enum err dirs_open(struct log_dirs *log_dirs, struct buf *why)
 {
-    struct partition *partition;
-    int32_t count = 0;
-    wire_array(arena, &out->topics, assign_replicas_to_dirs_request_topic,
-               (int32_t)node->replicas.partitions.count);
-    for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);) {
-        if (news_of(node, partition) != news)
-            continue;
-        struct assign_replicas_to_dirs_request_topic *topic = &out->topics.items[count++];
-        topic->topic_id = partition->topic_id;
-        wire_array(arena, &topic->partitions, assign_replicas_to_dirs_request_partition, 1);
-        topic->partitions.items[0].partition_index = partition->index;
-        /* Any that works will do in the end: the controller keeps none. */
-        out->id = news == NEWS_LOST         ? DIRECTORY_LOST
-                  : news == NEWS_UNREADABLE ? DIRECTORY_UNREADABLE
-                  : news == NEWS_BLANK      ? DIRECTORY_BLANK
-                  : news == NEWS_FULL       ? DIRECTORY_FULL
-                  : news == NEWS_DAMAGED    ? DIRECTORY_DAMAGED
-                                            : partition->dir->id;
+    const char *list = config_given(log_dirs->runtime->config, "log.dirs");
+    struct str item;
+    enum err err = OK;
+    for (const char *at = list ? list : config_text(log_dirs->runtime->config, "log.dir");
+         !err && list_next(&at, &item);) {
+        uint8_t random[16];
+        struct log_dir *dir = NULL;
+        char path[SEGMENT_PATH_MAX];
+        snprintf(path, sizeof path, "%.*s", STR_ARG(item));
+        log_dirs->runtime->env->ops->random(log_dirs->runtime->env, random, sizeof random);
+        err = log_dir_open(log_dirs->runtime->env->disk, &log_dirs->runtime->logger, path,
+                           log_dirs->runtime->id, uuid_make(random), &dir, why);
+        if (dir)
+            vec_push(&log_dirs->dirs, dir);
+        if (err == ERR_IO && !dirs_hold_metadata(log_dirs, path)) {
+            log_event(&log_dirs->runtime->logger, LOG_ERROR, "replica",
+                      "a data directory cannot be used; its replicas stay offline", "dir=%s error=\"%s\"",
+                      path, err_text(err));
+            why->size = 0;
+            err = OK;
+        }
     }
-    out->topics.count = count;
-    return count;
+    if (!err && !dirs_any_left(log_dirs)) {
+        buf_printf(why, "log.dirs: none of the directories can be used");
+        err = ERR_IO;
+    }
+    return err ? err : find_metadata_dir(log_dirs, why);
 }
 
-void dirs_report(struct replicas *replicas)
+void dirs_close(struct log_dirs *log_dirs)
 {
-    struct node *node = replicas->owner;
-    if (node->broker_epoch < 0 || !node->published || node->telling_dirs)
-        return;
-    struct arena arena = {0};
-    struct assign_replicas_to_dirs_request *request = wire_new(&arena, assign_replicas_to_dirs_request);
-    int32_t counts[NEWS_KINDS];
-    replicas->offline_changed = node->dirs_untold = false;
-    request->broker_id = node->id;
-    request->broker_epoch = node->broker_epoch;
-    wire_array(&arena, &request->directories, assign_replicas_to_dirs_request_directory, NEWS_KINDS);
-    for (enum news news = 0; news < NEWS_KINDS; news++)
-        counts[news] = collect(node, news, &arena, &request->directories.items[news]);
-    int32_t offline = counts[NEWS_LOST] + counts[NEWS_UNREADABLE],
-            online = counts[NEWS_FOUND] + counts[NEWS_BLANK];
-    if (offline + counts[NEWS_FULL] + counts[NEWS_DAMAGED] + online > 0) {
-        log_event(&node->logger, LOG_INFO, "replica", "telling the controller which replicas can be used",
-                  "offline=%d full=%d damaged=%d online=%d", offline, counts[NEWS_FULL], counts[NEWS_DAMAGED],
-                  online);
-        node->telling_dirs = true;
-        channel_call(node,
-                     &(struct call){.on_reply = on_told,
-                                    .context = node,
-                                    .key = API_ASSIGN_REPLICAS_TO_DIRS,
-                                    .timeout_ms = CALL_TIMEOUT_MS},
-                     request);
-    }
-    arena_free(&arena);
+    for (size_t i = 0; i < log_dirs->dirs.count; i++)
+        log_dir_close(log_dirs->dirs.items[i]);
+    if (log_dirs->metadata_apart)
+        log_dir_close(log_dirs->metadata_dir);
+    vec_free(&log_dirs->dirs);
 }

@@ -5,57 +5,64 @@
  * all. So ids are compared wherever controllers and nodes talk, before anything is taken in. A wrong address
  * may be mended while both sides run: a node that meets strangers says so and goes on looking.
  */
-#include "broker/node/node.h"
 
+#include "broker/cluster/identity.h"
+
+#include "broker/net/conn.h"
+#include "broker/net/peer.h"
+#include "broker/replica/replicas.h"
 #include "common/bugs.h"
+#include "messages.h"
 
 #include <stdio.h>
 
 enum { COMPLAIN_MS = 10000, CALL_TIMEOUT_MS = 2000 };
 
 /* Those for data, and that of the metadata; NULL: there are no more. */
-static struct log_dir *dir_at(const struct node *node, size_t i)
+static struct log_dir *dir_at(const struct log_dirs *log_dirs, size_t i)
 {
-    return i < node->dirs.count                            ? node->dirs.items[i]
-           : i == node->dirs.count && node->metadata_apart ? node->metadata_dir
-                                                           : NULL;
+    return i < log_dirs->dirs.count                                ? log_dirs->dirs.items[i]
+           : i == log_dirs->dirs.count && log_dirs->metadata_apart ? log_dirs->metadata_dir
+                                                                   : NULL;
 }
 
 /* `from` tells an operator where it is written. */
-static const char *find_id(const struct node *node, char from[SEGMENT_PATH_MAX])
+static const char *find_id(const struct log_dirs *log_dirs, char from[SEGMENT_PATH_MAX])
 {
     const struct log_dir *dir;
-    for (size_t i = 0; (dir = dir_at(node, i)); i++)
+    for (size_t i = 0; (dir = dir_at(log_dirs, i)); i++)
         if (dir->cluster_id) {
             snprintf(from, SEGMENT_PATH_MAX, "%s/meta.properties", dir->path);
             return dir->cluster_id;
         }
     snprintf(from, SEGMENT_PATH_MAX, "cluster.id");
-    return config_given(node->config, "cluster.id");
+    return config_given(log_dirs->runtime->config, "cluster.id");
 }
 
-const char *node_cluster_id(const struct node *node)
+const char *node_cluster_id(const struct log_dirs *log_dirs)
 {
     char from[SEGMENT_PATH_MAX];
-    return node->image->cluster_id ? node->image->cluster_id : find_id(node, from);
+    return log_dirs->view->image->cluster_id ? log_dirs->view->image->cluster_id : find_id(log_dirs, from);
 }
 
-bool node_is_stranger(struct node *node, struct str cluster_id, const struct request *request)
+bool node_is_stranger(struct log_dirs *log_dirs, struct str cluster_id, const struct request *request)
 {
-    const char *own = has_bug(BUG_GIVEN_ID_UNUSED) ? node->image->cluster_id : node_cluster_id(node);
-    int64_t now = env_now(node->env);
+    const char *own =
+        has_bug(BUG_GIVEN_ID_UNUSED) ? log_dirs->view->image->cluster_id : node_cluster_id(log_dirs);
+    int64_t now = env_now(log_dirs->runtime->env);
     if (cluster_id.size < 0 || !own || str_is(cluster_id, own))
         return false;
-    if (now >= node->complain_ms)
-        log_event(&node->logger, LOG_WARN, "raft", "turned away a node of another cluster",
+    if (now >= log_dirs->view->complain_ms)
+        log_event(&log_dirs->runtime->logger, LOG_WARN, "raft", "turned away a node of another cluster",
                   "peer=%s its_cluster=%.*s cluster=%s", request->conn ? request->conn->peer : "gone",
                   STR_ARG(cluster_id), own);
-    node->complain_ms = now >= node->complain_ms ? now + COMPLAIN_MS : node->complain_ms;
+    log_dirs->view->complain_ms =
+        now >= log_dirs->view->complain_ms ? now + COMPLAIN_MS : log_dirs->view->complain_ms;
     return true;
 }
 
 struct question {
-    struct node *node;
+    struct log_dirs *log_dirs;
     char host[HOST_MAX];
     int port;
 };
@@ -64,27 +71,27 @@ static void on_named(void *context, enum err err, void *body, struct arena *aren
 {
     struct question *question = context;
     const struct describe_cluster_response *response = body;
-    const struct node *node = question->node;
+    const struct log_dirs *log_dirs = question->log_dirs;
     struct str theirs = err || response->error_code ? STR_NULL : response->cluster_id;
     char from[SEGMENT_PATH_MAX];
-    const char *own = find_id(node, from);
+    const char *own = find_id(log_dirs, from);
     (void)arena;
-    log_event(&node->logger, LOG_ERROR, "raft",
+    log_event(&log_dirs->runtime->logger, LOG_ERROR, "raft",
               "a controller belongs to another cluster: its address or this node's data is the wrong one",
               "controller=%s:%d its_cluster=%.*s cluster=%s known_from=%s", question->host, question->port,
               STR_ARG(theirs.size >= 0 ? theirs : STR("?")), own ? own : "?", from);
     mem_free(question);
 }
 
-void node_turned_away(struct node *node, struct peer *by)
+void node_turned_away(struct log_dirs *log_dirs, struct peer *by)
 {
     enum { CONTROLLERS = 2 };
-    int64_t now = env_now(node->env);
-    if (now < node->complain_ms)
+    int64_t now = env_now(log_dirs->runtime->env);
+    if (now < log_dirs->view->complain_ms)
         return;
-    node->complain_ms = now + COMPLAIN_MS;
+    log_dirs->view->complain_ms = now + COMPLAIN_MS;
     struct question *question = mem_zalloc(sizeof *question);
-    question->node = node;
+    question->log_dirs = log_dirs;
     question->port = by->port;
     snprintf(question->host, sizeof question->host, "%s", by->host);
     peer_call(by,
@@ -96,23 +103,23 @@ void node_turned_away(struct node *node, struct peer *by)
               &(struct describe_cluster_request){.endpoint_type = CONTROLLERS});
 }
 
-enum err node_check_dirs(const struct node *node, struct buf *why)
+enum err node_check_dirs(const struct log_dirs *log_dirs, struct buf *why)
 {
     char from[SEGMENT_PATH_MAX];
-    const char *id = find_id(node, from), *given = config_given(node->config, "cluster.id");
+    const char *id = find_id(log_dirs, from), *given = config_given(log_dirs->runtime->config, "cluster.id");
     if (id && given && strcmp(id, given) != 0) {
         buf_printf(why, "%s belongs to the cluster %s, and cluster.id is %s", from, id, given);
         return ERR_INVALID;
     }
     const struct log_dir *dir, *other;
-    for (size_t i = 0; (dir = dir_at(node, i)); i++) {
+    for (size_t i = 0; (dir = dir_at(log_dirs, i)); i++) {
         if (dir->cluster_id && strcmp(dir->cluster_id, id) != 0) {
             buf_printf(why, "%s/meta.properties belongs to the cluster %s, and %s to the cluster %s",
                        dir->path, dir->cluster_id, from, id);
             return ERR_INVALID;
         }
         for (size_t j = 0; j < i; j++) {
-            other = dir_at(node, j);
+            other = dir_at(log_dirs, j);
             if (dir->failed || other->failed || !uuid_eq(dir->id, other->id))
                 continue;
             buf_printf(
@@ -126,37 +133,23 @@ enum err node_check_dirs(const struct node *node, struct buf *why)
     return OK;
 }
 
-void node_note_vote(struct node *node)
+void node_join_cluster(struct log_dirs *log_dirs, struct replicas *replicas)
 {
-    struct log_dir *dir = node->metadata_dir;
-    if (dir->of_voter || node->quorum.log->end_offset == 0 || !raft_is_voter(&node->quorum.raft))
-        return;
-    dir->of_voter = true;
-    enum err err = dir->cluster_id ? log_dir_save(dir) : OK; /* Otherwise with that, in a moment. */
-    if (err == ERR_IO)
-        dirs_metadata_failed(node, err);
-    else if (err)
-        log_event(&node->logger, LOG_WARN, "raft", "cannot note that this directory is a voter's",
-                  "dir=%s error=\"%s\"", dir->path, err_text(err));
-}
-
-void node_join_cluster(struct node *node)
-{
-    const char *id = node->image->cluster_id;
+    const char *id = log_dirs->view->image->cluster_id;
     struct log_dir *dir;
-    for (size_t i = 0; (dir = dir_at(node, i)); i++) {
+    for (size_t i = 0; (dir = dir_at(log_dirs, i)); i++) {
         if (dir->cluster_id && strcmp(dir->cluster_id, id) != 0) {
-            log_event(&node->logger, LOG_ERROR, "broker",
+            log_event(&log_dirs->runtime->logger, LOG_ERROR, "broker",
                       "this directory belongs to another cluster; the node ends",
                       "dir=%s its_cluster=%s cluster=%s", dir->path, dir->cluster_id, id);
-            node->failed = true;
+            log_dirs->runtime->failed = true;
         } else if (!dir->cluster_id && !dir->failed) {
             enum err err = log_dir_join(dir, id);
             if (err)
-                log_event(&node->logger, LOG_WARN, "broker", "cannot write the cluster's id",
+                log_event(&log_dirs->runtime->logger, LOG_WARN, "broker", "cannot write the cluster's id",
                           "dir=%s error=\"%s\"", dir->path, err_text(err));
             if (err == ERR_IO)
-                replicas_dir_failed(&node->replicas, dir, err);
+                replicas_dir_failed(replicas, dir, err);
         }
     }
 }

@@ -1,22 +1,24 @@
 /* limits.c - how many may connect, as the settings have it; see net/admission.h. */
-#include "broker/node/node.h"
+#include "broker/cluster/limits.h"
+
+#include "broker/net/conn.h"
 
 _Static_assert((int)ADMISSION_LISTENERS_MAX >= (int)LISTENERS_MAX, "each listener needs limits");
 
-static int64_t limit_of(const struct node *node, const struct listener *listener, const char *name)
+static int64_t limit_of(const struct cluster_view *view, const struct listener *listener, const char *name)
 {
     if (!listener->controller)
-        return listener_setting_int(&node->settings, listener->name, name);
-    int64_t own = listener_own_int(&node->settings, listener->name, name, INT32_MAX);
+        return listener_setting_int(&view->settings, listener->name, name);
+    int64_t own = listener_own_int(&view->settings, listener->name, name, INT32_MAX);
     return own > ADMISSION_APART_MIN ? own : ADMISSION_APART_MIN;
 }
 
-void limits_apply(struct node *node)
+void limits_apply(struct cluster_view *view, struct server *server)
 {
-    const struct settings *settings = &node->settings;
-    const struct listeners *listeners = &node->listeners;
-    struct admission *admission = &node->server.admission;
-    int64_t now = env_now(node->env);
+    const struct settings *settings = &view->settings;
+    const struct listeners *listeners = &view->listeners;
+    struct admission *admission = &server->admission;
+    int64_t now = env_now(view->runtime->env);
     int for_clients = 0;
     admission_set(&admission->all, broker_setting_int(settings, "max.connections"),
                   broker_setting_int(settings, "max.connection.creation.rate"), now);
@@ -24,11 +26,11 @@ void limits_apply(struct node *node)
         const struct listener *listener = &listeners->list[i];
         for_clients += !listener->controller;
         admission->listeners[i].apart = listener->controller;
-        admission_set(&admission->listeners[i], limit_of(node, listener, "max.connections"),
-                      limit_of(node, listener, "max.connection.creation.rate"), now);
+        admission_set(&admission->listeners[i], limit_of(view, listener, "max.connections"),
+                      limit_of(view, listener, "max.connection.creation.rate"), now);
     }
     admission->reserved = for_clients > 1 ? listeners->inter_broker : -1;
     admission->most_per_ip = broker_setting_int(settings, "max.connections.per.ip");
     admission_override(admission, broker_setting(settings, "max.connections.per.ip.overrides"));
-    server_make_room(&node->server);
+    server_make_room(server);
 }

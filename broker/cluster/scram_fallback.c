@@ -1,13 +1,16 @@
 /* scram_fallback.c - see scram_fallback.h. */
 #include "broker/cluster/scram_fallback.h"
 
+#include "broker/cluster/peers.h"
+#include "broker/cluster/replay.h"
 #include "broker/net/login.h"
+#include "storage/plog.h"
 
 enum { READ_BYTES = 1024 * 1024 };
 
-const struct image *scram_fallback_image(const struct node *node)
+const struct image *scram_fallback_image(const struct listener_auth *auth)
 {
-    return node->login_image && !node->acl_rules.known ? node->login_image : node->image;
+    return auth->login_image && !auth->view->acl_rules.known ? auth->login_image : auth->view->image;
 }
 
 static bool was_stored(const struct image *image, struct str user, enum sasl_mechanism mechanism)
@@ -17,45 +20,46 @@ static bool was_stored(const struct image *image, struct str user, enum sasl_mec
             image_config(image, RESOURCE_SCRAM_DELETED, user, sasl_names[mechanism]));
 }
 
-static bool logs_in_with(const struct node *node, enum remote remote, enum sasl_mechanism mechanism)
+static bool logs_in_with(const struct listener_auth *auth, enum remote remote, enum sasl_mechanism mechanism)
 {
-    return node->logins[remote] && node->logins[remote]->mechanism == mechanism;
+    return auth->peers->logins[remote] && auth->peers->logins[remote]->mechanism == mechanism;
 }
 
-static bool is_accepted(const struct node *node, int listener, enum sasl_mechanism mechanism)
+static bool is_accepted(const struct listener_auth *auth, int listener, enum sasl_mechanism mechanism)
 {
-    const struct image *image = scram_fallback_image(node);
-    struct str user = str_of(node->doors[listener]->nodes[mechanism]->user);
-    bool controller = node->listeners.list[listener].controller;
-    if (!controller && listener != node->listeners.inter_broker)
+    const struct image *image = scram_fallback_image(auth);
+    struct str user = str_of(auth->doors[listener]->nodes[mechanism]->user);
+    bool controller = auth->view->listeners.list[listener].controller;
+    if (!controller && listener != auth->view->listeners.inter_broker)
         return false;
-    if (logs_in_with(node, controller ? REMOTE_CONTROLLER : REMOTE_BROKER, mechanism))
+    if (logs_in_with(auth, controller ? REMOTE_CONTROLLER : REMOTE_BROKER, mechanism))
         return !was_stored(image, user, mechanism);
     /* Brokers may use another mechanism than the controllers do. It must not let a deleted user back in. */
     return controller && !was_stored(image, user, SASL_SCRAM_256) && !was_stored(image, user, SASL_SCRAM_512);
 }
 
-static void warn_once(struct node *node, int listener, enum sasl_mechanism mechanism, const char *message)
+static void warn_once(struct listener_auth *auth, int listener, enum sasl_mechanism mechanism,
+                      const char *message)
 {
-    struct sasl_node *own = node->doors[listener]->nodes[mechanism];
+    struct sasl_node *own = auth->doors[listener]->nodes[mechanism];
     if (!own->warned)
-        log_event(&node->logger, LOG_WARN, "net", message,
+        log_event(&auth->runtime->logger, LOG_WARN, "net", message,
                   "listener=%s user=\"%s\" fix=\"store the credential: cairn user add USER --mechanism %s\"",
-                  node->listeners.list[listener].name, own->user, sasl_names[mechanism]);
+                  auth->view->listeners.list[listener].name, own->user, sasl_names[mechanism]);
     own->warned = true;
 }
 
 bool scram_fallback_admits(const struct sasl_door *door, enum sasl_mechanism mechanism)
 {
-    struct node *node = door->owner;
+    struct listener_auth *auth = door->owner;
     int listener = 0;
-    while (listener < node->listeners.count && node->doors[listener] != door)
+    while (listener < auth->view->listeners.count && auth->doors[listener] != door)
         listener++;
-    verify(listener < node->listeners.count);
+    verify(listener < auth->view->listeners.count);
     verify(door->nodes[mechanism] != NULL);
-    if (is_accepted(node, listener, mechanism))
+    if (is_accepted(auth, listener, mechanism))
         return true;
-    warn_once(node, listener, mechanism,
+    warn_once(auth, listener, mechanism,
               "SCRAM login rejected: the user of sasl.jaas.config has no stored credential");
     return false;
 }
@@ -65,25 +69,24 @@ static void apply(void *image, const struct meta_record *record)
     image_apply(image, record);
 }
 
-static bool controller_uses_scram(const struct node *node)
+static bool controller_uses_scram(const struct listener_auth *auth)
 {
-    for (int i = 0; i < node->listeners.count; i++)
-        if (node->listeners.list[i].controller && node->doors[i] &&
-            (node->doors[i]->has[SASL_SCRAM_256] || node->doors[i]->has[SASL_SCRAM_512]))
+    for (int i = 0; i < auth->view->listeners.count; i++)
+        if (auth->view->listeners.list[i].controller && auth->doors[i] &&
+            (auth->doors[i]->has[SASL_SCRAM_256] || auth->doors[i]->has[SASL_SCRAM_512]))
             return true;
     return false;
 }
 
 /* An error only ends the reading: the replay of the log reports it. */
-void scram_fallback_read_log(struct node *node)
+void scram_fallback_read_log(struct listener_auth *auth, struct plog *log)
 {
-    struct plog *log = node->quorum.log;
     struct buf bytes = {0};
     enum err err = OK;
-    verify(node->login_image == NULL);
-    if (!controller_uses_scram(node))
+    verify(auth->login_image == NULL);
+    if (!controller_uses_scram(auth))
         return;
-    struct image *image = node->login_image = image_clone(node->image);
+    struct image *image = auth->login_image = image_clone(auth->view->image);
     for (int64_t before = -1; !err && image->next_offset > before && image->next_offset < log->end_offset;) {
         struct plog_want want = {image->next_offset, log->end_offset, READ_BYTES, .whole_batch = true};
         struct record_batch batch;
@@ -97,19 +100,19 @@ void scram_fallback_read_log(struct node *node)
     buf_free(&bytes);
 }
 
-void scram_fallback_on_metadata(struct node *node)
+void scram_fallback_on_metadata(struct listener_auth *auth)
 {
-    if (!node->acl_rules.known)
+    if (!auth->view->acl_rules.known)
         return;
-    image_free(node->login_image);
-    node->login_image = NULL;
-    for (int i = 0; i < node->listeners.count; i++)
-        for (enum sasl_mechanism m = SASL_SCRAM_256; node->doors[i] && m < SASL_MECHANISMS; m++)
+    image_free(auth->login_image);
+    auth->login_image = NULL;
+    for (int i = 0; i < auth->view->listeners.count; i++)
+        for (enum sasl_mechanism m = SASL_SCRAM_256; auth->doors[i] && m < SASL_MECHANISMS; m++)
             /* A new cluster writes its secret after the users of `kafka-storage format --add-scram`. */
-            if (node->doors[i]->nodes[m] && is_accepted(node, i, m) &&
-                image_config(node->image, RESOURCE_SECRET, STR(""), SECRET_SALTS))
+            if (auth->doors[i]->nodes[m] && is_accepted(auth, i, m) &&
+                image_config(auth->view->image, RESOURCE_SECRET, STR(""), SECRET_SALTS))
                 warn_once(
-                    node, i, m,
+                    auth, i, m,
                     "the SCRAM user of sasl.jaas.config has no stored credential; until it has one, this "
                     "listener accepts the password in that config");
 }

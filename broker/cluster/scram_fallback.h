@@ -14,11 +14,13 @@
 #ifndef BROKER_CLUSTER_SCRAM_FALLBACK_H
 #define BROKER_CLUSTER_SCRAM_FALLBACK_H
 
-#include "broker/node/node.h"
+#include "broker/cluster/security.h"
 #include "broker/sasl/sasl.h"
 
+struct plog;
+
 /* Where this node looks up SCRAM credentials. */
-const struct image *scram_fallback_image(const struct node *node);
+const struct image *scram_fallback_image(const struct listener_auth *auth);
 /* A client has named the user of the listener's JAAS line, who has no stored credential. May it use the line?
  */
 bool scram_fallback_admits(const struct sasl_door *door, enum sasl_mechanism mechanism);
@@ -27,9 +29,9 @@ bool scram_fallback_admits(const struct sasl_door *door, enum sasl_mechanism mec
  * At startup, once the metadata log is open. A controller applies its log only after an election, and accepts
  * logins before that, so it reads the credentials ahead.
  */
-void scram_fallback_read_log(struct node *node);
+void scram_fallback_read_log(struct listener_auth *auth, struct plog *log);
 /* After metadata was applied: drops what was read ahead, and warns once of each line that is still accepted.
  */
-void scram_fallback_on_metadata(struct node *node);
+void scram_fallback_on_metadata(struct listener_auth *auth);
 
 #endif

@@ -1,38 +1,23 @@
-/* security.c - what listeners with SASL ask of whoever comes, and how this node answers it elsewhere. */
-#include "broker/node/node.h"
+/* security.c - what listeners with SASL ask of whoever comes. */
 
+#include "broker/cluster/security.h"
+
+#include "broker/cluster/peers.h"
 #include "broker/cluster/scram_fallback.h"
-#include "broker/net/login.h"
 #include "broker/sasl/jaas.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-/* Options of one mechanism at one listener: listener.name.NAME.scram-sha-256.OPTION. */
-static const char *setting(const struct config *config, const char *listener, enum sasl_mechanism mechanism,
-                           const char *name)
-{
-    char own[OPTION_NAME_MAX], full[OPTION_NAME_MAX];
-    snprintf(own, sizeof own, "%s.%s", sasl_names[mechanism], name);
-    for (char *at = own; *at; at++)
-        *at = (char)tolower((unsigned char)*at);
-    listener_option_name(listener, own, full);
-    const char *value = config_given(config, full);
-    if (!value)
-        value = config_listener_text(config, listener, name);
-    return value && *value ? value : NULL;
-}
 
 /* Of the first user that has one; all zero: there is nobody. */
 static void find_any(const struct sasl_door *door, enum sasl_mechanism mechanism,
                      struct scram_credential *credential)
 {
-    const struct node *node = door->owner;
+    const struct listener_auth *auth = door->owner;
     const struct config_set *set;
     struct scram_credential found;
     *credential = (struct scram_credential){0};
-    for (size_t at = 0; map_next(&scram_fallback_image(node)->configs, &at, &set);) {
+    for (size_t at = 0; map_next(&scram_fallback_image(auth)->configs, &at, &set);) {
         const char *text =
             set->type == RESOURCE_SCRAM ? map_get_str(&set->values, str_of(sasl_names[mechanism])) : NULL;
         if (text && scram_parse(sasl_digest(mechanism), str_of(text), &found)) {
@@ -45,8 +30,8 @@ static void find_any(const struct sasl_door *door, enum sasl_mechanism mechanism
 /* The controller has put it into the metadata: see quorum/quorum.c. */
 static struct str find_secret(const struct sasl_door *door)
 {
-    const struct node *node = door->owner;
-    const char *secret = image_config(scram_fallback_image(node), RESOURCE_SECRET, STR(""), SECRET_SALTS);
+    const struct listener_auth *auth = door->owner;
+    const char *secret = image_config(scram_fallback_image(auth), RESOURCE_SECRET, STR(""), SECRET_SALTS);
     return secret ? str_of(secret)
                   : (struct str){(const char *)door->own_secret, (int32_t)sizeof door->own_secret};
 }
@@ -72,10 +57,10 @@ static void find_node(const struct sasl_door *door, enum sasl_mechanism mechanis
 static bool find_credential(const struct sasl_door *door, struct str user, enum sasl_mechanism mechanism,
                             struct scram_credential *credential)
 {
-    const struct node *node = door->owner;
+    const struct listener_auth *auth = door->owner;
     const char *text =
         user.size > 0 && user.size <= SCRAM_USER_MAX
-            ? image_config(scram_fallback_image(node), RESOURCE_SCRAM, user, sasl_names[mechanism])
+            ? image_config(scram_fallback_image(auth), RESOURCE_SCRAM, user, sasl_names[mechanism])
             : NULL;
     if (text && scram_parse(sasl_digest(mechanism), str_of(text), credential))
         return true;
@@ -90,13 +75,13 @@ static bool find_credential(const struct sasl_door *door, struct str user, enum 
 static bool find_token(const struct sasl_door *door, struct str id, enum sasl_mechanism mechanism,
                        struct sasl_token *found)
 {
-    const struct node *node = door->owner;
-    int64_t now_ms = env_wall(node->env);
-    struct token *token = image_token(node->image, id);
+    const struct listener_auth *auth = door->owner;
+    int64_t now_ms = env_wall(auth->runtime->env);
+    struct token *token = image_token(auth->view->image, id);
     if (!token || token_is_over(&token->info, now_ms))
         return false;
     int64_t left_ms = token->info.expires_ms - now_ms;
-    *found = (struct sasl_token){token_credential(token, tokens_key(node->config), mechanism),
+    *found = (struct sasl_token){token_credential(token, tokens_key(auth->runtime->config), mechanism),
                                  token->info.owner, left_ms > 0 ? left_ms : 1};
     return true;
 }
@@ -123,11 +108,12 @@ static void know_nodes(struct sasl_door *door, const struct jaas *jaas, enum sas
     own->password = mem_copy_text(password, strlen(password));
 }
 
-static enum err open_mechanism(struct node *node, struct sasl_door *door, const char *listener,
+static enum err open_mechanism(struct listener_auth *auth, struct sasl_door *door, const char *listener,
                                enum sasl_mechanism mechanism, struct buf *why)
 {
-    const char *text = setting(node->config, listener, mechanism, "sasl.jaas.config");
-    const char *session = setting(node->config, listener, mechanism, "connections.max.reauth.ms");
+    const char *text = mechanism_setting(auth->runtime->config, listener, mechanism, "sasl.jaas.config");
+    const char *session =
+        mechanism_setting(auth->runtime->config, listener, mechanism, "connections.max.reauth.ms");
     struct jaas jaas;
     enum err err = text ? jaas_parse(str_of(text), &jaas, why) : OK;
     if (err)
@@ -144,8 +130,8 @@ static enum err open_mechanism(struct node *node, struct sasl_door *door, const 
 }
 
 /* A mechanism that admits nobody stops the start only if the listener has no other. */
-static enum err check_mechanisms(struct node *node, const struct sasl_door *door, const char *listener,
-                                 struct str unsupported, struct buf *why)
+static enum err check_mechanisms(struct listener_auth *auth, const struct sasl_door *door,
+                                 const char *listener, struct str unsupported, struct buf *why)
 {
     bool usable = door->passwords.count > 0 || door->has[SASL_SCRAM_256] || door->has[SASL_SCRAM_512];
     struct buf problem = {0};
@@ -162,84 +148,48 @@ static enum err check_mechanisms(struct node *node, const struct sasl_door *door
     if (!usable)
         buf_put(why, problem.data, problem.size);
     else if (problem.size)
-        log_event(&node->logger, LOG_WARN, "net", "a SASL mechanism is enabled, but no client can use it",
-                  "listener=%s reason=\"%.*s\"", listener, (int)problem.size, (char *)problem.data);
+        log_event(&auth->runtime->logger, LOG_WARN, "net",
+                  "a SASL mechanism is enabled, but no client can use it", "listener=%s reason=\"%.*s\"",
+                  listener, (int)problem.size, (char *)problem.data);
     buf_free(&problem);
     return usable ? OK : ERR_INVALID;
 }
 
-static enum err open_door(struct node *node, const char *listener, struct sasl_door **out, struct buf *why)
+static enum err open_door(struct listener_auth *auth, const char *listener, struct sasl_door **out,
+                          struct buf *why)
 {
     struct sasl_door *door = *out = mem_zalloc(sizeof *door);
-    const char *at = config_listener_text(node->config, listener, "sasl.enabled.mechanisms");
+    const char *at = config_listener_text(auth->runtime->config, listener, "sasl.enabled.mechanisms");
     struct str item, unsupported = STR_NULL;
     enum err err = OK;
-    door->owner = node;
+    door->owner = auth;
     door->find = find_credential;
-    door->find_token = tokens_key(node->config) ? find_token : NULL;
+    door->find_token = tokens_key(auth->runtime->config) ? find_token : NULL;
     door->secret = find_secret;
-    node->env->ops->random(node->env, door->own_secret, sizeof door->own_secret);
+    auth->runtime->env->ops->random(auth->runtime->env, door->own_secret, sizeof door->own_secret);
     while (!err && list_next(&at, &item)) {
         int mechanism = sasl_find_any_case(item);
         if (mechanism < 0)
             unsupported = item;
         else if (!door->has[mechanism])
-            err = open_mechanism(node, door, listener, (enum sasl_mechanism)mechanism, why);
+            err = open_mechanism(auth, door, listener, (enum sasl_mechanism)mechanism, why);
     }
-    return err ? err : check_mechanisms(node, door, listener, unsupported, why);
+    return err ? err : check_mechanisms(auth, door, listener, unsupported, why);
 }
 
-static void on_refused(struct login *login, const struct peer *peer, struct str why)
-{
-    struct node *node = login->owner;
-    if (server_may_complain(&node->server))
-        log_event(&node->logger, LOG_WARN, "net", "another node does not take this one's name and password",
-                  "host=%s:%d user=\"%s\" reason=\"%.*s\"", peer->host, peer->port, login->user,
-                  STR_ARG(why));
-}
-
-/* To brokers or to controllers. */
-static enum err open_login(struct node *node, enum remote remote, struct buf *why)
-{
-    const struct way *way = &node->listeners.ways[remote];
-    const char *name = remote == REMOTE_BROKER ? "sasl.mechanism.inter.broker.protocol"
-                                               : "sasl.mechanism.controller.protocol";
-    const char *wanted = config_text(node->config, name);
-    int mechanism = sasl_find_any_case(str_of(wanted));
-    if (way->security < SECURITY_SASL_PLAINTEXT)
-        return OK;
-    if (mechanism < 0) {
-        buf_printf(why, "%s: %s is not there; choose PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", name, wanted);
-        return ERR_UNSUPPORTED;
-    }
-    const char *jaas =
-        setting(node->config, way->listener, (enum sasl_mechanism)mechanism, "sasl.jaas.config");
-    enum err err =
-        login_new((enum sasl_mechanism)mechanism, str_of(jaas ? jaas : ""), &node->logins[remote], why);
-    if (err) {
-        buf_printf(why, " (for this node itself, at the listener %s)", way->listener);
-        return err;
-    }
-    node->logins[remote]->owner = node;
-    node->logins[remote]->on_refused = on_refused;
-    return OK;
-}
-
-enum err security_open(struct node *node, struct buf *why)
+enum err security_open(struct listener_auth *auth, struct buf *why)
 {
     enum err err = OK;
-    for (int i = 0; i < node->listeners.count && !err; i++)
-        if (node->listeners.list[i].security >= SECURITY_SASL_PLAINTEXT)
-            err = open_door(node, node->listeners.list[i].name, &node->doors[i], why);
-    for (int i = 0; i < REMOTE_KINDS && !err; i++)
-        err = open_login(node, (enum remote)i, why);
+    for (int i = 0; i < auth->view->listeners.count && !err; i++)
+        if (auth->view->listeners.list[i].security >= SECURITY_SASL_PLAINTEXT)
+            err = open_door(auth, auth->view->listeners.list[i].name, &auth->doors[i], why);
     return err;
 }
 
-void security_close(struct node *node)
+void security_close(struct listener_auth *auth)
 {
-    for (int i = 0; i < node->listeners.count; i++) {
-        struct sasl_door *door = node->doors[i];
+    for (int i = 0; i < auth->view->listeners.count; i++) {
+        struct sasl_door *door = auth->doors[i];
         char *password;
         for (size_t at = 0; door && map_next(&door->passwords, &at, &password);)
             mem_free(password);
@@ -256,15 +206,5 @@ void security_close(struct node *node)
         }
         mem_free(door);
     }
-    for (int i = 0; i < REMOTE_KINDS; i++)
-        login_free(node->logins[i]);
-    image_free(node->login_image);
-}
-
-void node_peer_init(struct node *node, struct peer *peer, enum remote remote, const char *client_id)
-{
-    peer_init(peer, node->env, &node->timers, &node->server.scratch, "", 0, client_id);
-    peer->remote = remote;
-    peer->login = node->logins[remote];
-    peer->sender.id = ++node->last_sender;
+    image_free(auth->login_image);
 }

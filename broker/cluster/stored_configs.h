@@ -6,11 +6,11 @@
 #ifndef BROKER_CLUSTER_STORED_CONFIGS_H
 #define BROKER_CLUSTER_STORED_CONFIGS_H
 
+struct cluster_view;
 struct meta_record;
-struct node;
 
-void stored_configs_on_record(const struct node *node, const struct meta_record *record);
+void stored_configs_on_record(const struct cluster_view *view, const struct meta_record *record);
 /* All that the node's metadata holds: at a start, and when a snapshot replaces the metadata. */
-void stored_configs_log_all(const struct node *node);
+void stored_configs_log_all(const struct cluster_view *view);
 
 #endif

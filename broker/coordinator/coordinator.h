@@ -71,7 +71,7 @@ struct coordinators {
     const struct logger *logger;
     struct replicas *replicas;
     struct settings *settings;
-    void *node;         /* For the handlers in broker/api. */
+    void *node;         /* What ask_broker() is called with. */
     int16_t last_epoch; /* After it a transactional producer needs a new id. The simulator makes it small. */
     const struct acl_rules *acl_rules; /* NULL: everybody may do everything. */
     struct matches *matches;           /* Of groups, see group/matches.h; NULL: none yet. */

@@ -84,7 +84,7 @@ static void on_groups(struct http_conn *conn, const struct http_request *request
 {
     struct admin *admin = conn->http->owner;
     (void)request;
-    if (admin->node->listeners.inter_broker < 0) {
+    if (admin->node->view.listeners.inter_broker < 0) {
         struct buf body = {0};
         buf_printf(&body, "This node is only a controller: ask a broker about groups.\n");
         http_reply(conn, 404, TEXT, &body);
@@ -139,7 +139,7 @@ struct admin *admin_new(struct node *node)
     list_init(&admin->reporting);
     survey_init(&admin->own_groups, node, false);
     survey_init(&admin->all_groups, node, true);
-    http_init(&admin->http, node->env, &node->timers);
+    http_init(&admin->http, node->runtime.env, &node->runtime.timers);
     admin->http.owner = admin;
     admin->http.on_request = on_request;
     return admin;
@@ -157,12 +157,12 @@ void admin_free(struct admin *admin)
 void admin_on_record(struct admin *admin, const struct meta_record *record)
 {
     const struct node *node = admin->node;
-    events_on_record(&admin->events, node->image, node->id, record, node->decided_ms);
+    events_on_record(&admin->events, node->view.image, node->runtime.id, record, node->view.decided_ms);
 }
 
 void admin_on_leader(struct admin *admin, int32_t id, int32_t epoch)
 {
-    events_note(&admin->events, &(struct happening){.wall_ms = env_wall(admin->node->env),
+    events_note(&admin->events, &(struct happening){.wall_ms = env_wall(admin->node->runtime.env),
                                                     .type = EVENT_CONTROLLER,
                                                     .from = -1,
                                                     .to = id,

@@ -36,13 +36,13 @@ static void check(struct report *report, const char *name, bool needed, const ch
 
 static const char *service_problem(const struct node *node)
 {
-    if (node->state == NODE_LEAVING || node->state == NODE_STOPPED)
+    if (node->runtime.state == NODE_LEAVING || node->runtime.state == NODE_STOPPED)
         return "this node is leaving";
-    if (!node->roles.broker)
+    if (!node->runtime.roles.broker)
         return "";
-    if (node->state == NODE_STARTING)
+    if (node->runtime.state == NODE_STARTING)
         return "the broker is not registered yet";
-    if (node->state == NODE_FENCED || !image_broker_alive(node->image, node->id))
+    if (node->runtime.state == NODE_FENCED || !image_broker_alive(node->view.image, node->runtime.id))
         return "the controller has fenced this broker";
     return "";
 }
@@ -50,9 +50,10 @@ static const char *service_problem(const struct node *node)
 static void check_dirs(struct report *report, const struct node *node)
 {
     struct buf problem = {0};
-    for (size_t i = 0; i < node->dirs.count; i++)
-        if (node->dirs.items[i]->failed)
-            buf_printf(&problem, "%s%s", problem.size ? ", " : "offline: ", node->dirs.items[i]->path);
+    for (size_t i = 0; i < node->log_dirs.dirs.count; i++)
+        if (node->log_dirs.dirs.items[i]->failed)
+            buf_printf(&problem, "%s%s",
+                       problem.size ? ", " : "offline: ", node->log_dirs.dirs.items[i]->path);
     buf_put_u8(&problem, 0);
     check(report, "directories", false, (char *)problem.data);
     buf_free(&problem);
@@ -92,12 +93,12 @@ static void check_coordinators(struct report *report, const struct node *node)
 static void check_certificates(struct report *report, const struct node *node)
 {
     struct buf problem = {0};
-    for (int i = 0; i < node->certificate_count; i++) {
-        const struct certificate *one = &node->certificates[i];
-        double days = certificate_days(one, node->env);
+    for (int i = 0; i < node->auth.certificate_count; i++) {
+        const struct certificate *one = &node->auth.certificates[i];
+        double days = certificate_days(one, node->runtime.env);
         if (days <= 0)
             buf_printf(&problem, "%sthat of %s has ended", problem.size ? ", " : "", one->listener);
-        else if (certificate_is_due(one, node->env))
+        else if (certificate_is_due(one, node->runtime.env))
             buf_printf(&problem, "%sthat of %s ends in %.1f days", problem.size ? ", " : "", one->listener,
                        days);
     }
@@ -108,9 +109,10 @@ static void check_certificates(struct report *report, const struct node *node)
 
 static void list_certificates(const struct node *node, struct buf *out)
 {
-    for (int i = 0; i < node->certificate_count; i++)
-        buf_printf(out, "%s{\"listener\":\"%s\",\"days\":%.1f}", i ? "," : "", node->certificates[i].listener,
-                   certificate_days(&node->certificates[i], node->env));
+    for (int i = 0; i < node->auth.certificate_count; i++)
+        buf_printf(out, "%s{\"listener\":\"%s\",\"days\":%.1f}", i ? "," : "",
+                   node->auth.certificates[i].listener,
+                   certificate_days(&node->auth.certificates[i], node->runtime.env));
 }
 
 bool health_report(const struct node *node, bool json, struct buf *out)
@@ -118,11 +120,13 @@ bool health_report(const struct node *node, bool json, struct buf *out)
     static const char *const states[] = {"starting", "fenced", "running", "leaving", "stopped"};
     struct report report = {.out = out, .json = json, .ready = true};
     if (json)
-        buf_printf(out, "{\"node\":%d,\"state\":\"%s\",\"checks\":[", node->id, states[node->state]);
+        buf_printf(out, "{\"node\":%d,\"state\":\"%s\",\"checks\":[", node->runtime.id,
+                   states[node->runtime.state]);
     check(&report, "quorum", true,
           raft_known_leader(&node->quorum.raft) < 0 ? "no leader of the metadata quorum is known" : "");
     check(&report, "metadata", true,
-          node->roles.broker && !node->published ? "the metadata of the cluster is being read" : "");
+          node->runtime.roles.broker && !node->runtime.published ? "the metadata of the cluster is being read"
+                                                                 : "");
     check(&report, "service", true, service_problem(node));
     check_dirs(&report, node);
     check_records(&report, node);

@@ -148,9 +148,9 @@ static void report_free(struct report *report)
     bool was_first = admin->reporting.next == &report->link;
     list_unlink(&report->link);
     if (was_first && !list_empty(&admin->reporting))
-        timer_set(&admin->node->timers, &((struct report *)(void *)admin->reporting.next)->timer,
-                  env_now(admin->node->env));
-    timer_cancel(&admin->node->timers, &report->timer);
+        timer_set(&admin->node->runtime.timers, &((struct report *)(void *)admin->reporting.next)->timer,
+                  env_now(admin->node->runtime.env));
+    timer_cancel(&admin->node->runtime.timers, &report->timer);
     list_unlink(&report->groups.link);
     for (size_t i = 0; i < countof(report->out); i++)
         buf_free(&report->out[i]);
@@ -190,7 +190,7 @@ static void label_partition(struct report *report, const char *topic, int32_t in
 
 static void tell_orphan(struct report *report, const struct told *told)
 {
-    const struct topic *topic = image_topic_by_id(report->admin->node->image, told->topic_id);
+    const struct topic *topic = image_topic_by_id(report->admin->node->view.image, told->topic_id);
     const struct meta_partition *state = topic_partition(topic, told->index);
     if (!state || state->leader >= 0)
         return;
@@ -262,7 +262,7 @@ static void go_on(struct timer *timer)
             tell(report, told);
     }
     if (report->at < report->partitions.count)
-        timer_set(&node->timers, timer, env_now(node->env) + 1);
+        timer_set(&node->runtime.timers, timer, env_now(node->runtime.env) + 1);
     else
         finish(report);
 }
@@ -276,7 +276,7 @@ static int larger_first(const void *a, const void *b)
 static void choose(struct report *report)
 {
     struct node *node = report->admin->node;
-    struct str name, level = str_of(broker_setting(&node->settings, "metrics.partition.level"));
+    struct str name, level = str_of(broker_setting(&node->view.settings, "metrics.partition.level"));
     const struct partition *partition;
     int32_t most = INT32_MAX;
     bool some = item_split(level, &name, &most);
@@ -294,7 +294,7 @@ static void choose(struct report *report)
 static void find_orphans(struct report *report)
 {
     const struct topic *topic;
-    for (size_t at = 0; map_next(&report->admin->node->image->topics, &at, &topic);)
+    for (size_t at = 0; map_next(&report->admin->node->view.image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++)
             if (topic->partitions[i].leader < 0)
                 vec_push(&report->partitions, ((struct told){topic->id, i, false, true, 0}));
@@ -308,7 +308,8 @@ static void on_groups(struct survey_wait *wait)
     metrics_of_groups(&report->admin->own_groups, report->by_partition, &report->out[0]);
     if (report->by_partition && metrics_for_all(report->admin->node))
         find_orphans(report);
-    timer_set(&report->admin->node->timers, &report->timer, env_now(report->admin->node->env));
+    timer_set(&report->admin->node->runtime.timers, &report->timer,
+              env_now(report->admin->node->runtime.env));
 }
 
 static void begin(struct timer *timer)

@@ -52,7 +52,7 @@ void metrics_of_clients(struct node *node, struct buf *out)
     struct telemetry *telemetry = &node->telemetry;
     struct map families = {0};
     struct family *family;
-    int64_t left_out = 0, now_ms = env_now(node->env);
+    int64_t left_out = 0, now_ms = env_now(node->runtime.env);
     size_t size = 0;
     telemetry_sweep(telemetry, now_ms);
     list_each(&telemetry->clients, link) {

@@ -8,10 +8,10 @@ enum { IDLE_MS = 5000, NS_PER_MS = 1000000 };
 bool metrics_for_all(const struct node *node)
 {
     const struct image_broker *broker;
-    for (size_t at = 0; map_next(&node->image->brokers, &at, &broker);)
-        if (!broker->info.fenced && broker->info.id < node->id)
+    for (size_t at = 0; map_next(&node->view.image->brokers, &at, &broker);)
+        if (!broker->info.fenced && broker->info.id < node->runtime.id)
             return false;
-    return node->roles.broker && image_broker_alive(node->image, node->id);
+    return node->runtime.roles.broker && image_broker_alive(node->view.image, node->runtime.id);
 }
 
 /* ---- the process ---- */
@@ -19,7 +19,7 @@ bool metrics_for_all(const struct node *node)
 static void tell_process(struct admin *admin, struct buf *out)
 {
     static const struct buf none;
-    struct env *env = admin->node->env;
+    struct env *env = admin->node->runtime.env;
     int64_t now_ns = env_now_ns(env);
     struct usage usage;
     if (!env->ops->usage)
@@ -95,7 +95,7 @@ static void tell_requests(const struct node *node, struct buf *out)
             labels.size = size;
             buf_printf(&labels, ",quantile=\"%g\"", parts[i]);
             metric_put_real(&times, "kafka_network_requestmetrics_totaltimems", &labels,
-                            (double)quantiles_at(taken, parts[i], env_now(node->env)) / 1000);
+                            (double)quantiles_at(taken, parts[i], env_now(node->runtime.env)) / 1000);
         }
     }
     buf_put(out, times.data, times.size);
@@ -110,9 +110,9 @@ static void tell_connections(const struct node *node, struct buf *out)
     list_each(&node->server.conns, link)
         counts[((const struct conn *)(void *)link)->listener]++;
     metric_begin(out, name, "gauge", "Open connections");
-    for (int i = 0; i < node->listeners.count; i++) {
+    for (int i = 0; i < node->view.listeners.count; i++) {
         struct buf labels = {0};
-        label_put(&labels, "listener", str_of(node->listeners.list[i].name));
+        label_put(&labels, "listener", str_of(node->view.listeners.list[i].name));
         label_put(&labels, "networkProcessor", STR("0"));
         metric_put(out, name, &labels, counts[i]);
         buf_free(&labels);
@@ -137,12 +137,12 @@ static void tell_certificates(const struct node *node, struct buf *out)
 {
     static const char *const name = "kafka_server_certificate_days";
     struct buf labels = {0};
-    if (node->certificate_count)
+    if (node->auth.certificate_count)
         metric_begin(out, name, "gauge", "Days until a certificate ends that this node shows");
-    for (int i = 0; i < node->certificate_count; i++) {
+    for (int i = 0; i < node->auth.certificate_count; i++) {
         labels.size = 0;
-        label_put(&labels, "listener", str_of(node->certificates[i].listener));
-        metric_put_real(out, name, &labels, certificate_days(&node->certificates[i], node->env));
+        label_put(&labels, "listener", str_of(node->auth.certificates[i].listener));
+        metric_put_real(out, name, &labels, certificate_days(&node->auth.certificates[i], node->runtime.env));
     }
     buf_free(&labels);
 }
@@ -166,9 +166,9 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
         under_min += partition->state.isr.count < effective_min_isr(partition);
         at_min += partition->state.isr.count == effective_min_isr(partition);
     }
-    for (size_t i = 0; i < node->dirs.count; i++) {
-        dirs += node->dirs.items[i]->failed;
-        full += node->dirs.items[i]->full;
+    for (size_t i = 0; i < node->log_dirs.dirs.count; i++) {
+        dirs += node->log_dirs.dirs.items[i]->failed;
+        full += node->log_dirs.dirs.items[i]->full;
     }
 #define TELL(name, help, value) metric_gauge(out, "kafka_server_replicamanager_" name, help, value)
     TELL("leadercount", "Partitions that this broker leads", leads);
@@ -211,10 +211,10 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
 static void tell_controller(const struct admin *admin, struct buf *out)
 {
     const struct node *node = admin->node;
-    const struct image *image = node->image;
+    const struct image *image = node->view.image;
     const struct image_broker *broker;
     const struct topic *topic;
-    int64_t alive = 0, fenced = 0, offline = 0, imbalance = 0, active = node->controller != NULL;
+    int64_t alive = 0, fenced = 0, offline = 0, imbalance = 0, active = node->quorum.controller != NULL;
     for (size_t at = 0; active && map_next(&image->brokers, &at, &broker);) {
         alive += !broker->info.fenced;
         fenced += broker->info.fenced;
@@ -265,7 +265,7 @@ static void tell_for_all(const struct node *node, struct buf *out)
     struct buf labels = {0};
     int64_t alive = 0;
     metric_begin(out, "kafka_broker_info", "gauge", "Brokers in service and where they listen");
-    for (size_t at = 0; map_next(&node->image->brokers, &at, &broker);) {
+    for (size_t at = 0; map_next(&node->view.image->brokers, &at, &broker);) {
         const struct meta_broker *info = &broker->info;
         struct buf text = {0};
         if (info->fenced)
@@ -280,9 +280,9 @@ static void tell_for_all(const struct node *node, struct buf *out)
         buf_free(&text);
     }
     metric_gauge(out, "kafka_brokers", "Brokers in service", alive);
-    if (node->image->topics.count)
+    if (node->view.image->topics.count)
         metric_begin(out, "kafka_topic_partitions", "gauge", "Partitions of a topic");
-    for (size_t at = 0; map_next(&node->image->topics, &at, &topic);) {
+    for (size_t at = 0; map_next(&node->view.image->topics, &at, &topic);) {
         labels.size = 0;
         label_put(&labels, "topic", str_of(topic->name));
         metric_put(out, "kafka_topic_partitions", &labels, topic->partition_count);
@@ -299,9 +299,9 @@ void metrics_of_node(struct admin *admin, struct buf *out)
     tell_connections(node, out);
     tell_dropped(node, out);
     tell_certificates(node, out);
-    if (node->roles.broker)
+    if (node->runtime.roles.broker)
         tell_replicas(admin, out);
-    if (node->roles.controller)
+    if (node->runtime.roles.controller)
         tell_controller(admin, out);
     if (metrics_for_all(node))
         tell_for_all(node, out);

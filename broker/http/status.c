@@ -148,14 +148,14 @@ static void print_node(struct admin *admin, struct buf *out)
         requests += node->server.times[i] ? node->server.times[i]->count : 0;
     list_each(&node->server.conns, link)
         connections++;
-    if (node->env->ops->usage)
-        node->env->ops->usage(node->env, &usage);
+    if (node->runtime.env->ops->usage)
+        node->runtime.env->ops->usage(node->runtime.env, &usage);
     buf_printf(out,
                "\"self\":{\"id\":%d,\"version\":\"" CAIRN_VERSION "\","
                "\"startedMs\":%lld,\"recordsIn\":%llu,\"bytesIn\":%llu,\"bytesOut\":%llu,"
                "\"replicaBytesIn\":%llu,\"replicaBytesOut\":%llu,\"requests\":%llu,\"connections\":%zu,"
                "\"memory\":%lld,\"cpuMs\":%lld,\"p99Ms\":{",
-               node->id, (long long)usage.start_ms,
+               node->runtime.id, (long long)usage.start_ms,
                (unsigned long long)(sum.records_in + sum.replica_records_in),
                (unsigned long long)sum.bytes_in, (unsigned long long)sum.bytes_out,
                (unsigned long long)sum.replica_bytes_in, (unsigned long long)sum.replica_bytes_out,
@@ -165,7 +165,7 @@ static void print_node(struct admin *admin, struct buf *out)
     for (size_t i = 0; i < countof(kinds); i++) {
         struct quantiles *times = node->server.times[kinds[i]];
         buf_printf(out, "%s\"%s\":%.3f", i ? "," : "", wire_apis[kinds[i]].name,
-                   times ? (double)quantiles_at(times, 0.99, env_now(node->env)) / 1000 : 0.0);
+                   times ? (double)quantiles_at(times, 0.99, env_now(node->runtime.env)) / 1000 : 0.0);
     }
     buf_printf(out, "}},");
 }
@@ -175,17 +175,17 @@ void status_print_cluster(struct admin *admin, struct buf *out)
     const struct node *node = admin->node;
     const struct raft *raft = &node->quorum.raft;
     buf_printf(out, "{\"cluster\":");
-    printable_put_json(out, str_of(node->image->cluster_id));
+    printable_put_json(out, str_of(node->view.image->cluster_id));
     buf_printf(out, ",\"nowMs\":%lld,\"controller\":%d,\"epoch\":%d,\"voters\":[",
-               (long long)env_wall(node->env), raft_known_leader(raft), raft->durable.epoch);
+               (long long)env_wall(node->runtime.env), raft_known_leader(raft), raft->durable.epoch);
     for (size_t i = 0; i < raft->voters.count; i++)
         buf_printf(out, "%s%d", i ? "," : "", raft->voters.items[i].id);
     buf_printf(out, "],");
     print_node(admin, out);
-    if (admin->summary_offset != node->image->next_offset || admin->summary.size == 0) {
+    if (admin->summary_offset != node->view.image->next_offset || admin->summary.size == 0) {
         admin->summary.size = 0;
-        admin->summary_offset = node->image->next_offset;
-        print_summary(node->image, &admin->summary);
+        admin->summary_offset = node->view.image->next_offset;
+        print_summary(node->view.image, &admin->summary);
     }
     buf_put(out, admin->summary.data, admin->summary.size);
     buf_printf(out, ",\"events\":");
@@ -205,7 +205,7 @@ static void print_ids(struct buf *out, const char *name, const struct id_list *l
 
 bool status_print_topic(const struct node *node, struct str name, struct buf *out)
 {
-    const struct topic *topic = image_topic(node->image, name);
+    const struct topic *topic = image_topic(node->view.image, name);
     if (!topic)
         return false;
     buf_printf(out, "{\"name\":");

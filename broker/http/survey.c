@@ -22,10 +22,10 @@ static void ask(struct survey *survey, int32_t broker, int16_t key, int16_t vers
     survey->open++; /* Before the broker is found to have moved, which fails what it was asked there. */
     if (!peer) {
         peer = mem_zalloc(sizeof *peer);
-        node_peer_init(node, peer, REMOTE_BROKER, "cairn-admin");
+        node_peer_init(&node->peers, peer, REMOTE_BROKER, "cairn-admin");
         map_put_int(&survey->peers, broker, peer);
     }
-    peer_to_broker(node, peer, broker);
+    peer_to_broker(&node->peers, peer, broker);
     peer_call(peer, &(struct call){on_reply, question, key, version, CALL_MS}, request);
 }
 
@@ -97,7 +97,7 @@ static const struct partition_end *end_of(struct survey *survey, struct str topi
     struct partition_end *end = map_get(&survey->ends, key.data, key.size);
     if (!end) {
         const struct meta_partition *known =
-            topic_partition(image_topic(survey->node->image, topic), partition);
+            topic_partition(image_topic(survey->node->view.image, topic), partition);
         end = arena_alloc(&survey->memory, sizeof *end);
         *end = (struct partition_end){arena_str(&survey->memory, topic), partition,
                                       known ? known->leader : -1, -1};
@@ -288,8 +288,8 @@ static void start(struct survey *survey)
     forget(survey);
     survey->running = true;
     survey->asked_ends = false;
-    for (size_t at = 0; map_next(&node->image->brokers, &at, &broker);)
-        if (!broker->info.fenced && (survey->everywhere || broker->info.id == node->id))
+    for (size_t at = 0; map_next(&node->view.image->brokers, &at, &broker);)
+        if (!broker->info.fenced && (survey->everywhere || broker->info.id == node->runtime.id))
             ask(survey, broker->info.id, API_LIST_GROUPS, 5, &request, on_listed);
     go_on(survey);
 }
@@ -301,13 +301,13 @@ static void go_on(struct survey *survey)
         return;
     if (!survey->asked_ends) {
         survey->asked_ends = true;
-        for (size_t at = 0; map_next(&survey->node->image->brokers, &at, &broker);)
+        for (size_t at = 0; map_next(&survey->node->view.image->brokers, &at, &broker);)
             ask_leader(survey, broker->info.id);
         if (survey->open)
             return;
     }
     survey->running = false;
-    survey->done_ms = env_now(survey->node->env);
+    survey->done_ms = env_now(survey->node->runtime.env);
     list_each_safe(&survey->waits, link) {
         list_unlink(link);
         ((struct survey_wait *)(void *)link)->done((struct survey_wait *)(void *)link);
@@ -322,7 +322,7 @@ void survey_init(struct survey *survey, struct node *node, bool everywhere)
 
 void survey_ask(struct survey *survey, struct survey_wait *wait)
 {
-    if (!survey->running && env_now(survey->node->env) - survey->done_ms < FRESH_MS) {
+    if (!survey->running && env_now(survey->node->runtime.env) - survey->done_ms < FRESH_MS) {
         wait->done(wait);
         return;
     }

@@ -1,7 +1,9 @@
 /* internal_topics.c - see internal_topics.h. */
 #include "broker/lifecycle/internal_topics.h"
 
-#include "broker/node/node.h"
+#include "broker/quorum/quorum.h"
+#include "broker/replica/replicas.h"
+#include "messages.h"
 
 enum { CHECK_MS = 1000, RETRY_MS = 60000, TIMEOUT_MS = 10000 };
 
@@ -67,19 +69,19 @@ static struct id_list grow(const struct image *image, const struct meta_partitio
 }
 
 /* Fills `moves` with the partitions of one topic that this broker leads and that need more replicas. */
-static void plan_topic(struct node *node, int index, struct arena *arena, topic_moves *moves)
+static void plan_topic(struct internal_growth *growth, int index, struct arena *arena, topic_moves *moves)
 {
     const struct internal_topic *own = &topics[index];
-    const struct topic *topic = image_topic(node->image, str_of(own->name));
-    int32_t *reached = &node->internal_growth.reached[index];
-    int32_t factor = (int32_t)config_int(node->config, own->replicas);
-    if (!topic || config_given(node->config, own->replicas) || *reached >= factor)
+    const struct topic *topic = image_topic(growth->view->image, str_of(own->name));
+    int32_t *reached = &growth->reached[index];
+    int32_t factor = (int32_t)config_int(growth->runtime->config, own->replicas);
+    if (!topic || config_given(growth->runtime->config, own->replicas) || *reached >= factor)
         return;
-    struct candidates candidates = find_candidates(node->image, arena);
+    struct candidates candidates = find_candidates(growth->view->image, arena);
     int32_t wanted = candidates.count < factor ? candidates.count : factor, fewest = INT32_MAX, count = 0;
     /* With no replica to spare, writes would need every one of these brokers. */
     if (wanted < factor &&
-        wanted <= topic_setting_int(&node->settings, str_of(own->name), "min.insync.replicas"))
+        wanted <= topic_setting_int(&growth->view->settings, str_of(own->name), "min.insync.replicas"))
         return;
     wire_array(arena, &moves->partitions, alter_partition_reassignments_request_partition,
                topic->partition_count);
@@ -87,11 +89,11 @@ static void plan_topic(struct node *node, int index, struct arena *arena, topic_
         const struct meta_partition *partition = &topic->partitions[i];
         int32_t has = partition->replicas.count - partition->removing.count;
         fewest = has < fewest ? has : fewest;
-        if (wanted <= *reached || has >= wanted || partition->leader != node->id || partition->adding.count ||
-            partition->removing.count)
+        if (wanted <= *reached || has >= wanted || partition->leader != growth->runtime->id ||
+            partition->adding.count || partition->removing.count)
             continue;
         struct id_list *replicas = arena_alloc(arena, sizeof *replicas);
-        *replicas = grow(node->image, partition, candidates, wanted);
+        *replicas = grow(growth->view->image, partition, candidates, wanted);
         moves->partitions.items[count++] =
             (struct alter_partition_reassignments_request_partition){i, {replicas->ids, replicas->count}};
     }
@@ -99,7 +101,7 @@ static void plan_topic(struct node *node, int index, struct arena *arena, topic_
     moves->name = str_of(own->name);
     moves->partitions.count = count;
     if (count)
-        log_event(&node->logger, LOG_INFO, "broker",
+        log_event(&growth->runtime->logger, LOG_INFO, "broker",
                   "adding replicas to an internal topic; set its replication factor to keep another number",
                   "topic=%s partitions=%d replicas=%d config=%s", own->name, count, wanted, own->replicas);
 }
@@ -115,52 +117,53 @@ static int16_t first_error(const struct alter_partition_reassignments_response *
 
 static void on_response(void *context, enum err err, void *body, struct arena *arena)
 {
-    struct node *node = context;
+    struct internal_growth *growth = context;
     int error = err ? KE_NONE : first_error(body);
     bool is_rejected = error && error != KE_NOT_CONTROLLER && error != KE_REQUEST_TIMED_OUT;
     (void)arena;
-    verify(node->internal_growth.is_calling);
-    node->internal_growth.is_calling = false;
+    verify(growth->is_calling);
+    growth->is_calling = false;
     if (is_rejected)
-        log_event(&node->logger, LOG_WARN, "broker",
+        log_event(&growth->runtime->logger, LOG_WARN, "broker",
                   "the controller rejected more replicas for an internal topic; add them with "
                   "kafka-reassign-partitions",
                   "error=%s", kafka_error_name((int16_t)error));
-    if (!node->closing)
-        timer_set(&node->timers, &node->internal_growth.timer,
-                  env_now(node->env) + (is_rejected ? RETRY_MS : CHECK_MS));
+    if (!growth->runtime->closing)
+        timer_set(&growth->runtime->timers, &growth->timer,
+                  env_now(growth->runtime->env) + (is_rejected ? RETRY_MS : CHECK_MS));
 }
 
 static void check_topics(struct timer *timer)
 {
-    struct node *node = container_of(timer, struct node, internal_growth.timer);
+    struct internal_growth *growth = container_of(timer, struct internal_growth, timer);
     struct arena arena = {0};
     topic_moves moves[INTERNAL_TOPICS] = {0};
     struct alter_partition_reassignments_request request = {
         .timeout_ms = TIMEOUT_MS, .allow_replication_factor_change = true, .topics = {moves, 0}};
-    verify(!node->internal_growth.is_calling);
-    for (int i = 0; i < INTERNAL_TOPICS && node->state == NODE_RUNNING && quorum_is_fresh(&node->quorum);
+    verify(!growth->is_calling);
+    for (int i = 0;
+         i < INTERNAL_TOPICS && growth->runtime->state == NODE_RUNNING && quorum_is_fresh(growth->quorum);
          i++) {
-        plan_topic(node, i, &arena, &moves[request.topics.count]);
+        plan_topic(growth, i, &arena, &moves[request.topics.count]);
         request.topics.count += moves[request.topics.count].partitions.count > 0;
     }
-    node->internal_growth.is_calling = request.topics.count > 0;
+    growth->is_calling = request.topics.count > 0;
     if (request.topics.count)
-        channel_call(node,
-                     &(struct call){on_response, node, API_ALTER_PARTITION_REASSIGNMENTS, 0, TIMEOUT_MS},
+        channel_call(growth->quorum,
+                     &(struct call){on_response, growth, API_ALTER_PARTITION_REASSIGNMENTS, 0, TIMEOUT_MS},
                      &request);
     else
-        timer_set(&node->timers, timer, env_now(node->env) + CHECK_MS);
+        timer_set(&growth->runtime->timers, timer, env_now(growth->runtime->env) + CHECK_MS);
     arena_free(&arena);
 }
 
-void internal_growth_start(struct node *node)
+void internal_growth_start(struct internal_growth *growth)
 {
     bool adapts = false;
     for (int i = 0; i < INTERNAL_TOPICS; i++)
-        adapts |= !config_given(node->config, topics[i].replicas);
-    if (node->internal_growth.timer.fire || !adapts)
+        adapts |= !config_given(growth->runtime->config, topics[i].replicas);
+    if (growth->timer.fire || !adapts)
         return;
-    node->internal_growth.timer.fire = check_topics;
-    timer_set(&node->timers, &node->internal_growth.timer, env_now(node->env) + CHECK_MS);
+    growth->timer.fire = check_topics;
+    timer_set(&growth->runtime->timers, &growth->timer, env_now(growth->runtime->env) + CHECK_MS);
 }

@@ -10,14 +10,12 @@
  * a broker. A factor that is configured is never adapted, as in Kafka. A step below the factor is left out
  * unless it exceeds min.insync.replicas.
  *
- * OWNER: struct node. THREAD: the node's.
+ * OWNER: struct registration. THREAD: the node's.
  */
 #ifndef BROKER_LIFECYCLE_INTERNAL_TOPICS_H
 #define BROKER_LIFECYCLE_INTERNAL_TOPICS_H
 
-#include "common/timers.h"
-
-#include <stdbool.h>
+#include "broker/cluster/view.h"
 
 enum { INTERNAL_TOPICS = 3 };
 
@@ -30,12 +28,15 @@ struct internal_topic {
 const struct internal_topic *internal_topic_at(int index); /* 0 to INTERNAL_TOPICS - 1. */
 
 struct internal_growth {
+    struct runtime *runtime;
+    struct cluster_view *view;
+    struct quorum *quorum;
     struct timer timer;
     int32_t reached[INTERNAL_TOPICS]; /* Replicas that all partitions of each have been seen with. */
     bool is_calling;                  /* A request to the controller is in flight; the timer is not set. */
 };
 
-struct node;
-void internal_growth_start(struct node *node); /* When the broker is unfenced. Only the first call counts. */
+void internal_growth_start(
+    struct internal_growth *growth); /* When the broker is unfenced. Only the first call counts. */
 
 #endif

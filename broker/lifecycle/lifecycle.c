@@ -7,10 +7,14 @@
  *
  * A node that is only a controller is RUNNING at once. What it says of itself is in enrol.c.
  */
-#include "broker/node/node.h"
-#include "broker/replica/strays.h"
+#include "broker/lifecycle/lifecycle.h"
 
+#include "broker/cluster/dirs.h"
+#include "broker/cluster/limits.h"
 #include "broker/cluster/stored_configs.h"
+#include "broker/controller/controller.h"
+#include "broker/quorum/quorum.h"
+#include "broker/replica/strays.h"
 
 enum {
     SOON_MS = 50,
@@ -20,55 +24,57 @@ enum {
     PARTING_MS = 50
 };
 
-static void again_in(struct node *node, int64_t ms)
+static void again_in(struct registration *registration, int64_t ms)
 {
-    timer_set(&node->timers, &node->heartbeat, env_now(node->env) + ms);
+    timer_set(&registration->runtime->timers, &registration->heartbeat,
+              env_now(registration->runtime->env) + ms);
 }
 
 /* ---- registration ---- */
 
 static void on_registered(void *context, enum err err, void *body, struct arena *arena)
 {
-    struct node *node = context;
+    struct registration *registration = context;
     const struct broker_registration_response *response = body;
     (void)arena;
-    node->registering = false;
+    registration->registering = false;
     if (!err && response->error_code == KE_NONE) {
-        node->broker_epoch = node->replicas.broker_epoch = response->broker_epoch;
-        node->state = NODE_FENCED;
-        log_event(&node->logger, LOG_INFO, "broker", "registered", "epoch=%lld",
-                  (long long)node->broker_epoch);
-        again_in(node, 0);
+        registration->replicas->broker_epoch = response->broker_epoch;
+        registration->runtime->state = NODE_FENCED;
+        log_event(&registration->runtime->logger, LOG_INFO, "broker", "registered", "epoch=%lld",
+                  (long long)registration->replicas->broker_epoch);
+        again_in(registration, 0);
         return;
     }
-    int64_t now = env_now(node->env);
-    if (!err && response->error_code != KE_NOT_CONTROLLER && now >= node->refusal_ms) {
-        node->refusal_ms = now + REFUSED_AGAIN_MS;
-        log_event(&node->logger, LOG_WARN, "broker",
+    int64_t now = env_now(registration->runtime->env);
+    if (!err && response->error_code != KE_NOT_CONTROLLER && now >= registration->refusal_ms) {
+        registration->refusal_ms = now + REFUSED_AGAIN_MS;
+        log_event(&registration->runtime->logger, LOG_WARN, "broker",
                   response->error_code == KE_DUPLICATE_BROKER_REGISTRATION
                       ? "the controller refuses this broker: another one with its node.id is in service"
                       : "the controller refuses this broker",
                   "error=%s", kafka_error_name(response->error_code));
     }
-    again_in(node, SOON_MS);
+    again_in(registration, SOON_MS);
 }
 
-static void register_broker(struct node *node)
+static void register_broker(struct registration *registration)
 {
     struct arena arena = {0};
     struct broker_registration_request *request = wire_new(&arena, broker_registration_request);
-    request->broker_id = node->id;
-    request->cluster_id = str_of(node->image->cluster_id);
-    request->incarnation_id = node->incarnation;
-    request->rack = str_of(config_given(node->config, "broker.rack"));
-    request->previous_broker_epoch = node->previous_epoch;
-    wire_array(&arena, &request->listeners, broker_registration_request_listener, node->listeners.count);
+    request->broker_id = registration->runtime->id;
+    request->cluster_id = str_of(registration->view->image->cluster_id);
+    request->incarnation_id = registration->runtime->incarnation;
+    request->rack = str_of(config_given(registration->runtime->config, "broker.rack"));
+    request->previous_broker_epoch = registration->previous_epoch;
+    wire_array(&arena, &request->listeners, broker_registration_request_listener,
+               registration->view->listeners.count);
     int32_t count = 0;
-    for (int i = 0; i < node->listeners.count; i++) {
-        const struct listener *listener = &node->listeners.list[i];
+    for (int i = 0; i < registration->view->listeners.count; i++) {
+        const struct listener *listener = &registration->view->listeners.list[i];
         if (!listener->controller)
             request->listeners.items[count++] = (struct broker_registration_request_listener){
-                str_of(listener->name), str_of(node_host(node, listener)),
+                str_of(listener->name), str_of(node_host(registration->view, listener)),
                 (uint16_t)listener->advertised_port, (int16_t)listener->security};
     }
     request->listeners.count = count;
@@ -76,14 +82,14 @@ static void register_broker(struct node *node)
     for (size_t i = 0; i < feature_count; i++)
         request->features.items[i] = (struct broker_registration_request_feature){
             str_of(features[i].name), features[i].min, features[i].max};
-    request->log_dirs.items = arena_alloc(&arena, node->dirs.count * sizeof(struct uuid));
-    for (size_t i = 0; i < node->dirs.count; i++)
-        if (!node->dirs.items[i]->failed)
-            request->log_dirs.items[request->log_dirs.count++] = node->dirs.items[i]->id;
-    node->registering = true;
-    channel_call(node,
+    request->log_dirs.items = arena_alloc(&arena, registration->log_dirs->dirs.count * sizeof(struct uuid));
+    for (size_t i = 0; i < registration->log_dirs->dirs.count; i++)
+        if (!registration->log_dirs->dirs.items[i]->failed)
+            request->log_dirs.items[request->log_dirs.count++] = registration->log_dirs->dirs.items[i]->id;
+    registration->registering = true;
+    channel_call(registration->quorum,
                  &(struct call){.on_reply = on_registered,
-                                .context = node,
+                                .context = registration,
                                 .key = API_BROKER_REGISTRATION,
                                 .version = 4,
                                 .timeout_ms = CALL_TIMEOUT_MS},
@@ -94,73 +100,76 @@ static void register_broker(struct node *node)
 /* ---- heartbeats ---- */
 
 /* Others have taken over. Clients that still wait here are told so before the disks get all attention. */
-static void finish(struct node *node)
+static void finish(struct registration *registration)
 {
-    if (node->parting || node->state == NODE_STOPPED)
+    if (registration->parting || registration->runtime->state == NODE_STOPPED)
         return;
-    log_event(&node->logger, LOG_INFO, "broker", "stopping in good order", "epoch=%lld",
-              (long long)node->broker_epoch);
-    raft_resign(&node->quorum.raft, env_now(node->env));
-    node->parting = true;
-    again_in(node, PARTING_MS);
+    log_event(&registration->runtime->logger, LOG_INFO, "broker", "stopping in good order", "epoch=%lld",
+              (long long)registration->replicas->broker_epoch);
+    raft_resign(&registration->quorum->raft, env_now(registration->runtime->env));
+    registration->parting = true;
+    again_in(registration, PARTING_MS);
 }
 
 /*
  * The record that lets this broker serve stands behind all that clients were told before: who would begin
  * when the controller says so, and not when it has come this far, could deny topics that have just been made.
  */
-static void begin_service(struct node *node)
+static void begin_service(struct registration *registration)
 {
-    const struct meta_broker *self = image_broker(node->image, node->id);
-    if (node->state != NODE_FENCED || !node->published || !self || self->fenced ||
-        self->epoch != node->broker_epoch)
+    const struct meta_broker *self = image_broker(registration->view->image, registration->runtime->id);
+    if (registration->runtime->state != NODE_FENCED || !registration->runtime->published || !self ||
+        self->fenced || self->epoch != registration->replicas->broker_epoch)
         return;
-    node->state = NODE_RUNNING;
-    log_event(&node->logger, LOG_INFO, "broker", "in service: Transitioning from RECOVERY to RUNNING",
-              "epoch=%lld", (long long)node->broker_epoch);
-    first_topics_begin(node);
-    internal_growth_start(node);
+    registration->runtime->state = NODE_RUNNING;
+    log_event(&registration->runtime->logger, LOG_INFO, "broker",
+              "in service: Transitioning from RECOVERY to RUNNING", "epoch=%lld",
+              (long long)registration->replicas->broker_epoch);
+    registration->on_running(registration->owner);
+    internal_growth_start(&registration->internal_growth);
 }
 
 static void on_reported(void *context, enum err err, void *body, struct arena *arena)
 {
-    struct node *node = context;
+    struct registration *registration = context;
     const struct broker_heartbeat_response *response = body;
     (void)arena;
-    node->reporting = false;
-    if (node->state == NODE_STOPPED || node->parting)
+    registration->reporting = false;
+    if (registration->runtime->state == NODE_STOPPED || registration->parting)
         return;
     int16_t error = err ? KE_NETWORK_EXCEPTION : response->error_code;
     if (!error)
-        node->replicas.answered_ms = env_now(node->env);
+        registration->replicas->answered_ms = env_now(registration->runtime->env);
     if (error == KE_STALE_BROKER_EPOCH || error == KE_BROKER_ID_NOT_REGISTERED) {
-        if (node->state == NODE_LEAVING) {
-            finish(node);
+        if (registration->runtime->state == NODE_LEAVING) {
+            finish(registration);
             return;
         }
-        log_event(&node->logger, LOG_WARN, "broker", "the controller does not know this broker any more",
-                  "error=%s", kafka_error_name(error));
+        log_event(&registration->runtime->logger, LOG_WARN, "broker",
+                  "the controller does not know this broker any more", "error=%s", kafka_error_name(error));
         uint8_t random[16];
-        node->env->ops->random(node->env, random, sizeof random);
-        node->incarnation = uuid_make(random);
-        node->previous_epoch = node->broker_epoch; /* It has not lost anything. */
-        node->broker_epoch = node->replicas.broker_epoch = -1;
-        node->state = NODE_STARTING;
+        registration->runtime->env->ops->random(registration->runtime->env, random, sizeof random);
+        registration->runtime->incarnation = uuid_make(random);
+        registration->previous_epoch = registration->replicas->broker_epoch; /* It has not lost anything. */
+        registration->replicas->broker_epoch = -1;
+        registration->runtime->state = NODE_STARTING;
     } else if (error) {
-        again_in(node, SOON_MS);
+        again_in(registration, SOON_MS);
         return;
-    } else if (node->state == NODE_LEAVING) {
+    } else if (registration->runtime->state == NODE_LEAVING) {
         if (response->should_shut_down)
-            finish(node);
+            finish(registration);
     } else if (response->is_fenced) {
-        node->state = NODE_FENCED;
+        registration->runtime->state = NODE_FENCED;
     } else {
-        begin_service(node);
+        begin_service(registration);
     }
-    bool untold = node->cordons_untold || (node->replicas.logs_untold && node->state == NODE_RUNNING);
-    again_in(node, untold                        ? 0
-                   : node->state == NODE_RUNNING ? config_int(node->config, "broker.heartbeat.interval.ms")
-                                                 : SOON_MS);
+    bool untold = registration->cordons_untold ||
+                  (registration->replicas->logs_untold && registration->runtime->state == NODE_RUNNING);
+    again_in(registration, untold ? 0
+                           : registration->runtime->state == NODE_RUNNING
+                               ? config_int(registration->runtime->config, "broker.heartbeat.interval.ms")
+                               : SOON_MS);
 }
 
 static bool is_idle(const struct partition *partition)
@@ -181,43 +190,45 @@ static idle_log describe_log(const struct partition *partition)
 }
 
 /* For controller/recovery.c. In every report, since a new controller knows nothing of the earlier ones. */
-static void tell_logs(struct node *node, struct arena *arena, struct broker_heartbeat_request *request)
+static void tell_logs(struct registration *registration, struct arena *arena,
+                      struct broker_heartbeat_request *request)
 {
     const struct partition *partition;
     size_t count = 0;
-    for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);)
+    for (size_t at = 0; map_next(&registration->replicas->partitions, &at, &partition);)
         count += is_idle(partition);
     request->idle_logs.items = arena_alloc(arena, count * sizeof(idle_log));
     request->idle_logs.count = 0;
-    for (size_t at = 0; count && map_next(&node->replicas.partitions, &at, &partition);)
+    for (size_t at = 0; count && map_next(&registration->replicas->partitions, &at, &partition);)
         if (is_idle(partition))
             request->idle_logs.items[request->idle_logs.count++] = describe_log(partition);
-    node->replicas.logs_untold = false;
+    registration->replicas->logs_untold = false;
 }
 
-static void report(struct node *node)
+static void report(struct registration *registration)
 {
     struct arena arena = {0};
     struct broker_heartbeat_request *request = wire_new(&arena, broker_heartbeat_request);
-    request->broker_id = node->id;
-    request->broker_epoch = node->broker_epoch;
-    request->current_metadata_offset = node->image->next_offset - 1;
-    request->want_fence = !node->published;
-    request->want_shut_down = node->state == NODE_LEAVING;
-    if (image_feature(node->image, "metadata.version") >= METADATA_CORDONS) {
-        request->cordoned_log_dirs.items = arena_alloc(&arena, node->dirs.count * sizeof(struct uuid));
+    request->broker_id = registration->runtime->id;
+    request->broker_epoch = registration->replicas->broker_epoch;
+    request->current_metadata_offset = registration->view->image->next_offset - 1;
+    request->want_fence = !registration->runtime->published;
+    request->want_shut_down = registration->runtime->state == NODE_LEAVING;
+    if (image_feature(registration->view->image, "metadata.version") >= METADATA_CORDONS) {
+        request->cordoned_log_dirs.items =
+            arena_alloc(&arena, registration->log_dirs->dirs.count * sizeof(struct uuid));
         request->cordoned_log_dirs.count = 0;
-        for (size_t i = 0; i < node->dirs.count; i++)
-            if (node->dirs.items[i]->cordoned)
+        for (size_t i = 0; i < registration->log_dirs->dirs.count; i++)
+            if (registration->log_dirs->dirs.items[i]->cordoned)
                 request->cordoned_log_dirs.items[request->cordoned_log_dirs.count++] =
-                    node->dirs.items[i]->id;
+                    registration->log_dirs->dirs.items[i]->id;
     }
-    tell_logs(node, &arena, request);
-    node->cordons_untold = false;
-    node->reporting = true;
-    channel_call(node,
+    tell_logs(registration, &arena, request);
+    registration->cordons_untold = false;
+    registration->reporting = true;
+    channel_call(registration->quorum,
                  &(struct call){.on_reply = on_reported,
-                                .context = node,
+                                .context = registration,
                                 .key = API_BROKER_HEARTBEAT,
                                 .version = 2,
                                 .timeout_ms = CALL_TIMEOUT_MS},
@@ -225,93 +236,120 @@ static void report(struct node *node)
     arena_free(&arena);
 }
 
-static void publish(struct node *node)
+static void publish(struct registration *registration)
 {
     struct topic *topic;
-    node->published = true;
-    stored_configs_log_all(node);
-    replicas_set_rates(&node->replicas);
-    shards_configure(&node->replicas.shards, &node->settings, env_cores(node->env));
-    limits_apply(node);
-    strays_sort_out(&node->replicas);
-    for (size_t at = 0; map_next(&node->image->topics, &at, &topic);)
+    registration->runtime->published = true;
+    stored_configs_log_all(registration->view);
+    replicas_set_rates(registration->replicas);
+    shards_configure(&registration->replicas->shards, &registration->view->settings,
+                     env_cores(registration->runtime->env));
+    limits_apply(registration->view, registration->server);
+    strays_sort_out(registration->replicas);
+    for (size_t at = 0; map_next(&registration->view->image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++)
-            replicas_update(&node->replicas, &topic->partitions[i]);
-    replicas_drop_strays(&node->replicas);
+            replicas_update(registration->replicas, &topic->partitions[i]);
+    replicas_drop_strays(registration->replicas);
 }
 
 static void on_timer(struct timer *timer)
 {
-    struct node *node = container_of(timer, struct node, heartbeat);
-    int64_t now = env_now(node->env);
-    if (node->state == NODE_STOPPED)
+    struct registration *registration = container_of(timer, struct registration, heartbeat);
+    int64_t now = env_now(registration->runtime->env);
+    if (registration->runtime->state == NODE_STOPPED)
         return;
-    if (node->parting) {
-        node->state = NODE_STOPPED;
-        return;
-    }
-    if (node->state == NODE_LEAVING && now - node->leaving_ms > LEAVE_WITHOUT_WORD_MS) {
-        finish(node); /* There is no controller to hand anything over. */
+    if (registration->parting) {
+        registration->runtime->state = NODE_STOPPED;
         return;
     }
-    if (node->state == NODE_STARTING) {
+    if (registration->runtime->state == NODE_LEAVING &&
+        now - registration->leaving_ms > LEAVE_WITHOUT_WORD_MS) {
+        finish(registration); /* There is no controller to hand anything over. */
+        return;
+    }
+    if (registration->runtime->state == NODE_STARTING) {
         /* The cluster's name is the first record of its metadata. */
-        if (node->image->cluster_id && !node->registering)
-            register_broker(node);
-        else if (!node->registering)
-            again_in(node, SOON_MS);
+        if (registration->view->image->cluster_id && !registration->registering)
+            register_broker(registration);
+        else if (!registration->registering)
+            again_in(registration, SOON_MS);
         return;
     }
-    if (!node->published && node->image->next_offset > node->broker_epoch)
-        publish(node);
-    if (node->replicas.offline_changed || node->dirs_untold) /* Before the controller might count on them. */
-        dirs_report(&node->replicas);
-    if (!node->reporting)
-        report(node);
-    if (node->state == NODE_LEAVING)
-        again_in(node, SOON_MS);
+    if (!registration->runtime->published &&
+        registration->view->image->next_offset > registration->replicas->broker_epoch)
+        publish(registration);
+    if (registration->replicas->offline_changed ||
+        registration->dirs_untold) /* Before the controller might count on them. */
+        dirs_report(registration);
+    if (!registration->reporting)
+        report(registration);
+    if (registration->runtime->state == NODE_LEAVING)
+        again_in(registration, SOON_MS);
 }
 
-void lifecycle_start(struct node *node)
+/* Of the life before: the controller trusts this broker's replicas if it ended in order (KIP-966). */
+static int64_t previous_epoch(const struct registration *registration, bool trusted)
 {
-    node->heartbeat.fire = on_timer;
-    if (node->roles.broker)
-        again_in(node, 0);
+    int64_t epoch = trusted ? registration->log_dirs->dirs.items[0]->broker_epoch : -1;
+    for (size_t i = 0; i < registration->log_dirs->dirs.count; i++)
+        if (registration->log_dirs->dirs.items[i]->broker_epoch != epoch)
+            return -1;
+    return epoch;
+}
+
+void lifecycle_start(struct registration *registration, bool trusted)
+{
+    registration->previous_epoch = previous_epoch(registration, trusted);
+    registration->internal_growth = (struct internal_growth){
+        .runtime = registration->runtime, .view = registration->view, .quorum = registration->quorum};
+    registration->heartbeat.fire = on_timer;
+    if (registration->runtime->roles.broker)
+        again_in(registration, 0);
     else
-        node->state = NODE_RUNNING;
+        registration->runtime->state = NODE_RUNNING;
 }
 
-void lifecycle_report_soon(struct node *node)
+void lifecycle_report_soon(struct registration *registration)
 {
-    node->cordons_untold = true;
-    if (node->roles.broker && node->state == NODE_RUNNING && !node->reporting)
-        again_in(node, 0);
+    registration->cordons_untold = true;
+    if (registration->runtime->roles.broker && registration->runtime->state == NODE_RUNNING &&
+        !registration->reporting)
+        again_in(registration, 0);
 }
 
-void lifecycle_applied(struct node *node)
+void lifecycle_applied(struct registration *registration)
 {
-    begin_service(node);
-    const struct meta_broker *self = image_broker(node->image, node->id);
+    begin_service(registration);
+    const struct meta_broker *self = image_broker(registration->view->image, registration->runtime->id);
     /* The controller took it for dead. The sooner he hears that it is not, the better. */
-    bool mistaken = node->state == NODE_RUNNING && !node->reporting && self && self->fenced &&
-                    self->epoch == node->broker_epoch;
-    bool asked = node->state == NODE_RUNNING && !node->reporting && node->replicas.logs_untold;
-    bool waiting = (node->state == NODE_STARTING && !node->registering && node->image->cluster_id) ||
-                   (node->state == NODE_FENCED && !node->published) || mistaken || asked;
-    if (node->roles.broker && waiting)
-        again_in(node, 0);
+    bool mistaken = registration->runtime->state == NODE_RUNNING && !registration->reporting && self &&
+                    self->fenced && self->epoch == registration->replicas->broker_epoch;
+    bool asked = registration->runtime->state == NODE_RUNNING && !registration->reporting &&
+                 registration->replicas->logs_untold;
+    bool waiting = (registration->runtime->state == NODE_STARTING && !registration->registering &&
+                    registration->view->image->cluster_id) ||
+                   (registration->runtime->state == NODE_FENCED && !registration->runtime->published) ||
+                   mistaken || asked;
+    if (registration->runtime->roles.broker && waiting)
+        again_in(registration, 0);
 }
 
-void lifecycle_leave(struct node *node)
+void lifecycle_leave(struct registration *registration)
 {
-    if (node->state == NODE_LEAVING || node->state == NODE_STOPPED)
+    if (registration->runtime->state == NODE_LEAVING || registration->runtime->state == NODE_STOPPED)
         return;
-    bool hand_over = node->roles.broker && node->state == NODE_RUNNING &&
-                     config_bool(node->config, "controlled.shutdown.enable");
-    node->state = NODE_LEAVING;
-    node->leaving_ms = env_now(node->env);
+    bool hand_over = registration->runtime->roles.broker && registration->runtime->state == NODE_RUNNING &&
+                     config_bool(registration->runtime->config, "controlled.shutdown.enable");
+    registration->runtime->state = NODE_LEAVING;
+    registration->leaving_ms = env_now(registration->runtime->env);
     if (hand_over)
-        again_in(node, 0);
+        again_in(registration, 0);
     else
-        finish(node);
+        finish(registration);
+}
+
+void lifecycle_free(struct registration *registration)
+{
+    timer_cancel(&registration->runtime->timers, &registration->heartbeat);
+    timer_cancel(&registration->runtime->timers, &registration->internal_growth.timer);
 }

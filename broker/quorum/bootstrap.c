@@ -7,24 +7,25 @@
  */
 #include "broker/quorum/bootstrap.h"
 
-#include "broker/node/node.h"
+#include "broker/cluster/dirs.h"
+#include "broker/quorum/quorum.h"
 #include "protocol/record_iter.h"
 
 #include <stdio.h>
 
 _Static_assert(SASL_SCRAM_256 == 1 && SASL_SCRAM_512 == 2, "the file has these numbers");
 
-static bool read_file(const struct node *node, struct buf *bytes)
+static bool read_file(const struct quorum *quorum, struct buf *bytes)
 {
     char path[SEGMENT_PATH_MAX];
-    snprintf(path, sizeof path, "%s/bootstrap.checkpoint", node->metadata_dir->path);
-    return !plog_read_file(node->env->disk, path, bytes);
+    snprintf(path, sizeof path, "%s/bootstrap.checkpoint", quorum->log_dirs->metadata_dir->path);
+    return !plog_read_file(quorum->runtime->env->disk, path, bytes);
 }
 
-bool bootstrap_wanted(const struct node *node)
+bool bootstrap_wanted(const struct quorum *quorum)
 {
     struct buf bytes = {0};
-    bool there = read_file(node, &bytes);
+    bool there = read_file(quorum, &bytes);
     buf_free(&bytes);
     return there;
 }
@@ -37,7 +38,7 @@ static struct str read_sized(struct cursor *in)
     return data ? (struct str){(const char *)data, (int32_t)size - 1} : STR("");
 }
 
-static void read_user(const struct node *node, struct cursor *in, void *controller)
+static void read_user(const struct quorum *quorum, struct cursor *in, void *controller)
 {
     struct str name = read_sized(in);
     uint8_t mechanism = cursor_u8(in);
@@ -51,8 +52,8 @@ static void read_user(const struct node *node, struct cursor *in, void *controll
     bool keyed = (mechanism == SASL_SCRAM_256 || mechanism == SASL_SCRAM_512) &&
                  (size_t)stored.size == digest_size(digest) && server.size == stored.size;
     if (in->bad || !named || !salted || !keyed || controller_is_full(controller)) {
-        log_event(&node->logger, LOG_WARN, "controller", "a user of bootstrap.checkpoint cannot be added",
-                  "user=\"%.*s\"", STR_ARG(name));
+        log_event(&quorum->runtime->logger, LOG_WARN, "controller",
+                  "a user of bootstrap.checkpoint cannot be added", "user=\"%.*s\"", STR_ARG(name));
         return;
     }
     memcpy(credential.salt, salt.data, credential.salt_size);
@@ -64,7 +65,7 @@ static void read_user(const struct node *node, struct cursor *in, void *controll
     buf_free(&text);
 }
 
-static void read_level(const struct node *node, struct cursor *in, void *context)
+static void read_level(const struct quorum *quorum, struct cursor *in, void *context)
 {
     int16_t *levels = context;
     struct str name = read_sized(in);
@@ -73,21 +74,22 @@ static void read_level(const struct node *node, struct cursor *in, void *context
         return;
     const struct feature_range *range = feature_range(name);
     if (!range || level < range->min || level > range->max) {
-        log_event(&node->logger, LOG_WARN, "controller", "bootstrap.checkpoint asks for what is not there",
-                  "feature=%.*s feature_level=%d", STR_ARG(name), level);
+        log_event(&quorum->runtime->logger, LOG_WARN, "controller",
+                  "bootstrap.checkpoint asks for what is not there", "feature=%.*s feature_level=%d",
+                  STR_ARG(name), level);
         return;
     }
     levels[range - features] = level;
 }
 
 /* Gives the fields of each record of this kind to `each`. false: there is no file. */
-static bool read_records(const struct node *node, enum bootstrap_kind kind,
-                         void (*each)(const struct node *node, struct cursor *in, void *context),
+static bool read_records(const struct quorum *quorum, enum bootstrap_kind kind,
+                         void (*each)(const struct quorum *quorum, struct cursor *in, void *context),
                          void *context)
 {
     struct buf bytes = {0};
     struct record_batch batch;
-    bool there = read_file(node, &bytes);
+    bool there = read_file(quorum, &bytes);
     for (size_t at = 0; there && at < bytes.size && !batch_view(bytes.data + at, bytes.size - at, &batch);
          at += (size_t)batch.size) {
         struct record_iter iter;
@@ -101,7 +103,7 @@ static bool read_records(const struct node *node, enum bootstrap_kind kind,
             if (cursor_uvarint(&in) != BOOTSTRAP_FRAME_VERSION || cursor_uvarint(&in) != kind)
                 continue;
             cursor_uvarint(&in);
-            each(node, &in, context);
+            each(quorum, &in, context);
         }
         record_iter_free(&iter);
     }
@@ -109,12 +111,12 @@ static bool read_records(const struct node *node, enum bootstrap_kind kind,
     return there;
 }
 
-bool bootstrap_levels(const struct node *node, int16_t levels[FEATURES_MAX])
+bool bootstrap_levels(const struct quorum *quorum, int16_t levels[FEATURES_MAX])
 {
     for (size_t i = 0; i < feature_count; i++) /* What is not named stays off. */
         levels[i] =
             features[i].min > 0 || str_is(STR("kraft.version"), features[i].name) ? features[i].initial : 0;
-    return read_records(node, BOOTSTRAP_LEVEL, read_level, levels);
+    return read_records(quorum, BOOTSTRAP_LEVEL, read_level, levels);
 }
 
 /* Is it whole batches with correct checksums? *other: the type of a record that is not applied; or 0. */
@@ -139,26 +141,26 @@ static bool is_intact(const struct buf *bytes, uint64_t *other)
     return true;
 }
 
-static void report_unapplied(const struct node *node)
+static void report_unapplied(const struct quorum *quorum)
 {
     struct buf bytes = {0};
     uint64_t other = 0;
-    if (read_file(node, &bytes) && !is_intact(&bytes, &other))
-        log_event(&node->logger, LOG_ERROR, "controller",
+    if (read_file(quorum, &bytes) && !is_intact(&bytes, &other))
+        log_event(&quorum->runtime->logger, LOG_ERROR, "controller",
                   "bootstrap.checkpoint is damaged, so the new cluster may lack its SCRAM users and feature "
                   "levels. Check them with kafka-configs and kafka-features, or format the directory again",
-                  "dir=%s", node->metadata_dir->path);
+                  "dir=%s", quorum->log_dirs->metadata_dir->path);
     if (other)
-        log_event(&node->logger, LOG_WARN, "controller",
+        log_event(&quorum->runtime->logger, LOG_WARN, "controller",
                   "bootstrap.checkpoint has records other than SCRAM users and feature levels, which are not "
                   "applied. Make those changes through the admin API",
-                  "dir=%s record_type=%llu", node->metadata_dir->path, (unsigned long long)other);
+                  "dir=%s record_type=%llu", quorum->log_dirs->metadata_dir->path, (unsigned long long)other);
     buf_free(&bytes);
 }
 
-void bootstrap_users(struct node *node)
+void bootstrap_users(struct quorum *quorum)
 {
-    verify(node->controller != NULL);
-    report_unapplied(node);
-    read_records(node, BOOTSTRAP_USER, read_user, node->controller);
+    verify(quorum->controller != NULL);
+    report_unapplied(quorum);
+    read_records(quorum, BOOTSTRAP_USER, read_user, quorum->controller);
 }

@@ -1,11 +1,14 @@
 /* channel.c - this node as a client of the active controller; see node.h. */
-#include "broker/node/node.h"
+#include "broker/quorum/channel.h"
+
+#include "broker/cluster/peers.h"
+#include "broker/quorum/quorum.h"
 
 /* This node leads, and has its own address from the log: its settings name none. */
-static bool may_have_moved(const struct node *node)
+static bool may_have_moved(const struct quorum *quorum)
 {
-    return node->roles.controller && node->quorum.raft.durable.leader_id == node->id &&
-           !node->quorum.place_known;
+    return quorum->runtime->roles.controller && quorum->raft.durable.leader_id == quorum->runtime->id &&
+           !quorum->place_known;
 }
 
 /*
@@ -15,49 +18,49 @@ static bool may_have_moved(const struct node *node)
  */
 static void on_lost(struct peer *peer)
 {
-    struct node *node = peer->owner;
+    struct quorum *quorum = peer->owner;
     int64_t next_try_ms = peer->next_try_ms;
     /* Any end counts against the machine's name: the certificate may lack it. */
-    if (!may_have_moved(node) || !(peer->refused || node->channel.at_home))
+    if (!may_have_moved(quorum) || !(peer->refused || quorum->channel.at_home))
         return;
-    if (!node->channel.told_of_move)
-        log_event(&node->logger, LOG_WARN, "raft",
+    if (!quorum->channel.told_of_move)
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft",
                   "this controller is not found where the quorum has it; if it has moved, `cairn quorum "
                   "update` tells other nodes",
                   "host=%s port=%d", peer->host, peer->port);
-    node->channel.told_of_move = true;
-    node->channel.at_home = !node->channel.at_home;
-    channel_follow(node);
+    quorum->channel.told_of_move = true;
+    quorum->channel.at_home = !quorum->channel.at_home;
+    channel_follow(quorum);
     peer->next_try_ms = next_try_ms; /* Or two that fail would be tried without a pause. */
 }
 
-void channel_init(struct node *node)
+void channel_init(struct quorum *quorum)
 {
-    node_peer_init(node, &node->channel.peer, REMOTE_CONTROLLER, "cairn-broker");
-    node->channel.peer.owner = node;
-    node->channel.peer.on_lost = on_lost;
+    node_peer_init(quorum->node_peers, &quorum->channel.peer, REMOTE_CONTROLLER, "cairn-broker");
+    quorum->channel.peer.owner = quorum;
+    quorum->channel.peer.on_lost = on_lost;
 }
 
-void channel_free(struct node *node)
+void channel_free(struct quorum *quorum)
 {
-    peer_free(&node->channel.peer);
+    peer_free(&quorum->channel.peer);
 }
 
-void channel_follow(struct node *node)
+void channel_follow(struct quorum *quorum)
 {
-    int32_t leader_id = node->quorum.raft.durable.leader_id;
-    const struct quorum_server *server = quorum_server_of(&node->quorum, leader_id);
-    if (node->quorum.raft.role == RAFT_FORMING || leader_id < 0 || !server)
+    int32_t leader_id = quorum->raft.durable.leader_id;
+    const struct quorum_server *server = quorum_server_of(quorum, leader_id);
+    if (quorum->raft.role == RAFT_FORMING || leader_id < 0 || !server)
         return;
-    if (node->channel.at_home && may_have_moved(node)) {
-        const struct listener *own = &node->listeners.list[node->listeners.controller];
-        peer_move(&node->channel.peer, node_host(node, own), own->advertised_port);
+    if (quorum->channel.at_home && may_have_moved(quorum)) {
+        const struct listener *own = &quorum->view->listeners.list[quorum->view->listeners.controller];
+        peer_move(&quorum->channel.peer, node_host(quorum->view, own), own->advertised_port);
     } else {
-        peer_move(&node->channel.peer, server->host, server->port);
+        peer_move(&quorum->channel.peer, server->host, server->port);
     }
 }
 
-void channel_call(struct node *node, const struct call *call, const void *request)
+void channel_call(struct quorum *quorum, const struct call *call, const void *request)
 {
-    peer_call(&node->channel.peer, call, request);
+    peer_call(&quorum->channel.peer, call, request);
 }

@@ -8,7 +8,7 @@
  * mistake, he sees it and registers again.
  */
 #include "broker/controller/roster.h"
-#include "broker/node/node.h"
+#include "broker/quorum/quorum.h"
 
 enum { LOOK_MS = 100, AGAIN_MS = 1000, REFUSED_AGAIN_MS = 10000, CALL_TIMEOUT_MS = 4000 };
 enum { VAIN_TRIES = 5, VAIN_AGAIN_MS = 30000 };
@@ -16,103 +16,108 @@ enum { VAIN_TRIES = 5, VAIN_AGAIN_MS = 30000 };
 /* Only the metadata tells whether it is done: a leader of an older version agrees, and keeps no listeners. */
 static void on_registered(void *context, enum err err, void *body, struct arena *arena)
 {
-    struct node *node = context;
+    struct quorum *quorum = context;
     const struct controller_registration_response *response = body;
     bool refused = !err && response->error_code && response->error_code != KE_NOT_CONTROLLER;
     (void)arena;
     if (refused)
-        log_event(&node->logger, LOG_WARN, "controller", "the active controller refuses to register this one",
-                  "error=%s", kafka_error_name(response->error_code));
-    int64_t now = env_now(node->env);
+        log_event(&quorum->runtime->logger, LOG_WARN, "controller",
+                  "the active controller refuses to register this one", "error=%s",
+                  kafka_error_name(response->error_code));
+    int64_t now = env_now(quorum->runtime->env);
     if (!err && !response->error_code) {
-        node->enrol.in_a_row = now - node->enrol.agreed_ms < 2 * VAIN_AGAIN_MS ? node->enrol.in_a_row + 1 : 1;
-        node->enrol.agreed_ms = now;
+        quorum->enrol.in_a_row =
+            now - quorum->enrol.agreed_ms < 2 * VAIN_AGAIN_MS ? quorum->enrol.in_a_row + 1 : 1;
+        quorum->enrol.agreed_ms = now;
     }
-    bool in_vain = !err && !response->error_code && node->enrol.in_a_row >= VAIN_TRIES &&
-                   roster_has(node->image, node->id);
+    bool in_vain = !err && !response->error_code && quorum->enrol.in_a_row >= VAIN_TRIES &&
+                   roster_has(quorum->view->image, quorum->runtime->id);
     if (in_vain)
-        log_event(&node->logger, LOG_WARN, "controller",
+        log_event(&quorum->runtime->logger, LOG_WARN, "controller",
                   "this controller has to register again and again: has another one the same node.id?",
-                  "times=%d", node->enrol.in_a_row);
-    node->enrol.ask_ms = now + (in_vain ? VAIN_AGAIN_MS : refused ? REFUSED_AGAIN_MS : AGAIN_MS);
+                  "times=%d", quorum->enrol.in_a_row);
+    quorum->enrol.ask_ms = now + (in_vain ? VAIN_AGAIN_MS : refused ? REFUSED_AGAIN_MS : AGAIN_MS);
 }
 
-static bool has_to_register(struct node *node, const struct controller_registration_request *request)
+static bool has_to_register(struct quorum *quorum, const struct controller_registration_request *request)
 {
-    if (!node->roles.broker && !features_are_registered(node->image, node->id))
+    if (!quorum->runtime->roles.broker && !features_are_registered(quorum->view->image, quorum->runtime->id))
         return true;
-    if (roster_has(node->image, node->id)) /* Also one that is a mere broker by now: it names no listener. */
-        return !roster_agrees(node->image, request);
-    return node->roles.controller &&
-           (request->listeners.count > 1 || !raft_voter_of(&node->quorum.raft, node->id));
+    if (roster_has(quorum->view->image,
+                   quorum->runtime->id)) /* Also one that is a mere broker by now: it names no listener. */
+        return !roster_agrees(quorum->view->image, request);
+    return quorum->runtime->roles.controller &&
+           (request->listeners.count > 1 || !raft_voter_of(&quorum->raft, quorum->runtime->id));
 }
 
-static void register_if_needed(struct node *node)
+static void register_if_needed(struct quorum *quorum)
 {
     struct controller_registration_request_listener listeners[LISTENERS_MAX];
     struct controller_registration_request_feature ranges[FEATURES_MAX];
-    struct controller_registration_request request = {.controller_id = node->id,
-                                                      .incarnation_id = node->incarnation,
+    struct controller_registration_request request = {.controller_id = quorum->runtime->id,
+                                                      .incarnation_id = quorum->runtime->incarnation,
                                                       .listeners = {listeners, 0},
                                                       .features = {ranges, (int32_t)feature_count}};
-    for (int i = 0; node->roles.controller && i < node->listeners.count; i++) {
-        const struct listener *listener = &node->listeners.list[i];
+    for (int i = 0; quorum->runtime->roles.controller && i < quorum->view->listeners.count; i++) {
+        const struct listener *listener = &quorum->view->listeners.list[i];
         if (listener->controller)
             listeners[request.listeners.count++] = (struct controller_registration_request_listener){
-                str_of(listener->name), str_of(node_host(node, listener)),
+                str_of(listener->name), str_of(node_host(quorum->view, listener)),
                 (uint16_t)listener->advertised_port, (int16_t)listener->security};
     }
-    if (!has_to_register(node, &request))
+    if (!has_to_register(quorum, &request))
         return;
     for (size_t i = 0; i < feature_count; i++)
         ranges[i] = (struct controller_registration_request_feature){str_of(features[i].name),
                                                                      features[i].min, features[i].max};
-    node->enrol.ask_ms = INT64_MAX;
-    channel_call(node, &(struct call){on_registered, node, API_CONTROLLER_REGISTRATION, 0, CALL_TIMEOUT_MS},
+    quorum->enrol.ask_ms = INT64_MAX;
+    channel_call(quorum,
+                 &(struct call){on_registered, quorum, API_CONTROLLER_REGISTRATION, 0, CALL_TIMEOUT_MS},
                  &request);
 }
 
-static bool is_gone(struct node *node, int32_t id, int64_t now)
+static bool is_gone(struct quorum *quorum, int32_t id, int64_t now)
 {
-    struct raft *raft = &node->quorum.raft;
-    int64_t heard_ms = node->enrol.listening_ms;
-    if (id == node->id || raft_voter_of(raft, id))
+    struct raft *raft = &quorum->raft;
+    int64_t heard_ms = quorum->enrol.listening_ms;
+    if (id == quorum->runtime->id || raft_voter_of(raft, id))
         return false;
     for (size_t i = 0; i < raft->observers.count; i++)
         if (raft->observers.items[i].id == id && raft->observers.items[i].fetched_ms > heard_ms)
             heard_ms = raft->observers.items[i].fetched_ms;
-    return now - heard_ms > node->controller->session_ms && now - heard_ms > raft->config.fetch_ms;
+    return now - heard_ms > quorum->controller->session_ms && now - heard_ms > raft->config.fetch_ms;
 }
 
-static void strike_one(struct node *node, int64_t now)
+static void strike_one(struct quorum *quorum, int64_t now)
 {
-    const struct raft *raft = &node->quorum.raft;
+    const struct raft *raft = &quorum->raft;
     int32_t id;
     int64_t end;
     /* A new leader knows no observers, and who has just lost his vote is none before he fetches again. */
-    if (node->enrol.epoch != raft->durable.epoch || node->enrol.voter_count != raft->voters.count) {
-        node->enrol.epoch = raft->durable.epoch;
-        node->enrol.voter_count = raft->voters.count;
-        node->enrol.listening_ms = now;
+    if (quorum->enrol.epoch != raft->durable.epoch || quorum->enrol.voter_count != raft->voters.count) {
+        quorum->enrol.epoch = raft->durable.epoch;
+        quorum->enrol.voter_count = raft->voters.count;
+        quorum->enrol.listening_ms = now;
     }
-    for (size_t at = 0; roster_next(node->controller->image, &at, &id);)
-        if (is_gone(node, id, now)) {
-            node->controller->wall_ms = env_wall(node->env);
-            roster_strike(node->controller, id);
-            quorum_append_decided(&node->quorum, &end);
+    for (size_t at = 0; roster_next(quorum->controller->image, &at, &id);)
+        if (is_gone(quorum, id, now)) {
+            quorum->controller->wall_ms = env_wall(quorum->runtime->env);
+            roster_strike(quorum->controller, id);
+            quorum_append_decided(quorum, &end);
             return;
         }
 }
 
-void enrol_settle(struct node *node)
+void enrol_settle(struct quorum *quorum)
 {
-    int64_t now = env_now(node->env);
-    if (now < node->enrol.look_ms || node->state == NODE_LEAVING || node->state == NODE_STOPPED ||
-        !node->image->cluster_id || !quorum_is_fresh(&node->quorum))
+    int64_t now = env_now(quorum->runtime->env);
+    if (now < quorum->enrol.look_ms || quorum->runtime->state == NODE_LEAVING ||
+        quorum->runtime->state == NODE_STOPPED || !quorum->view->image->cluster_id ||
+        !quorum_is_fresh(quorum))
         return;
-    node->enrol.look_ms = now + LOOK_MS;
-    if (now >= node->enrol.ask_ms)
-        register_if_needed(node);
-    if (node->controller && quorum_still_leads(&node->quorum))
-        strike_one(node, now);
+    quorum->enrol.look_ms = now + LOOK_MS;
+    if (now >= quorum->enrol.ask_ms)
+        register_if_needed(quorum);
+    if (quorum->controller && quorum_still_leads(quorum))
+        strike_one(quorum, now);
 }

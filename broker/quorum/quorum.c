@@ -1,12 +1,12 @@
 /* quorum.c - the turn of the metadata quorum on this node; see quorum.h. */
 #include "broker/quorum/quorum.h"
 
-#include "broker/cluster/scram_fallback.h"
-#include "broker/http/admin.h"
-#include "broker/node/node.h"
+#include "broker/cluster/identity.h"
+#include "broker/cluster/replay.h"
 #include "broker/quorum/bootstrap.h"
+#include "broker/quorum/watchman.h"
+#include "broker/replica/replicas.h"
 #include "common/bugs.h"
-#include "protocol/record_iter.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -39,11 +39,11 @@ static void flush_done(struct job *job)
     enum err err = done->flush.err;
     plog_flush_end(quorum->log, &done->flush);
     quorum->flushing = false;
-    int64_t now = env_now(quorum->node->env);
+    int64_t now = env_now(quorum->runtime->env);
     if (now - quorum->flushing_ms < quorum->raft.disk_ms)
         quorum->raft.disk_ms = now - quorum->flushing_ms;
     if (err == ERR_IO) {
-        dirs_metadata_failed(quorum->node, err);
+        dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     } else if (err) {
         quorum->flush_ms = now + FLUSH_AGAIN_MS;
         raft_resign(&quorum->raft, now);
@@ -58,15 +58,15 @@ static void flush_done(struct job *job)
 void quorum_flush(struct quorum *quorum)
 {
     if (quorum->flushing || quorum->log->recovery_point >= quorum->log->end_offset ||
-        env_now(quorum->node->env) < quorum->flush_ms)
+        env_now(quorum->runtime->env) < quorum->flush_ms)
         return;
     struct quorum_flush *job = mem_zalloc(sizeof *job);
     job->job = (struct job){.work = flush_work, .done = flush_done, .lane = quorum};
     job->quorum = quorum;
     plog_flush_begin(quorum->log, &job->flush, true);
     quorum->flushing = true;
-    quorum->flushing_ms = env_now(quorum->node->env);
-    quorum->node->env->ops->submit(quorum->node->env, &job->job);
+    quorum->flushing_ms = env_now(quorum->runtime->env);
+    quorum->runtime->env->ops->submit(quorum->runtime->env, &job->job);
 }
 
 bool quorum_still_leads(const struct quorum *quorum)
@@ -88,23 +88,23 @@ static void append(struct quorum *quorum, struct batch_writer *writer, int16_t a
     /* What does not fit into an answer no other node could ever fetch, nor anything behind it. */
     enum err err = batch.size > BATCH_MOST
                        ? ERR_LIMIT
-                       : plog_append(quorum->log, batch.data, batch.size, env_now(quorum->node->env));
+                       : plog_append(quorum->log, batch.data, batch.size, env_now(quorum->runtime->env));
     struct record_batch written;
     if (!err && (attributes & BATCH_CONTROL) && !batch_view(batch.data, batch.size, &written))
         voters_note(quorum, &written, written.base_offset);
     buf_free(&batch);
     if (err == ERR_IO) {
-        dirs_metadata_failed(quorum->node, err);
+        dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     } else if (err) {
-        log_event(&quorum->node->logger, LOG_ERROR, "raft", "cannot append metadata; stepping down",
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "cannot append metadata; stepping down",
                   "error=\"%s\"", err_text(err));
-        raft_resign(&quorum->raft, env_now(quorum->node->env));
+        raft_resign(&quorum->raft, env_now(quorum->runtime->env));
     }
 }
 
 void quorum_append_control(struct quorum *quorum, struct batch_writer *writer)
 {
-    struct controller *controller = quorum->node->controller;
+    struct controller *controller = quorum->controller;
     int64_t end = quorum->log->end_offset;
     append(quorum, writer, BATCH_CONTROL);
     if (controller) /* What it decides stands behind them. */
@@ -118,7 +118,7 @@ void quorum_add_control(struct quorum *quorum, struct batch_writer *writer, enum
     struct buf value = {0};
     /* Kafka reads each as version 0, whatever it says of itself. */
     wire_encode(message, 0, body, &value, NULL);
-    batch_add(writer, &(struct record_data){.timestamp = env_wall(quorum->node->env),
+    batch_add(writer, &(struct record_data){.timestamp = env_wall(quorum->runtime->env),
                                             .key = {key, sizeof key},
                                             .value = {value.data, (int32_t)value.size}});
     buf_free(&value);
@@ -132,7 +132,7 @@ static void append_leader_change(struct quorum *quorum)
     const struct raft *raft = &quorum->raft;
     int32_t count = (int32_t)raft->voters.count;
     struct leader_change_message *change = wire_new(&arena, leader_change_message);
-    change->leader_id = quorum->node->id;
+    change->leader_id = quorum->runtime->id;
     wire_array(&arena, &change->voters, leader_change_message_voter, count);
     for (int32_t i = 0; i < count; i++)
         change->voters.items[i].voter_id = raft->voters.items[i].id;
@@ -150,7 +150,7 @@ static void append_leader_change(struct quorum *quorum)
 
 bool quorum_append_decided(struct quorum *quorum, int64_t *end)
 {
-    struct controller *controller = quorum->node->controller;
+    struct controller *controller = quorum->controller;
     *end = quorum->log->end_offset;
     if (!quorum_still_leads(quorum))
         return true;
@@ -165,14 +165,27 @@ bool quorum_append_decided(struct quorum *quorum, int64_t *end)
 
 static void end_controller(struct quorum *quorum)
 {
-    struct node *node = quorum->node;
-    if (node->controller)
-        log_event(&node->logger, LOG_INFO, "controller", "no longer the active controller", "epoch=%d",
-                  quorum->raft.durable.epoch);
-    controller_free(node->controller);
-    node->controller = NULL;
+    if (quorum->controller)
+        log_event(&quorum->runtime->logger, LOG_INFO, "controller", "no longer the active controller",
+                  "epoch=%d", quorum->raft.durable.epoch);
+    controller_free(quorum->controller);
+    quorum->controller = NULL;
     quorum->controller_due = false;
-    timer_cancel(&node->timers, &node->controller_timer);
+    timer_cancel(&quorum->runtime->timers, &quorum->controller_timer);
+}
+
+void quorum_on_controller_timer(struct timer *timer)
+{
+    struct quorum *quorum = container_of(timer, struct quorum, controller_timer);
+    if (!quorum->controller)
+        return;
+    int64_t now = env_now(quorum->runtime->env), end;
+    quorum->controller->wall_ms = env_wall(quorum->runtime->env);
+    watchman_listen(quorum, now - timer->at_ms);
+    controller_tick(quorum->controller, now);
+    quorum_append_decided(quorum, &end);
+    int64_t next = controller_deadline(quorum->controller);
+    timer_set(&quorum->runtime->timers, timer, next > now ? next : now + 1);
 }
 
 static void forget_question(struct quorum *quorum)
@@ -193,24 +206,24 @@ static void note_role(struct quorum *quorum)
     if (raft->role == quorum->seen_role && raft->durable.epoch == quorum->seen_epoch)
         return;
     bool told = raft->role == RAFT_LEADER || raft->role == RAFT_FOLLOWER || quorum->seen_role == RAFT_LEADER;
-    log_event(&quorum->node->logger, told ? LOG_INFO : LOG_DEBUG, "raft", "the quorum has changed",
+    log_event(&quorum->runtime->logger, told ? LOG_INFO : LOG_DEBUG, "raft", "the quorum has changed",
               "role=%s epoch=%d leader=%d", raft_role_name(raft->role), raft->durable.epoch,
               raft->durable.leader_id);
     if (raft->role == RAFT_LEADER || raft->role == RAFT_FOLLOWER)
-        admin_on_leader(quorum->node->admin, raft->durable.leader_id, raft->durable.epoch);
+        quorum->hooks.on_leader(quorum->hooks.owner, raft->durable.leader_id, raft->durable.epoch);
     if (!has_bug(BUG_CONTROLLER_STAYS) || raft->durable.epoch != quorum->seen_epoch)
         end_controller(quorum);
     quorum->seen_role = raft->role;
     quorum->seen_epoch = raft->durable.epoch;
     quorum->seen_end = -1; /* Whoever waits for records here must look elsewhere. */
-    timer_cancel(&quorum->node->timers, &quorum->fetch_timer); /* The pause was for the last leader... */
+    timer_cancel(&quorum->runtime->timers, &quorum->fetch_timer); /* The pause was for the last leader... */
     forget_question(quorum); /* ...and so was the question: if he hangs, it would hold up the next one. */
     quorum->change_due = raft->role == RAFT_LEADER;
     if (raft->role == RAFT_LEADER) {
         quorum->controller_due = true;
         map_free(&quorum->known);
     }
-    channel_follow(quorum->node);
+    channel_follow(quorum);
 }
 
 /*
@@ -228,46 +241,12 @@ static void begin_epoch(struct quorum *quorum)
     append_leader_change(quorum);
 }
 
-enum err quorum_replay(struct image *image, const struct record_batch *batch,
-                       void (*apply)(void *context, const struct meta_record *record), void *context)
-{
-    enum err err = OK;
-    if (!(batch->attributes & BATCH_CONTROL)) {
-        struct record_iter iter;
-        struct record record;
-        struct arena arena = {0};
-        err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
-        while (!err && record_next(&iter, &record)) {
-            struct meta_record change;
-            size_t size = record.value.size > 0 ? (size_t)record.value.size : 0;
-            err = meta_decode(record.value.data, size, &arena, &change);
-            if (!err && !image_fits(image, &change))
-                err = ERR_CORRUPT;
-            if (!err)
-                apply(context, &change);
-            arena_free(&arena);
-        }
-        if (!err && iter.in.bad)
-            err = ERR_CORRUPT;
-        record_iter_free(&iter);
-    }
-    image->next_offset = batch_next_offset(batch);
-    image->epoch = batch->leader_epoch;
-    return err;
-}
-
-static void apply_to_node(void *context, const struct meta_record *record)
-{
-    node_apply(context, record);
-}
-
 static void apply_committed(struct quorum *quorum)
 {
-    struct node *node = quorum->node;
     struct buf bytes = {0};
     bool any = false;
-    while (node->image->next_offset < quorum->raft.high_watermark && !node->failed) {
-        struct plog_want want = {node->image->next_offset, quorum->raft.high_watermark, REPLAY_BYTES,
+    while (quorum->view->image->next_offset < quorum->raft.high_watermark && !quorum->runtime->failed) {
+        struct plog_want want = {quorum->view->image->next_offset, quorum->raft.high_watermark, REPLAY_BYTES,
                                  .whole_batch = true};
         bytes.size = 0;
         enum err err = plog_read_into(quorum->log, &want, &bytes);
@@ -281,8 +260,8 @@ static void apply_committed(struct quorum *quorum)
             if (!err && !batch_crc_ok(&batch))
                 err = ERR_CORRUPT;
             if (!err) {
-                node->decided_ms = batch.max_timestamp;
-                err = quorum_replay(node->image, &batch, apply_to_node, node);
+                quorum->view->decided_ms = batch.max_timestamp;
+                err = quorum_replay(quorum->view->image, &batch, quorum->hooks.apply, quorum->hooks.owner);
             }
         }
         if (err_may_pass(err))
@@ -290,77 +269,76 @@ static void apply_committed(struct quorum *quorum)
         if (!err && bytes.size == 0)
             break; /* A peer has put the watermark amid a batch. */
         if (err)
-            dirs_metadata_failed(node, err);
+            dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
         any = true;
     }
     buf_free(&bytes);
-    node_take_settings(node);
-    node->acl_rules.known |=
+    quorum->hooks.take_settings(quorum->hooks.owner);
+    quorum->view->acl_rules.known |=
         quorum->raft.high_watermark >= 0 &&
-        (quorum->raft.role == RAFT_LEADER || node->image->next_offset >= quorum->told_watermark);
-    if (any) {
-        scram_fallback_on_metadata(node);
-        lifecycle_applied(node);
-    }
+        (quorum->raft.role == RAFT_LEADER || quorum->view->image->next_offset >= quorum->told_watermark);
+    if (any)
+        quorum->hooks.on_applied(quorum->hooks.owner);
 }
 
 /* Brokers need one in common, and whoever knows it sees which users there are: see cluster/security.c. */
-static void make_secret(struct node *node)
+static void make_secret(struct quorum *quorum)
 {
     uint8_t random[32];
     struct buf text = {0};
-    if (image_config(node->controller->image, RESOURCE_SECRET, STR(""), SECRET_SALTS))
+    if (image_config(quorum->controller->image, RESOURCE_SECRET, STR(""), SECRET_SALTS))
         return;
-    node->env->ops->random(node->env, random, sizeof random);
+    quorum->runtime->env->ops->random(quorum->runtime->env, random, sizeof random);
     buf_put_base64(&text, random, sizeof random);
-    controller_set_config(node->controller, RESOURCE_SECRET, STR(""), STR(SECRET_SALTS),
+    controller_set_config(quorum->controller, RESOURCE_SECRET, STR(""), STR(SECRET_SALTS),
                           (struct str){(char *)text.data, (int32_t)text.size});
     buf_free(&text);
 }
 
 /* A new cluster would know none of the topics of which there are replicas here, and remove them. */
-static bool has_lost_cluster(struct node *node)
+static bool has_lost_cluster(struct quorum *quorum)
 {
-    if (node->image->cluster_id || !node->replicas.partitions.count)
+    if (quorum->view->image->cluster_id || !quorum->replicas->partitions.count)
         return false;
-    log_event(&node->logger, LOG_ERROR, "broker",
+    log_event(&quorum->runtime->logger, LOG_ERROR, "broker",
               "here are replicas of topics, but the metadata of their cluster is gone; the node ends. Bring "
               "back the directory of the metadata, or take these replicas away to begin a new cluster",
-              "metadata=%s replicas=%zu", node->quorum.dir, node->replicas.partitions.count);
-    node->failed = true;
+              "metadata=%s replicas=%zu", quorum->dir, quorum->replicas->partitions.count);
+    quorum->runtime->failed = true;
     return true;
 }
 
 static void start_controller(struct quorum *quorum)
 {
-    struct node *node = quorum->node;
     int64_t end;
     if (!quorum->controller_due || quorum->raft.role != RAFT_LEADER ||
         quorum->raft.high_watermark <= quorum->raft.epoch_start ||
-        node->image->next_offset < quorum->log->end_offset)
+        quorum->view->image->next_offset < quorum->log->end_offset)
         return;
     quorum->controller_due = false;
-    if (has_lost_cluster(node))
+    if (has_lost_cluster(quorum))
         return;
-    node->controller = controller_new(node->image, node->config, node->id, &node->logger,
-                                      prng_next(&node->prng), env_now(node->env));
-    node->controller->wall_ms = env_wall(node->env);
-    controller_misses(node->controller, quorum->raft.silent_id, quorum->raft.silent_ms);
+    quorum->controller = controller_new(quorum->view->image, quorum->runtime->config, quorum->runtime->id,
+                                        &quorum->runtime->logger, prng_next(&quorum->runtime->prng),
+                                        env_now(quorum->runtime->env));
+    quorum->controller->wall_ms = env_wall(quorum->runtime->env);
+    controller_misses(quorum->controller, quorum->raft.silent_id, quorum->raft.silent_ms);
     quorum->raft.silent_id = -1; /* That was said. */
-    log_event(&node->logger, LOG_INFO, "controller", "this is the active controller now",
-              "epoch=%d offset=%lld", quorum->raft.durable.epoch, (long long)node->image->next_offset);
-    if (!node->image->cluster_id) {
+    log_event(&quorum->runtime->logger, LOG_INFO, "controller", "this is the active controller now",
+              "epoch=%d offset=%lld", quorum->raft.durable.epoch,
+              (long long)quorum->view->image->next_offset);
+    if (!quorum->view->image->cluster_id) {
         uint8_t random[16];
         int16_t levels[FEATURES_MAX];
-        node->env->ops->random(node->env, random, sizeof random);
-        controller_found_cluster(node->controller, str_of(node_cluster_id(node)), random,
-                                 bootstrap_levels(node, levels) ? levels : NULL);
-        bootstrap_users(node);
+        quorum->runtime->env->ops->random(quorum->runtime->env, random, sizeof random);
+        controller_found_cluster(quorum->controller, str_of(node_cluster_id(quorum->log_dirs)), random,
+                                 bootstrap_levels(quorum, levels) ? levels : NULL);
+        bootstrap_users(quorum);
     }
-    make_secret(node);
+    make_secret(quorum);
     quorum_append_decided(quorum, &end);
-    timer_set(&node->timers, &node->controller_timer, env_now(node->env));
-    watchman_look_around(node);
+    timer_set(&quorum->runtime->timers, &quorum->controller_timer, env_now(quorum->runtime->env));
+    watchman_look_around(quorum);
 }
 
 /*
@@ -369,13 +347,12 @@ static void start_controller(struct quorum *quorum)
  */
 static bool is_spread(struct quorum *quorum, int64_t offset)
 {
-    const struct node *node = quorum->node;
-    const struct image *image = node->controller ? node->controller->image : node->image;
+    const struct image *image = quorum->controller ? quorum->controller->image : quorum->view->image;
     struct image_broker *broker;
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);) {
         int32_t id = broker->info.id;
-        bool serves = !broker->info.fenced || image_broker_alive(node->image, id);
-        if (serves && id != quorum->node->id && (intptr_t)map_get_int(&quorum->known, id) - 1 < offset)
+        bool serves = !broker->info.fenced || image_broker_alive(quorum->view->image, id);
+        if (serves && id != quorum->runtime->id && (intptr_t)map_get_int(&quorum->known, id) - 1 < offset)
             return false;
     }
     return true;
@@ -383,7 +360,7 @@ static bool is_spread(struct quorum *quorum, int64_t offset)
 
 static void complete_waits(struct quorum *quorum)
 {
-    int64_t now = env_now(quorum->node->env);
+    int64_t now = env_now(quorum->runtime->env);
     list_each_safe(&quorum->waits, link) {
         struct quorum_wait *wait = (struct quorum_wait *)(void *)link;
         bool lost = wait->epoch != quorum->raft.durable.epoch || quorum->raft.role != RAFT_LEADER;
@@ -400,7 +377,7 @@ void quorum_wait_for(struct quorum *quorum, struct quorum_wait *wait, int64_t of
     wait->offset = offset;
     wait->epoch = quorum->raft.durable.epoch;
     wait->spread_until_ms =
-        spread_ms && !has_bug(BUG_NEWS_UNSPREAD) ? env_now(quorum->node->env) + spread_ms : 0;
+        spread_ms && !has_bug(BUG_NEWS_UNSPREAD) ? env_now(quorum->runtime->env) + spread_ms : 0;
     list_push(&quorum->waits, &wait->link);
 }
 
@@ -410,17 +387,17 @@ static void arm(struct quorum *quorum)
     list_each(&quorum->waits, link) {
         const struct quorum_wait *wait = (struct quorum_wait *)(void *)link;
         if (wait->spread_until_ms && wait->spread_until_ms < next &&
-            wait->spread_until_ms > env_now(quorum->node->env))
+            wait->spread_until_ms > env_now(quorum->runtime->env))
             next = wait->spread_until_ms;
     }
     if (!timer_is_set(&quorum->timer) || quorum->timer.at_ms != next)
-        timer_set(&quorum->node->timers, &quorum->timer, next);
+        timer_set(&quorum->runtime->timers, &quorum->timer, next);
 }
 
 static const char *why_lost(const struct quorum *quorum)
 {
-    const struct node *node = quorum->node;
-    if (node->roles.controller && !quorum->raft.voters.count && !node->replicas.partitions.count)
+    if (quorum->runtime->roles.controller && !quorum->raft.voters.count &&
+        !quorum->replicas->partitions.count)
         return "no leader of the metadata quorum is known; a new one needs controller.quorum.voters, or "
                "`kafka-storage format` with --standalone or --initial-controllers";
     if (quorum->raft.durable.lost_vote)
@@ -429,7 +406,7 @@ static const char *why_lost(const struct quorum *quorum)
                "other one with the longest log, put a copy of its " METADATA_TOPIC
                "-0 in the place of the one "
                "here, and start both";
-    if (node->roles.controller && quorum->raft.durable.lost_records)
+    if (quorum->runtime->roles.controller && quorum->raft.durable.lost_records)
         return "no leader of the metadata quorum is known, and this node has no vote before it has heard "
                "one. "
                "If the others are too few: stop the controller with the longest log and this one, put a copy "
@@ -442,7 +419,7 @@ static const char *why_lost(const struct quorum *quorum)
 static void tell_if_lost(struct quorum *quorum)
 {
     const struct raft *raft = &quorum->raft;
-    int64_t now = env_now(quorum->node->env);
+    int64_t now = env_now(quorum->runtime->env);
     if (raft_known_leader(raft) >= 0 || quorum->lost_ms == 0) {
         quorum->lost_ms = now + LOST_MS;
         return;
@@ -455,10 +432,10 @@ static void tell_if_lost(struct quorum *quorum)
         const struct quorum_peer *peer = quorum->peers.items[i];
         const struct raft_voter *voter =
             raft->role == RAFT_FORMING ? raft_voter_of(&quorum->raft, peer->id) : NULL;
-        if (peer->id != quorum->node->id && (voter ? !voter->ready : !peer->peer.connected))
+        if (peer->id != quorum->runtime->id && (voter ? !voter->ready : !peer->peer.connected))
             buf_printf(&silent, "%s%s:%d", silent.size ? "," : "", peer->peer.host, peer->peer.port);
     }
-    log_event(&quorum->node->logger, LOG_WARN, "raft", why_lost(quorum), "role=%s silent=%s",
+    log_event(&quorum->runtime->logger, LOG_WARN, "raft", why_lost(quorum), "role=%s silent=%s",
               raft_role_name(raft->role), silent.size ? (char *)silent.data : "-");
     buf_free(&silent);
 }
@@ -469,14 +446,14 @@ void quorum_settle(struct quorum *quorum)
     quorum_scrub_settle(quorum);
     note_role(quorum);
     begin_epoch(quorum);
-    if (raft_recall(raft, env_now(quorum->node->env)))
-        log_event(&quorum->node->logger, LOG_INFO, "raft",
+    if (raft_recall(raft, env_now(quorum->runtime->env)))
+        log_event(&quorum->runtime->logger, LOG_INFO, "raft",
                   "has heard all other voters, and has its vote again", "epoch=%d", raft->durable.epoch);
     if (!quorum_keeps_its_word(quorum))
         return;
-    node_note_vote(quorum->node);
+    node_note_vote(quorum);
     voters_complete(quorum);
-    enrol_settle(quorum->node);
+    enrol_settle(quorum);
     quorum_flush(quorum);
     apply_committed(quorum);
     start_controller(quorum);

@@ -15,22 +15,20 @@
 #ifndef BROKER_QUORUM_QUORUM_H
 #define BROKER_QUORUM_QUORUM_H
 
-#include "broker/metadata/image.h"
+#include "broker/cluster/view.h"
 #include "broker/metadata/kraft_records.h"
 #include "broker/net/conn.h"
-#include "broker/net/listeners.h"
 #include "broker/net/peer.h"
+#include "broker/quorum/channel.h"
 #include "raft/raft.h"
 #include "storage/plog.h"
-
-struct node;
 
 /* Kafka's id of __cluster_metadata. */
 extern const struct uuid METADATA_TOPIC_ID;
 
 struct quorum_peer {
     struct peer peer;
-    struct node *node;
+    struct quorum *quorum;
     int32_t id;                 /* -1: a bootstrap server that has not said who it is. */
     struct quorum_server place; /* Where it is looked for. */
     struct quorum_server given; /* Where the configuration says that it listens; port 0: nothing. */
@@ -68,8 +66,24 @@ struct quorum_scrubber {
     int64_t lookout_ms; /* When to look next whether the files are there. */
 };
 
+/* How the rest of the node hears of metadata. Each is called on the node's thread, with `owner`. */
+struct quorum_hooks {
+    void *owner;
+    void (*apply)(void *owner, const struct meta_record *record); /* A committed record. */
+    void (*adopt)(void *owner, struct image *image); /* A snapshot replaces view->image; takes `image`. */
+    void (*take_settings)(void *owner);              /* After each look for committed records... */
+    void (*on_applied)(void *owner);                 /* ...and then this, if there were any. */
+    void (*on_leader)(void *owner, int32_t id, int32_t epoch);
+};
+
 struct quorum {
-    struct node *node;
+    struct runtime *runtime;
+    struct cluster_view *view;
+    struct log_dirs *log_dirs;
+    struct peers *node_peers;
+    struct replicas *replicas;
+    struct quorum_hooks hooks; /* This and the pointers are set before quorum_open(). */
+
     char *dir;
     struct plog *log;
     struct raft raft;
@@ -118,9 +132,21 @@ struct quorum {
     VEC(struct quorum_server) brokers;
     struct peer guide; /* One of them. */
     struct quorum_scrubber scrubber;
+    struct controller *controller; /* NULL: this node is not the active one. */
+    struct timer controller_timer;
+    struct channel channel;
+    struct list knocks; /* In watchman.c. */
+    struct {
+        int64_t look_ms, ask_ms; /* Not before. */
+        int64_t agreed_ms;       /* When it was last registered... */
+        int in_a_row;            /* ...and how often, each soon after the other. */
+        int64_t listening_ms;    /* Since when it leads... */
+        int32_t epoch;           /* ...in this epoch... */
+        size_t voter_count;      /* ...so many. */
+    } enrol;
 };
 
-NODISCARD enum err quorum_open(struct node *node, const char *dir, struct buf *why);
+NODISCARD enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why);
 void quorum_start(struct quorum *quorum);
 void quorum_close(struct quorum *quorum);
 void quorum_settle(struct quorum *quorum);
@@ -146,18 +172,18 @@ void quorum_learn(struct quorum *quorum, int32_t id, struct str host, int port);
 void quorum_forget_peers(struct quorum *quorum);
 
 /* ---- requests that come in; each answers in its own time ---- */
-void quorum_on_vote(struct node *node, struct request *request);
-void quorum_on_begin(struct node *node, struct request *request);
-void quorum_on_end(struct node *node, struct request *request);
-void quorum_on_describe(struct node *node, struct request *request);
-void quorum_on_fetch(struct node *node, struct request *request);
-void quorum_on_fetch_snapshot(struct node *node, struct request *request);
+void quorum_on_vote(struct quorum *quorum, struct request *request);
+void quorum_on_begin(struct quorum *quorum, struct request *request);
+void quorum_on_end(struct quorum *quorum, struct request *request);
+void quorum_on_describe(struct quorum *quorum, struct request *request);
+void quorum_on_fetch(struct quorum *quorum, struct request *request);
+void quorum_on_fetch_snapshot(struct quorum *quorum, struct request *request);
 /* A broker is asked for metadata, which it does not serve: it says who does. */
-void quorum_on_seek(struct node *node, struct request *request);
+void quorum_on_seek(struct quorum *quorum, struct request *request);
 
-void quorum_on_add_voter(struct node *node, struct request *request);
-void quorum_on_remove_voter(struct node *node, struct request *request);
-void quorum_on_update_voter(struct node *node, struct request *request);
+void quorum_on_add_voter(struct quorum *quorum, struct request *request);
+void quorum_on_remove_voter(struct quorum *quorum, struct request *request);
+void quorum_on_update_voter(struct quorum *quorum, struct request *request);
 
 /* ---- voters.c, voters_ask.c ---- */
 /* A batch stands in the log, or (offset -1) in the snapshot: it may change who votes. */
@@ -180,6 +206,10 @@ void voters_look_elsewhere(struct quorum *quorum, struct quorum_peer *peer);
 void quorum_add_control(struct quorum *quorum, struct batch_writer *writer, enum control_type type,
                         const struct wire_message *message, const void *body);
 void quorum_append_control(struct quorum *quorum, struct batch_writer *writer);
+void quorum_on_controller_timer(struct timer *timer);
+/* Once it votes, meta.properties says so: its id must not vote again without the metadata beside it (R13). */
+void node_note_vote(struct quorum *quorum);
+void enrol_settle(struct quorum *quorum);          /* It may append metadata. */
 void quorum_send_all(struct quorum *quorum);       /* Empties raft's outbox. */
 void quorum_fetch_next(struct quorum *quorum);     /* If this node follows and is not fetching. */
 void quorum_pause_fetching(struct quorum *quorum); /* For controller.quorum.retry.backoff.ms. */
@@ -230,7 +260,5 @@ void quorum_scrub_settle(struct quorum *quorum);
 void quorum_last_look(struct quorum *quorum);
 void quorum_scrub_given(struct quorum *quorum, int32_t id, int64_t offset); /* Another node gets records. */
 bool quorum_wants_snapshot(const struct quorum *quorum); /* In the place of what is damaged, and now. */
-enum err quorum_replay(struct image *image, const struct record_batch *batch,
-                       void (*apply)(void *context, const struct meta_record *record), void *context);
 
 #endif

@@ -7,8 +7,10 @@
  * The leader hears of a follower only by its next question. So one that is far behind asks for no more than
  * its line brings in a part of the fetch time-out: a little at first, and more with each quick answer.
  */
-#include "broker/node/node.h"
 
+#include "broker/cluster/identity.h"
+#include "broker/controller/controller.h"
+#include "broker/quorum/quorum.h"
 #include "common/bugs.h"
 
 enum { FETCH_WAIT_MS = 500, FRESH_MS = 3 * FETCH_WAIT_MS };
@@ -20,6 +22,7 @@ struct waiting {
     struct raft_fetch fetch;
     int64_t known_watermark;
     int32_t max_bytes;
+    struct quorum *quorum; /* Set when the request is parked. */
 };
 
 static int16_t error_of(enum raft_verdict verdict)
@@ -31,13 +34,12 @@ static int16_t error_of(enum raft_verdict verdict)
 }
 
 /* false: nothing new for it, so it can wait. */
-static bool answer(struct node *node, struct request *request, bool now)
+static bool answer(struct quorum *quorum, struct request *request, bool now)
 {
-    struct quorum *quorum = &node->quorum;
     struct raft *raft = &quorum->raft;
     struct waiting *waiting = request->context;
     struct raft_fetch_answer answer;
-    raft_on_fetch(raft, env_now(node->env), &waiting->fetch, &answer);
+    raft_on_fetch(raft, env_now(quorum->runtime->env), &waiting->fetch, &answer);
     snapshot_note_fetch(quorum, &waiting->fetch, &answer);
     bool news = answer.verdict || answer.diverged || answer.snapshot ||
                 waiting->fetch.offset < quorum->log->end_offset ||
@@ -88,20 +90,19 @@ static bool answer(struct node *node, struct request *request, bool now)
 struct parked {
     struct list link; /* First: in quorum->fetches. */
     struct request *request;
-    struct node *node;
 };
 
 static void expire(struct timer *timer)
 {
     struct request *request = container_of(timer, struct request, timer);
-    struct quorum *quorum = &((struct node *)request->server->owner)->quorum;
+    struct quorum *quorum = ((const struct waiting *)request->context)->quorum;
     list_each_safe(&quorum->fetches, link) {
         struct parked *parked = (struct parked *)(void *)link;
         if (parked->request != request)
             continue;
         list_unlink(link);
         if (request->conn)
-            answer(parked->node, request, true);
+            answer(quorum, request, true);
         else /* It would count as a sign of life. */
             request_done(request);
         mem_free(parked);
@@ -116,7 +117,7 @@ void quorum_answer_fetches(struct quorum *quorum)
         bool gone = parked->request->conn == NULL;
         if (gone)
             request_done(parked->request);
-        if (gone || answer(parked->node, parked->request, false)) {
+        if (gone || answer(quorum, parked->request, false)) {
             list_unlink(link);
             mem_free(parked);
         }
@@ -134,19 +135,19 @@ void quorum_drop_fetches(struct quorum *quorum)
 
 /* Only of brokers, as anybody can name ever new ids. The largest number says that he tells none (KIP-1166).
  */
-static void note_known(struct node *node, int32_t id, int64_t watermark)
+static void note_known(struct quorum *quorum, int32_t id, int64_t watermark)
 {
-    if (image_broker(node->controller ? node->controller->image : node->image, id))
-        map_put_int(&node->quorum.known, id,
+    if (image_broker(quorum->controller ? quorum->controller->image : quorum->view->image, id))
+        map_put_int(&quorum->known, id,
                     (void *)(intptr_t)(watermark < 0 || watermark == INT64_MAX ? 1 : watermark + 1));
 }
 
-void quorum_on_fetch(struct node *node, struct request *request)
+void quorum_on_fetch(struct quorum *quorum, struct request *request)
 {
     const struct fetch_request *asked = request->body;
     const struct fetch_request_partition *partition = &asked->topics.items[0].partitions.items[0];
     int32_t id = request->version >= 15 ? asked->replica_state.replica_id : asked->replica_id;
-    if (node_is_stranger(node, asked->cluster_id, request)) {
+    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request)) {
         struct fetch_response *response = wire_new(&request->arena, fetch_response);
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
         request_reply(request, response);
@@ -163,29 +164,29 @@ void quorum_on_fetch(struct node *node, struct request *request)
     request->context = waiting;
     if (id >= 0)
         request->conn->broker_id = id; /* For the watchman: a follower keeps this connection all its life. */
-    if (id >= 0 && node->controller)
-        controller_hears(node->controller, id, env_now(node->env));
-    if (id >= 0 && node->quorum.raft.role == RAFT_LEADER)
-        note_known(node, id, partition->high_watermark);
+    if (id >= 0 && quorum->controller)
+        controller_hears(quorum->controller, id, env_now(quorum->runtime->env));
+    if (id >= 0 && quorum->raft.role == RAFT_LEADER)
+        note_known(quorum, id, partition->high_watermark);
     /* A voter that was removed as he stood for election could never follow this leader, and nobody asks him
      * for his epoch any more. Who is further ahead than that knows another quorum than this one. */
-    struct raft *raft = &node->quorum.raft;
+    struct raft *raft = &quorum->raft;
     if (raft->role == RAFT_LEADER && waiting->fetch.epoch == (int64_t)raft->durable.epoch + 1)
-        raft_on_epoch(raft, env_now(node->env), waiting->fetch.epoch, -1);
-    if (answer(node, request, asked->max_wait_ms <= 0))
+        raft_on_epoch(raft, env_now(quorum->runtime->env), waiting->fetch.epoch, -1);
+    if (answer(quorum, request, asked->max_wait_ms <= 0))
         return;
     struct parked *parked = mem_zalloc(sizeof *parked);
     parked->request = request;
-    parked->node = node;
-    list_push(&node->quorum.fetches, &parked->link);
+    waiting->quorum = quorum;
+    list_push(&quorum->fetches, &parked->link);
     request->timer.fire = expire;
-    timer_set(&node->timers, &request->timer, env_now(node->env) + asked->max_wait_ms);
+    timer_set(&quorum->runtime->timers, &request->timer, env_now(quorum->runtime->env) + asked->max_wait_ms);
 }
 
 /* ---- the follower ---- */
 
 struct fetching {
-    struct node *node;
+    struct quorum *quorum;
     struct quorum_peer *from;
     int64_t offset; /* Where the log ended when it was asked. */
     int64_t asked_ms;
@@ -193,28 +194,27 @@ struct fetching {
 
 void quorum_pause_fetching(struct quorum *quorum)
 {
-    timer_set(&quorum->node->timers, &quorum->fetch_timer,
-              env_now(quorum->node->env) +
-                  config_int(quorum->node->config, "controller.quorum.retry.backoff.ms"));
+    timer_set(&quorum->runtime->timers, &quorum->fetch_timer,
+              env_now(quorum->runtime->env) +
+                  config_int(quorum->runtime->config, "controller.quorum.retry.backoff.ms"));
 }
 
 void quorum_note_portion(struct quorum *quorum, int32_t bytes, int64_t asked_ms)
 {
-    int64_t took_ms = env_now(quorum->node->env) - asked_ms, aim_ms = quorum->raft.config.fetch_ms / 4;
+    int64_t took_ms = env_now(quorum->runtime->env) - asked_ms, aim_ms = quorum->raft.config.fetch_ms / 4;
     quorum->portion =
         took_ms * PORTION_GROWTH > aim_ms ? bytes * aim_ms / took_ms : (int64_t)bytes * PORTION_GROWTH;
 }
 
 int32_t quorum_portion(const struct quorum *quorum, const char *most_key)
 {
-    int64_t most = config_int(quorum->node->config, most_key);
+    int64_t most = config_int(quorum->runtime->config, most_key);
     int64_t portion = quorum->portion > PORTION_MIN ? quorum->portion : PORTION_MIN;
     return (int32_t)(portion < most ? portion : most);
 }
 
 static void take_records(struct quorum *quorum, const struct fetch_response_partition *partition)
 {
-    struct node *node = quorum->node;
     const struct records *records = &partition->records;
     struct record_batch batch;
     size_t whole = 0, size = records->size > 0 ? (size_t)records->size : 0;
@@ -230,23 +230,24 @@ static void take_records(struct quorum *quorum, const struct fetch_response_part
         next = batch_next_offset(&batch);
     }
     if (whole && (!err || err == ERR_RANGE))
-        err = plog_append(quorum->log, records->data, whole, env_now(node->env));
+        err = plog_append(quorum->log, records->data, whole, env_now(quorum->runtime->env));
     for (size_t at = 0; !err && at < whole && !batch_view(records->data + at, whole - at, &batch);
          at += (size_t)batch.size)
         voters_note(quorum, &batch, batch.base_offset);
     if (err == ERR_IO) {
-        dirs_metadata_failed(node, err);
+        dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     } else if (err && err != ERR_RANGE) {
-        log_event(&node->logger, LOG_ERROR, "raft", "cannot take in metadata", "error=\"%s\"", err_text(err));
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "cannot take in metadata", "error=\"%s\"",
+                  err_text(err));
         quorum_pause_fetching(quorum);
     }
 }
 
 static void contradicted(struct quorum *quorum, int64_t end)
 {
-    log_event(&quorum->node->logger, LOG_ERROR, "raft", "the leader contradicts committed metadata",
+    log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "the leader contradicts committed metadata",
               "end=%lld", (long long)end);
-    quorum->node->failed = true;
+    quorum->runtime->failed = true;
 }
 
 /* It takes the place of the whole log. */
@@ -265,7 +266,7 @@ static void cut_back(struct quorum *quorum, struct epoch_start common)
     int64_t end = mine.epoch == common.epoch && mine.offset < common.offset ? mine.offset : common.offset;
     if (mine.epoch >= 0 && mine.epoch < common.epoch)
         end = mine.offset;
-    log_event(&quorum->node->logger, LOG_INFO, "raft", "cut metadata that another leader never had",
+    log_event(&quorum->runtime->logger, LOG_INFO, "raft", "cut metadata that another leader never had",
               "from=%lld to=%lld", (long long)quorum->log->end_offset, (long long)end);
     enum err err = OK;
     /* A leader has all that he wrote himself. Unless he is another one, of a cluster that was begun anew. */
@@ -282,7 +283,7 @@ static void cut_back(struct quorum *quorum, struct epoch_start common)
     if (err_may_pass(err)) {
         quorum_pause_fetching(quorum);
     } else if (err) {
-        dirs_metadata_failed(quorum->node, err);
+        dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     } else {
         raft_on_flushed(&quorum->raft, quorum->log->recovery_point);
         voters_cut(quorum, quorum->log->end_offset);
@@ -303,8 +304,7 @@ static bool is_usable(const struct fetch_response *response)
 static void on_fetched(void *context, enum err err, void *body, struct arena *arena)
 {
     struct fetching *fetching = context;
-    struct node *node = fetching->node;
-    struct quorum *quorum = &node->quorum;
+    struct quorum *quorum = fetching->quorum;
     struct raft *raft = &quorum->raft;
     struct quorum_peer *from = fetching->from;
     int32_t leader_id = from->id;
@@ -317,7 +317,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         return;
     quorum->fetching = NULL;
     if (!err && response->error_code == KE_INCONSISTENT_CLUSTER_ID)
-        node_turned_away(node, &from->peer);
+        node_turned_away(quorum->log_dirs, &from->peer);
     if (err || !is_usable(response)) {
         quorum->portion = 0;
         quorum_pause_fetching(quorum);
@@ -327,7 +327,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         quorum_learn(quorum, response->node_endpoints.items[i].node_id,
                      response->node_endpoints.items[i].host, response->node_endpoints.items[i].port);
     const struct fetch_response_partition *partition = &response->topics.items[0].partitions.items[0];
-    int64_t now = env_now(node->env);
+    int64_t now = env_now(quorum->runtime->env);
     quorum_note_portion(quorum, partition->records.size, asked_ms);
     raft_on_epoch(raft, now, partition->current_leader.leader_epoch, partition->current_leader.leader_id);
     if (partition->error_code == KE_NOT_LEADER_OR_FOLLOWER &&
@@ -371,15 +371,14 @@ static struct quorum_peer *whom_to_ask(struct quorum *quorum)
         quorum->raft.role == RAFT_LEADER || quorum->peers.count == 0)
         return NULL; /* One who was voted out leads until that is committed. */
     struct quorum_peer *peer = quorum->peers.items[(size_t)quorum->next_server++ % quorum->peers.count];
-    return peer->id == quorum->node->id ? NULL : peer;
+    return peer->id == quorum->runtime->id ? NULL : peer;
 }
 
 void quorum_fetch_next(struct quorum *quorum)
 {
-    struct node *node = quorum->node;
     /* The offset that is asked for says what is on disk here: so the flush comes first. */
-    if (quorum->fetching || quorum->incoming || timer_is_set(&quorum->fetch_timer) || node->failed ||
-        quorum->log->recovery_point < quorum->log->end_offset)
+    if (quorum->fetching || quorum->incoming || timer_is_set(&quorum->fetch_timer) ||
+        quorum->runtime->failed || quorum->log->recovery_point < quorum->log->end_offset)
         return;
     struct quorum_peer *peer = whom_to_ask(quorum);
     if (!peer) {
@@ -389,8 +388,8 @@ void quorum_fetch_next(struct quorum *quorum)
     }
     struct arena arena = {0};
     struct fetch_request *request = wire_new(&arena, fetch_request);
-    request->cluster_id = str_of(node_cluster_id(node));
-    request->replica_state.replica_id = node->id;
+    request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
+    request->replica_state.replica_id = quorum->runtime->id;
     int32_t patience = quorum->raft.config.fetch_ms / 2; /* Or silence would look like a lost leader. */
     request->max_wait_ms = patience < FETCH_WAIT_MS ? patience : FETCH_WAIT_MS;
     wire_array(&arena, &request->topics, fetch_request_topic, 1);
@@ -407,7 +406,7 @@ void quorum_fetch_next(struct quorum *quorum)
     partition->replica_directory_id = quorum->raft.config.directory;
     partition->high_watermark = quorum->raft.high_watermark;
     struct fetching *fetching = mem_alloc(sizeof *fetching);
-    *fetching = (struct fetching){node, peer, quorum->log->end_offset, env_now(node->env)};
+    *fetching = (struct fetching){quorum, peer, quorum->log->end_offset, env_now(quorum->runtime->env)};
     quorum->fetching = fetching;
     peer_call(&peer->peer,
               &(struct call){.on_reply = on_fetched,
@@ -425,20 +424,21 @@ void quorum_fetch_next(struct quorum *quorum)
  */
 static int64_t follower_fresh_ms(const struct quorum *quorum)
 {
-    int64_t hang_ms = config_int(quorum->node->config, "broker.hang.timeout.ms");
+    int64_t hang_ms = config_int(quorum->runtime->config, "broker.hang.timeout.ms");
     return hang_ms > 2 * FETCH_WAIT_MS && hang_ms < FRESH_MS ? hang_ms : FRESH_MS;
 }
 
 bool quorum_is_fresh(const struct quorum *quorum)
 {
     const struct raft *raft = &quorum->raft;
-    int64_t now = env_now(quorum->node->env), since = now - FRESH_MS;
+    int64_t now = env_now(quorum->runtime->env), since = now - FRESH_MS;
     if (raft->role != RAFT_LEADER) /* What it has heard in this turn is not in its image before the end. */
         return raft->role == RAFT_FOLLOWER && now - quorum->fresh_ms < follower_fresh_ms(quorum) &&
-               quorum->node->image->next_offset >= raft->high_watermark &&
-               quorum->node->image->next_offset >= quorum->told_watermark;
+               quorum->view->image->next_offset >= raft->high_watermark &&
+               quorum->view->image->next_offset >= quorum->told_watermark;
     size_t present = 0;
     for (size_t i = 0; i < raft->voters.count; i++)
-        present += raft->voters.items[i].id == quorum->node->id || raft->voters.items[i].fetched_ms >= since;
+        present +=
+            raft->voters.items[i].id == quorum->runtime->id || raft->voters.items[i].fetched_ms >= since;
     return present >= raft_majority(raft);
 }

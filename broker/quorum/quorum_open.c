@@ -1,6 +1,9 @@
 /* quorum_open.c - what a node needs to take part in the quorum: its log, and where the others are. */
-#include "broker/cluster/scram_fallback.h"
-#include "broker/node/node.h"
+#include "broker/cluster/dirs.h"
+#include "broker/cluster/peers.h"
+#include "broker/quorum/bootstrap.h"
+#include "broker/quorum/quorum.h"
+#include "broker/replica/replicas.h"
 #include "storage/scrub.h"
 
 #include <stdio.h>
@@ -15,12 +18,12 @@ static void on_raft_timer(struct timer *timer)
 {
     struct quorum *quorum = container_of(timer, struct quorum, timer);
     struct raft *raft = &quorum->raft;
-    int64_t now = env_now(quorum->node->env);
+    int64_t now = env_now(quorum->runtime->env);
     /* If this process slept, the end of the flush may wait to be heard of. */
     bool hangs = quorum->flushing && !raft_is_late(raft, now) &&
                  now - quorum->flushing_ms >= (int64_t)HUNG_DISK * raft->config.fetch_ms;
     if (hangs && raft->role == RAFT_LEADER && raft_majority(raft) > 1) {
-        log_event(&quorum->node->logger, LOG_ERROR, "raft", "the disk does not answer; stepping down",
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "the disk does not answer; stepping down",
                   "dir=%s ms=%lld", quorum->dir, (long long)(now - quorum->flushing_ms));
         raft_resign(raft, now);
     } else if (raft->role == RAFT_FOLLOWER && (quorum->fetching || quorum->incoming)) {
@@ -41,8 +44,8 @@ static void on_fetch_timer(struct timer *timer)
 static void on_peer_lost(struct peer *peer)
 {
     struct quorum_peer *lost = peer->owner;
-    struct quorum *quorum = &lost->node->quorum;
-    int64_t now = env_now(lost->node->env);
+    struct quorum *quorum = lost->quorum;
+    int64_t now = env_now(lost->quorum->runtime->env);
     if (lost->id < 0)
         return;
     if (peer->refused) {
@@ -52,22 +55,22 @@ static void on_peer_lost(struct peer *peer)
     } else if (lost->id == quorum->raft.durable.leader_id && quorum->knocked_ms != quorum->raft.heard_ms) {
         /* Which of the two is it? The next fetch will tell, and need not wait. */
         quorum->knocked_ms = quorum->raft.heard_ms;
-        timer_set(&quorum->node->timers, &quorum->fetch_timer, now);
+        timer_set(&quorum->runtime->timers, &quorum->fetch_timer, now);
     }
 }
 
 static void add_peer(struct quorum *quorum, const struct quorum_server *server)
 {
     struct quorum_peer *peer = mem_zalloc(sizeof *peer);
-    peer->node = quorum->node;
+    peer->quorum = quorum;
     peer->id = server->id;
     peer->place = *server;
-    node_peer_init(quorum->node, &peer->peer, REMOTE_CONTROLLER, "cairn-quorum");
+    node_peer_init(quorum->node_peers, &peer->peer, REMOTE_CONTROLLER, "cairn-quorum");
     peer_move(&peer->peer, server->host, server->port);
     peer->peer.owner = peer;
     peer->peer.on_lost = on_peer_lost;
     vec_push(&quorum->peers, peer);
-    env_meet(quorum->node->env, server->host);
+    env_meet(quorum->runtime->env, server->host);
 }
 
 struct quorum_server *quorum_server_of(struct quorum *quorum, int32_t id)
@@ -89,14 +92,14 @@ void quorum_learn(struct quorum *quorum, int32_t id, struct str host, int port)
     if (id < 0 || port <= 0 || str_empty(host) || host.size >= HOST_MAX)
         return;
     struct quorum_server *server = quorum_server_of(quorum, id);
-    if (server && id == quorum->node->id && quorum->place_known)
+    if (server && id == quorum->runtime->id && quorum->place_known)
         return;
     if (server) { /* It may have moved. */
         if (server->port != port || !str_is(host, server->host)) {
             server->port = port;
             snprintf(server->host, sizeof server->host, "%.*s", STR_ARG(host));
             peer_move(&quorum_peer_of(quorum, id)->peer, server->host, port);
-            channel_follow(quorum->node);
+            channel_follow(quorum);
         }
         return;
     }
@@ -109,8 +112,8 @@ void quorum_learn(struct quorum *quorum, int32_t id, struct str host, int port)
 
 static bool is_needed(const struct quorum *quorum, const struct quorum_peer *peer)
 {
-    return peer->given.port || peer->id == quorum->node->id || peer->id == quorum->raft.durable.leader_id ||
-           voters_have(quorum, peer->id);
+    return peer->given.port || peer->id == quorum->runtime->id ||
+           peer->id == quorum->raft.durable.leader_id || voters_have(quorum, peer->id);
 }
 
 /*
@@ -133,15 +136,15 @@ void quorum_forget_peers(struct quorum *quorum)
 
 static enum err open_log(struct quorum *quorum, int64_t recovery_point)
 {
-    const struct config *settings = quorum->node->config;
+    const struct config *settings = quorum->runtime->config;
     struct plog_config config = {.segment_bytes = config_int(settings, "metadata.log.segment.bytes"),
                                  .segment_ms = config_int(settings, "metadata.log.segment.ms"),
                                  .index_interval_bytes = 4096,
                                  .segment_index_bytes = 10 << 20,
                                  .retention_ms = -1,
                                  .retention_bytes = -1};
-    struct plog_how how = {.disk = quorum->node->env->disk,
-                           .logger = &quorum->node->logger,
+    struct plog_how how = {.disk = quorum->runtime->env->disk,
+                           .logger = &quorum->runtime->logger,
                            .dir = quorum->dir,
                            .config = &config,
                            .recovery_point = recovery_point,
@@ -164,36 +167,36 @@ static enum err open_log(struct quorum *quorum, int64_t recovery_point)
  * could found one then. A node that belongs to a cluster has had its quorum, and must not get another, in
  * which its replicas would be strays: not even if the directory of its metadata is new.
  */
-static bool is_on_its_own(const struct node *node, const struct listener *own,
+static bool is_on_its_own(const struct quorum *quorum, const struct listener *own,
                           const struct quorum_server *servers, int count)
 {
     const struct quorum_server *only = &servers[0];
-    bool belongs = node->metadata_dir->cluster_id != NULL;
-    for (size_t i = 0; i < node->dirs.count; i++)
-        belongs |= node->dirs.items[i]->cluster_id != NULL;
+    bool belongs = quorum->log_dirs->metadata_dir->cluster_id != NULL;
+    for (size_t i = 0; i < quorum->log_dirs->dirs.count; i++)
+        belongs |= quorum->log_dirs->dirs.items[i]->cluster_id != NULL;
     bool on_loopback = !*own->host || strcmp(own->host, "0.0.0.0") == 0 || host_is_loopback(own->host);
-    bool here =
-        strcmp(only->host, node_host(node, own)) == 0 || (on_loopback && host_is_loopback(only->host));
+    bool here = strcmp(only->host, node_host(quorum->view, own)) == 0 ||
+                (on_loopback && host_is_loopback(only->host));
     return count == 0 || (count == 1 && only->port == own->advertised_port && here && !belongs);
 }
 
 /* Who the configuration says are the voters, and where to find them. */
 static enum err know_servers(struct quorum *quorum, struct buf *why)
 {
-    struct node *node = quorum->node;
     struct quorum_server servers[QUORUM_SERVERS_MAX] = {0};
     int count = 0;
-    enum err err = quorum_servers_parse(node->config, servers, &count, why);
+    enum err err = quorum_servers_parse(quorum->runtime->config, servers, &count, why);
     if (err)
         return err;
     const struct listener *own =
-        &node->listeners.list[node->roles.controller ? node->listeners.controller : 0];
-    bool listed = config_given(node->config, "controller.quorum.voters") != NULL;
+        &quorum->view->listeners
+             .list[quorum->runtime->roles.controller ? quorum->view->listeners.controller : 0];
+    bool listed = config_given(quorum->runtime->config, "controller.quorum.voters") != NULL;
     /* A quorum of one. */
-    if (node->roles.controller && !listed && is_on_its_own(node, own, servers, count)) {
+    if (quorum->runtime->roles.controller && !listed && is_on_its_own(quorum, own, servers, count)) {
         count = 1;
-        servers[0].id = node->id;
-        snprintf(servers[0].host, HOST_MAX, "%s", node_host(node, own));
+        servers[0].id = quorum->runtime->id;
+        snprintf(servers[0].host, HOST_MAX, "%s", node_host(quorum->view, own));
         servers[0].port = own->advertised_port;
     }
     for (int i = 0; i < count; i++) {
@@ -202,20 +205,21 @@ static enum err know_servers(struct quorum *quorum, struct buf *why)
         if (servers[i].id >= 0)
             vec_push(&quorum->raft.voters, ((struct raft_voter){.id = servers[i].id}));
     }
-    if (node->roles.controller && listed && !quorum_server_of(quorum, node->id)) {
-        buf_printf(why, "controller.quorum.voters: this controller, node %d, is not among them", node->id);
+    if (quorum->runtime->roles.controller && listed && !quorum_server_of(quorum, quorum->runtime->id)) {
+        buf_printf(why, "controller.quorum.voters: this controller, node %d, is not among them",
+                   quorum->runtime->id);
         return ERR_INVALID;
     }
-    if (!node->roles.controller && count == 1 && servers[0].id == node->id) {
+    if (!quorum->runtime->roles.controller && count == 1 && servers[0].id == quorum->runtime->id) {
         buf_printf(why,
                    "controller.quorum.voters: it names only node %d, which is this one and no controller",
-                   node->id);
+                   quorum->runtime->id);
         return ERR_INVALID;
     }
-    quorum->place_known =
-        node->roles.controller && (*own->advertised || (listed && quorum_server_of(quorum, node->id)));
-    if (quorum->place_known && !quorum_server_of(quorum, node->id))
-        quorum_learn(quorum, node->id, str_of(own->advertised), own->advertised_port);
+    quorum->place_known = quorum->runtime->roles.controller &&
+                          (*own->advertised || (listed && quorum_server_of(quorum, quorum->runtime->id)));
+    if (quorum->place_known && !quorum_server_of(quorum, quorum->runtime->id))
+        quorum_learn(quorum, quorum->runtime->id, str_of(own->advertised), own->advertised_port);
     return OK;
 }
 
@@ -230,15 +234,15 @@ static void drop_file(void *context, const char *name)
     char path[SEGMENT_PATH_MAX + 256];
     snprintf(path, sizeof path, "%s/%s", quorum->dir, name);
     if (text_ends_with(name, damaged))
-        replicas_remove_later(&quorum->node->replicas, path, 0);
+        replicas_remove_later(quorum->replicas, path, 0);
 }
 
 static void drop_damaged(struct quorum *quorum)
 {
-    struct disk *disk = quorum->node->env->disk;
+    struct disk *disk = quorum->runtime->env->disk;
     enum err err = disk->ops->list(disk, quorum->dir, drop_file, quorum);
     if (err)
-        log_event(&quorum->node->logger, LOG_WARN, "raft", "cannot remove damaged files",
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft", "cannot remove damaged files",
                   "dir=%s error=\"%s\"", quorum->dir, err_text(err));
 }
 
@@ -247,7 +251,7 @@ void quorum_caught_up(struct quorum *quorum)
     if (!quorum->raft.durable.lost_records)
         return;
     raft_on_caught_up(&quorum->raft);
-    log_event(&quorum->node->logger, LOG_INFO, "raft", "has all metadata again", "offset=%lld",
+    log_event(&quorum->runtime->logger, LOG_INFO, "raft", "has all metadata again", "offset=%lld",
               (long long)quorum->log->end_offset);
     drop_damaged(quorum);
 }
@@ -287,7 +291,7 @@ static enum err read_metadata(struct quorum *quorum, int32_t known_epoch)
         err = open_log(quorum, quorum_flushed(quorum));
     if (err)
         return err;
-    int64_t from = quorum->node->image->next_offset;
+    int64_t from = quorum->view->image->next_offset;
     scrub_begin(&scrub, quorum->log, from, INT64_MAX);
     while (scrub_next(&scrub, quorum->log, &rot))
         scrub_work(&scrub);
@@ -308,7 +312,7 @@ static void move_aside(void *context, const char *name)
 {
     struct moving *moving = context;
     const struct quorum *quorum = moving->quorum;
-    struct disk *disk = quorum->node->env->disk;
+    struct disk *disk = quorum->runtime->env->disk;
     char from[SEGMENT_PATH_MAX + 256], to[SEGMENT_PATH_MAX + 256 + sizeof damaged];
     snprintf(from, sizeof from, "%s/%s", quorum->dir, name);
     snprintf(to, sizeof to, "%s%s", from, damaged);
@@ -323,10 +327,9 @@ static void move_aside(void *context, const char *name)
  */
 static enum err start_over(struct quorum *quorum, struct raft_durable *durable)
 {
-    struct node *node = quorum->node;
-    struct disk *disk = node->env->disk;
+    struct disk *disk = quorum->runtime->env->disk;
     struct moving moving = {.quorum = quorum};
-    log_event(&node->logger, LOG_WARN, "raft",
+    log_event(&quorum->runtime->logger, LOG_WARN, "raft",
               "fetching damaged metadata anew; this node has no vote until it has all of it", "dir=%s",
               quorum->dir);
     durable->lost_records = true;
@@ -341,18 +344,17 @@ static enum err start_over(struct quorum *quorum, struct raft_durable *durable)
         err = disk->ops->list(disk, quorum->dir, move_aside, &moving);
     quorum->snapshot = (struct metadata_snapshot){0};
     quorum->voter_sets.count = 0;
-    node_adopt(node, image_new());
+    quorum->hooks.adopt(quorum->hooks.owner, image_new());
     return err ? err : moving.err;
 }
 
 /* What the operator has to do, where this node must not help itself. */
 static enum err explain(const struct quorum *quorum, struct buf *why, enum err err)
 {
-    const struct node *node = quorum->node;
     buf_printf(why, "%s: the cluster's metadata cannot be read (%s).", quorum->dir, err_text(err));
-    if ((err != ERR_CORRUPT && err != ERR_MISSING) || !node->roles.controller)
+    if ((err != ERR_CORRUPT && err != ERR_MISSING) || !quorum->runtime->roles.controller)
         return err;
-    const struct listener *own = &node->listeners.list[node->listeners.controller];
+    const struct listener *own = &quorum->view->listeners.list[quorum->view->listeners.controller];
     bool asks_several =
         quorum->peers.count > 1 && quorum->peers.items[1]->id < 0; /* For want of a list of voters. */
     if (quorum->has_others || asks_several)
@@ -361,7 +363,7 @@ static enum err explain(const struct quorum *quorum, struct buf *why, enum err e
             " Remove this directory and the meta.properties beside it, take the node out of the quorum by "
             "`cairn quorum remove %d`, start it, and when it serves give it its vote back by `cairn "
             "quorum add %d@%s:%d`. The other controllers must have a leader for that.",
-            node->id, node->id, node_host(node, own), own->advertised_port);
+            quorum->runtime->id, quorum->runtime->id, node_host(quorum->view, own), own->advertised_port);
     else
         buf_printf(
             why,
@@ -374,28 +376,28 @@ static enum err explain(const struct quorum *quorum, struct buf *why, enum err e
 /* What this node knows, and what it has promised. Brokers that are no controllers have promised nothing. */
 static enum err read_all(struct quorum *quorum, struct raft_durable *durable, bool *formed)
 {
-    bool votes = quorum->node->roles.controller;
+    bool votes = quorum->runtime->roles.controller;
     enum err err = quorum_load_state(quorum, durable);
     *formed = !err;
     if (err == ERR_CORRUPT)
-        log_event(&quorum->node->logger, LOG_ERROR, "raft", "what tells how this node has voted is damaged",
-                  "file=%s/quorum-state", quorum->dir);
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
+                  "what tells how this node has voted is damaged", "file=%s/quorum-state", quorum->dir);
     for (size_t i = 0; err && i < quorum->peers.count; i++) /* There is only the configuration to tell. */
         quorum->has_others |=
-            quorum->peers.items[i]->id >= 0 && quorum->peers.items[i]->id != quorum->node->id;
+            quorum->peers.items[i]->id >= 0 && quorum->peers.items[i]->id != quorum->runtime->id;
     if (err && err != ERR_MISSING && (votes || err != ERR_CORRUPT))
         return err;
     quorum->has_others |= durable->lost_records; /* Or it would not have begun that. */
     bool may_start_over = !votes || (*formed && quorum->has_others);
     err = err == ERR_CORRUPT ? err : read_metadata(quorum, *formed ? durable->epoch : INT32_MAX);
     /* Somebody has removed all of it. Who counts on this directory must not get the vote of an empty one. */
-    if (!err && votes && !*formed && quorum->node->metadata_dir->of_voter && quorum->log->end_offset == 0)
+    if (!err && votes && !*formed && quorum->log_dirs->metadata_dir->of_voter && quorum->log->end_offset == 0)
         return ERR_MISSING;
     /* No record comes before its epoch is written down, here or in Kafka: so there was such a file. */
     if (!err && votes && !*formed && quorum->log->end_offset > 0)
         *formed = durable->lost_vote = true;
     if (durable->lost_vote)
-        log_event(&quorum->node->logger, LOG_WARN, "raft",
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft",
                   "this controller has lost its quorum-state, and has no vote until it has heard all other "
                   "voters; `cairn quorum remove` takes out one that is gone for good",
                   "dir=%s", quorum->dir);
@@ -406,18 +408,18 @@ static enum err read_all(struct quorum *quorum, struct raft_durable *durable, bo
     return err ? err : read_metadata(quorum, durable->epoch);
 }
 
-enum err quorum_open(struct node *node, const char *dir, struct buf *why)
+enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why)
 {
-    struct quorum *quorum = &node->quorum;
-    quorum->node = node;
     quorum->dir = mem_copy_text(dir, strlen(dir));
     quorum->timer.fire = on_raft_timer;
     quorum->fetch_timer.fire = on_fetch_timer;
+    quorum->controller_timer.fire = quorum_on_controller_timer;
+    list_init(&quorum->knocks);
     list_init(&quorum->fetches);
     list_init(&quorum->waits);
-    node_peer_init(node, &quorum->guide, REMOTE_BROKER, "cairn-quorum");
-    node_peer_init(node, &quorum->probe, REMOTE_CONTROLLER, "cairn-quorum");
-    enum err err = node->env->disk->ops->make_dir(node->env->disk, dir);
+    node_peer_init(quorum->node_peers, &quorum->guide, REMOTE_BROKER, "cairn-quorum");
+    node_peer_init(quorum->node_peers, &quorum->probe, REMOTE_CONTROLLER, "cairn-quorum");
+    enum err err = quorum->runtime->env->disk->ops->make_dir(quorum->runtime->env->disk, dir);
     if (!err)
         err = know_servers(quorum, why);
     if (err)
@@ -431,39 +433,41 @@ enum err quorum_open(struct node *node, const char *dir, struct buf *why)
         plog_flush_work(&flush);
         err = flush.err;
         if (!err)
-            quorum_note_flushed(node->env->disk, dir, flush.end_offset);
+            quorum_note_flushed(quorum->runtime->env->disk, dir, flush.end_offset);
         plog_flush_end(quorum->log, &flush);
     }
     if (err)
         return explain(quorum, why, err);
-    const struct config *config = node->config;
+    const struct config *config = quorum->runtime->config;
     quorum->snapshot_bytes = config_int(config, "metadata.log.max.record.bytes.between.snapshots");
     struct raft_config raft = {
-        .node_id = node->id,
-        .directory = node->metadata_dir->id,
+        .node_id = quorum->runtime->id,
+        .directory = quorum->log_dirs->metadata_dir->id,
         .election_ms = (int32_t)config_int(config, "controller.quorum.election.timeout.ms"),
         .backoff_ms = (int32_t)config_int(config, "controller.quorum.election.backoff.max.ms"),
         .fetch_ms = (int32_t)config_int(config, "controller.quorum.fetch.timeout.ms"),
-        .seed = prng_next(&node->prng),
+        .seed = prng_next(&quorum->runtime->prng),
         /* By the cluster's id, as Kafka's images are started, or by the format step of Kafka's own tool. */
-        .consent = bootstrap_wanted(node) || config_given(node->config, "cluster.id"),
+        .consent = bootstrap_wanted(quorum) || config_given(quorum->runtime->config, "cluster.id"),
         .log = {&quorum->log->epochs, &quorum->log->start_offset, &quorum->log->end_offset,
                 &quorum->snapshot.epoch}};
     struct raft with_voters = quorum->raft;
     raft_init(&quorum->raft, &raft, formed ? &durable : NULL, with_voters.voters.items,
-              with_voters.voters.count, env_now(node->env));
+              with_voters.voters.count, env_now(quorum->runtime->env));
     vec_free(&with_voters.voters);
     quorum->seen_role = RAFT_UNATTACHED;
     quorum->seen_epoch = quorum->raft.durable.epoch;
     if (!durable.lost_records) /* It may have died before it had removed them. */
         drop_damaged(quorum);
-    scram_fallback_read_log(node);
     err = voters_scan(quorum);
     return err ? explain(quorum, why, err) : OK;
 }
 
 void quorum_close(struct quorum *quorum)
 {
+    controller_free(quorum->controller);
+    quorum->controller = NULL; /* Whoever waits for the quorum may look. */
+    timer_cancel(&quorum->runtime->timers, &quorum->controller_timer);
     list_each_safe(&quorum->waits, link) {
         list_unlink(link);
         ((struct quorum_wait *)(void *)link)->done((struct quorum_wait *)(void *)link, false);
@@ -479,8 +483,8 @@ void quorum_close(struct quorum *quorum)
     peer_free(&quorum->probe);
     vec_free(&quorum->brokers);
     vec_free(&quorum->voter_sets);
-    timer_cancel(&quorum->node->timers, &quorum->timer);
-    timer_cancel(&quorum->node->timers, &quorum->fetch_timer);
+    timer_cancel(&quorum->runtime->timers, &quorum->timer);
+    timer_cancel(&quorum->runtime->timers, &quorum->fetch_timer);
     if (quorum->log)
         plog_close(quorum->log);
     raft_free(&quorum->raft);

@@ -1,7 +1,10 @@
 /* quorum_rpc.c - raft's messages as Kafka's requests, both ways; see quorum.h. */
-#include "broker/node/node.h"
 
+#include "broker/cluster/identity.h"
+#include "broker/quorum/quorum.h"
 #include "common/bugs.h"
+#include "messages.h"
+#include "protocol/kafka_error.h"
 
 static int16_t error_of(enum raft_verdict verdict)
 {
@@ -17,13 +20,13 @@ static int16_t error_of(enum raft_verdict verdict)
 /* R2: what was promised is on disk before the promise leaves. */
 static bool written(struct quorum *quorum)
 {
-    return (!quorum->raft.save || !quorum_save_state(quorum)) && !quorum->node->failed;
+    return (!quorum->raft.save || !quorum_save_state(quorum)) && !quorum->runtime->failed;
 }
 
 /* ---- sending ---- */
 
 struct sent {
-    struct node *node;
+    struct quorum *quorum;
     struct raft_message message;
 };
 
@@ -31,17 +34,17 @@ static void look_for_strangers(const struct sent *sent, int16_t error)
 {
     if (error != KE_INCONSISTENT_CLUSTER_ID) /* When the quorum closes, some peers are gone already. */
         return;
-    struct quorum_peer *peer = quorum_peer_of(&sent->node->quorum, sent->message.to);
+    struct quorum_peer *peer = quorum_peer_of(sent->quorum, sent->message.to);
     if (peer)
-        node_turned_away(sent->node, &peer->peer);
+        node_turned_away(sent->quorum->log_dirs, &peer->peer);
 }
 
 static void on_vote_reply(void *context, enum err err, void *response, struct arena *arena)
 {
     struct sent *sent = context;
-    struct raft *raft = &sent->node->quorum.raft;
+    struct raft *raft = &sent->quorum->raft;
     const struct vote_response *vote = response;
-    int64_t now = env_now(sent->node->env);
+    int64_t now = env_now(sent->quorum->runtime->env);
     bool granted = false; /* Nor by one who cannot be asked: there is no use in waiting for it. */
     (void)arena;
     if (!err && sent->message.to == raft->silent_id)
@@ -67,9 +70,9 @@ static void on_begin_reply(void *context, enum err err, void *response, struct a
         const struct begin_quorum_epoch_response_partition *partition =
             &begin->topics.items[0].partitions.items[0];
         if (partition->error_code == KE_NONE)
-            raft_on_begin_reply(&sent->node->quorum.raft, sent->message.to, sent->message.epoch);
+            raft_on_begin_reply(&sent->quorum->raft, sent->message.to, sent->message.epoch);
         else
-            raft_on_epoch(&sent->node->quorum.raft, env_now(sent->node->env), partition->leader_epoch,
+            raft_on_epoch(&sent->quorum->raft, env_now(sent->quorum->runtime->env), partition->leader_epoch,
                           partition->leader_id);
     }
     look_for_strangers(sent, err ? KE_NONE : begin->error_code);
@@ -84,71 +87,74 @@ static void on_end_reply(void *context, enum err err, void *response, struct are
     mem_free(context);
 }
 
-static void call(struct node *node, const struct raft_message *message, int16_t key, int16_t version,
+static void call(struct quorum *quorum, const struct raft_message *message, int16_t key, int16_t version,
                  void (*on_reply)(void *, enum err, void *, struct arena *), const void *request)
 {
-    struct quorum_peer *peer = quorum_peer_of(&node->quorum, message->to);
+    struct quorum_peer *peer = quorum_peer_of(quorum, message->to);
     if (!peer)
         return;
     struct sent *sent = mem_alloc(sizeof *sent);
-    *sent = (struct sent){node, *message};
+    *sent = (struct sent){quorum, *message};
     peer_call(&peer->peer,
               &(struct call){.on_reply = on_reply,
                              .context = sent,
                              .key = key,
                              .version = version,
-                             .timeout_ms = config_int(node->config, "controller.quorum.request.timeout.ms") +
-                                           2 * node->quorum.raft.disk_ms},
+                             .timeout_ms =
+                                 config_int(quorum->runtime->config, "controller.quorum.request.timeout.ms") +
+                                 2 * quorum->raft.disk_ms},
               request);
 }
 
-static void send_vote(struct node *node, const struct raft_message *message, struct arena *arena)
+static void send_vote(struct quorum *quorum, const struct raft_message *message, struct arena *arena)
 {
     struct vote_request *request = wire_new(arena, vote_request);
-    request->cluster_id = str_of(node_cluster_id(node));
+    request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
     request->voter_id = message->to;
     wire_array(arena, &request->topics, vote_request_topic, 1);
     request->topics.items[0].topic_name = STR(METADATA_TOPIC);
     wire_array(arena, &request->topics.items[0].partitions, vote_request_partition, 1);
     request->topics.items[0].partitions.items[0] =
         (struct vote_request_partition){.replica_epoch = message->epoch,
-                                        .replica_id = node->id,
-                                        .replica_directory_id = node->quorum.raft.config.directory,
+                                        .replica_id = quorum->runtime->id,
+                                        .replica_directory_id = quorum->raft.config.directory,
                                         .voter_directory_id = message->to_directory,
                                         .last_offset_epoch = message->last_epoch,
                                         .last_offset = message->last_offset,
                                         .pre_vote = message->pre_vote};
-    call(node, message, API_VOTE, 2, on_vote_reply, request);
+    call(quorum, message, API_VOTE, 2, on_vote_reply, request);
 }
 
-static void send_begin(struct node *node, const struct raft_message *message, struct arena *arena)
+static void send_begin(struct quorum *quorum, const struct raft_message *message, struct arena *arena)
 {
-    const struct quorum_server *self = quorum_server_of(&node->quorum, node->id);
+    const struct quorum_server *self = quorum_server_of(quorum, quorum->runtime->id);
     struct begin_quorum_epoch_request *request = wire_new(arena, begin_quorum_epoch_request);
-    request->cluster_id = str_of(node_cluster_id(node));
+    request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
     request->voter_id = message->to;
     wire_array(arena, &request->topics, begin_quorum_epoch_request_topic, 1);
     request->topics.items[0].topic_name = STR(METADATA_TOPIC);
     wire_array(arena, &request->topics.items[0].partitions, begin_quorum_epoch_request_partition, 1);
-    request->topics.items[0].partitions.items[0] = (struct begin_quorum_epoch_request_partition){
-        .voter_directory_id = message->to_directory, .leader_id = node->id, .leader_epoch = message->epoch};
+    request->topics.items[0].partitions.items[0] =
+        (struct begin_quorum_epoch_request_partition){.voter_directory_id = message->to_directory,
+                                                      .leader_id = quorum->runtime->id,
+                                                      .leader_epoch = message->epoch};
     wire_array(arena, &request->leader_endpoints, begin_quorum_epoch_request_leader_endpoint, 1);
     request->leader_endpoints.items[0] = (struct begin_quorum_epoch_request_leader_endpoint){
         STR("CONTROLLER"), str_of(self->host), (uint16_t)self->port};
-    call(node, message, API_BEGIN_QUORUM_EPOCH, 1, on_begin_reply, request);
+    call(quorum, message, API_BEGIN_QUORUM_EPOCH, 1, on_begin_reply, request);
 }
 
 /* The voter with the longest log stands first: it can win at once. */
-static void send_end(struct node *node, const struct raft_message *message, struct arena *arena)
+static void send_end(struct quorum *quorum, const struct raft_message *message, struct arena *arena)
 {
-    const struct raft *raft = &node->quorum.raft;
+    const struct raft *raft = &quorum->raft;
     struct end_quorum_epoch_request *request = wire_new(arena, end_quorum_epoch_request);
-    request->cluster_id = str_of(node_cluster_id(node));
+    request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
     wire_array(arena, &request->topics, end_quorum_epoch_request_topic, 1);
     request->topics.items[0].topic_name = STR(METADATA_TOPIC);
     wire_array(arena, &request->topics.items[0].partitions, end_quorum_epoch_request_partition, 1);
     struct end_quorum_epoch_request_partition *partition = &request->topics.items[0].partitions.items[0];
-    partition->leader_id = node->id;
+    partition->leader_id = quorum->runtime->id;
     partition->leader_epoch = message->epoch;
     wire_array(arena, &partition->preferred_candidates, end_quorum_epoch_request_preferred_candidate,
                (int32_t)raft->voters.count);
@@ -156,7 +162,7 @@ static void send_end(struct node *node, const struct raft_message *message, stru
     for (size_t i = 0; i < raft->voters.count; i++) {
         const struct raft_voter *voter = &raft->voters.items[i];
         int32_t at = count;
-        if (voter->id == node->id)
+        if (voter->id == quorum->runtime->id)
             continue;
         for (; at > 0; at--) {
             const struct raft_voter *before = NULL;
@@ -172,7 +178,7 @@ static void send_end(struct node *node, const struct raft_message *message, stru
         count++;
     }
     partition->preferred_candidates.count = count;
-    call(node, message, API_END_QUORUM_EPOCH, 1, on_end_reply, request);
+    call(quorum, message, API_END_QUORUM_EPOCH, 1, on_end_reply, request);
 }
 
 void quorum_send_all(struct quorum *quorum)
@@ -181,9 +187,9 @@ void quorum_send_all(struct quorum *quorum)
     for (size_t i = 0; i < quorum->raft.outbox.count; i++) {
         const struct raft_message message = quorum->raft.outbox.items[i];
         switch (message.type) {
-        case RAFT_VOTE: send_vote(quorum->node, &message, &arena); break;
-        case RAFT_BEGIN: send_begin(quorum->node, &message, &arena); break;
-        case RAFT_END: send_end(quorum->node, &message, &arena); break;
+        case RAFT_VOTE: send_vote(quorum, &message, &arena); break;
+        case RAFT_BEGIN: send_begin(quorum, &message, &arena); break;
+        case RAFT_END: send_end(quorum, &message, &arena); break;
         }
     }
     quorum->raft.outbox.count = 0;
@@ -192,12 +198,12 @@ void quorum_send_all(struct quorum *quorum)
 
 /* ---- answering ---- */
 
-void quorum_on_vote(struct node *node, struct request *request)
+void quorum_on_vote(struct quorum *quorum, struct request *request)
 {
     const struct vote_request *asked = request->body;
     struct vote_response *response = wire_new(&request->arena, vote_response);
-    struct raft *raft = &node->quorum.raft;
-    if (node_is_stranger(node, asked->cluster_id, request) && !has_bug(BUG_STRANGER_ELECTED)) {
+    struct raft *raft = &quorum->raft;
+    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) && !has_bug(BUG_STRANGER_ELECTED)) {
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
     } else if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {
         response->error_code = KE_INVALID_REQUEST;
@@ -211,7 +217,7 @@ void quorum_on_vote(struct node *node, struct request *request)
                                  .last_epoch = from->last_offset_epoch,
                                  .last_offset = from->last_offset};
         bool granted;
-        enum raft_verdict verdict = raft_on_vote(raft, env_now(node->env), &vote, &granted);
+        enum raft_verdict verdict = raft_on_vote(raft, env_now(quorum->runtime->env), &vote, &granted);
         wire_array(&request->arena, &response->topics, vote_response_topic, 1);
         response->topics.items[0].topic_name = STR(METADATA_TOPIC);
         wire_array(&request->arena, &response->topics.items[0].partitions, vote_response_partition, 1);
@@ -221,7 +227,7 @@ void quorum_on_vote(struct node *node, struct request *request)
                                              .leader_epoch = raft->durable.epoch,
                                              .vote_granted = granted};
     }
-    if (written(&node->quorum))
+    if (written(quorum))
         request_reply(request, response);
     else
         request_abort(request);
@@ -231,30 +237,30 @@ void quorum_on_vote(struct node *node, struct request *request)
  * A node that belongs to no cluster yet may be called by the one that its machine has left, and would then
  * ask that leader in the place of its own voter with this number, and join him.
  */
-static bool may_be_stranger(const struct node *node, struct uuid to_directory)
+static bool may_be_stranger(const struct quorum *quorum, struct uuid to_directory)
 {
-    return !node_cluster_id(node) && !uuid_is_zero(to_directory) &&
-           !uuid_eq(to_directory, node->quorum.raft.config.directory);
+    return !node_cluster_id(quorum->log_dirs) && !uuid_is_zero(to_directory) &&
+           !uuid_eq(to_directory, quorum->raft.config.directory);
 }
 
-void quorum_on_begin(struct node *node, struct request *request)
+void quorum_on_begin(struct quorum *quorum, struct request *request)
 {
     const struct begin_quorum_epoch_request *asked = request->body;
     struct begin_quorum_epoch_response *response = wire_new(&request->arena, begin_quorum_epoch_response);
-    struct raft *raft = &node->quorum.raft;
-    if (node_is_stranger(node, asked->cluster_id, request)) {
+    struct raft *raft = &quorum->raft;
+    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request)) {
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
     } else if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {
         response->error_code = KE_INVALID_REQUEST;
     } else {
         const struct begin_quorum_epoch_request_partition *from = &asked->topics.items[0].partitions.items[0];
-        bool doubtful = may_be_stranger(node, from->voter_directory_id) && !has_bug(BUG_STRANGER_SOUGHT);
+        bool doubtful = may_be_stranger(quorum, from->voter_directory_id) && !has_bug(BUG_STRANGER_SOUGHT);
         for (int32_t i = 0; !doubtful && i < asked->leader_endpoints.count; i++)
-            quorum_learn(&node->quorum, from->leader_id, asked->leader_endpoints.items[i].host,
+            quorum_learn(quorum, from->leader_id, asked->leader_endpoints.items[i].host,
                          asked->leader_endpoints.items[i].port);
-        enum raft_verdict verdict = raft_on_begin(raft, env_now(node->env), from->leader_id,
+        enum raft_verdict verdict = raft_on_begin(raft, env_now(quorum->runtime->env), from->leader_id,
                                                   from->leader_epoch, from->voter_directory_id);
-        log_event(&node->logger, LOG_DEBUG, "raft", "a leader made itself known",
+        log_event(&quorum->runtime->logger, LOG_DEBUG, "raft", "a leader made itself known",
                   "leader=%d epoch=%d verdict=%d role=%s", from->leader_id, from->leader_epoch, verdict,
                   raft_role_name(raft->role));
         wire_array(&request->arena, &response->topics, begin_quorum_epoch_response_topic, 1);
@@ -266,18 +272,18 @@ void quorum_on_begin(struct node *node, struct request *request)
                                                            .leader_id = raft->durable.leader_id,
                                                            .leader_epoch = raft->durable.epoch};
     }
-    if (written(&node->quorum))
+    if (written(quorum))
         request_reply(request, response);
     else
         request_abort(request);
 }
 
-void quorum_on_end(struct node *node, struct request *request)
+void quorum_on_end(struct quorum *quorum, struct request *request)
 {
     const struct end_quorum_epoch_request *asked = request->body;
     struct end_quorum_epoch_response *response = wire_new(&request->arena, end_quorum_epoch_response);
-    struct raft *raft = &node->quorum.raft;
-    if (node_is_stranger(node, asked->cluster_id, request)) {
+    struct raft *raft = &quorum->raft;
+    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request)) {
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
     } else if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {
         response->error_code = KE_INVALID_REQUEST;
@@ -285,10 +291,10 @@ void quorum_on_end(struct node *node, struct request *request)
         const struct end_quorum_epoch_request_partition *from = &asked->topics.items[0].partitions.items[0];
         int32_t rank = from->preferred_candidates.count;
         for (int32_t i = 0; i < from->preferred_candidates.count; i++)
-            if (from->preferred_candidates.items[i].candidate_id == node->id)
+            if (from->preferred_candidates.items[i].candidate_id == quorum->runtime->id)
                 rank = i;
         enum raft_verdict verdict =
-            raft_on_end(raft, env_now(node->env), from->leader_id, from->leader_epoch, rank);
+            raft_on_end(raft, env_now(quorum->runtime->env), from->leader_id, from->leader_epoch, rank);
         wire_array(&request->arena, &response->topics, end_quorum_epoch_response_topic, 1);
         response->topics.items[0].topic_name = STR(METADATA_TOPIC);
         wire_array(&request->arena, &response->topics.items[0].partitions,
@@ -303,24 +309,24 @@ void quorum_on_end(struct node *node, struct request *request)
 
 /* ---- DescribeQuorum ---- */
 
-static void describe_replica(const struct node *node, const struct raft_voter *from,
+static void describe_replica(const struct quorum *quorum, const struct raft_voter *from,
                              struct describe_quorum_response_current_voter *to)
 {
-    int64_t shift = env_wall(node->env) - env_now(node->env);
-    bool self = from->id == node->id;
+    int64_t shift = env_wall(quorum->runtime->env) - env_now(quorum->runtime->env);
+    bool self = from->id == quorum->runtime->id;
     *to = (struct describe_quorum_response_current_voter){
         .replica_id = from->id,
         .replica_directory_id = from->directory,
-        .log_end_offset = self ? node->quorum.log->end_offset : from->end_offset,
-        .last_fetch_timestamp = self ? env_wall(node->env) : from->fetched_ms + shift,
-        .last_caught_up_timestamp = self                     ? env_wall(node->env)
+        .log_end_offset = self ? quorum->log->end_offset : from->end_offset,
+        .last_fetch_timestamp = self ? env_wall(quorum->runtime->env) : from->fetched_ms + shift,
+        .last_caught_up_timestamp = self                     ? env_wall(quorum->runtime->env)
                                     : from->caught_up_ms < 0 ? -1
                                                              : from->caught_up_ms + shift};
 }
 
-static void describe_nodes(struct node *node, struct arena *arena, struct describe_quorum_response *response)
+static void describe_nodes(struct quorum *quorum, struct arena *arena,
+                           struct describe_quorum_response *response)
 {
-    struct quorum *quorum = &node->quorum;
     wire_array(arena, &response->nodes, describe_quorum_response_node, (int32_t)quorum->raft.voters.count);
     response->nodes.count = 0;
     for (size_t i = 0; i < quorum->raft.voters.count; i++) {
@@ -335,10 +341,10 @@ static void describe_nodes(struct node *node, struct arena *arena, struct descri
     }
 }
 
-void quorum_on_describe(struct node *node, struct request *request)
+void quorum_on_describe(struct quorum *quorum, struct request *request)
 {
     struct arena *arena = &request->arena;
-    const struct raft *raft = &node->quorum.raft;
+    const struct raft *raft = &quorum->raft;
     const struct describe_quorum_request *asked = request->body;
     struct describe_quorum_response *response = wire_new(arena, describe_quorum_response);
     bool right = asked->topics.count == 1 && str_is(asked->topics.items[0].topic_name, METADATA_TOPIC) &&
@@ -359,15 +365,15 @@ void quorum_on_describe(struct node *node, struct request *request)
             wire_array(arena, &partition->current_voters, describe_quorum_response_current_voter,
                        (int32_t)raft->voters.count);
             for (size_t i = 0; i < raft->voters.count; i++)
-                describe_replica(node, &raft->voters.items[i], &partition->current_voters.items[i]);
+                describe_replica(quorum, &raft->voters.items[i], &partition->current_voters.items[i]);
             wire_array(arena, &partition->observers, describe_quorum_response_observer,
                        (int32_t)raft->observers.count);
             for (size_t i = 0; i < raft->observers.count; i++) {
                 struct describe_quorum_response_current_voter same;
-                describe_replica(node, &raft->observers.items[i], &same);
+                describe_replica(quorum, &raft->observers.items[i], &same);
                 memcpy(&partition->observers.items[i], &same, sizeof same);
             }
-            describe_nodes(node, arena, response);
+            describe_nodes(quorum, arena, response);
         }
     }
     request_reply(request, response);

@@ -7,7 +7,9 @@
  * count on what it has confirmed. A leader first makes way for another one, whose disk is well as far as
  * anybody knows.
  */
-#include "broker/node/node.h"
+#include "broker/cluster/dirs.h"
+#include "broker/quorum/quorum.h"
+#include "broker/replica/replicas.h"
 #include "storage/scrub.h"
 
 enum { LOOK_MS = 60000, SUSPECT_MS = 1000, LOOKOUT_MS = 1000, PIECE_BYTES = 1024 * 1024 };
@@ -60,16 +62,16 @@ static void done(struct job *job)
         mem_free(look);
         return;
     }
-    struct node *node = look->quorum->node;
-    timer_set(&node->timers, &look->quorum->scrubber.timer,
-              scrubbing_go_on_ms(&node->replicas, look->piece_ms, look->moved));
+    struct quorum *quorum = look->quorum;
+    timer_set(&quorum->runtime->timers, &look->quorum->scrubber.timer,
+              scrubbing_go_on_ms(quorum->replicas, look->piece_ms, look->moved));
 }
 
 static void found(struct quorum *quorum, const char *path, int64_t offset, int64_t pos)
 {
-    quorum->node->replicas.rot_found++;
+    quorum->replicas->rot_found++;
     quorum->scrubber.damaged++;
-    log_event(&quorum->node->logger, LOG_ERROR, "storage", "metadata on disk is damaged",
+    log_event(&quorum->runtime->logger, LOG_ERROR, "storage", "metadata on disk is damaged",
               "topic=%s partition=0 offset=%lld file=%s position=%lld", METADATA_TOPIC, (long long)offset,
               path, (long long)pos);
 }
@@ -82,9 +84,9 @@ static void finish(struct look *look, enum err err)
     file_unref(look->file);
     mem_free(look);
     if (err == ERR_IO)
-        dirs_metadata_failed(quorum->node, err);
+        dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     else if (err)
-        log_event(&quorum->node->logger, LOG_WARN, "storage", "cannot look for damaged metadata",
+        log_event(&quorum->runtime->logger, LOG_WARN, "storage", "cannot look for damaged metadata",
                   "error=\"%s\"", err_text(err));
 }
 
@@ -114,8 +116,8 @@ static bool take_snapshot(struct look *look)
     if (look->id.offset == 0)
         return false;
     snapshot_path(quorum, look->id, path);
-    look->err = quorum->node->env->disk->ops->open(quorum->node->env->disk, path,
-                                                   FILE_READ_ONLY | FILE_FRESH | FILE_PASSING, &look->file);
+    look->err = quorum->runtime->env->disk->ops->open(
+        quorum->runtime->env->disk, path, FILE_READ_ONLY | FILE_FRESH | FILE_PASSING, &look->file);
     if (look->err)
         look->file = NULL;
     else
@@ -138,8 +140,8 @@ static void go_on(struct look *look)
         finish(look, look->err ? look->err : look->scrub.err);
         return;
     }
-    look->piece_ms = env_now(quorum->node->env);
-    quorum->node->env->ops->submit(quorum->node->env, &look->job);
+    look->piece_ms = env_now(quorum->runtime->env);
+    quorum->runtime->env->ops->submit(quorum->runtime->env, &look->job);
 }
 
 static bool is_due(const struct quorum_scrubber *scrubber, int64_t interval, int64_t now)
@@ -152,29 +154,29 @@ static void on_timer(struct timer *timer)
 {
     struct quorum *quorum = container_of(timer, struct quorum, scrubber.timer);
     struct quorum_scrubber *scrubber = &quorum->scrubber;
-    struct node *node = quorum->node;
-    int64_t now = env_now(node->env);
-    int64_t interval = broker_setting_int(&node->settings, "log.scrub.interval.ms");
+    int64_t now = env_now(quorum->runtime->env);
+    int64_t interval = broker_setting_int(&quorum->view->settings, "log.scrub.interval.ms");
     if (!scrubber->busy && is_due(scrubber, interval, now)) {
         scrubber->suspicious = false;
         scrubber->begun_ms = now + 1;
         scrubber->busy = mem_zalloc(sizeof *scrubber->busy);
         scrubber->busy->job = (struct job){.work = work, .done = done};
         scrubber->busy->quorum = quorum;
-        scrub_begin(&scrubber->busy->scrub, quorum->log, 0, node->image->next_offset);
+        scrub_begin(&scrubber->busy->scrub, quorum->log, 0, quorum->view->image->next_offset);
         scrubber->busy->scrub.fresh = true;
     }
     if (scrubber->busy)
         go_on(scrubber->busy);
     if (!scrubber->busy) /* The interval may change. */
-        timer_set(&node->timers, timer, now + (interval >= 0 && interval < LOOK_MS ? interval + 1 : LOOK_MS));
+        timer_set(&quorum->runtime->timers, timer,
+                  now + (interval >= 0 && interval < LOOK_MS ? interval + 1 : LOOK_MS));
 }
 
 /* Whoever asks twice for the same records could not use them. Or their way was cut, or his disk is full. */
 void quorum_scrub_given(struct quorum *quorum, int32_t id, int64_t offset)
 {
     struct quorum_scrubber *scrubber = &quorum->scrubber;
-    int64_t now = env_now(quorum->node->env);
+    int64_t now = env_now(quorum->runtime->env);
     uintptr_t mark = offset < 0 ? 1 : (uintptr_t)offset + 1; /* A map keeps no zero. */
     if (scrubber->given.count > 10000)                       /* Anybody can name ever new ids. */
         map_free(&scrubber->given);
@@ -182,13 +184,13 @@ void quorum_scrub_given(struct quorum *quorum, int32_t id, int64_t offset)
         now - scrubber->begun_ms < SUSPECT_MS)
         return;
     scrubber->suspicious = true;
-    timer_set(&quorum->node->timers, &scrubber->timer, now);
+    timer_set(&quorum->runtime->timers, &scrubber->timer, now);
 }
 
 void quorum_scrub_start(struct quorum *quorum)
 {
     quorum->scrubber.timer.fire = on_timer;
-    timer_set(&quorum->node->timers, &quorum->scrubber.timer, env_now(quorum->node->env));
+    timer_set(&quorum->runtime->timers, &quorum->scrubber.timer, env_now(quorum->runtime->env));
 }
 
 void quorum_scrub_stop(struct quorum *quorum)
@@ -199,7 +201,7 @@ void quorum_scrub_stop(struct quorum *quorum)
         busy->quorum = NULL;
     if (busy && timer_is_set(&quorum->scrubber.timer))
         done(&busy->job); /* Otherwise it is on a helper thread, and ends when it comes back. */
-    timer_cancel(&quorum->node->timers, &quorum->scrubber.timer);
+    timer_cancel(&quorum->runtime->timers, &quorum->scrubber.timer);
     map_free(&quorum->scrubber.given);
 }
 
@@ -218,12 +220,12 @@ static bool put_back(struct quorum *quorum, struct segment *segment)
 {
     struct plog *log = quorum->log;
     enum err err = plog_put_back(log, segment);
-    log_event(&quorum->node->logger, LOG_ERROR, "storage",
+    log_event(&quorum->runtime->logger, LOG_ERROR, "storage",
               err ? "somebody has removed metadata, and it cannot be put back"
                   : "somebody has removed metadata; it is put back",
               "file=%s result=\"%s\"", segment->path, err_text(err));
     if (err && !err_may_pass(err))
-        dirs_metadata_failed(quorum->node, err);
+        dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     if (err == ERR_FULL && segment->size) { /* A snapshot is much smaller. */
         int64_t offset = segment->base > log->start_offset ? segment->base : log->start_offset;
         vec_push(&log->rotten, ((struct rot){.base = segment->base, .offset = offset}));
@@ -258,7 +260,7 @@ void quorum_last_look(struct quorum *quorum)
         return;
     snapshot_make_now(quorum);
     if (!look_out(quorum))
-        dirs_metadata_failed(quorum->node, ERR_MISSING);
+        dirs_metadata_failed(quorum->log_dirs, quorum->dir, ERR_MISSING);
 }
 
 /* ---- mending ---- */
@@ -278,15 +280,14 @@ static int64_t first_good(const struct quorum *quorum)
 
 bool quorum_wants_snapshot(const struct quorum *quorum)
 {
-    return quorum->scrubber.damaged && quorum->node->image->next_offset >= first_good(quorum);
+    return quorum->scrubber.damaged && quorum->view->image->next_offset >= first_good(quorum);
 }
 
 void quorum_scrub_settle(struct quorum *quorum)
 {
     struct quorum_scrubber *scrubber = &quorum->scrubber;
-    struct node *node = quorum->node;
-    int64_t now = env_now(node->env);
-    if (now >= scrubber->lookout_ms && !node->failed) {
+    int64_t now = env_now(quorum->runtime->env);
+    if (now >= scrubber->lookout_ms && !quorum->runtime->failed) {
         scrubber->lookout_ms = now + LOOKOUT_MS;
         look_out(quorum);
     }
@@ -294,9 +295,9 @@ void quorum_scrub_settle(struct quorum *quorum)
     if (!scrubber->damaged)
         return;
     if (left == 0) {
-        node->replicas.rot_mended += scrubber->damaged;
-        log_event(&node->logger, LOG_INFO, "raft", "repaired damaged metadata", "places=%zu snapshot=%lld",
-                  scrubber->damaged, (long long)quorum->snapshot.offset);
+        quorum->replicas->rot_mended += scrubber->damaged;
+        log_event(&quorum->runtime->logger, LOG_INFO, "raft", "repaired damaged metadata",
+                  "places=%zu snapshot=%lld", scrubber->damaged, (long long)quorum->snapshot.offset);
         scrubber->damaged = 0;
         scrubber->made_way = false;
         return;
@@ -304,8 +305,8 @@ void quorum_scrub_settle(struct quorum *quorum)
     if (quorum->log->rotten.count && !scrubber->made_way && quorum->raft.role == RAFT_LEADER &&
         raft_majority(&quorum->raft) > 1) {
         scrubber->made_way = true;
-        log_event(&node->logger, LOG_WARN, "raft", "another controller should lead: metadata is damaged here",
-                  "%s", "");
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft",
+                  "another controller should lead: metadata is damaged here", "%s", "");
         raft_resign(&quorum->raft, now);
         return;
     }

@@ -7,7 +7,8 @@
  * there is no torn end then; a power failure takes it back to what was true earlier, and the ends of writes
  * with it.
  */
-#include "broker/node/node.h"
+#include "broker/cluster/dirs.h"
+#include "broker/quorum/quorum.h"
 #include "common/crc32c.h"
 
 #include <stdio.h>
@@ -20,11 +21,11 @@ enum { STATE_EVERY_MS = 5000, SAVE_AGAIN_MS = 100, COMPLAIN_MS = 10000 };
 
 static void complain(struct quorum *quorum, enum err err)
 {
-    int64_t now = env_now(quorum->node->env);
+    int64_t now = env_now(quorum->runtime->env);
     if (quorum->unsaved_ms && now - quorum->unsaved_ms < COMPLAIN_MS)
         return;
     quorum->unsaved_ms = now;
-    log_event(&quorum->node->logger, LOG_ERROR, "raft",
+    log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
               "cannot write down what this node promises; it takes no part in the quorum meanwhile",
               "file=%s/quorum-state error=\"%s\"", quorum->dir, err_text(err));
 }
@@ -57,18 +58,18 @@ enum err quorum_save_state(struct quorum *quorum)
     struct raft *raft = &quorum->raft;
     char path[SEGMENT_PATH_MAX];
     struct buf text = state_text(raft);
-    int64_t begun_ms = env_now(quorum->node->env);
+    int64_t begun_ms = env_now(quorum->runtime->env);
     state_path(quorum, "", path);
     quorum->saves++;
-    enum err err = plog_write_safely(quorum->node->env->disk, path, text.data, text.size);
+    enum err err = plog_write_safely(quorum->runtime->env->disk, path, text.data, text.size);
     buf_free(&text);
-    quorum->saved_ms = env_now(quorum->node->env);
+    quorum->saved_ms = env_now(quorum->runtime->env);
     if (err_may_pass(err) && !raft->save && raft->flushed_offset >= quorum->saved_flush)
         return OK; /* The old one is still true. */
     if (err_may_pass(err))
         complain(quorum, err);
     else if (err)
-        dirs_metadata_failed(quorum->node, err);
+        dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     if (err)
         return err;
     quorum->saved_flush = raft->flushed_offset;
@@ -104,13 +105,13 @@ static void renewal_done(struct job *job)
     char path[SEGMENT_PATH_MAX];
     state_path(quorum, "", path);
     quorum->renewing = false;
-    if (!err && renewal->saves == quorum->saves && !quorum->node->failed) {
+    if (!err && renewal->saves == quorum->saves && !quorum->runtime->failed) {
         err = renewal->disk->ops->rename(renewal->disk, renewal->path, path);
         quorum->saved_flush = err ? quorum->saved_flush : renewal->flushed;
-        quorum->saved_ms = env_now(quorum->node->env);
+        quorum->saved_ms = env_now(quorum->runtime->env);
     }
     if (err && !err_may_pass(err)) /* Otherwise the old one is still true. */
-        dirs_metadata_failed(quorum->node, err);
+        dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     buf_free(&renewal->text);
     mem_free(renewal);
 }
@@ -118,9 +119,9 @@ static void renewal_done(struct job *job)
 static void renew_if_due(struct quorum *quorum)
 {
     const struct raft *raft = &quorum->raft;
-    struct env *env = quorum->node->env;
+    struct env *env = quorum->runtime->env;
     if (raft->flushed_offset == quorum->saved_flush || raft->role == RAFT_FORMING || quorum->renewing ||
-        quorum->node->failed || env_now(env) - quorum->saved_ms < STATE_EVERY_MS)
+        quorum->runtime->failed || env_now(env) - quorum->saved_ms < STATE_EVERY_MS)
         return;
     struct renewal *renewal = mem_alloc(sizeof *renewal);
     *renewal = (struct renewal){.job = {.work = renewal_work, .done = renewal_done, .lane = quorum},
@@ -138,17 +139,17 @@ static void renew_if_due(struct quorum *quorum)
 bool quorum_keeps_its_word(struct quorum *quorum)
 {
     struct raft *raft = &quorum->raft;
-    int64_t now = env_now(quorum->node->env);
+    int64_t now = env_now(quorum->runtime->env);
     bool pauses = quorum->unsaved_ms && now - quorum->saved_ms < SAVE_AGAIN_MS;
     if (!raft->save)
         renew_if_due(quorum);
     if (!raft->save || (!pauses && !quorum_save_state(quorum)))
-        return !quorum->node->failed;
+        return !quorum->runtime->failed;
     if (raft_majority(raft) > 1)
         raft_resign(raft, now);
     raft->outbox.count = 0;
-    if (!quorum->node->failed)
-        timer_set(&quorum->node->timers, &quorum->timer, now + SAVE_AGAIN_MS);
+    if (!quorum->runtime->failed)
+        timer_set(&quorum->runtime->timers, &quorum->timer, now + SAVE_AGAIN_MS);
     return false;
 }
 
@@ -194,7 +195,7 @@ static enum err read_state(struct quorum *quorum, const char *text, struct raft_
     for (const char *at = text; (at = field(at, "{\"id\":"));) {
         int32_t id = (int32_t)strtol(at, NULL, 10);
         struct raft_voter *voter = raft_voter_of(&quorum->raft, id);
-        quorum->has_others |= id != quorum->node->id;
+        quorum->has_others |= id != quorum->runtime->id;
         if (voter)
             voter->directory = read_id(field(at, "\"directory\":\""));
     }
@@ -219,7 +220,7 @@ enum err quorum_load_state(struct quorum *quorum, struct raft_durable *durable)
     char path[SEGMENT_PATH_MAX];
     state_path(quorum, "", path);
     struct buf bytes = {0};
-    enum err err = plog_read_file(quorum->node->env->disk, path, &bytes);
+    enum err err = plog_read_file(quorum->runtime->env->disk, path, &bytes);
     buf_put_u8(&bytes, 0);
     if (!err)
         err = read_state(quorum, (char *)bytes.data, durable);
@@ -256,7 +257,7 @@ int64_t quorum_flushed(const struct quorum *quorum)
     struct buf note = {0};
     int64_t offset = quorum->saved_flush;
     note_path(quorum->dir, path);
-    if (!plog_read_file(quorum->node->env->disk, path, &note) && note.size == NOTE_SIZE &&
+    if (!plog_read_file(quorum->runtime->env->disk, path, &note) && note.size == NOTE_SIZE &&
         get_be32(note.data + 8) == crc32c(0, note.data, 8) && (int64_t)get_be64(note.data) > offset)
         offset = (int64_t)get_be64(note.data);
     buf_free(&note);
@@ -267,7 +268,7 @@ int64_t quorum_flushed(const struct quorum *quorum)
 static enum err forget_note(const struct quorum *quorum)
 {
     char path[SEGMENT_PATH_MAX];
-    struct disk *disk = quorum->node->env->disk;
+    struct disk *disk = quorum->runtime->env->disk;
     note_path(quorum->dir, path);
     enum err err = disk->ops->remove(disk, path);
     return err && err != ERR_MISSING ? err : disk->ops->sync_dir(disk, quorum->dir);
@@ -283,4 +284,18 @@ enum err quorum_lower_flushed(struct quorum *quorum, int64_t offset)
     if (offset < quorum->raft.flushed_offset)
         raft_on_flushed(&quorum->raft, offset);
     return quorum_save_state(quorum);
+}
+
+void node_note_vote(struct quorum *quorum)
+{
+    struct log_dir *dir = quorum->log_dirs->metadata_dir;
+    if (dir->of_voter || quorum->log->end_offset == 0 || !raft_is_voter(&quorum->raft))
+        return;
+    dir->of_voter = true;
+    enum err err = dir->cluster_id ? log_dir_save(dir) : OK; /* Otherwise with that, in a moment. */
+    if (err == ERR_IO)
+        dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
+    else if (err)
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft", "cannot note that this directory is a voter's",
+                  "dir=%s error=\"%s\"", dir->path, err_text(err));
 }

@@ -9,8 +9,11 @@
  * those two, or a slow one would begin anew for ever; but not for one who is silent, and not beyond
  * metadata.max.retention.bytes of log.
  */
-#include "broker/node/node.h"
 
+#include "broker/cluster/identity.h"
+#include "broker/cluster/replay.h"
+#include "broker/controller/controller.h"
+#include "broker/quorum/quorum.h"
 #include "common/bugs.h"
 #include "protocol/record_iter.h"
 
@@ -58,7 +61,7 @@ static enum err read_image(struct quorum *quorum, struct metadata_snapshot id, s
     path_of(quorum, id, "", path);
     struct buf bytes = {0};
     struct image *image = image_new();
-    enum err err = plog_read_file(quorum->node->env->disk, path, &bytes);
+    enum err err = plog_read_file(quorum->runtime->env->disk, path, &bytes);
     struct record_batch batch = {0}, first = {0};
     for (size_t at = 0; !err && at < bytes.size; at += (size_t)batch.size) {
         err = batch_view(bytes.data + at, bytes.size - at, &batch);
@@ -76,7 +79,7 @@ static enum err read_image(struct quorum *quorum, struct metadata_snapshot id, s
         voters_note(quorum, &first, -1);
     buf_free(&bytes);
     if (err) {
-        log_event(&quorum->node->logger, LOG_ERROR, "raft", "cannot read a metadata snapshot",
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "cannot read a metadata snapshot",
                   "file=%s error=\"%s\"", path, err_text(err));
         image_free(image);
         return err;
@@ -103,11 +106,11 @@ static void note(void *context, const char *name)
 static void drop_part(void *context, const char *name)
 {
     const struct quorum *quorum = context;
-    struct disk *disk = quorum->node->env->disk;
+    struct disk *disk = quorum->runtime->env->disk;
     char path[SEGMENT_PATH_MAX + 256];
     snprintf(path, sizeof path, "%s/%s", quorum->dir, name);
     if (text_ends_with(name, ".checkpoint.part") && disk->ops->remove(disk, path))
-        log_event(&quorum->node->logger, LOG_WARN, "raft", "cannot remove a part of a snapshot", "file=%s",
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft", "cannot remove a part of a snapshot", "file=%s",
                   path);
 }
 
@@ -115,7 +118,7 @@ enum err snapshot_load(struct quorum *quorum)
 {
     struct listing listing = {0};
     struct image *image = NULL;
-    struct disk *disk = quorum->node->env->disk;
+    struct disk *disk = quorum->runtime->env->disk;
     enum err err = disk->ops->list(disk, quorum->dir, drop_part, quorum);
     if (!err)
         err = disk->ops->list(disk, quorum->dir, note, &listing);
@@ -126,14 +129,14 @@ enum err snapshot_load(struct quorum *quorum)
     }
     vec_free(&listing.found);
     if (image)
-        node_adopt(quorum->node, image);
+        quorum->hooks.adopt(quorum->hooks.owner, image);
     return err == ERR_IO || err_may_pass(err) ? err : OK;
 }
 
 static void set_older_aside(struct quorum *quorum)
 {
     struct listing listing = {0};
-    struct disk *disk = quorum->node->env->disk;
+    struct disk *disk = quorum->runtime->env->disk;
     enum err err = disk->ops->list(disk, quorum->dir, note, &listing);
     for (size_t i = 0; !err && i < listing.found.count; i++) {
         char path[SEGMENT_PATH_MAX];
@@ -146,7 +149,7 @@ static void set_older_aside(struct quorum *quorum)
 
 struct removal {
     struct job job; /* First. */
-    struct node *node;
+    struct quorum *quorum;
     char *path;
     enum err err;
 };
@@ -154,7 +157,7 @@ struct removal {
 static void remove_work(struct job *job)
 {
     struct removal *removal = (struct removal *)(void *)job;
-    struct disk *disk = removal->node->env->disk;
+    struct disk *disk = removal->quorum->runtime->env->disk;
     removal->err = disk->ops->remove(disk, removal->path);
 }
 
@@ -162,7 +165,7 @@ static void remove_done(struct job *job)
 {
     struct removal *removal = (struct removal *)(void *)job;
     if (removal->err && removal->err != ERR_MISSING) /* The next process finds it again. */
-        log_event(&removal->node->logger, LOG_WARN, "raft", "cannot remove old metadata",
+        log_event(&removal->quorum->runtime->logger, LOG_WARN, "raft", "cannot remove old metadata",
                   "file=%s error=\"%s\"", removal->path, err_text(removal->err));
     mem_free(removal->path);
     mem_free(removal);
@@ -177,9 +180,9 @@ static void cut_log(struct quorum *quorum)
         struct removal *removal = mem_zalloc(sizeof *removal);
         /* To free a large file can last: neither syncs nor the next snapshot shall wait for that. */
         removal->job = (struct job){.work = remove_work, .done = remove_done, .lane = &quorum->snapshot};
-        removal->node = quorum->node;
+        removal->quorum = quorum;
         removal->path = quorum->log->garbage.items[i];
-        quorum->node->env->ops->submit(quorum->node->env, &removal->job);
+        quorum->runtime->env->ops->submit(quorum->runtime->env, &removal->job);
     }
     quorum->log->garbage.count = 0;
 }
@@ -190,7 +193,7 @@ static void wait_for(struct quorum *quorum, int32_t id)
 {
     enum { MOST = 10000 }; /* Anybody can name ever new ids. */
     if (id >= 0 && (quorum->latecomers.count < MOST || map_get_int(&quorum->latecomers, id)))
-        map_put_int(&quorum->latecomers, id, (void *)(intptr_t)(env_now(quorum->node->env) + SILENT_MS));
+        map_put_int(&quorum->latecomers, id, (void *)(intptr_t)(env_now(quorum->runtime->env) + SILENT_MS));
 }
 
 void snapshot_note_fetch(struct quorum *quorum, const struct raft_fetch *fetch,
@@ -206,10 +209,10 @@ void snapshot_note_fetch(struct quorum *quorum, const struct raft_fetch *fetch,
 
 static bool is_put_off(struct quorum *quorum)
 {
-    int64_t most = config_int(quorum->node->config, "metadata.max.retention.bytes");
+    int64_t most = config_int(quorum->runtime->config, "metadata.max.retention.bytes");
     void *until_ms;
     for (size_t at = 0; quorum->raft.role == RAFT_LEADER && map_next(&quorum->latecomers, &at, &until_ms);)
-        if (env_now(quorum->node->env) < (intptr_t)until_ms)
+        if (env_now(quorum->runtime->env) < (intptr_t)until_ms)
             return most < 0 || plog_size(quorum->log) < most;
     map_free(&quorum->latecomers);
     return false;
@@ -261,7 +264,7 @@ static void put_record(void *context, const struct meta_record *record)
 static void write_work(struct job *job)
 {
     struct making *making = (struct making *)(void *)job;
-    struct disk *disk = making->quorum->node->env->disk;
+    struct disk *disk = making->quorum->runtime->env->disk;
     char part[SEGMENT_PATH_MAX + 8];
     struct file *file;
     snprintf(part, sizeof part, "%s.part", making->path);
@@ -286,15 +289,15 @@ static void write_done(struct job *job)
     struct quorum *quorum = making->quorum;
     quorum->making_snapshot = false;
     if (making->err) {
-        quorum->snapshot_ms = env_now(quorum->node->env) + MAKE_AGAIN_MS;
-        log_event(&quorum->node->logger, LOG_WARN, "raft", "cannot write a metadata snapshot",
+        quorum->snapshot_ms = env_now(quorum->runtime->env) + MAKE_AGAIN_MS;
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft", "cannot write a metadata snapshot",
                   "file=%s error=\"%s\"", making->path, err_text(making->err));
         if (making->err == ERR_IO)
-            dirs_metadata_failed(quorum->node, making->err);
+            dirs_metadata_failed(quorum->log_dirs, quorum->dir, making->err);
     } else if (making->id.offset >= quorum->snapshot.offset) {
         quorum->snapshot = making->id;
         quorum->scrubber.snapshot_rotten = false;
-        log_event(&quorum->node->logger, LOG_INFO, "raft", "wrote a metadata snapshot",
+        log_event(&quorum->runtime->logger, LOG_INFO, "raft", "wrote a metadata snapshot",
                   "offset=%lld bytes=%zu", (long long)making->id.offset, making->bytes.size);
         cut_log(quorum);
     }
@@ -304,20 +307,20 @@ static void write_done(struct job *job)
 
 static struct job *begin_making(struct quorum *quorum)
 {
-    struct node *node = quorum->node;
-    const struct image *image = node->image;
+    const struct image *image = quorum->view->image;
     struct making *making = mem_zalloc(sizeof *making);
     making->job = (struct job){.work = write_work, .done = write_done};
     making->quorum = quorum;
     making->id = (struct metadata_snapshot){image->next_offset, image->epoch};
-    making->wall_ms = env_wall(node->env);
+    making->wall_ms = env_wall(quorum->runtime->env);
     path_of(quorum, making->id, "", making->path);
     snprintf(making->dir, sizeof making->dir, "%s", quorum->dir);
-    quorum_add_control(quorum, &making->writer, CONTROL_HEADER, &snapshot_header_record_message,
-                       &(struct snapshot_header_record){.last_contained_log_timestamp = node->decided_ms});
+    quorum_add_control(
+        quorum, &making->writer, CONTROL_HEADER, &snapshot_header_record_message,
+        &(struct snapshot_header_record){.last_contained_log_timestamp = quorum->view->decided_ms});
     voters_add_record(quorum, &making->writer, making->id.offset);
     finish_batch(making, BATCH_CONTROL);
-    image_each_record(has_bug(BUG_SNAPSHOT_AHEAD) && node->controller ? node->controller->image : image,
+    image_each_record(has_bug(BUG_SNAPSHOT_AHEAD) && quorum->controller ? quorum->controller->image : image,
                       put_record, making);
     finish_batch(making, 0);
     quorum_add_control(quorum, &making->writer, CONTROL_FOOTER, &snapshot_footer_record_message,
@@ -327,14 +330,14 @@ static struct job *begin_making(struct quorum *quorum)
     quorum->making_snapshot = true;
     /* The next segment starts here, so that this one can go as a whole. */
     if (plog_roll(quorum->log))
-        log_event(&node->logger, LOG_WARN, "raft", "cannot begin a new segment of the metadata log", "%s",
-                  "");
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft",
+                  "cannot begin a new segment of the metadata log", "%s", "");
     return &making->job;
 }
 
 void snapshot_make_now(struct quorum *quorum)
 {
-    if (quorum->making_snapshot || quorum->node->image->next_offset == 0)
+    if (quorum->making_snapshot || quorum->view->image->next_offset == 0)
         return;
     struct job *job = begin_making(quorum);
     write_work(job);
@@ -343,39 +346,39 @@ void snapshot_make_now(struct quorum *quorum)
 
 void snapshot_make_if_due(struct quorum *quorum)
 {
-    struct node *node = quorum->node;
-    const struct image *image = node->image;
+    const struct image *image = quorum->view->image;
     bool due = image->next_offset > quorum->snapshot.offset &&
                plog_size(quorum->log) >= quorum->snapshot_bytes && !is_put_off(quorum);
     if (quorum->making_snapshot || quorum->incoming || !(due || quorum_wants_snapshot(quorum)) ||
-        env_now(node->env) < quorum->snapshot_ms)
+        env_now(quorum->runtime->env) < quorum->snapshot_ms)
         return;
     if (due && quorum->latecomers.count)
-        log_event(&node->logger, LOG_WARN, "raft",
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft",
                   "the metadata log has outgrown metadata.max.retention.bytes; nodes that still catch up "
                   "begin anew",
                   "bytes=%lld", (long long)plog_size(quorum->log));
-    node->env->ops->submit(node->env, begin_making(quorum));
+    quorum->runtime->env->ops->submit(quorum->runtime->env, begin_making(quorum));
 }
 
 /* ---- giving it to a follower ---- */
 
 /* To take all of it can last, and a voter fetches nothing else meanwhile. It has not left its leader. */
-static void note_follower(struct node *node, int32_t id, const struct fetch_snapshot_request_partition *asked)
+static void note_follower(struct quorum *quorum, int32_t id,
+                          const struct fetch_snapshot_request_partition *asked)
 {
-    struct raft *raft = &node->quorum.raft;
+    struct raft *raft = &quorum->raft;
     struct raft_voter *voter = raft_voter_of(raft, id);
     if (raft->role == RAFT_LEADER && asked->current_leader_epoch == raft->durable.epoch && voter &&
         uuid_eq(voter->directory, asked->replica_directory_id))
-        voter->fetched_ms = env_now(node->env);
+        voter->fetched_ms = env_now(quorum->runtime->env);
 }
 
-void quorum_on_fetch_snapshot(struct node *node, struct request *request)
+void quorum_on_fetch_snapshot(struct quorum *quorum, struct request *request)
 {
     const struct fetch_snapshot_request *asked = request->body;
     struct arena *arena = &request->arena;
     struct fetch_snapshot_response *response = wire_new(arena, fetch_snapshot_response);
-    bool stranger = node_is_stranger(node, asked->cluster_id, request);
+    bool stranger = node_is_stranger(quorum->log_dirs, asked->cluster_id, request);
     if (stranger || asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {
         response->error_code = stranger ? KE_INCONSISTENT_CLUSTER_ID : KE_INVALID_REQUEST;
         request_reply(request, response);
@@ -383,21 +386,21 @@ void quorum_on_fetch_snapshot(struct node *node, struct request *request)
     }
     const struct fetch_snapshot_request_partition *want = &asked->topics.items[0].partitions.items[0];
     struct metadata_snapshot id = {want->snapshot_id.end_offset, want->snapshot_id.epoch};
-    note_follower(node, asked->replica_id, want);
+    note_follower(quorum, asked->replica_id, want);
     wire_array(arena, &response->topics, fetch_snapshot_response_topic, 1);
     response->topics.items[0].name = STR(METADATA_TOPIC);
     wire_array(arena, &response->topics.items[0].partitions, fetch_snapshot_response_partition, 1);
     struct fetch_snapshot_response_partition *partition = &response->topics.items[0].partitions.items[0];
     partition->snapshot_id.end_offset = id.offset;
     partition->snapshot_id.epoch = id.epoch;
-    partition->current_leader.leader_id = node->quorum.raft.durable.leader_id;
-    partition->current_leader.leader_epoch = node->quorum.raft.durable.epoch;
+    partition->current_leader.leader_id = quorum->raft.durable.leader_id;
+    partition->current_leader.leader_epoch = quorum->raft.durable.epoch;
     char path[SEGMENT_PATH_MAX];
-    path_of(&node->quorum, id, "", path);
+    path_of(quorum, id, "", path);
     struct file *file = NULL;
-    if (node->quorum.raft.role != RAFT_LEADER)
+    if (quorum->raft.role != RAFT_LEADER)
         partition->error_code = KE_NOT_LEADER_OR_FOLLOWER;
-    else if (node->env->disk->ops->open(node->env->disk, path, FILE_READ_ONLY, &file))
+    else if (quorum->runtime->env->disk->ops->open(quorum->runtime->env->disk, path, FILE_READ_ONLY, &file))
         partition->error_code = KE_SNAPSHOT_NOT_FOUND;
     else if (want->position < 0 || want->position > file->ops->size(file))
         partition->error_code = KE_POSITION_OUT_OF_RANGE;
@@ -405,7 +408,7 @@ void quorum_on_fetch_snapshot(struct node *node, struct request *request)
         int64_t left = file->ops->size(file) - want->position;
         int32_t most =
             asked->max_bytes > 0 && asked->max_bytes < FETCH_BYTES ? asked->max_bytes : FETCH_BYTES;
-        wait_for(&node->quorum, asked->replica_id);
+        wait_for(quorum, asked->replica_id);
         partition->size = file->ops->size(file);
         partition->position = want->position;
         if (left > 0)
@@ -422,7 +425,7 @@ struct file *snapshot_open_part(struct quorum *quorum, struct metadata_snapshot 
 {
     char part[SEGMENT_PATH_MAX];
     path_of(quorum, id, ".part", part);
-    struct disk *disk = quorum->node->env->disk;
+    struct disk *disk = quorum->runtime->env->disk;
     struct file *file = NULL;
     enum err err = quorum->making_snapshot ? OK : disk->ops->list(disk, quorum->dir, drop_part, quorum);
     if (!err)
@@ -430,7 +433,7 @@ struct file *snapshot_open_part(struct quorum *quorum, struct metadata_snapshot 
     if (!err)
         err = file->ops->truncate(file, 0);
     if (err) {
-        log_event(&quorum->node->logger, LOG_ERROR, "raft", "cannot write a metadata snapshot",
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "cannot write a metadata snapshot",
                   "file=%s error=\"%s\"", part, err_text(err));
         file_unref(file);
     }
@@ -439,7 +442,7 @@ struct file *snapshot_open_part(struct quorum *quorum, struct metadata_snapshot 
 
 enum err snapshot_install(struct quorum *quorum, struct metadata_snapshot id, struct file *file)
 {
-    struct disk *disk = quorum->node->env->disk;
+    struct disk *disk = quorum->runtime->env->disk;
     char part[SEGMENT_PATH_MAX], path[SEGMENT_PATH_MAX];
     path_of(quorum, id, ".part", part);
     path_of(quorum, id, "", path);
@@ -463,12 +466,12 @@ enum err snapshot_install(struct quorum *quorum, struct metadata_snapshot id, st
     }
     quorum->snapshot = id;
     quorum->scrubber.snapshot_rotten = false;
-    node_adopt(quorum->node, image);
+    quorum->hooks.adopt(quorum->hooks.owner, image);
     raft_on_flushed(&quorum->raft, quorum->log->recovery_point);
     if (quorum->raft.high_watermark < id.offset)
         quorum->raft.high_watermark = id.offset;
     cut_log(quorum);
-    log_event(&quorum->node->logger, LOG_INFO, "raft", "took the metadata from a snapshot", "offset=%lld",
+    log_event(&quorum->runtime->logger, LOG_INFO, "raft", "took the metadata from a snapshot", "offset=%lld",
               (long long)id.offset);
     return OK;
 }

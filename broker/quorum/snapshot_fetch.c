@@ -1,5 +1,8 @@
 /* snapshot_fetch.c - a follower gets the leader's snapshot, piece by piece (FetchSnapshot, KIP-630). */
-#include "broker/node/node.h"
+#include "broker/cluster/identity.h"
+#include "broker/quorum/quorum.h"
+#include "messages.h"
+#include "protocol/kafka_error.h"
 
 struct incoming {
     struct quorum *quorum;
@@ -26,8 +29,8 @@ static void give_up(struct quorum *quorum)
 /* What went wrong will not be over in a moment. The leader must hear of this node in time all the same. */
 static void rest(struct quorum *quorum)
 {
-    timer_set(&quorum->node->timers, &quorum->fetch_timer,
-              env_now(quorum->node->env) + quorum->raft.config.fetch_ms / 4);
+    timer_set(&quorum->runtime->timers, &quorum->fetch_timer,
+              env_now(quorum->runtime->env) + quorum->raft.config.fetch_ms / 4);
 }
 
 static int16_t error_in(const struct fetch_snapshot_response *response)
@@ -67,7 +70,7 @@ static void on_part(void *context, enum err err, void *body, struct arena *arena
         give_up(quorum);
         return;
     }
-    raft_on_fetched(&quorum->raft, env_now(quorum->node->env), quorum->raft.durable.leader_id,
+    raft_on_fetched(&quorum->raft, env_now(quorum->runtime->env), quorum->raft.durable.leader_id,
                     quorum->raft.high_watermark);
     quorum_note_portion(quorum, part->unaligned_records.size, incoming->asked_ms);
     size_t size = (size_t)part->unaligned_records.size;
@@ -80,10 +83,10 @@ static void on_part(void *context, enum err err, void *body, struct arena *arena
     if (!err)
         err = snapshot_install(quorum, incoming->id, incoming->file);
     if (err)
-        log_event(&quorum->node->logger, LOG_ERROR, "raft", "cannot take a metadata snapshot", "error=\"%s\"",
-                  err_text(err));
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "cannot take a metadata snapshot",
+                  "error=\"%s\"", err_text(err));
     if (err == ERR_IO)
-        dirs_metadata_failed(quorum->node, err);
+        dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     give_up(quorum);
     if (err)
         rest(quorum);
@@ -99,8 +102,8 @@ static void fetch_part(struct incoming *incoming)
     }
     struct arena arena = {0};
     struct fetch_snapshot_request *request = wire_new(&arena, fetch_snapshot_request);
-    request->cluster_id = str_of(node_cluster_id(quorum->node));
-    request->replica_id = quorum->node->id;
+    request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
+    request->replica_id = quorum->runtime->id;
     request->max_bytes = quorum_portion(quorum, "controller.quorum.fetch.snapshot.max.bytes");
     wire_array(&arena, &request->topics, fetch_snapshot_request_topic, 1);
     request->topics.items[0].name = STR(METADATA_TOPIC);
@@ -111,7 +114,7 @@ static void fetch_part(struct incoming *incoming)
     part->snapshot_id.epoch = incoming->id.epoch;
     part->position = incoming->size;
     part->replica_directory_id = quorum->raft.config.directory;
-    incoming->asked_ms = env_now(quorum->node->env);
+    incoming->asked_ms = env_now(quorum->runtime->env);
     peer_call(&peer->peer,
               &(struct call){.on_reply = on_part,
                              .context = incoming,

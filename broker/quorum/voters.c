@@ -5,8 +5,11 @@
  * or not, and one that is cut off again gives way to the one before it (thesis 4.1). Only one voter comes or
  * goes at a time: then two majorities always share a node, whichever of the two sets each of them goes by.
  */
-#include "broker/node/node.h"
+#include "broker/cluster/identity.h"
+#include "broker/quorum/quorum.h"
 #include "common/bugs.h"
+#include "messages.h"
+#include "protocol/kafka_error.h"
 #include "protocol/record_iter.h"
 
 #include <stdio.h>
@@ -50,7 +53,7 @@ static void apply_last(struct quorum *quorum)
     const struct voter_set *set = &vec_last(&quorum->voter_sets);
     for (size_t i = 0; i < set->count; i++)
         quorum_learn(quorum, set->voters[i].id, str_of(set->places[i].host), set->places[i].port);
-    raft_set_voters(&quorum->raft, set->voters, set->count, env_now(quorum->node->env));
+    raft_set_voters(&quorum->raft, set->voters, set->count, env_now(quorum->runtime->env));
 }
 
 /* The set that counts now, to be changed. */
@@ -238,16 +241,17 @@ static void on_changed(struct quorum_wait *wait, bool committed)
         request_abort(change->request);
 }
 
-static void change_voters(struct node *node, struct request *request, const struct voter_set *set, bool wait)
+static void change_voters(struct quorum *quorum, struct request *request, const struct voter_set *set,
+                          bool wait)
 {
     struct change *change = arena_zalloc(&request->arena, sizeof *change);
     change->wait.done = on_changed;
     change->request = request;
-    int64_t end = append_set(&node->quorum, set);
-    log_event(&node->logger, LOG_INFO, "raft", "the set of voters changes", "voters=%zu offset=%lld",
-              set->count, (long long)end);
+    int64_t end = append_set(quorum, set);
+    log_event(&quorum->runtime->logger, LOG_INFO, "raft", "the set of voters changes",
+              "voters=%zu offset=%lld", set->count, (long long)end);
     if (wait)
-        quorum_wait_for(&node->quorum, &change->wait, end, 0);
+        quorum_wait_for(quorum, &change->wait, end, 0);
     else
         answer(request, KE_NONE, NULL);
 }
@@ -257,8 +261,8 @@ static const char *not_now(const struct quorum *quorum, struct str cluster_id, i
 {
     const struct raft *raft = &quorum->raft;
     *error = KE_INCONSISTENT_CLUSTER_ID;
-    if (cluster_id.size >= 0 && quorum->node->image->cluster_id &&
-        !str_is(cluster_id, quorum->node->image->cluster_id))
+    if (cluster_id.size >= 0 && quorum->view->image->cluster_id &&
+        !str_is(cluster_id, quorum->view->image->cluster_id))
         return "This is another cluster.";
     *error = KE_NOT_LEADER_OR_FOLLOWER;
     if (!quorum_still_leads(quorum))
@@ -295,7 +299,7 @@ static const char *not_to_add(struct quorum *quorum, const struct add_raft_voter
         const struct raft_voter *joiner = &raft->observers.items[i];
         if (joiner->id == body->voter_id && uuid_eq(joiner->directory, body->voter_directory_id) &&
             joiner->end_offset + CAUGHT_UP_RECORDS >= quorum->log->end_offset &&
-            env_now(quorum->node->env) - joiner->fetched_ms <= CAUGHT_UP_MS)
+            env_now(quorum->runtime->env) - joiner->fetched_ms <= CAUGHT_UP_MS)
             return NULL;
     }
     return "This node does not follow the quorum with this directory, or has not caught up.";
@@ -312,35 +316,34 @@ static bool takes_votes(const struct api_versions_response *response)
 static void on_probed(void *context, enum err err, void *response, struct arena *arena)
 {
     struct request *request = context;
-    struct node *node = request->server->owner;
+    struct quorum *quorum = request->context;
     const struct add_raft_voter_request *body = request->body;
     int16_t error = KE_REQUEST_TIMED_OUT;
     (void)arena;
     if (err || !takes_votes(response)) {
-        log_event(&node->logger, LOG_WARN, "raft", "no controller answers where a new voter should be",
-                  "voter=%d host=%s port=%d", body->voter_id, node->quorum.probe.host,
-                  node->quorum.probe.port);
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft",
+                  "no controller answers where a new voter should be", "voter=%d host=%s port=%d",
+                  body->voter_id, quorum->probe.host, quorum->probe.port);
         answer(request, error,
                "No controller answers at this address. A node that is only a broker cannot vote.");
         return;
     }
-    const char *why = not_to_add(&node->quorum, body, &error);
+    const char *why = not_to_add(quorum, body, &error);
     if (why) {
         answer(request, error, why);
         return;
     }
-    struct voter_set next = last_set(&node->quorum);
+    struct voter_set next = last_set(quorum);
     add_voter(&next, body->voter_id, body->voter_directory_id, body->listeners.items[0].host,
               body->listeners.items[0].port);
-    change_voters(node, request, &next, body->ack_when_committed);
+    change_voters(quorum, request, &next, body->ack_when_committed);
 }
 
 /* Every node fetches. But one that cannot be asked for its vote makes the next election harder, or hopeless.
  */
-void quorum_on_add_voter(struct node *node, struct request *request)
+void quorum_on_add_voter(struct quorum *quorum, struct request *request)
 {
     const struct add_raft_voter_request *body = request->body;
-    struct quorum *quorum = &node->quorum;
     struct quorum_server place;
     int16_t error;
     const char *why = not_to_add(quorum, body, &error);
@@ -350,6 +353,7 @@ void quorum_on_add_voter(struct node *node, struct request *request)
     }
     set_place(&place, body->voter_id, body->listeners.items[0].host, body->listeners.items[0].port);
     peer_move(&quorum->probe, place.host, place.port);
+    request->context = quorum;
     peer_call(&quorum->probe, &(struct call){on_probed, request, API_API_VERSIONS, 0, PROBE_MS},
               &(struct api_versions_request){0});
 }
@@ -360,17 +364,16 @@ static bool could_commit(struct quorum *quorum, const struct voter_set *set)
     size_t heard = 0;
     for (size_t i = 0; i < set->count; i++) {
         const struct raft_voter *voter = raft_voter_of(&quorum->raft, set->voters[i].id);
-        heard += set->voters[i].id == quorum->node->id ||
+        heard += set->voters[i].id == quorum->runtime->id ||
                  (voter && voter->end_offset >= 0 &&
-                  env_now(quorum->node->env) - voter->fetched_ms <= quorum->raft.config.fetch_ms);
+                  env_now(quorum->runtime->env) - voter->fetched_ms <= quorum->raft.config.fetch_ms);
     }
     return heard > set->count / 2;
 }
 
-void quorum_on_remove_voter(struct node *node, struct request *request)
+void quorum_on_remove_voter(struct quorum *quorum, struct request *request)
 {
     const struct remove_raft_voter_request *body = request->body;
-    struct quorum *quorum = &node->quorum;
     const struct voter_set now = last_set(quorum);
     struct voter_set next = {0};
     int16_t error;
@@ -397,7 +400,7 @@ void quorum_on_remove_voter(struct node *node, struct request *request)
     if (why)
         answer(request, error, why);
     else
-        change_voters(node, request, &next, true);
+        change_voters(quorum, request, &next, true);
 }
 
 /* ---- UpdateRaftVoter: a voter listens elsewhere by now ---- */
@@ -428,21 +431,21 @@ static int16_t update_voter(struct quorum *quorum, const struct update_raft_vote
     set_place(&place, body->voter_id, body->listeners.items[0].host, body->listeners.items[0].port);
     if (quorum_same_place(&place, &next.places[index]))
         return KE_NONE;
-    log_event(&quorum->node->logger, LOG_INFO, "raft", "a voter has moved", "voter=%d host=%s port=%d",
+    log_event(&quorum->runtime->logger, LOG_INFO, "raft", "a voter has moved", "voter=%d host=%s port=%d",
               place.id, place.host, place.port);
     next.places[index] = place;
     append_set(quorum, &next);
     return KE_NONE;
 }
 
-void quorum_on_update_voter(struct node *node, struct request *request)
+void quorum_on_update_voter(struct quorum *quorum, struct request *request)
 {
     const struct update_raft_voter_request *body = request->body;
-    struct quorum *quorum = &node->quorum;
     struct update_raft_voter_response *response = wire_new(&request->arena, update_raft_voter_response);
     int32_t leader_id = raft_known_leader(&quorum->raft);
     const struct quorum_server *leader = quorum_server_of(quorum, leader_id);
-    if (node_is_stranger(node, body->cluster_id, request)) { /* It might follow the leader that is named. */
+    if (node_is_stranger(quorum->log_dirs, body->cluster_id,
+                         request)) { /* It might follow the leader that is named. */
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
         request_reply(request, response);
         return;
@@ -470,17 +473,17 @@ void voters_complete(struct quorum *quorum)
         return;
     struct voter_set *set = &vec_last(&quorum->voter_sets);
     for (size_t i = 0; i < set->count && i < raft->voters.count; i++) {
-        bool self = set->voters[i].id == quorum->node->id && quorum->place_known;
+        bool self = set->voters[i].id == quorum->runtime->id && quorum->place_known;
         news |= uuid_is_zero(set->voters[i].directory) && !uuid_is_zero(raft->voters.items[i].directory);
-        news |= self && !quorum_same_place(&set->places[i], quorum_server_of(quorum, quorum->node->id));
+        news |= self && !quorum_same_place(&set->places[i], quorum_server_of(quorum, quorum->runtime->id));
     }
     if (!news || not_now(quorum, STR_NULL, &error))
         return;
     struct voter_set next = *set;
     for (size_t i = 0; i < next.count && i < raft->voters.count; i++) {
         next.voters[i].directory = raft->voters.items[i].directory;
-        if (next.voters[i].id == quorum->node->id && quorum->place_known)
-            next.places[i] = *quorum_server_of(quorum, quorum->node->id);
+        if (next.voters[i].id == quorum->runtime->id && quorum->place_known)
+            next.places[i] = *quorum_server_of(quorum, quorum->runtime->id);
     }
     append_set(quorum, &next);
 }
@@ -488,7 +491,7 @@ void voters_complete(struct quorum *quorum)
 /* What is committed is never cut, and so the one before it never counts again. */
 static void forget_old_sets(struct quorum *quorum)
 {
-    const struct image *image = quorum->node->image;
+    const struct image *image = quorum->view->image;
     while (image && quorum->voter_sets.count > 1 && quorum->voter_sets.items[1].offset < image->next_offset)
         vec_remove(&quorum->voter_sets, 0);
 }
@@ -502,5 +505,5 @@ void voters_settle(struct quorum *quorum)
         vec_last(&quorum->voter_sets).offset >= raft->high_watermark)
         return;
     raft->leaving = false;
-    raft_resign(raft, env_now(quorum->node->env));
+    raft_resign(raft, env_now(quorum->runtime->env));
 }

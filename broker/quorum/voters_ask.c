@@ -1,17 +1,19 @@
 /* voters_ask.c - what a controller that follows asks of the leader by itself: a vote, or to note where it
  * listens. */
-#include "broker/node/node.h"
+#include "broker/quorum/quorum.h"
+#include "messages.h"
+#include "protocol/kafka_error.h"
 
 enum { ASK_AGAIN_MS = 2000 };
 
-static void note_answer(struct node *node, enum err err, int16_t error, struct str why)
+static void note_answer(struct quorum *quorum, enum err err, int16_t error, struct str why)
 {
-    node->quorum.asking = false;
-    node->quorum.left &= err || error != KE_VOTER_NOT_FOUND || !raft_is_voter(&node->quorum.raft);
+    quorum->asking = false;
+    quorum->left &= err || error != KE_VOTER_NOT_FOUND || !raft_is_voter(&quorum->raft);
     if (error == KE_REQUEST_TIMED_OUT) /* The question may have held up others on its connection. */
-        node->quorum.ask_ms = env_now(node->env) + ASK_AGAIN_MS;
+        quorum->ask_ms = env_now(quorum->runtime->env) + ASK_AGAIN_MS;
     if (!err && error && error != KE_REQUEST_TIMED_OUT)
-        log_event(&node->logger, LOG_WARN, "raft", "the quorum refuses a change of its voters",
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft", "the quorum refuses a change of its voters",
                   "error=%s reason=\"%.*s\"", kafka_error_name(error), STR_ARG(why));
 }
 
@@ -31,27 +33,26 @@ static void on_updated(void *context, enum err err, void *body, struct arena *ar
 
 static void ask(struct quorum *quorum, int16_t key, const void *request)
 {
-    struct node *node = quorum->node;
     quorum->asking = true;
-    quorum->ask_ms = env_now(node->env) + ASK_AGAIN_MS;
-    channel_call(
-        node,
-        &(struct call){key == API_UPDATE_RAFT_VOTER ? on_updated : on_joined, node, key, 0, ASK_AGAIN_MS * 5},
-        request);
+    quorum->ask_ms = env_now(quorum->runtime->env) + ASK_AGAIN_MS;
+    channel_call(quorum,
+                 &(struct call){key == API_UPDATE_RAFT_VOTER ? on_updated : on_joined, quorum, key, 0,
+                                ASK_AGAIN_MS * 5},
+                 request);
 }
 
 /* controller.quorum.auto.join.enable (KIP-1186) */
 static void ask_to_join(struct quorum *quorum, struct arena *arena)
 {
-    const struct node *node = quorum->node;
-    const struct listener *listener = &node->listeners.list[node->listeners.controller];
+    const struct listener *listener = &quorum->view->listeners.list[quorum->view->listeners.controller];
     struct add_raft_voter_request *request = wire_new(arena, add_raft_voter_request);
-    request->cluster_id = str_of(node->image->cluster_id);
-    request->voter_id = node->id;
+    request->cluster_id = str_of(quorum->view->image->cluster_id);
+    request->voter_id = quorum->runtime->id;
     request->voter_directory_id = quorum->raft.config.directory;
     wire_array(arena, &request->listeners, add_raft_voter_request_listener, 1);
     request->listeners.items[0] = (struct add_raft_voter_request_listener){
-        str_of(listener->name), str_of(node_host(node, listener)), (uint16_t)listener->advertised_port};
+        str_of(listener->name), str_of(node_host(quorum->view, listener)),
+        (uint16_t)listener->advertised_port};
     ask(quorum, API_ADD_RAFT_VOTER, request);
 }
 
@@ -59,8 +60,8 @@ static void ask_to_join(struct quorum *quorum, struct arena *arena)
 static void ask_to_leave(struct quorum *quorum, struct uuid directory, struct arena *arena)
 {
     struct remove_raft_voter_request *request = wire_new(arena, remove_raft_voter_request);
-    request->cluster_id = str_of(quorum->node->image->cluster_id);
-    request->voter_id = quorum->node->id;
+    request->cluster_id = str_of(quorum->view->image->cluster_id);
+    request->voter_id = quorum->runtime->id;
     request->voter_directory_id = directory;
     quorum->left = true;
     ask(quorum, API_REMOVE_RAFT_VOTER, request);
@@ -69,9 +70,9 @@ static void ask_to_leave(struct quorum *quorum, struct uuid directory, struct ar
 static void ask_to_note_place(struct quorum *quorum, const struct quorum_server *place, struct arena *arena)
 {
     struct update_raft_voter_request *request = wire_new(arena, update_raft_voter_request);
-    request->cluster_id = str_of(quorum->node->image->cluster_id);
+    request->cluster_id = str_of(quorum->view->image->cluster_id);
     request->current_leader_epoch = quorum->raft.durable.epoch;
-    request->voter_id = quorum->node->id;
+    request->voter_id = quorum->runtime->id;
     request->voter_directory_id = quorum->raft.config.directory;
     request->kraft_version_feature.max_supported_version = KRAFT_VERSION;
     wire_array(arena, &request->listeners, update_raft_voter_request_listener, 1);
@@ -95,7 +96,7 @@ static void tell_of_lost_disk(struct quorum *quorum, const struct raft_voter *kn
         return;
     quorum->told_of_disk = true;
     log_event(
-        &quorum->node->logger, LOG_WARN, "raft",
+        &quorum->runtime->logger, LOG_WARN, "raft",
         "this voter has lost its disk and is an observer now; `cairn quorum remove` and `cairn quorum add` "
         "give it its vote back, or controller.quorum.auto.join.enable does",
         "dir=%s directory_id=%s known_as=%s", quorum->dir, uuid_print(own, own_text),
@@ -105,30 +106,30 @@ static void tell_of_lost_disk(struct quorum *quorum, const struct raft_voter *kn
 void voters_ask(struct quorum *quorum)
 {
     enum { LOOK_MS = 100 };
-    struct node *node = quorum->node;
     struct raft *raft = &quorum->raft;
     /* Not before it has all of the log: its removal may be in what is still to come. */
-    if (!quorum->has_voted && node->roles.controller && quorum->log->end_offset >= quorum->told_watermark)
+    if (!quorum->has_voted && quorum->runtime->roles.controller &&
+        quorum->log->end_offset >= quorum->told_watermark)
         quorum->has_voted = raft_is_voter(raft) && quorum->voter_sets.count &&
                             vec_last(&quorum->voter_sets).offset < raft->high_watermark;
-    if (!node->roles.controller || raft->role != RAFT_FOLLOWER || quorum->asking ||
-        env_now(node->env) < quorum->ask_ms)
+    if (!quorum->runtime->roles.controller || raft->role != RAFT_FOLLOWER || quorum->asking ||
+        env_now(quorum->runtime->env) < quorum->ask_ms)
         return;
     struct arena arena = {0};
     const struct voter_set *set = quorum->voter_sets.count ? &vec_last(&quorum->voter_sets) : NULL;
-    int index = set ? voters_index(set, node->id) : -1;
+    int index = set ? voters_index(set, quorum->runtime->id) : -1;
     if (index >= 0)
         tell_of_lost_disk(quorum, &set->voters[index]);
     if (raft_is_voter(raft)) {
-        const struct quorum_server *own = quorum_server_of(quorum, node->id);
+        const struct quorum_server *own = quorum_server_of(quorum, quorum->runtime->id);
         if (index >= 0 && uuid_eq(set->voters[index].directory, raft->config.directory) &&
             quorum->place_known && !quorum_same_place(own, &set->places[index]))
             ask_to_note_place(quorum, own, &arena);
         else if (quorum->has_voted) /* All is well, which need not be seen again with each request. */
-            quorum->ask_ms = env_now(node->env) + LOOK_MS;
+            quorum->ask_ms = env_now(quorum->runtime->env) + LOOK_MS;
     } else if (!raft->durable.lost_records && !raft->durable.lost_vote &&
-               config_bool(node->config, "controller.quorum.auto.join.enable")) {
-        const struct raft_voter *before = raft_voter_of(raft, node->id);
+               config_bool(quorum->runtime->config, "controller.quorum.auto.join.enable")) {
+        const struct raft_voter *before = raft_voter_of(raft, quorum->runtime->id);
         bool may_join = quorum->left || !quorum->has_voted; /* Or it would undo what an operator has done. */
         if (before && is_other_disk(quorum, before)) {
             ask_to_leave(quorum, before->directory, &arena);

@@ -14,9 +14,12 @@
  * LOSSY LINES. That question and its answer take four packets, and TCP does not send the first two again in
  * time. Where 30 % are lost three of four come to nothing. So it is repeated, each time on a new connection.
  */
-#include "broker/node/node.h"
 
+#include "broker/quorum/watchman.h"
+
+#include "broker/controller/controller.h"
 #include "broker/net/header.h"
+#include "broker/quorum/quorum.h"
 
 #include <stdio.h>
 
@@ -28,7 +31,7 @@ enum { QUESTIONS = 20, REPEATS_OPEN = 9 };
 
 struct knock {
     struct list link; /* First: in node->knocks. */
-    struct node *node;
+    struct quorum *quorum;
     struct socket *socket;
     int32_t broker_id;
     int64_t broker_epoch; /* Of the life that we ask about. */
@@ -39,13 +42,13 @@ struct knock {
     int repeats;         /* and how often that was done. */
 };
 
-static void knock_at(struct node *node, const struct meta_broker *broker);
+static void knock_at(struct quorum *quorum, const struct meta_broker *broker);
 
 static void free_knock(struct knock *knock)
 {
     knock->socket->ops->close(knock->socket);
-    timer_cancel(&knock->node->timers, &knock->timer);
-    timer_cancel(&knock->node->timers, &knock->repeat);
+    timer_cancel(&knock->quorum->runtime->timers, &knock->timer);
+    timer_cancel(&knock->quorum->runtime->timers, &knock->repeat);
     list_unlink(&knock->link);
     buf_free(&knock->question);
     mem_free(knock);
@@ -63,9 +66,9 @@ static void on_long_enough(struct timer *timer)
 static void on_answer(struct socket *socket, int events)
 {
     struct knock *knock = socket->owner;
-    struct node *node = knock->node;
+    struct quorum *quorum = knock->quorum;
     const struct meta_broker *broker =
-        node->controller ? image_broker(node->controller->image, knock->broker_id) : NULL;
+        quorum->controller ? image_broker(quorum->controller->image, knock->broker_id) : NULL;
     char byte;
     if (broker && broker->epoch != knock->broker_epoch)
         broker = NULL;
@@ -74,47 +77,48 @@ static void on_answer(struct socket *socket, int events)
         free_knock(knock);
         if (!broker || !(events & SOCKET_REFUSED)) /* It may be the way there, or its name. */
             return;
-        controller_fence(node->controller, broker->id, "its process has ended");
-        quorum_append_decided(&node->quorum, &end);
+        controller_fence(quorum->controller, broker->id, "its process has ended");
+        quorum_append_decided(quorum, &end);
     } else if (events & SOCKET_READ) {
         if (socket->ops->read(socket, &byte, 1) == SOCKET_AGAIN)
             return;
         free_knock(knock);
         if (broker)
-            knock_at(node, broker);
+            knock_at(quorum, broker);
     } else {
         socket->ops->want(socket, SOCKET_READ);
     }
 }
 
-static struct knock *go_to(struct node *node, const struct meta_broker *broker,
+static struct knock *go_to(struct quorum *quorum, const struct meta_broker *broker,
                            const struct endpoint *endpoint, enum remote remote,
                            void (*ready)(struct socket *socket, int events))
 {
     char host[HOST_MAX];
     snprintf(host, sizeof host, "%.*s", STR_ARG(endpoint->host));
     struct knock *knock = mem_zalloc(sizeof *knock);
-    *knock = (struct knock){.node = node, .broker_id = broker->id, .broker_epoch = broker->epoch};
-    knock->socket = node->env->ops->connect(node->env, host, endpoint->port, remote);
+    *knock = (struct knock){.quorum = quorum, .broker_id = broker->id, .broker_epoch = broker->epoch};
+    knock->socket = quorum->runtime->env->ops->connect(quorum->runtime->env, host, endpoint->port, remote);
     knock->socket->owner = knock;
     knock->socket->ready = ready;
     knock->socket->ops->want(knock->socket, SOCKET_READ | SOCKET_WRITE);
     knock->timer.fire = on_long_enough;
-    timer_set(&node->timers, &knock->timer, env_now(node->env) + node->controller->session_ms);
-    list_push(&node->knocks, &knock->link);
+    timer_set(&quorum->runtime->timers, &knock->timer,
+              env_now(quorum->runtime->env) + quorum->controller->session_ms);
+    list_push(&quorum->knocks, &knock->link);
     return knock;
 }
 
-static void knock_at(struct node *node, const struct meta_broker *broker)
+static void knock_at(struct quorum *quorum, const struct meta_broker *broker)
 {
-    if (broker->fenced || !broker->endpoint_count || broker->id == node->id)
+    if (broker->fenced || !broker->endpoint_count || broker->id == quorum->runtime->id)
         return;
-    list_each_safe(&node->knocks, link) { /* One at each door, however many connections have named him. */
+    list_each_safe(&quorum->knocks, link) { /* One at each door, however many connections have named him. */
         struct knock *knock = (struct knock *)(void *)link;
         if (knock->broker_id == broker->id && knock->question.size == 0)
             free_knock(knock);
     }
-    go_to(node, broker, &broker->endpoints[0], REMOTE_PORT, on_answer);
+    go_to(quorum, broker, &broker->endpoints[0], REMOTE_PORT, on_answer);
 }
 
 /* ---- who hangs ---- */
@@ -122,15 +126,15 @@ static void knock_at(struct node *node, const struct meta_broker *broker)
 static void on_reaction(struct socket *socket, int events)
 {
     struct knock *knock = socket->owner;
-    struct node *node = knock->node;
+    struct quorum *quorum = knock->quorum;
     char byte;
     if (events & SOCKET_READ) {
         int64_t got = socket->ops->read(socket, &byte, 1);
         if (got == SOCKET_AGAIN)
             return;
         /* Whatever it says: it lives. The end of a connection can be the work of a kernel. */
-        if (got > 0 && node->controller)
-            controller_hears(node->controller, knock->broker_id, env_now(node->env));
+        if (got > 0 && quorum->controller)
+            controller_hears(quorum->controller, knock->broker_id, env_now(quorum->runtime->env));
         free_knock(knock);
         return;
     }
@@ -145,16 +149,16 @@ static void on_reaction(struct socket *socket, int events)
 }
 
 /* A mere controller does not know how brokers speak to each other: it says it plainly at their first door. */
-static struct knock *ask(struct node *node, const struct meta_broker *broker)
+static struct knock *ask(struct quorum *quorum, const struct meta_broker *broker)
 {
     const struct endpoint *endpoint = &broker->endpoints[0];
     enum remote remote = REMOTE_PORT;
-    for (int32_t i = 0; node->roles.broker && i < broker->endpoint_count; i++)
-        if (str_is(broker->endpoints[i].listener, node->listeners.ways[REMOTE_BROKER].listener)) {
+    for (int32_t i = 0; quorum->runtime->roles.broker && i < broker->endpoint_count; i++)
+        if (str_is(broker->endpoints[i].listener, quorum->view->listeners.ways[REMOTE_BROKER].listener)) {
             endpoint = &broker->endpoints[i];
             remote = REMOTE_BROKER;
         }
-    struct knock *knock = go_to(node, broker, endpoint, remote, on_reaction);
+    struct knock *knock = go_to(quorum, broker, endpoint, remote, on_reaction);
     /* Everybody may ask for ApiVersions, in version 0, before he says who he is. */
     buf_put_u32(&knock->question, 0);
     header_put(&knock->question,
@@ -171,63 +175,64 @@ static int64_t repeat_ms(const struct controller *controller)
 static void on_repeat(struct timer *timer)
 {
     struct knock *first = container_of(timer, struct knock, repeat);
-    struct node *node = first->node;
-    struct controller *controller = node->controller;
+    struct quorum *quorum = first->quorum;
+    struct controller *controller = quorum->controller;
     if (!controller || !controller_awaits_answer(controller, first->broker_id))
         return;
     const struct meta_broker *broker = image_broker(controller->image, first->broker_id);
     if (broker->epoch != first->broker_epoch)
         return;
-    int64_t now = env_now(node->env);
-    timer_set(&node->timers, &ask(node, broker)->timer, now + REPEATS_OPEN * repeat_ms(controller));
+    int64_t now = env_now(quorum->runtime->env);
+    timer_set(&quorum->runtime->timers, &ask(quorum, broker)->timer,
+              now + REPEATS_OPEN * repeat_ms(controller));
     if (++first->repeats < QUESTIONS - 1)
-        timer_set(&node->timers, timer, now + repeat_ms(controller));
+        timer_set(&quorum->runtime->timers, timer, now + repeat_ms(controller));
 }
 
-static void begin_asking(struct node *node, const struct meta_broker *broker)
+static void begin_asking(struct quorum *quorum, const struct meta_broker *broker)
 {
     if (broker->endpoint_count == 0)
         return;
-    struct knock *first = ask(node, broker);
+    struct knock *first = ask(quorum, broker);
     first->repeat.fire = on_repeat;
-    timer_set(&node->timers, &first->repeat, env_now(node->env) + repeat_ms(node->controller));
+    timer_set(&quorum->runtime->timers, &first->repeat,
+              env_now(quorum->runtime->env) + repeat_ms(quorum->controller));
 }
 
-void watchman_listen(struct node *node, int64_t late_ms)
+void watchman_listen(struct quorum *quorum, int64_t late_ms)
 {
-    struct controller *controller = node->controller;
-    int64_t now = env_now(node->env);
+    struct controller *controller = quorum->controller;
+    int64_t now = env_now(quorum->runtime->env);
     int32_t id;
     /* Where this node is late the others may be too, as on one overloaded machine; or the silence is here. */
-    if (late_ms > LATE_MS || !quorum_is_fresh(&node->quorum))
+    if (late_ms > LATE_MS || !quorum_is_fresh(quorum))
         controller_pardon(controller, now);
     if (late_ms > SLEPT_MS)
         controller_slept(controller, now);
     while ((id = controller_whom_to_ask(controller, now)) >= 0)
-        begin_asking(node, image_broker(controller->image, id));
+        begin_asking(quorum, image_broker(controller->image, id));
 }
 
-void watchman_free(struct node *node)
+void watchman_free(struct quorum *quorum)
 {
-    while (!list_empty(&node->knocks))
-        free_knock((struct knock *)(void *)node->knocks.next);
+    while (!list_empty(&quorum->knocks))
+        free_knock((struct knock *)(void *)quorum->knocks.next);
 }
 
-void watchman_conn_closed(struct conn *conn)
+void watchman_conn_closed(struct quorum *quorum, struct conn *conn)
 {
-    struct node *node = conn->server->owner;
-    const struct meta_broker *broker = node->controller && conn->broker_id >= 0
-                                           ? image_broker(node->controller->image, conn->broker_id)
+    const struct meta_broker *broker = quorum->controller && conn->broker_id >= 0
+                                           ? image_broker(quorum->controller->image, conn->broker_id)
                                            : NULL;
     if (!broker)
         return;
-    controller_cut_off(node->controller, broker->id);
-    knock_at(node, broker);
+    controller_cut_off(quorum->controller, broker->id);
+    knock_at(quorum, broker);
 }
 
-void watchman_look_around(struct node *node)
+void watchman_look_around(struct quorum *quorum)
 {
     struct image_broker *broker;
-    for (size_t at = 0; map_next(&node->controller->image->brokers, &at, &broker);)
-        knock_at(node, &broker->info);
+    for (size_t at = 0; map_next(&quorum->controller->image->brokers, &at, &broker);)
+        knock_at(quorum, &broker->info);
 }

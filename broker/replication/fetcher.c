@@ -16,6 +16,8 @@
  */
 #include "broker/replication/fetcher.h"
 
+#include "broker/cluster/peers.h"
+
 enum { THROTTLED_MS = 1000 }; /* At most, since the rate may change. */
 enum { MISSED_MS = 250 };     /* So long the controller may take to say what became of a leader. */
 enum { FLUSH_MS = 100 };      /* So long all partitions of a leader wait for the flush of one. */
@@ -58,13 +60,13 @@ static void on_moved(struct partition_watch *watch, bool urgent)
 static void wake_by(struct fetcher *fetcher, int64_t at_ms)
 {
     if (!timer_is_set(&fetcher->timer) || fetcher->timer.at_ms > at_ms)
-        timer_set(&fetcher->node->timers, &fetcher->timer, at_ms);
+        timer_set(&fetcher->replication->runtime->timers, &fetcher->timer, at_ms);
 }
 
 static void on_timer(struct timer *timer)
 {
     struct fetcher *fetcher = container_of(timer, struct fetcher, timer);
-    int64_t now = env_now(fetcher->node->env);
+    int64_t now = env_now(fetcher->replication->runtime->env);
     fetch(fetcher);
     /* Others may still pause: without this they would wait for the next answer, which can take its time. */
     list_each(&fetcher->due, link)
@@ -76,23 +78,23 @@ static void on_lost(struct peer *peer)
 {
     struct fetcher *fetcher = container_of(peer, struct fetcher, peer);
     if (!fetcher->missed_until_ms)
-        fetcher->missed_until_ms = env_now(fetcher->node->env) + MISSED_MS;
+        fetcher->missed_until_ms = env_now(fetcher->replication->runtime->env) + MISSED_MS;
 }
 
-static struct fetcher *fetcher_of(struct node *node, int32_t leader_id)
+static struct fetcher *fetcher_of(struct replication *replication, int32_t leader_id)
 {
-    struct fetcher *fetcher = map_get_int(&node->fetchers, leader_id);
+    struct fetcher *fetcher = map_get_int(&replication->fetchers, leader_id);
     if (!fetcher) {
         fetcher = mem_zalloc(sizeof *fetcher);
-        fetcher->node = node;
+        fetcher->replication = replication;
         fetcher->leader_id = leader_id;
         fetcher->timer.fire = on_timer;
         list_init(&fetcher->due);
         list_init(&fetcher->resting);
-        node_peer_init(node, &fetcher->peer, REMOTE_BROKER, "cairn-replica");
+        node_peer_init(replication->peers, &fetcher->peer, REMOTE_BROKER, "cairn-replica");
         fetcher->peer.on_lost = on_lost;
-        map_put_int(&node->fetchers, leader_id, fetcher);
-        peer_to_broker(fetcher->node, &fetcher->peer, fetcher->leader_id);
+        map_put_int(&replication->fetchers, leader_id, fetcher);
+        peer_to_broker(fetcher->replication->peers, &fetcher->peer, fetcher->leader_id);
     }
     return fetcher;
 }
@@ -113,17 +115,17 @@ static void leave(struct partition *partition)
         vec_push(&fetcher->forgotten, ((struct partition_id){partition->topic_id, partition->index}));
     fetched_free(fetched);
     /* The others may have waited for its flush. */
-    timer_set(&fetcher->node->timers, &fetcher->timer, env_now(fetcher->node->env));
+    timer_set(&fetcher->replication->runtime->timers, &fetcher->timer,
+              env_now(fetcher->replication->runtime->env));
 }
 
-void fetcher_on_role(struct replicas *replicas, struct partition *partition)
+void fetcher_on_role(struct replication *replication, struct partition *partition)
 {
-    struct node *node = replicas->owner;
     if (partition->fetcher)
         leave(partition);
     if (partition->role != PARTITION_FOLLOWER || !partition->log)
         return;
-    struct fetcher *fetcher = fetcher_of(node, partition->state.leader);
+    struct fetcher *fetcher = fetcher_of(replication, partition->state.leader);
     struct fetched *fetched = mem_zalloc(sizeof *fetched);
     if (!has_partitions(fetcher))
         fetcher->missed_until_ms = 0;
@@ -134,51 +136,51 @@ void fetcher_on_role(struct replicas *replicas, struct partition *partition)
     list_push(&partition->watches, &fetched->watch.link);
     list_push(&fetcher->due, &fetched->link);
     /* At the end of the turn, when more partitions may have come along. */
-    timer_set(&node->timers, &fetcher->timer, env_now(node->env));
+    timer_set(&replication->runtime->timers, &fetcher->timer, env_now(replication->runtime->env));
 }
 
 static bool is_missed(const struct fetcher *fetcher)
 {
     return has_partitions(fetcher) && !fetcher->peer.connected &&
-           env_now(fetcher->node->env) < fetcher->missed_until_ms;
+           env_now(fetcher->replication->runtime->env) < fetcher->missed_until_ms;
 }
 
-bool fetchers_miss(const struct node *node, int32_t leader_id)
+bool fetchers_miss(const struct replication *replication, int32_t leader_id)
 {
-    const struct fetcher *fetcher = map_get_int(&node->fetchers, leader_id);
+    const struct fetcher *fetcher = map_get_int(&replication->fetchers, leader_id);
     return fetcher && is_missed(fetcher);
 }
 
-bool fetchers_miss_any(const struct node *node)
+bool fetchers_miss_any(const struct replication *replication)
 {
     const struct fetcher *fetcher;
-    for (size_t at = 0; map_next(&node->fetchers, &at, &fetcher);)
+    for (size_t at = 0; map_next(&replication->fetchers, &at, &fetcher);)
         if (is_missed(fetcher))
             return true;
     return false;
 }
 
-void fetchers_readdress(struct node *node)
+void fetchers_readdress(struct replication *replication)
 {
     struct fetcher *fetcher;
-    for (size_t at = 0; map_next(&node->fetchers, &at, &fetcher);)
-        peer_to_broker(fetcher->node, &fetcher->peer, fetcher->leader_id);
+    for (size_t at = 0; map_next(&replication->fetchers, &at, &fetcher);)
+        peer_to_broker(fetcher->replication->peers, &fetcher->peer, fetcher->leader_id);
 }
 
-void fetchers_free(struct node *node)
+void fetchers_free(struct replication *replication)
 {
     struct fetcher *fetcher;
-    for (size_t at = 0; map_next(&node->fetchers, &at, &fetcher);) {
+    for (size_t at = 0; map_next(&replication->fetchers, &at, &fetcher);) {
         fetcher->in_flight = 2; /* Nothing is asked again. */
         rouse_all(fetcher);
         list_each_safe(&fetcher->due, link)
             fetched_free(fetched_of(link));
         peer_free(&fetcher->peer);
-        timer_cancel(&node->timers, &fetcher->timer);
+        timer_cancel(&replication->runtime->timers, &fetcher->timer);
         vec_free(&fetcher->forgotten);
         mem_free(fetcher);
     }
-    map_free(&node->fetchers);
+    map_free(&replication->fetchers);
 }
 
 void fetcher_flushed(struct replicas *replicas, struct partition *partition)
@@ -197,7 +199,7 @@ void fetcher_flushed(struct replicas *replicas, struct partition *partition)
 
 void fetched_pause(struct fetched *fetched, int64_t ms)
 {
-    fetched->pause_until_ms = env_now(fetched->fetcher->node->env) + ms;
+    fetched->pause_until_ms = env_now(fetched->fetcher->replication->runtime->env) + ms;
     wake_by(fetched->fetcher, fetched->pause_until_ms);
 }
 
@@ -213,9 +215,9 @@ static void forget_session(struct fetcher *fetcher)
 static void on_fetched(void *context, enum err err, void *body, struct arena *arena)
 {
     struct fetcher *fetcher = context;
-    struct node *node = fetcher->node;
+    struct replication *replication = fetcher->replication;
     const struct fetch_response *response = body;
-    int64_t now = env_now(node->env);
+    int64_t now = env_now(replication->runtime->env);
     fetcher->in_flight--;
     fetcher->answered++;
     if (err || response->error_code) {
@@ -225,7 +227,8 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         bool is_news = err && !fetcher->missed_until_ms;
         forget_session(fetcher);
         if (has_partitions(fetcher))
-            timer_set(&node->timers, &fetcher->timer, unknown || is_news ? now : now + RETRY_MS);
+            timer_set(&replication->runtime->timers, &fetcher->timer,
+                      unknown || is_news ? now : now + RETRY_MS);
         return;
     }
     fetcher->missed_until_ms = 0;
@@ -248,7 +251,7 @@ static bool has_changed(const struct fetched *fetched)
            fetched->start_offset != partition->log->start_offset ||
            fetched->last_epoch != epochs_last(&partition->log->epochs) ||
            fetched->leader_epoch != partition->state.leader_epoch ||
-           fetched->broker_epoch != fetched->fetcher->node->broker_epoch;
+           fetched->broker_epoch != fetched->fetcher->replication->replicas->broker_epoch;
 }
 
 static void put_partition(struct fetched *fetched, struct arena *arena, struct fetch_request_topic *topic,
@@ -260,7 +263,7 @@ static void put_partition(struct fetched *fetched, struct arena *arena, struct f
     fetched->offset = partition->log->end_offset;
     fetched->start_offset = partition->log->start_offset;
     fetched->leader_epoch = partition->state.leader_epoch;
-    fetched->broker_epoch = fetched->fetcher->node->broker_epoch;
+    fetched->broker_epoch = fetched->fetcher->replication->replicas->broker_epoch;
     fetched->last_epoch = epochs_last(&partition->log->epochs);
     topic->topic_id = partition->topic_id;
     wire_array(arena, &topic->partitions, fetch_request_partition, 1);
@@ -304,8 +307,8 @@ static int64_t flush_limit_ms(const struct partition *partition, int64_t now)
 /* Something went wrong with it a moment ago, or throttled replicas got more than they may. */
 static bool is_pausing(struct fetched *fetched)
 {
-    const struct node *node = fetched->fetcher->node;
-    int64_t now = env_now(node->env), flush_ms = flush_limit_ms(fetched->partition, now);
+    const struct replication *replication = fetched->fetcher->replication;
+    int64_t now = env_now(replication->runtime->env), flush_ms = flush_limit_ms(fetched->partition, now);
     if (fetched->pause_until_ms > now)
         return true;
     if (flush_ms && flush_ms <= now) {
@@ -313,7 +316,7 @@ static bool is_pausing(struct fetched *fetched)
         fetched_pause(fetched, STORAGE_RETRY_MS);
         return true;
     }
-    int64_t wait_ms = partition_copy_wait_ms(fetched->partition, COPY_IN, node->id);
+    int64_t wait_ms = partition_copy_wait_ms(fetched->partition, COPY_IN, replication->runtime->id);
     if (wait_ms > 0)
         fetched_pause(fetched, wait_ms < THROTTLED_MS ? wait_ms : THROTTLED_MS);
     return wait_ms > 0;
@@ -323,7 +326,7 @@ static bool is_pausing(struct fetched *fetched)
 static bool collect(struct fetcher *fetcher, struct arena *arena, struct fetch_request *request)
 {
     int64_t resume_ms = INT64_MAX;
-    int32_t max_bytes = (int32_t)config_int(fetcher->node->config, "replica.fetch.max.bytes");
+    int32_t max_bytes = (int32_t)config_int(fetcher->replication->runtime->config, "replica.fetch.max.bytes");
     int32_t count = 0, changed = 0;
     bool active = !list_empty(&fetcher->resting);
     list_each(&fetcher->due, link)
@@ -350,14 +353,14 @@ static bool collect(struct fetcher *fetcher, struct arena *arena, struct fetch_r
     if (active)
         put_forgotten(fetcher, arena, request);
     else if (resume_ms != INT64_MAX)
-        timer_set(&fetcher->node->timers, &fetcher->timer, resume_ms);
+        timer_set(&fetcher->replication->runtime->timers, &fetcher->timer, resume_ms);
     return active;
 }
 
 static bool must_flush_first(struct fetcher *fetcher)
 {
-    struct node *node = fetcher->node;
-    int64_t now = env_now(node->env);
+    struct replication *replication = fetcher->replication;
+    int64_t now = env_now(replication->runtime->env);
     list_each(&fetcher->due, link) {
         int64_t limit_ms = flush_limit_ms(fetched_of(link)->partition, now);
         if (limit_ms <= now)
@@ -381,10 +384,10 @@ static bool has_news(const struct fetcher *fetcher)
 
 static void fetch(struct fetcher *fetcher)
 {
-    struct node *node = fetcher->node;
-    if (fetcher->broker_epoch != node->broker_epoch)
+    struct replication *replication = fetcher->replication;
+    if (fetcher->broker_epoch != replication->replicas->broker_epoch)
         rouse_all(fetcher);
-    fetcher->broker_epoch = node->broker_epoch;
+    fetcher->broker_epoch = replication->replicas->broker_epoch;
     bool may_overtake = fetcher->in_flight == 1 && fetcher->session_id && has_news(fetcher);
     if ((fetcher->in_flight && !may_overtake) || must_flush_first(fetcher))
         return;
@@ -393,11 +396,12 @@ static void fetch(struct fetcher *fetcher)
     if (fetcher->session_id == 0)
         forget_session(fetcher);
     if (collect(fetcher, &arena, request)) {
-        request->replica_state.replica_id = node->id;
-        request->replica_state.replica_epoch = node->broker_epoch;
-        request->max_wait_ms = (int32_t)config_int(node->config, "replica.fetch.wait.max.ms");
-        request->min_bytes = (int32_t)config_int(node->config, "replica.fetch.min.bytes");
-        request->max_bytes = (int32_t)config_int(node->config, "replica.fetch.response.max.bytes");
+        request->replica_state.replica_id = replication->runtime->id;
+        request->replica_state.replica_epoch = replication->replicas->broker_epoch;
+        request->max_wait_ms = (int32_t)config_int(replication->runtime->config, "replica.fetch.wait.max.ms");
+        request->min_bytes = (int32_t)config_int(replication->runtime->config, "replica.fetch.min.bytes");
+        request->max_bytes =
+            (int32_t)config_int(replication->runtime->config, "replica.fetch.response.max.bytes");
         request->session_id = fetcher->session_id;
         request->session_epoch = fetcher->session_epoch;
         if (fetcher->session_id)
@@ -409,8 +413,9 @@ static void fetch(struct fetcher *fetcher)
                                  .context = fetcher,
                                  .key = API_FETCH,
                                  .version = 17,
-                                 .timeout_ms = request->max_wait_ms +
-                                               config_int(node->config, "replica.socket.timeout.ms")},
+                                 .timeout_ms =
+                                     request->max_wait_ms +
+                                     config_int(replication->runtime->config, "replica.socket.timeout.ms")},
                   request);
     }
     arena_free(&arena);

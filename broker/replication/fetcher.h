@@ -2,12 +2,14 @@
 #ifndef BROKER_REPLICATION_FETCHER_H
 #define BROKER_REPLICATION_FETCHER_H
 
-#include "broker/node/node.h"
+#include "broker/net/peer.h"
+#include "broker/replication/replication.h"
+#include "messages.h"
 
 enum { RETRY_FIRST_MS = 2, RETRY_MS = 50, STORAGE_RETRY_MS = 1000 };
 
 struct fetcher {
-    struct node *node;
+    struct replication *replication;
     int32_t leader_id;
     struct peer peer;
     struct list due, resting; /* struct fetched. Of those that rest the leader knows all there is to know. */

@@ -1,6 +1,5 @@
 /* fetcher_answer.c - what a follower does with the answer of a leader: it appends, cuts back, or waits. */
 #include "broker/replication/fetcher.h"
-
 #include "common/bugs.h"
 
 struct portion {        /* What an answer has for one partition. */
@@ -21,7 +20,7 @@ static void try_again(struct fetched *fetched)
 
 static struct fetched *find(struct fetcher *fetcher, struct uuid topic_id, int32_t index)
 {
-    struct partition *partition = replicas_find(&fetcher->node->replicas, topic_id, index);
+    struct partition *partition = replicas_find(fetcher->replication->replicas, topic_id, index);
     struct fetched *fetched = partition ? partition->fetcher : NULL;
     return fetched && fetched->fetcher == fetcher ? fetched : NULL;
 }
@@ -187,7 +186,7 @@ static void lower_checkpoints(struct fetcher *fetcher, const struct fetch_respon
                 log->recovery_point = end;
         }
     if (any)
-        replicas_checkpoint(&fetcher->node->replicas, true);
+        replicas_checkpoint(fetcher->replication->replicas, true);
 }
 
 /* ---- all of an answer ---- */
@@ -196,7 +195,7 @@ static void lower_checkpoints(struct fetcher *fetcher, const struct fetch_respon
 static struct portion *copy_in_round(struct fetcher *fetcher, const struct fetch_response *response,
                                      struct arena *arena)
 {
-    struct shards *shards = &fetcher->node->replicas.shards;
+    struct shards *shards = &fetcher->replication->replicas->shards;
     size_t count = 0;
     for (int32_t t = 0; t < response->topics.count; t++)
         count += (size_t)response->topics.items[t].partitions.count;
@@ -219,7 +218,7 @@ static struct portion *copy_in_round(struct fetcher *fetcher, const struct fetch
             portion->chore = (struct chore){.work = work, .bytes = portion->intake.size};
             shards_add(shards, fetched->partition, &portion->chore);
         }
-    shards_run(shards, fetcher->node->env);
+    shards_run(shards, fetcher->replication->runtime->env);
     return portions;
 }
 
@@ -256,5 +255,5 @@ void fetcher_take(struct fetcher *fetcher, const struct fetch_response *response
                 take_and_compare(fetched, answer, portion, &shift);
         }
     if (shift.fell || shift.rose)
-        replicas_checkpoint(&fetcher->node->replicas, shift.fell);
+        replicas_checkpoint(fetcher->replication->replicas, shift.fell);
 }

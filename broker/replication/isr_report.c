@@ -4,7 +4,9 @@
  * All partitions whose ISR should change go into one request. An answer that did not come decides
  * nothing: whoever was proposed goes on counting until the metadata tells what became of it (P4, P7).
  */
-#include "broker/node/node.h"
+#include "broker/quorum/channel.h"
+#include "broker/replication/replication.h"
+#include "messages.h"
 
 enum { CALL_TIMEOUT_MS = 5000, RETRY_MS = 100, PARTITIONS_MAX = 1000, TOLD_MAX = 10 };
 
@@ -15,19 +17,20 @@ struct reported {
 };
 
 struct report {
-    struct node *node;
+    struct replication *replication;
     size_t count;
     struct reported list[];
 };
 
-static void settle(struct node *node, const struct reported *reported, int16_t error, int32_t partition_epoch)
+static void settle(struct replication *replication, const struct reported *reported, int16_t error,
+                   int32_t partition_epoch)
 {
-    struct partition *partition = replicas_find(&node->replicas, reported->topic_id, reported->index);
+    struct partition *partition = replicas_find(replication->replicas, reported->topic_id, reported->index);
     if (!partition || partition->role != PARTITION_LEADER ||
         partition->state.leader_epoch != reported->leader_epoch || !partition->isr.proposing ||
         partition->isr.proposals != reported->proposal)
         return;
-    partition->retry_ms = env_now(node->env) + RETRY_MS;
+    partition->retry_ms = env_now(replication->runtime->env) + RETRY_MS;
     if (error == KE_INELIGIBLE_REPLICA || error == KE_INVALID_REQUEST)
         isr_refused(&partition->isr);
     else if (error || partition_epoch == partition->state.partition_epoch)
@@ -54,7 +57,7 @@ static void on_reply(void *context, enum err err, void *body, struct arena *aren
                 error = result->error_code;
                 epoch = result->partition_epoch;
             }
-        settle(report->node, &report->list[i], error, epoch);
+        settle(report->replication, &report->list[i], error, epoch);
     }
     mem_free(report);
 }
@@ -75,17 +78,17 @@ static void fill(const struct isr_proposal *proposal, const struct partition *pa
             proposal->members.ids[i], proposal->epochs[i]};
 }
 
-void isr_report(struct replicas *replicas)
+void isr_report(struct replication *replication)
 {
-    struct node *node = replicas->owner;
-    int64_t now = env_now(node->env);
+    struct replicas *replicas = replication->replicas;
+    int64_t now = env_now(replication->runtime->env);
     struct arena arena = {0};
     struct report *report = mem_alloc(sizeof *report + PARTITIONS_MAX * sizeof report->list[0]);
     struct alter_partition_request *request = wire_new(&arena, alter_partition_request);
     wire_array(&arena, &request->topics, alter_partition_request_topic, PARTITIONS_MAX);
-    request->broker_id = node->id;
-    request->broker_epoch = node->broker_epoch;
-    *report = (struct report){.node = node};
+    request->broker_id = replication->runtime->id;
+    request->broker_epoch = replication->replicas->broker_epoch;
+    *report = (struct report){.replication = replication};
     while (!list_empty(&replicas->isr_queue) && report->count < PARTITIONS_MAX) {
         struct list *link = replicas->isr_queue.next;
         struct partition *partition = container_of(link, struct partition, pending_isr);
@@ -96,24 +99,25 @@ void isr_report(struct replicas *replicas)
             continue;
         struct id_list able;
         partition_able_replicas(partition, &able);
-        struct isr_moment moment = {now, replicas->lag_ms, partition->log->end_offset, node->broker_epoch,
-                                    &able};
+        struct isr_moment moment = {now, replicas->lag_ms, partition->log->end_offset,
+                                    replication->replicas->broker_epoch, &able};
         if (!isr_propose(&partition->isr, &moment, &proposal))
             continue;
         if (report->count < TOLD_MAX)
-            log_event(&node->logger, LOG_INFO, "replica", "the in-sync replicas should change",
-                      "topic=%s partition=%d from=%d to=%d", partition->topic, partition->index,
-                      isr_size(&partition->isr), proposal.members.count);
+            log_event(&replication->runtime->logger, LOG_INFO, "replica",
+                      "the in-sync replicas should change", "topic=%s partition=%d from=%d to=%d",
+                      partition->topic, partition->index, isr_size(&partition->isr), proposal.members.count);
         fill(&proposal, partition, &arena, &request->topics.items[report->count]);
         report->list[report->count++] = (struct reported){
             partition->topic_id, partition->index, partition->state.leader_epoch, partition->isr.proposals};
     }
     if (report->count > TOLD_MAX)
-        log_event(&node->logger, LOG_INFO, "replica", "the in-sync replicas of more partitions should change",
-                  "partitions=%zu", report->count - TOLD_MAX);
+        log_event(&replication->runtime->logger, LOG_INFO, "replica",
+                  "the in-sync replicas of more partitions should change", "partitions=%zu",
+                  report->count - TOLD_MAX);
     request->topics.count = (int32_t)report->count;
     if (report->count)
-        channel_call(node,
+        channel_call(replication->quorum,
                      &(struct call){.on_reply = on_reply,
                                     .context = report,
                                     .key = API_ALTER_PARTITION,

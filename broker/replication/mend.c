@@ -12,23 +12,26 @@
  * only then does it throw away what it has (replica/renewal.c). So does a leader whose records have rotted
  * before anybody had a copy: no follower gets past them, and nothing would be committed any more.
  */
-#include "broker/node/node.h"
+#include "broker/cluster/peers.h"
+#include "broker/replication/replication.h"
+#include "messages.h"
 #include "storage/scrub.h"
 
 enum { CALL_TIMEOUT_MS = 10000, AGAIN_MS = 10000, PIECE_BYTES = 1 << 20 };
 
-static void ask_next(struct node *node);
+static void ask_next(struct replication *replication);
 
-static void look_around_in(struct node *node, int64_t ms)
+static void look_around_in(struct replication *replication, int64_t ms)
 {
-    timer_set(&node->timers, &node->mender.timer, env_now(node->env) + ms);
+    timer_set(&replication->runtime->timers, &replication->mender.timer,
+              env_now(replication->runtime->env) + ms);
 }
 
 /* The partition in hand; NULL: it is gone, or its log is another one by now. */
-static struct partition *in_hand(const struct node *node)
+static struct partition *in_hand(const struct replication *replication)
 {
-    const struct mender *mender = &node->mender;
-    struct partition *partition = replicas_find(&node->replicas, mender->topic_id, mender->index);
+    const struct mender *mender = &replication->mender;
+    struct partition *partition = replicas_find(replication->replicas, mender->topic_id, mender->index);
     return partition && partition->number == mender->number && partition->log ? partition : NULL;
 }
 
@@ -44,9 +47,9 @@ static const struct rot *find_rot(const struct partition *partition, int64_t now
     return NULL;
 }
 
-static void give_up(struct node *node, struct partition *partition)
+static void give_up(struct replication *replication, struct partition *partition)
 {
-    const struct mender *mender = &node->mender;
+    const struct mender *mender = &replication->mender;
     bool alone = partition->state.replicas.count == 1;
     bool blocks =
         !alone && partition->role == PARTITION_LEADER && mender->rot.offset >= partition->isr.high_watermark;
@@ -55,7 +58,7 @@ static void give_up(struct node *node, struct partition *partition)
         if (rot->base != mender->rot.base || rot->pos != mender->rot.pos)
             continue;
         if (!rot->retry_ms)
-            log_event(&node->logger, LOG_ERROR, "replica",
+            log_event(&replication->runtime->logger, LOG_ERROR, "replica",
                       alone           ? "damaged records cannot be repaired: there is no other replica"
                       : blocks        ? "damaged records have no copy yet: another replica should lead"
                       : mender->unfit ? "damaged records differ elsewhere: all are fetched anew once enough "
@@ -63,24 +66,25 @@ static void give_up(struct node *node, struct partition *partition)
                                       : "no other replica can replace damaged records now; asking again",
                       "topic=%s partition=%d offset=%lld", partition->topic, partition->index,
                       (long long)rot->offset);
-        rot->retry_ms = env_now(node->env) + AGAIN_MS;
+        rot->retry_ms = env_now(replication->runtime->env) + AGAIN_MS;
         rot->unfit = mender->unfit || blocks;
-        node->replicas.offline_changed |= rot->unfit; /* The controller has to hear of it. */
+        replication->replicas->offline_changed |= rot->unfit; /* The controller has to hear of it. */
     }
 }
 
 /* ---- asking ---- */
 
 /* -1: all have been asked. */
-static int32_t next_source(const struct node *node, const struct partition *partition)
+static int32_t next_source(const struct replication *replication, const struct partition *partition)
 {
     const struct meta_partition *state = &partition->state;
-    const struct id_list *asked = &node->mender.asked;
-    if (state->leader >= 0 && state->leader != node->id && !ids_has(asked, state->leader))
+    const struct id_list *asked = &replication->mender.asked;
+    if (state->leader >= 0 && state->leader != replication->runtime->id && !ids_has(asked, state->leader))
         return state->leader;
     for (int32_t i = 0; i < state->isr.count; i++) {
         int32_t id = state->isr.ids[i];
-        if (id != node->id && !ids_has(asked, id) && image_broker_alive(node->image, id))
+        if (id != replication->runtime->id && !ids_has(asked, id) &&
+            image_broker_alive(replication->view->image, id))
             return id;
     }
     return -1;
@@ -96,10 +100,10 @@ static bool has_room(struct partition *partition, const struct rot *rot, size_t 
 }
 
 /* true: the rotten place is good again, *all of it or its beginning. */
-static bool take(struct node *node, struct partition *partition, const struct fetch_response *response,
-                 bool *all)
+static bool take(struct replication *replication, struct partition *partition,
+                 const struct fetch_response *response, bool *all)
 {
-    struct mender *mender = &node->mender;
+    struct mender *mender = &replication->mender;
     if (response->error_code || response->topics.count != 1 ||
         response->topics.items[0].partitions.count != 1)
         return false;
@@ -110,57 +114,57 @@ static bool take(struct node *node, struct partition *partition, const struct fe
     enum err err =
         plog_mend(partition->log, &mender->rot, answer->records.data, (size_t)answer->records.size, all);
     if (err == ERR_IO)
-        replicas_dir_failed(&node->replicas, partition->dir, err);
+        replicas_dir_failed(replication->replicas, partition->dir, err);
     mender->unfit |= err == ERR_INVALID;
     return !err;
 }
 
 static void on_fetched(void *context, enum err err, void *body, struct arena *arena)
 {
-    struct node *node = context;
-    struct mender *mender = &node->mender;
-    struct partition *partition = in_hand(node);
+    struct replication *replication = context;
+    struct mender *mender = &replication->mender;
+    struct partition *partition = in_hand(replication);
     bool all = false;
     (void)arena;
-    if (node->closing)
+    if (replication->runtime->closing)
         return;
-    if (err || !partition || !take(node, partition, body, &all)) {
-        ask_next(node);
+    if (err || !partition || !take(replication, partition, body, &all)) {
+        ask_next(replication);
         return;
     }
-    log_event(&node->logger, LOG_INFO, "replica",
+    log_event(&replication->runtime->logger, LOG_INFO, "replica",
               all ? "repaired damaged records" : "repaired some damaged records, and asks for the rest",
               "topic=%s partition=%d offset=%lld from=%d", partition->topic, partition->index,
               (long long)mender->rot.offset, mender->source);
-    node->replicas.rot_mended += all;
+    replication->replicas->rot_mended += all;
     /* A power failure may not bring the old bytes back: these records count as flushed. */
-    replicas_flush(&node->replicas, partition, partition->durable);
+    replicas_flush(replication->replicas, partition, partition->durable);
     partition->compact_ms = 0; /* It may have failed for this. */
     /* There may be more behind it. */
     if (all)
         partition_suspect(partition, mender->rot.offset, mender->rot.offset + 1);
     mender->busy = false;
-    look_around_in(node, 0);
+    look_around_in(replication, 0);
 }
 
-static void ask_next(struct node *node)
+static void ask_next(struct replication *replication)
 {
-    struct mender *mender = &node->mender;
-    struct partition *partition = in_hand(node);
-    mender->source = partition ? next_source(node, partition) : -1;
+    struct mender *mender = &replication->mender;
+    struct partition *partition = in_hand(replication);
+    mender->source = partition ? next_source(replication, partition) : -1;
     if (mender->source < 0) {
         if (partition)
-            give_up(node, partition);
+            give_up(replication, partition);
         mender->busy = false;
-        look_around_in(node, 0);
+        look_around_in(replication, 0);
         return;
     }
     ids_add(&mender->asked, mender->source);
     struct arena arena = {0};
     struct fetch_request *request = wire_new(&arena, fetch_request);
     const struct plog *log = partition->log;
-    request->replica_state.replica_id = node->id;
-    request->replica_state.replica_epoch = node->broker_epoch;
+    request->replica_state.replica_id = replication->runtime->id;
+    request->replica_state.replica_epoch = replication->replicas->broker_epoch;
     request->max_bytes = PIECE_BYTES;
     request->session_epoch = -1; /* It is about this one time. */
     wire_array(&arena, &request->topics, fetch_request_topic, 1);
@@ -172,9 +176,9 @@ static void ask_next(struct node *node)
     out->fetch_offset = mender->rot.offset > log->start_offset ? mender->rot.offset : log->start_offset;
     out->log_start_offset = log->start_offset;
     out->partition_max_bytes = PIECE_BYTES;
-    ask_broker(node, mender->source,
+    ask_broker(replication->peers, mender->source,
                &(struct call){.on_reply = on_fetched,
-                              .context = node,
+                              .context = replication,
                               .key = API_FETCH,
                               .version = 17,
                               .timeout_ms = CALL_TIMEOUT_MS},
@@ -186,14 +190,14 @@ static void ask_next(struct node *node)
 
 static void look_around(struct timer *timer)
 {
-    struct node *node = container_of(timer, struct node, mender.timer);
-    struct mender *mender = &node->mender;
+    struct replication *replication = container_of(timer, struct replication, mender.timer);
+    struct mender *mender = &replication->mender;
     struct partition *partition;
-    int64_t now = env_now(node->env);
+    int64_t now = env_now(replication->runtime->env);
     bool any = false;
     if (mender->busy)
         return;
-    for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);) {
+    for (size_t at = 0; map_next(&replication->replicas->partitions, &at, &partition);) {
         const struct rot *rot = find_rot(partition, now);
         any |= partition->log && partition->log->rotten.count;
         if (!rot || partition->role == PARTITION_IDLE)
@@ -205,20 +209,24 @@ static void look_around(struct timer *timer)
         mender->rot = *rot;
         mender->asked.count = 0;
         mender->unfit = false;
-        ask_next(node);
+        ask_next(replication);
         return;
     }
     if (any)
-        look_around_in(node, AGAIN_MS);
+        look_around_in(replication, AGAIN_MS);
 }
 
-void mender_on_rot(struct replicas *replicas, struct partition *partition)
+void mender_on_rot(struct replication *replication)
 {
-    (void)partition;
-    look_around_in(replicas->owner, 0);
+    look_around_in(replication, 0);
 }
 
-void mender_init(struct node *node)
+void mender_init(struct replication *replication)
 {
-    node->mender.timer.fire = look_around;
+    replication->mender.timer.fire = look_around;
+}
+
+void mender_free(struct replication *replication)
+{
+    timer_cancel(&replication->runtime->timers, &replication->mender.timer);
 }

@@ -60,8 +60,8 @@ static void on_node_failure(void *context, struct socket *socket, const char *ho
     struct node *node = ((const struct lock *)context)->keys->node;
     (void)socket;
     if (server_may_complain(&node->server))
-        log_event(&node->logger, LOG_WARN, "net", "TLS with another node failed", "host=%s reason=\"%s\"",
-                  host, why);
+        log_event(&node->runtime.logger, LOG_WARN, "net", "TLS with another node failed",
+                  "host=%s reason=\"%s\"", host, why);
 }
 
 static void on_visitor_failure(void *context, struct socket *socket, const char *host, const char *why)
@@ -70,8 +70,8 @@ static void on_visitor_failure(void *context, struct socket *socket, const char 
     (void)socket;
     (void)host;
     if (server_may_complain(&node->server))
-        log_event(&node->logger, LOG_WARN, "net", "TLS with a visitor of the console failed", "reason=\"%s\"",
-                  why);
+        log_event(&node->runtime.logger, LOG_WARN, "net", "TLS with a visitor of the console failed",
+                  "reason=\"%s\"", why);
 }
 
 /* ---- files ---- */
@@ -220,28 +220,28 @@ static bool try(void *owner, const struct map *own, struct buf *why)
 static void tell_node(const struct keys *keys)
 {
     struct node *node = keys->node;
-    node->certificate_count = 0;
+    node->auth.certificate_count = 0;
     for (int i = 0; i < LOCKS; i++) {
-        struct certificate *certificate = &node->certificates[node->certificate_count];
+        struct certificate *certificate = &node->auth.certificates[node->auth.certificate_count];
         bool shown = i < LISTENERS_MAX || i == CONSOLE;
         certificate->listener = keys->locks[i].listener;
         if (shown && keys->locks[i].tls &&
             tls_times(keys->locks[i].tls, &certificate->begin_ms, &certificate->end_ms))
-            node->certificate_count++;
+            node->auth.certificate_count++;
     }
 }
 
 static void renew(struct keys *keys)
 {
     struct node *node = keys->node;
-    const struct map *own = node_own_settings(node, node->image);
+    const struct map *own = node_own_settings(&node->view, node->view.image);
     struct buf why = {0};
     config_free(&keys->wanted);
     enum err err = put_together(keys, own, &keys->wanted, &why);
     keys->read = keys->seen = look_at_all(keys);
     if (err || read_all(keys, &keys->wanted, &why)) {
         forget_all(keys);
-        log_event(&node->logger, LOG_ERROR, "net", "new keys cannot be used; the old ones stay",
+        log_event(&node->runtime.logger, LOG_ERROR, "net", "new keys cannot be used; the old ones stay",
                   "reason=\"%.*s\"", (int)why.size, (char *)why.data);
         buf_free(&why);
         return;
@@ -250,22 +250,22 @@ static void renew(struct keys *keys)
         if (keys->locks[i].tls)
             tls_renew(keys->locks[i].tls);
     tell_node(keys);
-    for (int i = 0; i < node->certificate_count; i++)
-        log_event(&node->logger, LOG_INFO, "net", "new connections get these keys from now on",
-                  "listener=%s days=%.0f", node->certificates[i].listener,
-                  certificate_days(&node->certificates[i], node->env));
+    for (int i = 0; i < node->auth.certificate_count; i++)
+        log_event(&node->runtime.logger, LOG_INFO, "net", "new connections get these keys from now on",
+                  "listener=%s days=%.0f", node->auth.certificates[i].listener,
+                  certificate_days(&node->auth.certificates[i], node->runtime.env));
 }
 
 /* Others only see that connections fail, and not whose fault that is. */
 static void remind(struct keys *keys)
 {
     struct node *node = keys->node;
-    keys->reminded_ms = env_now(node->env);
-    for (int i = 0; i < node->certificate_count; i++) {
-        const struct certificate *one = &node->certificates[i];
-        double days = certificate_days(one, node->env);
-        if (certificate_is_due(one, node->env))
-            log_event(&node->logger, days > 0 ? LOG_WARN : LOG_ERROR, "net",
+    keys->reminded_ms = env_now(node->runtime.env);
+    for (int i = 0; i < node->auth.certificate_count; i++) {
+        const struct certificate *one = &node->auth.certificates[i];
+        double days = certificate_days(one, node->runtime.env);
+        if (certificate_is_due(one, node->runtime.env))
+            log_event(&node->runtime.logger, days > 0 ? LOG_WARN : LOG_ERROR, "net",
                       days > 0 ? "a certificate ends soon: replace its file"
                                : "a certificate has ended: replace its file",
                       "listener=%s days=%.1f", one->listener, days);
@@ -282,15 +282,16 @@ static void on_timer(evutil_socket_t fd, short what, void *context)
     keys->seen = now;
     if (now != keys->read && now == before)
         renew(keys);
-    if (env_now(keys->node->env) - keys->reminded_ms >= REMIND_MS)
+    if (env_now(keys->node->runtime.env) - keys->reminded_ms >= REMIND_MS)
         remind(keys);
 }
 
 static void warn(const struct lock *lock, struct str reason)
 {
     if (reason.size > 0)
-        log_event(&lock->keys->node->logger, LOG_WARN, "net", "part of the TLS config cannot be applied",
-                  "listener=%s reason=\"%.*s\"", lock->listener, STR_ARG(reason));
+        log_event(&lock->keys->node->runtime.logger, LOG_WARN, "net",
+                  "part of the TLS config cannot be applied", "listener=%s reason=\"%.*s\"", lock->listener,
+                  STR_ARG(reason));
 }
 
 static void log_warnings(const struct keys *keys)
@@ -320,17 +321,18 @@ void keys_serve(struct keys *keys, struct node *node)
     tell_node(keys);
     log_warnings(keys);
     remind(keys);
-    node->try_keys = try;
-    node->keys = keys;
-    event_assign(&keys->timer, ((struct shell *)(void *)node->env)->base, -1, EV_PERSIST, on_timer, keys);
+    node->auth.try_keys = try;
+    node->auth.keys = keys;
+    event_assign(&keys->timer, ((struct shell *)(void *)node->runtime.env)->base, -1, EV_PERSIST, on_timer,
+                 keys);
     event_add(&keys->timer, &often);
 }
 
 void keys_settle(struct keys *keys)
 {
     struct node *node = keys->node;
-    if (node->keys_changed && node->keys)
+    if (node->auth.keys_changed && node->auth.keys)
         renew(keys);
-    node->keys_changed = false;
-    keys->current |= node->roles.broker ? node->published : node->acl_rules.known;
+    node->auth.keys_changed = false;
+    keys->current |= node->runtime.roles.broker ? node->runtime.published : node->view.acl_rules.known;
 }

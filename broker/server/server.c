@@ -75,7 +75,7 @@ static void complain(struct process *process, const char *visitor)
 {
     struct node *node = process->node;
     if (server_drops(&node->server, DROPPED_CROWD))
-        log_event(&node->logger, LOG_WARN, "net",
+        log_event(&node->runtime.logger, LOG_WARN, "net",
                   "turned away a connection: there are no descriptors left for it; see ulimit -n",
                   "peer=%s limit=%d", visitor, process->client_fds);
 }
@@ -99,7 +99,7 @@ static bool is_for_others(const struct door *door, int fd)
 {
     const struct process *process = door->process;
     return fd >= process->client_fds && door->number >= 0 &&
-           !process->node->listeners.list[door->number].controller &&
+           !process->node->view.listeners.list[door->number].controller &&
            door->number != process->node->server.admission.reserved;
 }
 
@@ -121,18 +121,18 @@ static void on_admin_door(evutil_socket_t fd, short what, void *context)
 static int network_threads(const struct process *process)
 {
     static const char name[] = "num.network.threads";
-    const char *given = broker_setting_given(&process->node->settings, name);
+    const char *given = broker_setting_given(&process->node->view.settings, name);
     if (given)
         return atoi(given);
-    int spare = env_cores(process->node->env) - 2, most = atoi(broker_option(STR(name))->value);
+    int spare = env_cores(process->node->runtime.env) - 2, most = atoi(broker_option(STR(name))->value);
     return spare < 0 ? 0 : spare < most ? spare : most;
 }
 
 static struct relay_pool *pool_of(struct process *process, struct door *door)
 {
-    const struct listener *listener = &process->node->listeners.list[door->number];
+    const struct listener *listener = &process->node->view.listeners.list[door->number];
     door->pool.size =
-        (int)listener_own_int(&process->node->settings, listener->name, "num.network.threads", 0);
+        (int)listener_own_int(&process->node->view.settings, listener->name, "num.network.threads", 0);
     /* Voters among themselves need no more than a few bytes, and those at once. */
     if (door->pool.size || listener->controller)
         return &door->pool;
@@ -143,7 +143,7 @@ static struct relay_pool *pool_of(struct process *process, struct door *door)
 static struct socket *adopt_client(struct process *process, struct door *door, int fd)
 {
     struct relay_pool *pool = pool_of(process, door);
-    if (process->node->listeners.list[door->number].controller) {
+    if (process->node->view.listeners.list[door->number].controller) {
         fd = shell_prefer(fd, false);
         tcp_tune_for_node(fd);
     }
@@ -159,7 +159,7 @@ static void on_door(evutil_socket_t fd, short what, void *context)
     struct door *door = context;
     struct process *process = door->process;
     (void)what;
-    bool controller = process->node->listeners.list[door->number].controller;
+    bool controller = process->node->view.listeners.list[door->number].controller;
     /* A voter has to be heard before those behind him have pushed him out. */
     for (int i = 0; i < (controller ? 2 : 64); i++) {
         if (!server_lets_in(&process->node->server, door->number)) {
@@ -212,7 +212,7 @@ static bool place_door(struct process *process, struct door *door, const char *h
 static bool open_door(struct door *door, const char *host, int port)
 {
     struct process *process = door->process;
-    int backlog = (int)config_int(process->node->config, "socket.listen.backlog.size");
+    int backlog = (int)config_int(process->node->runtime.config, "socket.listen.backlog.size");
     if (!is_well(listen(door->fd, backlog) == 0, host, port))
         return false;
     event_assign(&door->event, process->shell.base, door->fd, EV_READ | EV_PERSIST,
@@ -229,13 +229,13 @@ static void store_chosen_port(const struct door *door, struct listener *listener
     listener->port = port_of(&local);
     if (listener->advertised_port == 0)
         listener->advertised_port = listener->port;
-    log_event(&door->process->node->logger, LOG_INFO, "config", "bound a listener to a free port",
+    log_event(&door->process->node->runtime.logger, LOG_INFO, "config", "bound a listener to a free port",
               "listener=%s port=%d", listener->name, listener->port);
 }
 
 static bool place_doors(struct process *process)
 {
-    struct listeners *listeners = &process->node->listeners;
+    struct listeners *listeners = &process->node->view.listeners;
     for (int i = 0; i < listeners->count; i++) {
         if (!place_door(process, &process->doors[i], listeners->list[i].host, listeners->list[i].port))
             return false;
@@ -247,7 +247,7 @@ static bool place_doors(struct process *process)
 
 static bool open_doors(struct process *process, bool controllers)
 {
-    const struct listeners *listeners = &process->node->listeners;
+    const struct listeners *listeners = &process->node->view.listeners;
     for (int i = 0; i < listeners->count; i++) {
         const struct listener *listener = &listeners->list[i];
         process->doors[i].number = i;
@@ -309,7 +309,7 @@ static void on_hangup(evutil_socket_t fd, short what, void *context)
     const struct process *process = context;
     (void)fd;
     (void)what;
-    log_event(&process->node->logger, LOG_INFO, "broker",
+    log_event(&process->node->runtime.logger, LOG_INFO, "broker",
               "ignoring SIGHUP: restart the node to read its config file again, or send SIGTERM to stop it",
               "signal=%d", SIGHUP);
 }
@@ -318,7 +318,7 @@ static void run(struct process *process)
 {
     struct node *node = process->node;
     int64_t end_ms = INT64_MAX;
-    while (!node->failed && (end_ms == INT64_MAX || env_now(&process->shell.env) < end_ms)) {
+    while (!node->runtime.failed && (end_ms == INT64_MAX || env_now(&process->shell.env) < end_ms)) {
         node_settle(node);
         keys_settle(process->keys);
         hosts_settle(process->hosts);
@@ -331,17 +331,17 @@ static void run(struct process *process)
             }
         }
         /* The last words, to the voters, still have to get out. */
-        if (node->state == NODE_STOPPED && end_ms == INT64_MAX)
+        if (node->runtime.state == NODE_STOPPED && end_ms == INT64_MAX)
             end_ms = env_now(&process->shell.env) + 50;
         int64_t next_ms = node_next_ms(node);
         shell_turn(&process->shell, end_ms == INT64_MAX ? next_ms : 0);
         int64_t now = env_now(&process->shell.env);
         if (next_ms <= now)
-            timers_fire(&node->timers, now);
+            timers_fire(&node->runtime.timers, now);
     }
-    if (!node->failed)
+    if (!node->runtime.failed)
         node_save(node);
-    process->status = node->failed;
+    process->status = node->runtime.failed;
 }
 
 static void look_for_descriptors(struct process *process)
@@ -406,12 +406,12 @@ int cli_server(int argc, char **argv)
     if (process.node->server.budget.most == BUDGET_NONE)
         process.node->server.budget.most = shell_memory_size("") / 4;
     process.node->server.admission.most_apart = process.client_fds / 4;
-    log4j_set_loggers(&process.node->logger, getenv("KAFKA_LOG4J_LOGGERS"));
-    process.shell.logger = &process.node->logger;
+    log4j_set_loggers(&process.node->runtime.logger, getenv("KAFKA_LOG4J_LOGGERS"));
+    process.shell.logger = &process.node->runtime.logger;
     process.hosts = hosts_new(&process.shell, &process.node->server.admission);
     keys_serve(process.keys, process.node);
-    settings_log_warnings(&process.node->logger);
-    config_report_log(&config, &process.node->logger);
+    settings_log_warnings(&process.node->runtime.logger);
+    config_report_log(&config, &process.node->runtime.logger);
     if (!place_doors(&process) || !open_doors(&process, true) ||
         !open_admin_doors(&process, &admin_listeners))
         return 1;

@@ -272,8 +272,8 @@ static bool report_tubes(struct place *place)
 static bool turn(struct place *place)
 {
     int64_t reads = place->machine.disk.reads;
-    struct timers *timers = place->node ? &place->node->timers : &lab.timers;
-    if (place->hangs || (place->node && place->node->failed))
+    struct timers *timers = place->node ? &place->node->runtime.timers : &lab.timers;
+    if (place->hangs || (place->node && place->node->runtime.failed))
         return false;
     bool any = lab_punctual && timers_next(timers) <= lab.now_ms;
     if (any)
@@ -286,7 +286,7 @@ static bool turn(struct place *place)
     }
     if (place->node && (any || node_next_ms(place->node) <= lab.now_ms)) {
         node_settle(place->node);
-        verify(lab.wild || !place->node->failed);
+        verify(lab.wild || !place->node->runtime.failed);
     }
     reads = place->machine.disk.reads - reads;
     place->most_reads = reads > place->most_reads ? reads : place->most_reads;
@@ -295,7 +295,7 @@ static bool turn(struct place *place)
 
 static int64_t next_ms(const struct place *place)
 {
-    if (place->hangs || (place->node && place->node->failed))
+    if (place->hangs || (place->node && place->node->runtime.failed))
         return INT64_MAX;
     return place->node ? node_next_ms(place->node) : timers_next(&lab.timers);
 }
@@ -347,9 +347,9 @@ void lab_stop(int node)
 {
     struct node *stopped = lab.places[node].node;
     node_stop(stopped);
-    while (stopped->state != NODE_STOPPED && !stopped->failed)
+    while (stopped->runtime.state != NODE_STOPPED && !stopped->runtime.failed)
         step();
-    if (!stopped->failed)
+    if (!stopped->runtime.failed)
         node_save(stopped);
     lab_kill(node);
 }
@@ -467,7 +467,7 @@ void lab_hang_up(struct tube *tube)
 
 bool lab_is_up(void)
 {
-    return lab.places[1].node && !lab.places[1].node->failed;
+    return lab.places[1].node && !lab.places[1].node->runtime.failed;
 }
 
 /* ---- beginning and end ---- */
@@ -512,7 +512,7 @@ void lab_begin_with(int nodes, const char *settings)
 
 static bool is_started(const struct place *place)
 {
-    return !place->node || place->node->failed || place->node->state == NODE_RUNNING ||
+    return !place->node || place->node->runtime.failed || place->node->runtime.state == NODE_RUNNING ||
            (lab.wild && lab.now_ms > place->started_ms + START_MS);
 }
 

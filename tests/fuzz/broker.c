@@ -1,5 +1,6 @@
 /* broker.c - what brokers write for themselves and each other, and what operators and consumers write; see
  * fuzz.h. */
+#include "broker/cluster/replay.h"
 #include "broker/config/config_review.h"
 #include "broker/group/group.h"
 #include "broker/node/node.h"
@@ -83,11 +84,10 @@ void fuzz_quorum_state(const uint8_t *data, size_t size)
 {
     struct disk *disk = disk_begin(1);
     struct env env = {&still, disk};
-    struct node node = {.env = &env};
-    struct quorum *quorum = &node.quorum;
+    struct runtime runtime = {.env = &env};
+    struct quorum *quorum = &(struct quorum){.runtime = &runtime};
     struct raft_durable durable = {0};
     struct file *file;
-    quorum->node = &node;
     quorum->dir = mem_copy_text("/", 1);
     for (int32_t id = 1; id <= 3; id++)
         vec_push(&quorum->raft.voters, ((struct raft_voter){.id = id}));

@@ -128,7 +128,7 @@ static void *trim(struct admin *admin, struct arena *arena)
     const struct topic *topic = NULL;
     for (int i = 1; i <= world->plan.nodes && !topic; i++) {
         const struct node *node = broker_node(&world->machines[i]);
-        topic = node ? image_topic(node->image, str_of(admin->subject->name)) : NULL;
+        topic = node ? image_topic(node->view.image, str_of(admin->subject->name)) : NULL;
     }
     if (!topic || index >= topic->partition_count || topic->partitions[index].leader < 0)
         return NULL;
@@ -217,13 +217,14 @@ static void check_spread(const struct admin *admin)
     const struct image *latest = brokers_image(world); /* The only node that knew may be dead by now. */
     for (int i = 1; i <= world->plan.nodes; i++) {
         const struct node *node = broker_node(&world->machines[i]);
-        if (node && node->image->next_offset > latest->next_offset)
-            latest = node->image;
+        if (node && node->view.image->next_offset > latest->next_offset)
+            latest = node->view.image;
     }
     for (int i = 1; i <= world->plan.nodes; i++) {
         const struct node *node = broker_node(&world->machines[i]);
-        if (node && !is_slow(world, i) && image_broker_alive(latest, node->id) &&
-            node->state == NODE_RUNNING && !image_topic(node->image, str_of(admin->subject->name)))
+        if (node && !is_slow(world, i) && image_broker_alive(latest, node->runtime.id) &&
+            node->runtime.state == NODE_RUNNING &&
+            !image_topic(node->view.image, str_of(admin->subject->name)))
             world_fail(world, "A1", "%s serves clients and has not heard of %s, which has been created",
                        world->machines[i].host, admin->subject->name);
     }
@@ -330,7 +331,7 @@ static void turn(struct client *client)
 static bool is_as_told(const struct machine *machine, const struct subject *subject, struct buf *why)
 {
     const struct node *node = broker_node(machine);
-    const struct topic *topic = node ? image_topic(node->image, str_of(subject->name)) : NULL;
+    const struct topic *topic = node ? image_topic(node->view.image, str_of(subject->name)) : NULL;
     int32_t partitions = topic ? topic->partition_count : 0;
     if (!node || partitions == (subject->exists ? subject->partitions : 0))
         return true;

@@ -143,7 +143,7 @@ static void on_accept(struct process *process, struct socket *socket, int door, 
 
 static void open_doors(struct broker *broker, bool controllers)
 {
-    const struct listeners *listeners = &broker->node->listeners;
+    const struct listeners *listeners = &broker->node->view.listeners;
     for (int i = 0; i < listeners->count; i++)
         if (listeners->list[i].controller == controllers)
             broker->process.doors[i] = (struct door){listeners->list[i].port, true};
@@ -154,7 +154,7 @@ static void gave_up(struct process *process, const char *why)
 {
     struct machine *machine = process->machine;
     const struct node *node = broker_node(machine);
-    bool runs = node && node->published; /* Who only begins may refuse to. */
+    bool runs = node && node->runtime.published; /* Who only begins may refuse to. */
     if (machine->sync_failed) {
         process->dead = machine->blown = true;
         return;
@@ -200,15 +200,16 @@ static void turn(struct process *process)
     for (size_t i = 0; i < broker->arrivals.count; i++) {
         const struct arrival *arrival = &broker->arrivals.items[i];
         server_accept(&node->server, arrival->socket, arrival->door,
-                      node->listeners.list[arrival->door].controller, arrival->peer, process->machine->host);
+                      node->view.listeners.list[arrival->door].controller, arrival->peer,
+                      process->machine->host);
     }
     broker->arrivals.count = 0;
-    timers_fire(&node->timers, now);
-    if (!node->failed)
+    timers_fire(&node->runtime.timers, now);
+    if (!node->runtime.failed)
         node_settle(node);
     if (process->dead)
         return;
-    if (node->failed) {
+    if (node->runtime.failed) {
         gave_up(process, "it ended by itself");
         return;
     }
@@ -216,7 +217,7 @@ static void turn(struct process *process)
     faults_watch(process->world, process->machine);
     if (node_serves_clients(node))
         open_doors(broker, false);
-    if (node->state == NODE_STOPPED && !broker->end_ms)
+    if (node->runtime.state == NODE_STOPPED && !broker->end_ms)
         broker->end_ms = now + 50;
     process->dead = broker->end_ms && now >= broker->end_ms;
     if (process->dead)

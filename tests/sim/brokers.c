@@ -94,10 +94,11 @@ static void note_broker(struct world *world, const struct meta_broker *next, int
     if (is_new || next->fenced || !old->fenced)
         return;
     const struct node *node = broker_node(&world->machines[next->id]);
-    if (node && uuid_eq(node->incarnation, next->incarnation) &&
-        node->image->next_offset <= brokers->fenced_at[next->id])
+    if (node && uuid_eq(node->runtime.incarnation, next->incarnation) &&
+        node->view.image->next_offset <= brokers->fenced_at[next->id])
         world_fail(world, "M3", "n%d is let in with metadata up to %lld, and was out of service from %lld on",
-                   next->id, (long long)node->image->next_offset, (long long)brokers->fenced_at[next->id]);
+                   next->id, (long long)node->view.image->next_offset,
+                   (long long)brokers->fenced_at[next->id]);
 }
 
 /* One that is leaving keeps what nobody can take from it, and gets nothing more. */
@@ -191,7 +192,7 @@ static void check_replicas(const struct world *world, const struct machine *mach
 {
     const struct partition *partition;
     for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);) {
-        const struct topic *topic = image_topic_by_id(node->image, partition->topic_id);
+        const struct topic *topic = image_topic_by_id(node->view.image, partition->topic_id);
         const struct meta_partition *state = topic_partition(topic, partition->index);
         if (!state)
             world_fail(world, "M5", "%s keeps %s-%d, and knows that this topic is deleted", machine->host,
@@ -206,12 +207,12 @@ static void check_replicas(const struct world *world, const struct machine *mach
 void brokers_watch(struct world *world, const struct machine *machine)
 {
     const struct node *node = broker_node(machine);
-    if (world->truth->applied[machine->number] == node->image->next_offset)
+    if (world->truth->applied[machine->number] == node->view.image->next_offset)
         return;
-    world->truth->applied[machine->number] = node->image->next_offset;
+    world->truth->applied[machine->number] = node->view.image->next_offset;
     world->truth->brokers->applied_us[machine->number] = world->now_us;
-    check_image(world, machine, node->image);
-    if (node->published)
+    check_image(world, machine, node->view.image);
+    if (node->runtime.published)
         check_replicas(world, machine, node);
 }
 
@@ -229,7 +230,7 @@ void brokers_told(const struct world *world, int32_t node, int64_t asked_us,
     if (!asked || world->truth->brokers->applied_us[node] + 1000 * (world->plan.session_ms + 1) > asked_us)
         return;
     for (int32_t i = 0; i < response->brokers.count; i++)
-        if (!image_broker_alive(asked->image, response->brokers.items[i].node_id))
+        if (!image_broker_alive(asked->view.image, response->brokers.items[i].node_id))
             world_fail(world, "M3", "n%d has known for a session that n%d is fenced, and tells clients of it",
                        node, response->brokers.items[i].node_id);
 }

@@ -1,6 +1,7 @@
 /* decisions.c - see decisions.h. */
 #include "tests/sim/decisions.h"
 
+#include "broker/cluster/replay.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/replication.h"
 
@@ -255,13 +256,13 @@ void decisions_note(const struct world *world, const struct record_batch *batch)
 void decisions_watch(const struct world *world, const struct node *node)
 {
     struct decisions *decisions = world->truth->decisions;
-    decisions->lives[node->id].present = node->broker_epoch;
-    decisions->lives[node->id].stopped = node->state == NODE_STOPPED;
-    if (node->image->next_offset <= decisions->image->next_offset)
+    decisions->lives[node->runtime.id].present = node->replicas.broker_epoch;
+    decisions->lives[node->runtime.id].stopped = node->runtime.state == NODE_STOPPED;
+    if (node->view.image->next_offset <= decisions->image->next_offset)
         return;
     /* What was missed is taken as it is. */
     image_free(decisions->image);
-    decisions->image = image_clone(node->image);
+    decisions->image = image_clone(node->view.image);
     for (int i = 1; i <= world->plan.nodes; i++) {
         const struct meta_broker *broker = image_broker(decisions->image, i);
         decisions->lives[i].newcomer = broker && broker->fenced ? broker->epoch : 0;

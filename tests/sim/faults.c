@@ -218,7 +218,7 @@ static void shoot(struct world *world, enum target target, struct machine *machi
 static void aim_at_leader(struct world *world, const struct machine *machine, const struct node *node)
 {
     struct topic *topic;
-    for (size_t at = 0; node->controller && map_next(&node->image->topics, &at, &topic);)
+    for (size_t at = 0; node->quorum.controller && map_next(&node->view.image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++) {
             const struct meta_partition *state = &topic->partitions[i];
             struct machine *target = state->leader > 0 ? &world->machines[state->leader] : NULL;
@@ -242,7 +242,7 @@ static void aim_at_voter(struct world *world, const struct machine *machine, con
     for (int i = 1; i <= world->plan.nodes && raft->role == RAFT_LEADER; i++) {
         const struct node *voter = broker_node(&world->machines[i]);
         const struct raft_durable *vote = voter && voter != node ? &voter->quorum.raft.durable : NULL;
-        if (!vote || vote->epoch != raft->durable.epoch || vote->voted_id != node->id ||
+        if (!vote || vote->epoch != raft->durable.epoch || vote->voted_id != node->runtime.id ||
             vote->leader_id >= 0 || !may_die(world, false))
             continue;
         world_say(world, "--- %s is shot: it has voted for %s in epoch %d", world->machines[i].host,
@@ -321,8 +321,8 @@ static void mend_disk(struct machine *machine)
     /* The node may be about to hear of it. */
     bool lost = node && machine->flaw.kind == FLAW_DEVICE && machine->flaw.struck;
     machine->flaw.mended = true;
-    for (size_t i = 0; node && i < node->dirs.count; i++)
-        lost |= node->dirs.items[i]->failed;
+    for (size_t i = 0; node && i < node->log_dirs.dirs.count; i++)
+        lost |= node->log_dirs.dirs.items[i]->failed;
     if (lost)
         process_kill(machine);
 }

@@ -142,7 +142,7 @@ static void play_twin(struct ghost *ghost, const struct node *controller, const 
             return;
     }
     struct broker_registration_request *request = wire_new(&ghost->arena, broker_registration_request);
-    request->broker_id = broker->id;
+    request->broker_id = broker->runtime.id;
     request->cluster_id = str_of(brokers_image(world)->cluster_id);
     request->incarnation_id = (struct uuid){{1}};
     wire_array(&ghost->arena, &request->listeners, broker_registration_request_listener, 1);
@@ -151,9 +151,9 @@ static void play_twin(struct ghost *ghost, const struct node *controller, const 
     bool refused = ghost_is_refused(ghost, (struct call){.key = API_BROKER_REGISTRATION, .version = 4},
                                     request, KE_DUPLICATE_BROKER_REGISTRATION);
     bool calm = controller->quorum.raft.durable.epoch == epoch && controller->quorum.log->end_offset == end;
-    if (!refused && calm && image_broker_alive(brokers_image(world), broker->id))
-        world_fail(world, "M2", "n%d is in service, and a second process with its id is told %s", broker->id,
-                   kafka_error_name(ghost->error));
+    if (!refused && calm && image_broker_alive(brokers_image(world), broker->runtime.id))
+        world_fail(world, "M2", "n%d is in service, and a second process with its id is told %s",
+                   broker->runtime.id, kafka_error_name(ghost->error));
 }
 
 void ghost_visit(struct world *world, const struct machine *controller, const struct machine *broker)

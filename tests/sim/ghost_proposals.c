@@ -5,6 +5,7 @@
  * and the error is judged only if nothing was decided meanwhile. That none of them changes a partition is
  * seen by decisions.c, to which it is a change that the leader has not asked for.
  */
+#include "broker/controller/controller.h"
 #include "tests/sim/ghost.h"
 
 #include "tests/sim/broker.h"
@@ -146,7 +147,7 @@ static const struct meta_partition *draw_partition(struct world *world, const st
 static bool is_calm(const struct machine *machine, int32_t epoch, int64_t end)
 {
     const struct node *node = broker_node(machine);
-    return node && node->controller && node->quorum.raft.durable.epoch == epoch &&
+    return node && node->quorum.controller && node->quorum.raft.durable.epoch == epoch &&
            node->quorum.log->end_offset == end;
 }
 
@@ -154,12 +155,13 @@ static void propose_wrongly(struct ghost *ghost, const struct machine *controlle
 {
     struct world *world = ghost->world;
     const struct node *node = broker_node(controller);
-    if (!node || !node->controller)
+    if (!node || !node->quorum.controller)
         return;
     int32_t epoch = node->quorum.raft.durable.epoch;
-    int64_t end = node->image->next_offset; /* What is committed, for no controller goes back behind that. */
+    int64_t end =
+        node->view.image->next_offset; /* What is committed, for no controller goes back behind that. */
     struct proposal proposal = {
-        .world = world, .image = node->image, .state = draw_partition(world, node->image)};
+        .world = world, .image = node->view.image, .state = draw_partition(world, node->view.image)};
     if (!proposal.state)
         return;
     struct place place = {proposal.state->topic_id, proposal.state->index};

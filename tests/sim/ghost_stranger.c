@@ -7,6 +7,7 @@
  * AN EMPTY DISK belongs to the cluster that cluster.id names. Without that it cannot know a stranger from
  * those whom it is to join, and any answer will do; but a call for another directory still changes nothing.
  */
+#include "broker/controller/controller.h"
 #include "tests/sim/ghost.h"
 
 #include "tests/sim/broker.h"
@@ -33,8 +34,8 @@ static const char *find_trace(const struct stranger *stranger, struct node *node
 {
     const struct raft *raft = &node->quorum.raft;
     const struct quorum_server *server = quorum_server_of(&node->quorum, stranger->id);
-    const struct meta_broker *broker =
-        image_broker(node->controller ? node->controller->image : node->image, stranger->id);
+    const struct meta_broker *broker = image_broker(
+        node->quorum.controller ? node->quorum.controller->image : node->view.image, stranger->id);
     if (raft->durable.epoch >= stranger->far_epoch)
         return "has its epoch";
     if (uuid_eq(raft->durable.voted_directory, strange_uuid))

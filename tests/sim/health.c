@@ -47,13 +47,14 @@ static bool nodes_are_well(struct world *world, const struct node **leader, stru
         const struct node *node = broker_node(&world->machines[i]);
         if (!node)
             buf_printf(why, "n%d does not run", i);
-        else if (node->state != NODE_RUNNING || (node->roles.broker && !node->published))
-            buf_printf(why, "n%d is in state %d", i, node->state);
-        else if (node->controller && *leader)
-            buf_printf(why, "n%d and n%d are both active controllers", i, (*leader)->id);
+        else if (node->runtime.state != NODE_RUNNING ||
+                 (node->runtime.roles.broker && !node->runtime.published))
+            buf_printf(why, "n%d is in state %d", i, node->runtime.state);
+        else if (node->quorum.controller && *leader)
+            buf_printf(why, "n%d and n%d are both active controllers", i, (*leader)->runtime.id);
         if (why->size)
             return false;
-        if (node->controller)
+        if (node->quorum.controller)
             *leader = node;
     }
     if (!*leader)
@@ -63,17 +64,17 @@ static bool nodes_are_well(struct world *world, const struct node **leader, stru
 
 static bool metadata_is_equal(struct world *world, const struct node *leader, struct buf *why)
 {
-    uint64_t sum = sum_of(leader->image);
+    uint64_t sum = sum_of(leader->view.image);
     for (int i = 1; i <= world->plan.nodes; i++) {
-        const struct image *image = broker_node(&world->machines[i])->image;
-        if (image->next_offset != leader->image->next_offset) {
+        const struct image *image = broker_node(&world->machines[i])->view.image;
+        if (image->next_offset != leader->view.image->next_offset) {
             buf_printf(why, "n%d has metadata up to %lld of %lld", i, (long long)image->next_offset,
-                       (long long)leader->image->next_offset);
+                       (long long)leader->view.image->next_offset);
             return false;
         }
-        if (image != leader->image && sum_of(image) != sum)
+        if (image != leader->view.image && sum_of(image) != sum)
             world_fail(world, "R6", "n%d and n%d make different things of the same %lld metadata records", i,
-                       leader->id, (long long)image->next_offset);
+                       leader->runtime.id, (long long)image->next_offset);
     }
     return true;
 }
@@ -99,7 +100,7 @@ static void describe_followers(struct world *world, const struct topic *topic,
                (long long)leader->isr.high_watermark);
     for (int i = 0; i < leader->isr.count; i++)
         buf_printf(why, " %d was heard %lld ms ago at %lld", leader->isr.followers[i].id,
-                   (long long)(env_now(node->env) - leader->isr.followers[i].fetched_ms),
+                   (long long)(env_now(node->runtime.env) - leader->isr.followers[i].fetched_ms),
                    (long long)leader->isr.followers[i].end_offset);
 }
 
@@ -143,11 +144,11 @@ bool truth_is_well(struct world *world, struct buf *why)
                    truth_name(world, world->truth->rot.place));
         return false;
     }
-    for (size_t at = 0; map_next(&leader->image->topics, &at, &topic);)
+    for (size_t at = 0; map_next(&leader->view.image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++)
             if (!partition_is_well(world, topic, &topic->partitions[i], why))
                 return false;
-    for (size_t at = 0; map_next(&leader->image->topics, &at, &topic);)
+    for (size_t at = 0; map_next(&leader->view.image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++)
             for (int32_t r = 0; r < topic->partitions[i].replicas.count; r++) {
                 const struct machine *machine = &world->machines[topic->partitions[i].replicas.ids[r]];
@@ -168,7 +169,7 @@ bool truth_is_redundant(struct world *world)
     for (int i = 1; good && i <= world->plan.nodes; i++) /* Or it slept, and knows only how things were. */
         good =
             broker_node(&world->machines[i])->quorum.raft.durable.epoch <= leader->quorum.raft.durable.epoch;
-    for (size_t at = 0; good && map_next(&leader->image->topics, &at, &topic);)
+    for (size_t at = 0; good && map_next(&leader->view.image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++)
             good &= topic->partitions[i].isr.count == topic->partitions[i].replicas.count;
     return good;

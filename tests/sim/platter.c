@@ -120,9 +120,10 @@ static void check_committed(const struct world *world, const struct partition *l
          i++) {
         const struct machine *machine = &world->machines[state->isr.ids[i]];
         const struct node *node = broker_node(machine);
-        if (!node || machine->process->dead || node->broker_epoch != image_broker(image, node->id)->epoch)
+        if (!node || machine->process->dead ||
+            node->replicas.broker_epoch != image_broker(image, node->runtime.id)->epoch)
             continue; /* Another process, which the controller has not heard of. */
-        if (!ids_has(&leader->state.isr, node->id))
+        if (!ids_has(&leader->state.isr, node->runtime.id))
             continue; /* It has just come, or it has gone by a decision that was not seen yet. */
         const struct partition *own = replicas_find(&node->replicas, leader->topic_id, leader->index);
         if (own && own->log)

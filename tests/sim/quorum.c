@@ -53,7 +53,7 @@ static const struct sim_disk *disk_of(const struct sight *sight, struct seat vot
     char path[SEGMENT_PATH_MAX], id[UUID_TEXT];
     if (!machine->other_disk.root || uuid_is_zero(voter.directory))
         return &machine->disk;
-    snprintf(path, sizeof path, "%s/meta.properties", sight->quorum->node->metadata_dir->path);
+    snprintf(path, sizeof path, "%s/meta.properties", sight->quorum->log_dirs->metadata_dir->path);
     return find_field(sim_disk_peek(&machine->disk, path), uuid_print(voter.directory, id))
                ? &machine->disk
                : &machine->other_disk;
@@ -155,7 +155,7 @@ static void watch_sets(const struct sight *sight)
     if (before > 0 && before >= history->end && !history->unseen)
         world_fail(sight->world, "R11", "%s has two sets of voters that are not committed", host);
     /* ...and of those that it knows to be committed only the last one still counts. */
-    if (sets > 1 && quorum->node->image->next_offset >= raft->high_watermark &&
+    if (sets > 1 && quorum->view->image->next_offset >= raft->high_watermark &&
         quorum->voter_sets.items[1].offset < raft->high_watermark)
         world_fail(sight->world, "R11", "%s remembers %zu sets of voters", host, sets);
     /* The commit may have been the last thing in a turn. */
@@ -203,5 +203,5 @@ void quorum_watch_after(struct world *world, const struct machine *machine, cons
     last->log_end = quorum->log->end_offset;
     last->log_cuts = quorum->log->cuts;
     last->snapshot = quorum->snapshot;
-    last->decides = quorum->node->controller != NULL;
+    last->decides = quorum->controller != NULL;
 }

@@ -3,6 +3,8 @@
  *
  * Both are held against an image that has seen every committed record, and never a snapshot or a controller.
  */
+#include "broker/cluster/replay.h"
+#include "broker/controller/controller.h"
 #include "tests/sim/quorum.h"
 
 #include "common/crc32c.h"
@@ -137,30 +139,30 @@ static void watch_snapshot(const struct sight *sight)
         return;
     check_snapshot(sight);
     if (!last->seen || quorum->log->cuts != last->log_cuts || quorum->snapshot.offset > last->log_end)
-        compare(sight, quorum->node->image, "R9", "after it has read a snapshot");
+        compare(sight, quorum->view->image, "R9", "after it has read a snapshot");
 }
 
 /* ---- R10 ---- */
 
 static void watch_memory(const struct sight *sight)
 {
-    const struct node *node = sight->quorum->node;
+    const struct node *node = container_of(sight->quorum, struct node, quorum);
     struct last_turn *last = sight->last;
     const char *host = sight->machine->host;
     bool leads = sight->raft->role == RAFT_LEADER;
-    if (node->image->next_offset > sight->world->truth->metadata.end)
+    if (node->view.image->next_offset > sight->world->truth->metadata.end)
         world_fail(sight->world, "R10", "%s goes by %lld records, and %lld are committed", host,
-                   (long long)node->image->next_offset, (long long)sight->world->truth->metadata.end);
+                   (long long)node->view.image->next_offset, (long long)sight->world->truth->metadata.end);
     /* To step down may have been the last thing in a turn. */
-    if (node->controller && last->decides && !leads && last->role != RAFT_LEADER)
+    if (node->quorum.controller && last->decides && !leads && last->role != RAFT_LEADER)
         world_fail(sight->world, "R10", "%s leads no more, and keeps what its controller has decided", host);
-    if (!node->controller && last->decides)
-        compare(sight, node->image, "R10", "after it has led");
+    if (!node->quorum.controller && last->decides)
+        compare(sight, node->view.image, "R10", "after it has led");
     /* Once in each reign, when all that it has decided is committed: nothing of an earlier one is left. */
-    last->compared &= node->controller != NULL;
-    if (node->controller && !last->compared && leads &&
-        node->controller->image->next_offset == node->image->next_offset) {
-        compare(sight, node->controller->image, "R10", "as the active controller");
+    last->compared &= node->quorum.controller != NULL;
+    if (node->quorum.controller && !last->compared && leads &&
+        node->quorum.controller->image->next_offset == node->view.image->next_offset) {
+        compare(sight, node->quorum.controller->image, "R10", "as the active controller");
         last->compared = true;
     }
 }

@@ -33,7 +33,7 @@ static void check_leader(const struct sight *sight)
 static void check_right(const struct sight *sight, const struct oath *own)
 {
     const struct oath *other;
-    if (!sight->quorum->node->roles.controller)
+    if (!sight->quorum->runtime->roles.controller)
         world_fail(sight->world, "R8", "%s votes, and is no controller", sight->machine->host);
     for (size_t at = 0; !own->named && map_next(&sight->truth->oaths, &at, &other);)
         if (other != own && other->machine == own->machine && other->epoch > 0)

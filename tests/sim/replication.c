@@ -44,19 +44,19 @@ struct look { /* At one replica. */
 static bool is_candidate(const struct world *world, const struct node *node,
                          const struct partition *partition)
 {
-    const struct image *image = node->image;
+    const struct image *image = node->view.image;
     for (int i = 1; i <= world->plan.nodes; i++) {
         const struct node *other = broker_node(&world->machines[i]);
-        if (other && other->image->next_offset > image->next_offset)
-            image = other->image;
+        if (other && other->view.image->next_offset > image->next_offset)
+            image = other->view.image;
     }
     if (image->next_offset < world->truth->metadata.end)
         return false; /* Who knows more is down, and there is no controller without him. */
     const struct topic *topic = image_topic_by_id(image, partition->topic_id);
-    const struct meta_broker *broker = image_broker(image, node->id);
-    return topic && broker && !broker->fenced && broker->epoch == node->broker_epoch &&
-           (ids_has(&topic->partitions[partition->index].isr, node->id) ||
-            ids_has(&topic->partitions[partition->index].eligible, node->id));
+    const struct meta_broker *broker = image_broker(image, node->runtime.id);
+    return topic && broker && !broker->fenced && broker->epoch == node->replicas.broker_epoch &&
+           (ids_has(&topic->partitions[partition->index].isr, node->runtime.id) ||
+            ids_has(&topic->partitions[partition->index].eligible, node->runtime.id));
 }
 
 /* By the plan and the metadata, whatever the node has made of them. */
@@ -77,7 +77,7 @@ static bool has_enough(const struct look *look)
 static const struct partition *replica_of(const struct look *look, const struct follower *follower)
 {
     const struct node *node = broker_node(&look->world->machines[follower->id]);
-    if (!node || node->broker_epoch != follower->broker_epoch)
+    if (!node || node->replicas.broker_epoch != follower->broker_epoch)
         return NULL;
     return replicas_find(&node->replicas, look->partition->topic_id, look->partition->index);
 }

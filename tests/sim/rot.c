@@ -192,7 +192,7 @@ static bool strike_and_kill(struct world *world, struct machine *machine, const 
     if (world->plan.controllers < 3)
         return false;
     strike(world, machine, quorum->log, quorum->log->start_offset,
-           lesser(node->image->next_offset, quorum->log->recovery_point),
+           lesser(node->view.image->next_offset, quorum->log->recovery_point),
            world_draw(world, 2) ? snapshot_of(machine, quorum) : NULL, (struct place){METADATA_TOPIC_ID, 0});
     if (world->truth->rot.machine == 0)
         return false;
@@ -256,7 +256,7 @@ void rot_strike(struct world *world, struct machine *machine)
         return;
     if (world_draw(world, 3) == 0) {
         const struct quorum *quorum = &node->quorum;
-        int64_t safe = lesser(node->image->next_offset, quorum->log->recovery_point);
+        int64_t safe = lesser(node->view.image->next_offset, quorum->log->recovery_point);
         strike(world, machine, quorum->log, quorum->log->start_offset, safe,
                world_draw(world, 2) ? snapshot_of(machine, quorum) : NULL,
                (struct place){METADATA_TOPIC_ID, 0});

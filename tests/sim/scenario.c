@@ -185,7 +185,7 @@ static void move(struct world *world)
     struct node *node = broker_node(machine);
     struct partition *partition;
     for (size_t at = 0; node && map_next(&node->replicas.partitions, &at, &partition);) {
-        struct log_dir *dir = node->dirs.items[partition->dir == node->dirs.items[0]];
+        struct log_dir *dir = node->log_dirs.dirs.items[partition->dir == node->log_dirs.dirs.items[0]];
         char name[100];
         if (!partition->log || dir->failed)
             continue;

@@ -333,7 +333,7 @@ void truth_watch(struct world *world, struct machine *machine)
     if (node->replicas.rot_found && !world->truth->rotted.count)
         world_fail(world, "S6", "%s takes good records for damaged", machine->host);
     rot_watch(world, machine);
-    note_topics(world, node->image);
+    note_topics(world, node->view.image);
     brokers_watch(world, machine);
     decisions_watch(world, node);
     for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition); i++) {

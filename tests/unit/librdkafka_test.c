@@ -172,7 +172,7 @@ Test(librdkafka, hears_of_no_leader_where_there_is_none)
     struct request request = {0};
     struct leader_hint hint = {-1, -1};
     struct leader_endpoints endpoints = {0};
-    node->image = image;
+    node->view.image = image;
     hint_leader(node, &request, &(struct meta_partition){.leader = -1, .leader_epoch = 5}, &hint, &endpoints);
     cr_expect(hint.leader_id == -1 && hint.leader_epoch == -1 && endpoints.count == 0);
     mem_free(node);

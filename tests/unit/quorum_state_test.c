@@ -1,5 +1,5 @@
 /* quorum_state_test.c - what a member of the quorum has promised is read as it was written, or not at all. */
-#include "broker/node/node.h"
+#include "broker/quorum/quorum.h"
 #include "tests/unit/disk.h"
 
 #include <criterion/criterion.h>
@@ -12,14 +12,15 @@ static int64_t no_time(struct env *env)
 
 static const struct env_ops still = {.now_ms = no_time, .wall_ms = no_time};
 static struct env env = {.ops = &still};
-static struct node node = {.env = &env};
+static struct runtime runtime = {.env = &env};
+static struct quorum the_quorum;
 static const struct uuid disks[] = {{{0}}, {{1}}, {{2}}, {{3}}};
 
 static struct quorum *begin(void)
 {
-    struct quorum *quorum = &node.quorum;
+    struct quorum *quorum = &the_quorum;
     env.disk = disk_begin(1);
-    quorum->node = &node;
+    quorum->runtime = &runtime;
     quorum->dir = mem_copy_text("/", 1);
     for (int32_t id = 1; id <= 3; id++)
         vec_push(&quorum->raft.voters, ((struct raft_voter){.id = id, .directory = disks[id]}));

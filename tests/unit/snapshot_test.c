@@ -1,6 +1,6 @@
 /* snapshot_test.c - where there is no room for a snapshot of the metadata it is tried again, but now and
  * then. */
-#include "broker/node/node.h"
+#include "broker/node/node_metadata.h"
 #include "tests/bench/lab.h"
 
 #include <criterion/criterion.h>
@@ -378,12 +378,14 @@ Test(snapshot, has_another_version_of_topics_than_what_it_replaces)
 {
     static struct config config;
     struct node *node = mem_zalloc(sizeof *node);
-    node->config = &config;
-    node->image = image_with("old", 1);
-    node->settings = (struct settings){&config, node->image, 1};
-    uint64_t version = node->image->topics_version;
+    node->runtime.config = &config;
+    node->view.runtime = &node->runtime;
+    node->registration = (struct registration){.view = &node->view, .log_dirs = &node->log_dirs};
+    node->view.image = image_with("old", 1);
+    node->view.settings = (struct settings){&config, node->view.image, 1};
+    uint64_t version = node->view.image->topics_version;
     node_adopt(node, image_with("new", 2));
-    cr_expect_gt(node->image->topics_version, version);
-    image_free(node->image);
+    cr_expect_gt(node->view.image->topics_version, version);
+    image_free(node->view.image);
     mem_free(node);
 }

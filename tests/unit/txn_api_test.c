@@ -46,9 +46,9 @@ static void begin(void)
     group_world_topic("t", 1);
     group_world.on_reply = take_answer;
     node = mem_zalloc(sizeof *node);
-    node->env = &group_world.env;
+    node->runtime.env = &group_world.env;
     node->server.owner = node;
-    node->image = group_world.image;
+    node->view.image = group_world.image;
     node->coordinators = group_world.coordinators;
     node->coordinators.kinds[COORDINATOR_TXN] = &txn_kind;
     node->coordinators.kinds[COORDINATOR_GROUP] = &group_kind;
@@ -58,7 +58,7 @@ static void begin(void)
 
 static void end(void)
 {
-    vec_free(&node->timers.heap);
+    vec_free(&node->runtime.timers.heap);
     map_free(&node->coordinators.shards[COORDINATOR_TXN]);
     mem_free(node);
     group_world_end();
@@ -120,6 +120,6 @@ Test(txn_api, the_first_offsets_wait_for_their_topic, .init = begin, .fini = end
     seekers_settle(node);
     cr_assert(answers == 1 && told == KE_NONE);
     cr_assert(txn_has_partition(txn, STR("__consumer_offsets"), 0));
-    timer_cancel(&node->timers, &request.timer);
+    timer_cancel(&node->runtime.timers, &request.timer);
     arena_free(&request.arena);
 }

@@ -29,9 +29,9 @@ static void begin(void)
     group_world_begin_as(&txn_kind, 1);
     group_world.on_reply = take_answer;
     node = mem_zalloc(sizeof *node);
-    node->env = &group_world.env;
+    node->runtime.env = &group_world.env;
     node->server.owner = node;
-    node->image = group_world.image;
+    node->view.image = group_world.image;
     list_init(&node->listings);
     map_put_int(&node->coordinators.shards[COORDINATOR_TXN], 0, &group_world.shard);
     for (int i = 0; i < TXNS; i++) {
@@ -43,7 +43,7 @@ static void begin(void)
 static void end(void)
 {
     listings_free(node);
-    vec_free(&node->timers.heap);
+    vec_free(&node->runtime.timers.heap);
     map_free(&node->coordinators.shards[COORDINATOR_TXN]);
     mem_free(node);
     group_world_end();
@@ -82,7 +82,8 @@ Test(txn_list, a_pattern_never_holds_up_a_turn, .init = begin, .fini = end)
         group_world.steps = 0;
         listings_settle(node);
         cr_assert_leq(group_world.steps, TURN_STEPS);
-        cr_assert(answers == 2 || timers_next(&node->timers) <= group_world.now_ms, "There is a next turn.");
+        cr_assert(answers == 2 || timers_next(&node->runtime.timers) <= group_world.now_ms,
+                  "There is a next turn.");
         if (answers == 1)
             cr_assert_eq(listed, 10, "The quick one does not wait for the other.");
     }

@@ -6,6 +6,7 @@
  * the next controller.
  */
 #include "broker/api/api.h"
+#include "broker/controller/controller.h"
 
 enum { SPREAD_MS = 3000, PRODUCER_ID_BLOCK = 1000, CREATE_MS = 30000 };
 
@@ -19,12 +20,12 @@ struct answer {
  */
 static void watch_session(struct node *node)
 {
-    const struct controller *controller = node->controller;
+    const struct controller *controller = node->quorum.controller;
     int64_t soon_ms = controller->hang_ms / 2;
-    int64_t end =
-        env_now(node->env) + (soon_ms && soon_ms < controller->session_ms ? soon_ms : controller->session_ms);
-    if (node->controller_timer.at_ms > end)
-        timer_set(&node->timers, &node->controller_timer, end);
+    int64_t end = env_now(node->runtime.env) +
+                  (soon_ms && soon_ms < controller->session_ms ? soon_ms : controller->session_ms);
+    if (node->quorum.controller_timer.at_ms > end)
+        timer_set(&node->runtime.timers, &node->quorum.controller_timer, end);
 }
 
 /* Not one whose registration is refused: another process may have its id. */
@@ -42,9 +43,9 @@ static int32_t waiting_broker(const struct request *request, const void *respons
 static void note_waiting(const struct answer *answer, bool waits)
 {
     struct node *node = answer->request->server->owner;
-    if (answer->broker_id < 0 || !node->controller)
+    if (answer->broker_id < 0 || !node->quorum.controller)
         return;
-    controller_keeps_waiting(node->controller, answer->broker_id, waits, env_now(node->env));
+    controller_keeps_waiting(node->quorum.controller, answer->broker_id, waits, env_now(node->runtime.env));
     watch_session(node);
 }
 
@@ -77,10 +78,10 @@ void reply_when_committed(struct node *node, struct request *request, const void
 
 static struct controller *controller_now(struct node *node)
 {
-    struct controller *controller = node->controller;
+    struct controller *controller = node->quorum.controller;
     if (!controller)
         return NULL;
-    controller->wall_ms = env_wall(node->env);
+    controller->wall_ms = env_wall(node->runtime.env);
     controller->voters.count = 0;
     for (size_t i = 0; i < node->quorum.raft.voters.count && i < REPLICAS_MAX; i++)
         ids_add(&controller->voters, node->quorum.raft.voters.items[i].id);
@@ -101,7 +102,7 @@ static bool may_ask(const void *who, enum acl_operation operation, enum acl_reso
         struct arena *arena = &request->arena;                           \
         struct controller *controller = controller_now(node);            \
         struct response_type *response = wire_new(arena, response_type); \
-        if (node->acl_rules.on)                                          \
+        if (node->view.acl_rules.on)                                     \
             controller->asker = (struct asker){may_ask, request};        \
         call;                                                            \
         controller->asker = (struct asker){0};                           \
@@ -112,8 +113,8 @@ static bool may_ask(const void *who, enum acl_operation operation, enum acl_reso
  */
 static void set_allowance(struct node *node, const struct request *request, int16_t strict)
 {
-    node->controller->allowance = (struct allowance){request_quota(node, request, QUOTA_MUTATION),
-                                                     env_now(node->env), request->version >= strict};
+    node->quorum.controller->allowance = (struct allowance){
+        request_quota(node, request, QUOTA_MUTATION), env_now(node->runtime.env), request->version >= strict};
 }
 
 static int32_t pause_of(const struct allowance *allowance)
@@ -191,7 +192,7 @@ void handle_broker_registration(struct node *node, struct request *request)
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
     } else {
         response->error_code =
-            controller_register(controller, asked, env_now(node->env), &response->broker_epoch);
+            controller_register(controller, asked, env_now(node->runtime.env), &response->broker_epoch);
         if (!response->error_code)
             request->conn->broker_id = asked->broker_id;
     }
@@ -214,7 +215,7 @@ void handle_broker_heartbeat(struct node *node, struct request *request)
     struct broker_heartbeat_response *response = wire_new(&request->arena, broker_heartbeat_response);
     struct controller *controller = controller_now(node);
     REFUSE_WITHOUT_CONTROLLER()
-    response->error_code = controller_heartbeat(controller, asked, env_now(node->env), response);
+    response->error_code = controller_heartbeat(controller, asked, env_now(node->runtime.env), response);
     if (!response->error_code) {
         watch_session(node);
         request->conn->broker_id = asked->broker_id;
@@ -285,7 +286,7 @@ static void on_created(void *context, enum err err, void *body, struct arena *ar
             unmade_free(node);
         map_put_str(&node->unmade, topic->name, mem_copy_str(topic->error_message));
         if (server_may_complain(&node->server))
-            log_event(&node->logger, LOG_WARN, "api", "cannot create a topic that a client asked for",
+            log_event(&node->runtime.logger, LOG_WARN, "api", "cannot create a topic that a client asked for",
                       "topic=%.*s error=%s reason=\"%.*s\"", STR_ARG(topic->name),
                       kafka_error_name(topic->error_code), STR_ARG(topic->error_message));
     }
@@ -303,21 +304,21 @@ static int32_t count_open_brokers(const struct image *image)
 static void describe_internal(const struct node *node, const struct internal_topic *own, struct arena *arena,
                               struct create_topics_request_topic *topic)
 {
-    int32_t open = count_open_brokers(node->image);
-    int64_t replicas = config_int(node->config, own->replicas);
+    int32_t open = count_open_brokers(node->view.image);
+    int64_t replicas = config_int(node->runtime.config, own->replicas);
     /* Whoever asks for a number gets that or, until enough brokers are there, nothing. */
-    bool adapts = !config_given(node->config, own->replicas) && replicas > open;
+    bool adapts = !config_given(node->runtime.config, own->replicas) && replicas > open;
     topic->replication_factor = (int16_t)(adapts ? open : replicas);
-    topic->num_partitions = (int32_t)config_int(node->config, own->partitions);
+    topic->num_partitions = (int32_t)config_int(node->runtime.config, own->partitions);
     wire_array(arena, &topic->configs, create_topics_request_config, 5);
     struct create_topics_request_config *configs = topic->configs.items;
     int32_t count = 0;
     configs[count++] = (struct create_topics_request_config){STR("cleanup.policy"), str_of(own->cleanup)};
-    configs[count++] = (struct create_topics_request_config){STR("segment.bytes"),
-                                                             str_of(config_text(node->config, own->segment))};
+    configs[count++] = (struct create_topics_request_config){
+        STR("segment.bytes"), str_of(config_text(node->runtime.config, own->segment))};
     if (own->min_isr) /* As a setting of the topic, so that leaders and controller go by the same number. */
         configs[count++] = (struct create_topics_request_config){
-            STR("min.insync.replicas"), str_of(config_text(node->config, own->min_isr))};
+            STR("min.insync.replicas"), str_of(config_text(node->runtime.config, own->min_isr))};
     if (strcmp(own->cleanup, "delete") == 0) { /* Its coordinator alone knows what may go. */
         configs[count++] = (struct create_topics_request_config){STR("retention.ms"), STR("-1")};
         configs[count++] = (struct create_topics_request_config){STR("retention.bytes"), STR("-1")};
@@ -336,15 +337,15 @@ void create_topics_for(struct node *node, const struct request *client, struct c
     if (request->topics.count > 0 && client)
         call_controller_for(client, &call, request);
     else if (request->topics.count > 0)
-        channel_call(node, &call, request);
+        channel_call(&node->quorum, &call, request);
 }
 
 /* What this broker was told, and the controller may not have been; -1: it is left to the controller. */
 static int64_t own_default(const struct node *node, const char *name, int64_t most)
 {
     for (enum setting_source source = SETTING_BROKER; source <= SETTING_STATIC; source++)
-        if (broker_setting_from(&node->settings, source, name)) {
-            int64_t number = broker_setting_int(&node->settings, name);
+        if (broker_setting_from(&node->view.settings, source, name)) {
+            int64_t number = broker_setting_int(&node->view.settings, name);
             return number < most ? number : most;
         }
     return -1;
@@ -362,7 +363,7 @@ void create_missing_topics(struct node *node, const struct request *client, cons
         topic->name = names[i];
         topic->num_partitions = (int32_t)own_default(node, "num.partitions", INT32_MAX);
         topic->replication_factor = (int16_t)own_default(node, "default.replication.factor", INT16_MAX);
-        first_topics_shape(node->config, &arena, topic);
+        first_topics_shape(node->runtime.config, &arena, topic);
         for (int t = 0; t < INTERNAL_TOPICS; t++)
             if (str_is(names[i], internal_topic_at(t)->name))
                 describe_internal(node, internal_topic_at(t), &arena, topic);

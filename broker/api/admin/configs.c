@@ -50,18 +50,20 @@ static void add_broker_values(struct describing *d, const char *name)
     for (enum setting_source source = SETTING_BROKER; source <= SETTING_DEFAULT; source++)
         for (size_t i = 0; i < countof(names) && names[i]; i++)
             if (i == 0 || d->out->synonyms.count > before)
-                add_synonym(d, names[i], broker_setting_from(&d->node->settings, source, names[i]), source);
+                add_synonym(d, names[i], broker_setting_from(&d->node->view.settings, source, names[i]),
+                            source);
 }
 
 /* Of a name without a default of its own: listener.name.NAME.OPTION, or an unknown one. */
 static void add_given_values(struct describing *d, const char *name)
 {
     const struct node *node = d->node;
-    add_synonym(d, name, broker_setting_from(&node->settings, SETTING_BROKER, name), SETTING_BROKER);
-    add_synonym(d, name, broker_setting_from(&node->settings, SETTING_ALL_BROKERS, name),
+    add_synonym(d, name, broker_setting_from(&node->view.settings, SETTING_BROKER, name), SETTING_BROKER);
+    add_synonym(d, name, broker_setting_from(&node->view.settings, SETTING_ALL_BROKERS, name),
                 SETTING_ALL_BROKERS);
-    const char *given = map_get_str(&node->config->values, str_of(name));
-    add_synonym(d, name, given ? given : map_get_str(&node->config->unknown, str_of(name)), SETTING_STATIC);
+    const char *given = map_get_str(&node->runtime.config->values, str_of(name));
+    add_synonym(d, name, given ? given : map_get_str(&node->runtime.config->unknown, str_of(name)),
+                SETTING_STATIC);
 }
 
 /* Where a config is unset here, Kafka describes a default that means the same. NULL: it describes none
@@ -128,9 +130,10 @@ static void describe_owned(struct describing *d, const struct describe_configs_r
         if (!is_wanted(d, str_of(option->name)))
             continue;
         begin(d, &option->option, &result->configs.items[result->configs.count++]);
-        add_synonym(d, option->name,
-                    image_config(node->image, resource->resource_type, resource->resource_name, option->name),
-                    source);
+        add_synonym(
+            d, option->name,
+            image_config(node->view.image, resource->resource_type, resource->resource_name, option->name),
+            source);
         if (option->broker_name)
             add_broker_values(d, option->broker_name);
         else if (resource->resource_type == RESOURCE_GROUP)
@@ -138,7 +141,8 @@ static void describe_owned(struct describing *d, const struct describe_configs_r
         if (d->out->synonyms.count == 0) {
             char number[NUMBER_TEXT];
             d->out->config_source = SETTING_DEFAULT;
-            d->out->value = arena_str(d->arena, str_of(config_topic_default(node->config, option, number)));
+            d->out->value =
+                arena_str(d->arena, str_of(config_topic_default(node->runtime.config, option, number)));
         }
         end(d);
     }
@@ -159,7 +163,7 @@ static void describe_broker_option(struct describing *d, struct str name, bool a
 {
     static const struct option unknown = {.name = ""}; /* Its type, 0, is UNKNOWN. */
     const char *text = arena_str(d->arena, name).data;
-    const char *general = all ? image_config(d->node->image, RESOURCE_BROKER, STR(""), text) : NULL;
+    const char *general = all ? image_config(d->node->view.image, RESOURCE_BROKER, STR(""), text) : NULL;
     if (all && !general)
         return;
     struct dynamic_config config = dynamic_config_of(name);
@@ -187,7 +191,7 @@ static void describe_broker_id(struct describing *d, struct describe_configs_res
     static const struct option broker_id = {
         .name = "broker.id", .type = OPTION_INT, .doc = "Another name of node.id."};
     begin(d, &broker_id, &result->configs.items[result->configs.count++]);
-    add_synonym(d, broker_id.name, arena_printf(d->arena, "%d", d->node->id).data, SETTING_STATIC);
+    add_synonym(d, broker_id.name, arena_printf(d->arena, "%d", d->node->runtime.id).data, SETTING_STATIC);
     add_synonym(d, broker_id.name, "-1", SETTING_DEFAULT);
     end(d);
 }
@@ -197,10 +201,11 @@ static void describe_broker(struct describing *d, const struct describe_configs_
 {
     const struct node *node = d->node;
     bool all = str_empty(resource->resource_name);
-    const struct config_set *own = image_config_set(node->image, RESOURCE_BROKER, resource->resource_name);
-    const struct config_set *general = image_config_set(node->image, RESOURCE_BROKER, STR(""));
+    const struct config_set *own =
+        image_config_set(node->view.image, RESOURCE_BROKER, resource->resource_name);
+    const struct config_set *general = image_config_set(node->view.image, RESOURCE_BROKER, STR(""));
     const struct map *places[] = {own ? &own->values : NULL, general ? &general->values : NULL,
-                                  &node->config->values, &node->config->unknown};
+                                  &node->runtime.config->values, &node->runtime.config->unknown};
     size_t most = broker_option_count + inert_option_count + 1;
     for (size_t i = 0; i < countof(places); i++)
         most += places[i] ? places[i]->count : 0;
@@ -237,7 +242,7 @@ static void describe_metrics(struct describing *d, const struct describe_configs
         begin(d, option, &result->configs.items[result->configs.count++]);
         add_synonym(
             d, option->name,
-            image_config(d->node->image, RESOURCE_CLIENT_METRICS, resource->resource_name, option->name),
+            image_config(d->node->view.image, RESOURCE_CLIENT_METRICS, resource->resource_name, option->name),
             SETTING_CLIENT_METRICS);
         if (d->out->synonyms.count == 0) {
             d->out->config_source = SETTING_DEFAULT;
@@ -271,18 +276,18 @@ static int16_t check_name(const struct node *node, const struct describe_configs
     int32_t id;
     switch (resource->resource_type) {
     case RESOURCE_TOPIC:
-        if (image_topic(node->image, name))
+        if (image_topic(node->view.image, name))
             return KE_NONE;
         *why = topic_name_fault(name) ? str_of(topic_name_fault(name))
                                       : STR("This server does not host this topic-partition.");
         return topic_name_fault(name) ? KE_INVALID_TOPIC_EXCEPTION : KE_UNKNOWN_TOPIC_OR_PARTITION;
     case RESOURCE_BROKER:
-        if (str_empty(name) || (item_number(name, &id) && id == node->id))
+        if (str_empty(name) || (item_number(name, &id) && id == node->runtime.id))
             return KE_NONE;
         *why =
             item_number(name, &id)
                 ? arena_printf(arena, "Unexpected broker id, expected %d or empty string, but received %.*s",
-                               node->id, STR_ARG(name))
+                               node->runtime.id, STR_ARG(name))
                 : arena_printf(arena, "Broker id must be an integer, but it is: %.*s", STR_ARG(name));
         return KE_INVALID_REQUEST;
     case RESOURCE_GROUP:
@@ -351,7 +356,7 @@ void handle_list_config_resources(struct node *node, struct request *request)
     const struct list_config_resources_request *asked = request->body;
     struct arena *arena = &request->arena;
     struct list_config_resources_response *response = wire_new(arena, list_config_resources_response);
-    const struct image *image = node->image;
+    const struct image *image = node->view.image;
     int32_t count = 0,
             most = (int32_t)(image->topics.count + 2 * image->brokers.count + image->configs.count);
     wire_array(arena, &response->config_resources, list_config_resources_response_config_resource, most);

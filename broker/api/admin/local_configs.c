@@ -25,12 +25,12 @@ static const struct {
 static int16_t check_broker(const struct node *node, struct str name, struct arena *arena, struct str *why)
 {
     char id[16];
-    snprintf(id, sizeof id, "%d", node->id);
+    snprintf(id, sizeof id, "%d", node->runtime.id);
     if (str_is(name, id))
         return KE_NONE;
     *why = str_empty(name) ? STR("Broker id must not be empty")
                            : arena_printf(arena, "Unexpected broker id, expected %d but received %.*s",
-                                          node->id, STR_ARG(name));
+                                          node->runtime.id, STR_ARG(name));
     return KE_INVALID_REQUEST;
 }
 
@@ -54,7 +54,7 @@ void describe_loggers(const struct node *node, const struct describe_configs_req
             continue;
         struct describe_configs_response_config *out = &result->configs.items[count++];
         out->name = str_of(name);
-        out->value = str_of(levels[log_level_of(&node->logger, name)].name);
+        out->value = str_of(levels[log_level_of(&node->runtime.logger, name)].name);
         out->config_source = DYNAMIC_BROKER_LOGGER;
     }
     result->configs.count = count;
@@ -110,7 +110,7 @@ static int16_t change_levels(struct node *node, const resource *asked, bool vali
     int16_t error = check_broker(node, asked->resource_name, arena, why);
     for (int pass = 0; pass < 2 && !error && !(pass && validate_only); pass++)
         for (int32_t i = 0; i < asked->configs.count && !error; i++)
-            error = change_level(&node->logger, &asked->configs.items[i], pass == 0, arena, why);
+            error = change_level(&node->runtime.logger, &asked->configs.items[i], pass == 0, arena, why);
     return error;
 }
 
@@ -124,7 +124,7 @@ static int16_t check_dirs(const struct node *node, const resource *asked, struct
         const char *at = str_empty(config->value) ? NULL : arena_str(arena, config->value).data;
         struct str item;
         while (str_is(config->name, "cordoned.log.dirs") && list_next(&at, &item))
-            if (!str_is(item, "*") && !dirs_named(node, item)) {
+            if (!str_is(item, "*") && !dirs_named(&node->log_dirs, item)) {
                 *why = arena_printf(
                     arena,
                     "Invalid entry in cordoned.log.dirs: %.*s. All cordoned log dirs must be entries "
@@ -150,13 +150,14 @@ static int16_t check_keys(const struct request *request, const resource *asked, 
                           struct str *why)
 {
     const struct node *node = request->server->owner;
-    const struct map *now = request->key == API_ALTER_CONFIGS ? NULL : node_own_settings(node, node->image);
+    const struct map *now =
+        request->key == API_ALTER_CONFIGS ? NULL : node_own_settings(&node->view, node->view.image);
     struct map then = {0};
     struct buf reason = {0};
     struct str name;
     char *value;
     /* Who may not change them shall not learn which files there are. */
-    if (!node->try_keys || !changes_keys(asked) ||
+    if (!node->auth.try_keys || !changes_keys(asked) ||
         !may(request, ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME))
         return KE_NONE;
     for (size_t at = 0; now && map_next_key(now, &at, &name, &value);)
@@ -168,7 +169,7 @@ static int16_t check_keys(const struct request *request, const resource *asked, 
         else if (config->value.size >= 0)
             map_put_str(&then, config->name, (void *)(uintptr_t)arena_str(arena, config->value).data);
     }
-    bool good = node->try_keys(node->keys, &then, &reason);
+    bool good = node->auth.try_keys(node->auth.keys, &then, &reason);
     if (!good)
         *why = arena_str(arena, (struct str){(char *)reason.data, (int32_t)reason.size});
     buf_free(&reason);
@@ -181,7 +182,7 @@ static int16_t check_references(const struct node *node, const resource *asked, 
                                 struct str *why)
 {
     for (int32_t i = 0; i < asked->configs.count; i++)
-        if (providers_are_meant(config_text(node->config, "config.providers"),
+        if (providers_are_meant(config_text(node->runtime.config, "config.providers"),
                                 asked->configs.items[i].value)) {
             *why = arena_printf(arena, "%.*s: " PROVIDERS_TOO_LATE, STR_ARG(asked->configs.items[i].name));
             return KE_INVALID_CONFIG;
@@ -198,8 +199,8 @@ static bool keeps_protocols(const struct node *node, const char *map, struct are
                                             [SECURITY_SSL] = "SSL",
                                             [SECURITY_SASL_PLAINTEXT] = "SASL_PLAINTEXT",
                                             [SECURITY_SASL_SSL] = "SASL_SSL"};
-    for (int i = 0; i < node->listeners.count; i++) {
-        const struct listener *listener = &node->listeners.list[i];
+    for (int i = 0; i < node->view.listeners.count; i++) {
+        const struct listener *listener = &node->view.listeners.list[i];
         const char *entry = arena_printf(arena, "%s:%s", listener->name, protocols[listener->security]).data,
                    *at = map;
         bool found = false;
@@ -221,7 +222,7 @@ static int16_t check_listeners(const struct node *node, const resource *asked, s
             continue;
         bool changes = str_is(config->name, "listeners")
                            ? config->config_operation != OP_SET ||
-                                 !str_is(config->value, config_text(node->config, "listeners"))
+                                 !str_is(config->value, config_text(node->runtime.config, "listeners"))
                            : str_is(config->name, "listener.security.protocol.map") &&
                                  !keeps_protocols(node, arena_str(arena, config->value).data, arena);
         if (changes) {
@@ -241,7 +242,7 @@ static int16_t check_own(const struct request *request, const resource *asked, s
 {
     const struct node *node = request->server->owner;
     char id[16];
-    snprintf(id, sizeof id, "%d", node->id);
+    snprintf(id, sizeof id, "%d", node->runtime.id);
     if (!str_is(asked->resource_name, id))
         return KE_NONE;
     int16_t error = check_references(node, asked, arena, why);

@@ -77,7 +77,7 @@ static void describe_dir(struct node *node, const struct log_dir *dir, const str
     }
     result->topics.count = topics;
     int64_t total, free_bytes;
-    if (!node->env->disk->ops->space(node->env->disk, dir->path, &total, &free_bytes)) {
+    if (!node->runtime.env->disk->ops->space(node->runtime.env->disk, dir->path, &total, &free_bytes)) {
         result->total_bytes = total;
         result->usable_bytes = free_bytes;
     }
@@ -90,10 +90,10 @@ void handle_describe_log_dirs(struct node *node, struct request *request)
     struct map wanted = {0};
     find_wanted(node, asked, &wanted);
     wire_array(&request->arena, &response->results, describe_log_dirs_response_result,
-               (int32_t)node->dirs.count);
-    for (size_t i = 0; i < node->dirs.count; i++)
-        describe_dir(node, node->dirs.items[i], asked->topics.count < 0 ? NULL : &wanted, &request->arena,
-                     &response->results.items[i]);
+               (int32_t)node->log_dirs.dirs.count);
+    for (size_t i = 0; i < node->log_dirs.dirs.count; i++)
+        describe_dir(node, node->log_dirs.dirs.items[i], asked->topics.count < 0 ? NULL : &wanted,
+                     &request->arena, &response->results.items[i]);
     map_free(&wanted);
     request_reply(request, response);
 }
@@ -102,8 +102,8 @@ static int16_t alter_dir(struct node *node, struct map *seen, struct str path, s
                          int32_t index)
 {
     char name[SEGMENT_PATH_MAX];
-    const struct topic *topic = image_topic(node->image, topic_name);
-    struct log_dir *dir = dirs_named(node, path);
+    const struct topic *topic = image_topic(node->view.image, topic_name);
+    struct log_dir *dir = dirs_named(&node->log_dirs, path);
     if (!dir)
         return KE_LOG_DIR_NOT_FOUND;
     struct partition *partition = topic ? replicas_find(&node->replicas, topic->id, index) : NULL;
@@ -195,12 +195,12 @@ void handle_describe_producers(struct node *node, struct request *request)
                 replicas_find_named(&node->replicas, topic->name, topic->partition_indexes.items[p]);
             result->partition_index = topic->partition_indexes.items[p];
             /* Any replica knows them, and a tool may want to compare. */
-            result->error_code =
-                topic_name_fault(topic->name) ? KE_INVALID_TOPIC_EXCEPTION
-                : refused                     ? refused
-                : !partition ? absent_error(image_topic(node->image, topic->name), result->partition_index)
-                : partition->log ? KE_NONE
-                                 : KE_KAFKA_STORAGE_ERROR;
+            result->error_code = topic_name_fault(topic->name) ? KE_INVALID_TOPIC_EXCEPTION
+                                 : refused                     ? refused
+                                 : !partition     ? absent_error(image_topic(node->view.image, topic->name),
+                                                                 result->partition_index)
+                                 : partition->log ? KE_NONE
+                                                  : KE_KAFKA_STORAGE_ERROR;
             if (!result->error_code)
                 describe_producers(partition, &request->arena, result);
         }

@@ -34,20 +34,21 @@ void handle_get_telemetry_subscriptions(struct node *node, struct request *reque
         wire_new(arena, get_telemetry_subscriptions_response);
     struct str traits[TRAITS];
     char port[PORT_TEXT];
-    struct telemetry_caller caller = {asked->client_instance_id, traits, request->conn, env_now(node->env)};
+    struct telemetry_caller caller = {asked->client_instance_id, traits, request->conn,
+                                      env_now(node->runtime.env)};
     struct wanted wanted = {.id = 0};
     if (uuid_is_zero(caller.id)) {
         uint8_t random[16];
-        node->env->ops->random(node->env, random, sizeof random);
+        node->runtime.env->ops->random(node->runtime.env, random, sizeof random);
         caller.id = uuid_make(random);
     }
     note_traits(request, traits, port);
-    response->error_code = telemetry_ask(&node->telemetry, node->image, &caller, &wanted);
+    response->error_code = telemetry_ask(&node->telemetry, node->view.image, &caller, &wanted);
     if (!response->error_code) {
         response->client_instance_id = caller.id;
         response->subscription_id = wanted.id;
         response->push_interval_ms = wanted.interval_ms;
-        response->telemetry_max_bytes = (int32_t)config_int(node->config, "telemetry.max.bytes");
+        response->telemetry_max_bytes = (int32_t)config_int(node->runtime.config, "telemetry.max.bytes");
         response->accepted_compression_types.items = (int8_t *)(uintptr_t)codecs;
         response->accepted_compression_types.count = countof(codecs);
         /* What it sent last shall be all that one has to know. */
@@ -67,15 +68,16 @@ void handle_push_telemetry(struct node *node, struct request *request)
     struct str traits[TRAITS];
     char port[PORT_TEXT];
     const struct telemetry_caller caller = {sent->client_instance_id, traits, request->conn,
-                                            env_now(node->env)};
+                                            env_now(node->runtime.env)};
     const struct telemetry_push push = {sent->subscription_id, sent->terminating, sent->compression_type,
-                                        sent->metrics, config_int(node->config, "telemetry.max.bytes")};
+                                        sent->metrics,
+                                        config_int(node->runtime.config, "telemetry.max.bytes")};
     note_traits(request, traits, port);
     response->error_code = uuid_is_zero(caller.id) || uuid_eq(caller.id, one)
                                ? KE_INVALID_REQUEST
-                               : telemetry_push(&node->telemetry, node->image, &caller, &push);
+                               : telemetry_push(&node->telemetry, node->view.image, &caller, &push);
     if (response->error_code == KE_TELEMETRY_TOO_LARGE && server_may_complain(&node->server))
-        log_event(&node->logger, LOG_WARN, "telemetry",
+        log_event(&node->runtime.logger, LOG_WARN, "telemetry",
                   "a client sends too many metrics at once; subscribe to fewer, or raise telemetry.max.bytes",
                   "peer=%s client=\"%.*s\" bytes=%d", request->conn->peer, STR_ARG(request->client_id),
                   sent->metrics.size);
@@ -156,7 +158,7 @@ bool clients_describe(struct node *node, struct request *request)
 {
     const struct describe_configs_request *asked = request->body;
     struct arena *arena = &request->arena;
-    int64_t now_ms = env_now(node->env);
+    int64_t now_ms = env_now(node->runtime.env);
     if (asked->resources.count != 1 || asked->resources.items[0].resource_type != RESOURCE_CLIENT)
         return false;
     struct describe_configs_response *response = wire_new(arena, describe_configs_response);

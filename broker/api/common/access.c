@@ -99,7 +99,7 @@ int16_t access_error(enum acl_resource resource)
 struct acl_who request_who(const struct request *request)
 {
     const struct node *node = request->server->owner;
-    return (struct acl_who){&node->acl_rules, &node->image->acls, request_user(request),
+    return (struct acl_who){&node->view.acl_rules, &node->view.image->acls, request_user(request),
                             request_host(request)};
 }
 
@@ -116,7 +116,7 @@ bool may_by_acls(const struct request *request, enum acl_operation operation, en
     if (quiet || !server_may_complain(&node->server))
         return false;
     bool of_cluster = operation == ACL_CLUSTER_ACTION;
-    log_event(&node->logger, of_cluster ? LOG_WARN : LOG_INFO, "acl",
+    log_event(&node->runtime.logger, of_cluster ? LOG_WARN : LOG_INFO, "acl",
               of_cluster
                   ? "refused what only nodes of the cluster may do; if this is one, its name has to stand "
                     "in super.users of all of them"
@@ -132,8 +132,8 @@ int16_t check_topic_access(const struct request *request, enum acl_operation ope
 {
     const struct node *node = request->server->owner;
     const struct topic *topic =
-        node->acl_rules.on && str_empty(name) ? image_topic_by_id(node->image, id) : NULL;
-    if (!node->acl_rules.on || (str_empty(name) && !topic))
+        node->view.acl_rules.on && str_empty(name) ? image_topic_by_id(node->view.image, id) : NULL;
+    if (!node->view.acl_rules.on || (str_empty(name) && !topic))
         return KE_NONE;
     return check_access(request, operation, ACL_TOPIC, topic ? str_of(topic->name) : name);
 }

@@ -29,7 +29,7 @@ static enum err unwrap(const struct wrapped *wrapped, const struct envelope_resp
     struct cursor in = cursor_of(data.data, data.size > 0 ? (size_t)data.size : 0);
     if (response->error_code) {
         if (response->error_code != KE_UNSUPPORTED_VERSION && server_may_complain(&wrapped->node->server))
-            log_event(&wrapped->node->logger, LOG_WARN, "api",
+            log_event(&wrapped->node->runtime.logger, LOG_WARN, "api",
                       response->error_code == KE_INVALID_REQUEST
                           ? "the controller cannot use a client's request"
                           : "the controller takes no requests of clients from this broker",
@@ -76,7 +76,8 @@ void call_controller_for(const struct request *client, const struct call *call, 
     struct envelope_request envelope = {.request_data = {inner.data, (int32_t)inner.size},
                                         .request_principal = principal(request_user(client), &user),
                                         .client_host_address = {host.bytes, host.size}};
-    channel_call(node, &(struct call){on_answer, wrapped, API_ENVELOPE, 0, call->timeout_ms}, &envelope);
+    channel_call(&node->quorum, &(struct call){on_answer, wrapped, API_ENVELOPE, 0, call->timeout_ms},
+                 &envelope);
     buf_free(&inner);
     buf_free(&user);
 }
@@ -116,7 +117,7 @@ static void forward_later(struct node *node, struct request *request)
     struct retry *retry = mem_alloc(sizeof *retry);
     *retry = (struct retry){.timer.fire = forward_again, .request = request};
     list_push(&node->retries, &retry->link);
-    timer_set(&node->timers, &retry->timer, env_now(node->env) + FORWARD_RETRY_MS);
+    timer_set(&node->runtime.timers, &retry->timer, env_now(node->runtime.env) + FORWARD_RETRY_MS);
 }
 
 /* As a controller without a leader answers. Epoch and offsets are left out: only a controller authorizes. */
@@ -140,13 +141,13 @@ static void on_forwarded(void *context, enum err err, void *response, struct are
 {
     struct request *request = context;
     struct node *node = request->server->owner;
-    int64_t now = env_now(node->env);
+    int64_t now = env_now(node->runtime.env);
     (void)arena;
     if (!err) {
         bool joined = request->key == API_ALTER_CONFIGS || request->key == API_INCREMENTAL_ALTER_CONFIGS;
         request_reply(request, joined ? local_configs_join(request, response) : response);
     } else if (err != ERR_INVALID && request->conn && now - request->arrived_ms < FORWARD_MS &&
-               !node->closing) {
+               !node->runtime.closing) {
         /* The controller is changing; whoever takes over will do it. */
         forward_later(node, request);
     } else {
@@ -158,7 +159,7 @@ void forward(struct request *request)
 {
     struct node *node = request->server->owner;
     if (request->key == API_DESCRIBE_QUORUM && raft_known_leader(&node->quorum.raft) < 0) {
-        if (env_now(node->env) - request->arrived_ms < LEADERLESS_WAIT_MS && !node->closing)
+        if (env_now(node->runtime.env) - request->arrived_ms < LEADERLESS_WAIT_MS && !node->runtime.closing)
             forward_later(node, request);
         else
             reply_leaderless(request);

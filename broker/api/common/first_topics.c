@@ -70,30 +70,30 @@ void first_topics_shape(const struct config *config, struct arena *arena, wish *
 static void create_missing(struct timer *timer)
 {
     struct node *node = container_of(timer, struct node, first_topics);
-    const char *at = config_text(node->config, "create.topics");
+    const char *at = config_text(node->runtime.config, "create.topics");
     bool missing = false;
     for (struct str item; list_next(&at, &item);) {
         struct create_topics_request_config config;
         wish topic = {0};
         if (!read_item(item, &topic, &config))
             continue;
-        if (image_topic(node->image, topic.name))
+        if (image_topic(node->view.image, topic.name))
             map_put_str(&node->topics_met, topic.name, node);
         if (map_get_str(&node->topics_met, topic.name))
             continue;
         missing = true;
-        if (node->state ==
+        if (node->runtime.state ==
             NODE_RUNNING) /* Each by itself: what the controller refuses keeps no other away. */
             create_topics_for(node, NULL, &(struct create_topics_request){.topics = {&topic, 1}});
     }
     if (missing)
-        timer_set(&node->timers, timer, env_now(node->env) + AGAIN_MS);
+        timer_set(&node->runtime.timers, timer, env_now(node->runtime.env) + AGAIN_MS);
 }
 
 void first_topics_begin(struct node *node)
 {
-    if (node->first_topics.fire || !config_given(node->config, "create.topics"))
+    if (node->first_topics.fire || !config_given(node->runtime.config, "create.topics"))
         return; /* Once in the life of a process. */
     node->first_topics.fire = create_missing;
-    timer_set(&node->timers, &node->first_topics, env_now(node->env));
+    timer_set(&node->runtime.timers, &node->first_topics, env_now(node->runtime.env));
 }

@@ -5,7 +5,7 @@ void hint_leader(struct node *node, struct request *request, const struct meta_p
                  struct leader_hint *current, struct leader_endpoints *endpoints)
 {
     struct endpoint endpoint;
-    const struct meta_broker *broker = image_broker(node->image, partition->leader);
+    const struct meta_broker *broker = image_broker(node->view.image, partition->leader);
     *current = (struct leader_hint){-1, -1};
     if (partition->leader < 0) /* librdkafka makes room for it, and reads there what was never written. */
         return;

@@ -34,7 +34,7 @@ bool loads_first(struct node *node, struct request *request, enum coordinator_ty
 {
     static const struct seeking loaded = {is_loaded, go_on, LOAD_MS, true};
     struct shard *shard;
-    if (env_now(node->env) - request->arrived_ms >= LOAD_MS ||
+    if (env_now(node->runtime.env) - request->arrived_ms >= LOAD_MS ||
         coordinator_find(&node->coordinators, type, key, &shard) != KE_COORDINATOR_LOAD_IN_PROGRESS)
         return false;
     struct loading *loading = arena_alloc(&request->arena, sizeof *loading);

@@ -11,7 +11,7 @@ struct rate *request_quota_as(struct node *node, const struct request *request, 
 {
     struct str client_id = request->client_id.size < 0 ? STR("") : request->client_id;
     struct quota_user who = {user, client_id, STR_NULL};
-    return quota_of(&node->quotas, node->image, kind, &who, env_now(node->env));
+    return quota_of(&node->quotas, node->view.image, kind, &who, env_now(node->runtime.env));
 }
 
 struct rate *request_quota(struct node *node, const struct request *request, enum quota_kind kind)
@@ -22,7 +22,7 @@ struct rate *request_quota(struct node *node, const struct request *request, enu
 int32_t throttle(struct node *node, const struct request *request, enum quota_kind kind, double amount)
 {
     struct rate *rate = request_quota(node, request, kind);
-    int64_t now = env_now(node->env);
+    int64_t now = env_now(node->runtime.env);
     if (!rate)
         return 0;
     rate_take(rate, amount, now);
@@ -32,16 +32,16 @@ int32_t throttle(struct node *node, const struct request *request, enum quota_ki
 void charge_time(struct node *node, struct rate *rate, int64_t begin_ns)
 {
     enum { NS_PER_PERCENT = 10000000 };
-    double used = (double)(env_now_ns(node->env) - begin_ns) / NS_PER_PERCENT;
+    double used = (double)(env_now_ns(node->runtime.env) - begin_ns) / NS_PER_PERCENT;
     /* Nothing takes a second: the node was halted, or a disk hung. The client cannot help that. */
-    rate_take(rate, used < 100 ? used : 100, env_now(node->env));
+    rate_take(rate, used < 100 ? used : 100, env_now(node->runtime.env));
     if (rate->left < -rate->most) /* His pauses are short, so he would never pay it off. */
         rate->left = -rate->most;
 }
 
 int64_t fetch_bytes_max(struct node *node, const struct request *request)
 {
-    int64_t most = config_int(node->config, "fetch.max.bytes");
+    int64_t most = config_int(node->runtime.config, "fetch.max.bytes");
     const struct rate *rate = request_quota(node, request, QUOTA_FETCH);
     if (!rate || rate->most >= (double)most)
         return most;
@@ -64,7 +64,8 @@ static int32_t *throttle_time_of(const struct request *request, void *response)
 void throttle_reply(struct request *request, void *response)
 {
     struct node *node = request->server->owner;
-    if (node->image->quota_count == 0 || !request->conn || request->conn->controller || request->of_broker)
+    if (node->view.image->quota_count == 0 || !request->conn || request->conn->controller ||
+        request->of_broker)
         return;
     int32_t *told = throttle_time_of(request, response), ms = throttle(node, request, QUOTA_REQUEST, 0);
     ms = ms < SHORT_PAUSE_MS ? ms : SHORT_PAUSE_MS;
@@ -79,11 +80,11 @@ void throttle_reply(struct request *request, void *response)
 void throttle_connection(struct conn *conn)
 {
     struct node *node = conn->server->owner;
-    int64_t now = env_now(node->env);
+    int64_t now = env_now(node->runtime.env);
     char spelt[ADDRESS_TEXT];
     const struct quota_user who = {STR_NULL, STR_NULL, address_spell(str_of(conn->peer), spelt)};
     struct rate *rate =
-        conn->controller ? NULL : quota_of(&node->quotas, node->image, QUOTA_CONNECT, &who, now);
+        conn->controller ? NULL : quota_of(&node->quotas, node->view.image, QUOTA_CONNECT, &who, now);
     if (!rate)
         return;
     rate_take(rate, 1, now);
@@ -182,9 +183,9 @@ void handle_describe_client_quotas(struct node *node, struct request *request)
         return;
     }
     wire_array(arena, &response->entries, describe_client_quotas_response_entry,
-               (int32_t)node->image->quota_count);
+               (int32_t)node->view.image->quota_count);
     response->entries.count = 0;
-    for (size_t at = 0; map_next(&node->image->configs, &at, &set);) {
+    for (size_t at = 0; map_next(&node->view.image->configs, &at, &set);) {
         struct quota_entity entity;
         if (set->type != RESOURCE_QUOTA)
             continue;

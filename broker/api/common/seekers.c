@@ -33,19 +33,20 @@ static void on_timeout(struct timer *timer)
 
 static bool must_wait(struct node *node, struct seeker *seeker)
 {
-    int64_t now = env_now(node->env), seen = seeker->seen;
+    int64_t now = env_now(node->runtime.env), seen = seeker->seen;
     if (seeker->until_ms && now >= seeker->until_ms)
         return false;
-    seeker->seen = node->image->next_offset;
+    seeker->seen = node->view.image->next_offset;
     /* To look is dear for who asks for all topics: not again before there is news. */
-    if (seeker->until_ms && seeker->seen == seen && !seeker->what->restless && fetchers_miss_any(node))
+    if (seeker->until_ms && seeker->seen == seen && !seeker->what->restless &&
+        fetchers_miss_any(&node->replication))
         return true;
     if (seeker->what->is_settled(node, seeker->request))
         return false;
     if (!seeker->until_ms) {
         seeker->until_ms = now + seeker->what->patience_ms;
         seeker->request->timer.fire = on_timeout;
-        timer_set(&node->timers, &seeker->request->timer, seeker->until_ms);
+        timer_set(&node->runtime.timers, &seeker->request->timer, seeker->until_ms);
     }
     return true;
 }

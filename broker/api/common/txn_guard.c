@@ -100,7 +100,7 @@ static void conclude(struct question *question, int16_t error)
     struct list told;
     list_init(&told);
     list_each_safe(&question->guards, link) {
-        if (!question->node->closing && !is_about(question, (struct txn_guard *)(void *)link))
+        if (!question->node->runtime.closing && !is_about(question, (struct txn_guard *)(void *)link))
             continue;
         list_unlink(link);
         list_push(&told, link);
@@ -135,7 +135,7 @@ static void on_answer(void *context, enum err err, void *response, struct arena 
     struct question *question = context;
     int16_t error = result_of(err, response);
     (void)arena;
-    if (!error && !question->node->closing &&
+    if (!error && !question->node->runtime.closing &&
         (question->stale || question->leader_epoch != leader_epoch_now(question)))
         ask(question);
     else
@@ -146,7 +146,7 @@ static void ask(struct question *question)
 {
     struct node *node = question->node;
     struct arena arena = {0};
-    const struct topic *txns = image_topic(node->image, STR("__transaction_state"));
+    const struct topic *txns = image_topic(node->view.image, STR("__transaction_state"));
     int32_t leader =
         txns ? txns->partitions[coordinator_partition(str_of(question->txn_id), txns->partition_count)].leader
              : -1;
@@ -168,8 +168,8 @@ static void ask(struct question *question)
     txn->topics.items[0].name = str_of(question->topic);
     txn->topics.items[0].partitions.items = &question->partition;
     txn->topics.items[0].partitions.count = 1;
-    ask_broker(node, leader, &(struct call){on_answer, question, API_ADD_PARTITIONS_TO_TXN, 5, CALL_MS},
-               request);
+    ask_broker(&node->peers, leader,
+               &(struct call){on_answer, question, API_ADD_PARTITIONS_TO_TXN, 5, CALL_MS}, request);
     arena_free(&arena);
 }
 

@@ -41,9 +41,10 @@ static bool make_room(struct map *all, int64_t now_ms)
 
 void astray_note(struct node *node, const struct request *produce, const struct meta_partition *partition)
 {
-    if (produce->version > PRODUCE_VERSION_MAX || partition->leader < 0 || partition->leader == node->id)
+    if (produce->version > PRODUCE_VERSION_MAX || partition->leader < 0 ||
+        partition->leader == node->runtime.id)
         return;
-    int64_t now = env_now(node->env);
+    int64_t now = env_now(node->runtime.env);
     struct astray_key key = key_of(produce->conn, partition);
     struct astray *astray = map_get(&node->astray, &key, sizeof key);
     if (astray)
@@ -64,7 +65,7 @@ void astray_redirect(struct node *node, const struct request *metadata, const st
         out->partitions.items[i].leader_id = -1;
         out->partitions.items[i].error_code = KE_LEADER_NOT_AVAILABLE;
         if (server_may_complain(&node->server))
-            log_event(&node->logger, LOG_INFO, "net",
+            log_event(&node->runtime.logger, LOG_INFO, "net",
                       "a producer stays with a former leader, and is told to look anew",
                       "peer=%s topic=%s partition=%d", metadata->conn->peer, topic->name, i);
     }

@@ -58,7 +58,7 @@ static int16_t move_start(struct node *node, struct str topic, int32_t index, in
     if (topic_is_internal(topic))
         return KE_INVALID_TOPIC_EXCEPTION;
     if (!partition)
-        return absent_error(image_topic(node->image, topic), index);
+        return absent_error(image_topic(node->view.image, topic), index);
     int16_t error = partition_check_leader(partition, -1);
     if (error)
         return error;
@@ -144,6 +144,6 @@ void handle_delete_records(struct node *node, struct request *request)
     request->context = deleting;
     request->timer.fire = on_timeout;
     if (deleting->waiting > 1)
-        timer_set(&node->timers, &request->timer, env_now(node->env) + asked->timeout_ms);
+        timer_set(&node->runtime.timers, &request->timer, env_now(node->runtime.env) + asked->timeout_ms);
     end_one(deleting);
 }

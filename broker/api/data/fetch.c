@@ -26,14 +26,14 @@ static int32_t preferred_replica(const struct node *node, const struct request *
                                  const struct partition *partition, int64_t offset)
 {
     const struct fetch_request *asked = request->body;
-    const char *selector = config_given(node->config, "replica.selector.class");
-    const struct meta_broker *self = image_broker(node->image, node->id);
+    const char *selector = config_given(node->runtime.config, "replica.selector.class");
+    const struct meta_broker *self = image_broker(node->view.image, node->runtime.id);
     if (!selector || !strstr(selector, "RackAware") || str_empty(asked->rack_id) || request->version < 11 ||
         partition->role != PARTITION_LEADER || !self || str_eq(self->rack, asked->rack_id))
         return -1;
     for (int32_t i = 0; i < partition->isr.count; i++) {
         const struct follower *follower = &partition->isr.followers[i];
-        const struct meta_broker *broker = image_broker(node->image, follower->id);
+        const struct meta_broker *broker = image_broker(node->view.image, follower->id);
         if (follower->member && follower->start_offset <= offset && follower->end_offset >= offset &&
             broker && !broker->fenced && str_eq(broker->rack, asked->rack_id))
             return follower->id;
@@ -48,7 +48,7 @@ static struct partition *partition_of(struct node *node, const struct slot *slot
 
 static int16_t missing_error(const struct node *node, const struct request *request, const struct slot *slot)
 {
-    const struct topic *topic = image_topic_by_id(node->image, slot->topic_id);
+    const struct topic *topic = image_topic_by_id(node->view.image, slot->topic_id);
     return topic || request->version < 13 ? absent_error(topic, slot->index) : KE_UNKNOWN_TOPIC_ID;
 }
 
@@ -104,7 +104,7 @@ static void read_slot(struct fetch_session *session, struct slot *slot, int32_t 
     want.whole_batch = first && !want.full;
     int64_t wait_ms = session->follower ? partition_copy_wait_ms(partition, COPY_OUT, want.replica_id) : 0;
     if (wait_ms > 0) { /* It says what it has, but gets nothing. */
-        int64_t again_ms = env_now(node->env) + wait_ms;
+        int64_t again_ms = env_now(node->runtime.env) + wait_ms;
         session->look_ms = again_ms < session->look_ms ? again_ms : session->look_ms;
         want.max_bytes = 0;
         want.whole_batch = false;
@@ -112,7 +112,7 @@ static void read_slot(struct fetch_session *session, struct slot *slot, int32_t 
     if (partition->codec == CODEC_ZSTD && request->version < 10)
         part->read = no_records(KE_UNSUPPORTED_COMPRESSION_TYPE);
     else
-        partition_read(partition, &want, env_now(node->env), &part->read);
+        partition_read(partition, &want, env_now(node->runtime.env), &part->read);
     /* A follower comes again at once. Who mends his log has no session, and would take no records for a no.
      */
     if (part->read.cold && (!session->follower || asked->session_epoch == -1))
@@ -212,7 +212,7 @@ static void send(struct fetch_session *session, struct request *request, struct 
         if (parts[i].read.unproved && parts[i].read.slice.size && request->conn)
             fetch_proofs_add(&proofs, slot, &parts[i].read.slice, out);
         const struct meta_partition *partition =
-            topic_partition(image_topic_by_id(node->image, slot->topic_id), slot->index);
+            topic_partition(image_topic_by_id(node->view.image, slot->topic_id), slot->index);
         if (partition && request->conn &&
             (out->error_code == KE_NOT_LEADER_OR_FOLLOWER || out->error_code == KE_FENCED_LEADER_EPOCH))
             HINT_LEADER(node, request, partition, out, response);
@@ -226,7 +226,7 @@ static void send(struct fetch_session *session, struct request *request, struct 
     response->topics.count = topics;
     if (!session->follower) /* He has it by then: the next time he pauses. */
         throttle(node, request, QUOTA_FETCH, (double)bytes);
-    session->used_ms = env_now(node->env);
+    session->used_ms = env_now(node->runtime.env);
     if (proofs)
         fetch_proofs_begin(proofs, request, response);
     else
@@ -248,7 +248,7 @@ static int32_t room_for(const struct fetch_session *session)
 {
     struct node *node = session->node;
     const struct fetch_request *asked = session->request->body;
-    int64_t room = session->follower ? config_int(node->config, "fetch.max.bytes")
+    int64_t room = session->follower ? config_int(node->runtime.config, "fetch.max.bytes")
                                      : fetch_bytes_max(node, session->request);
     return asked->max_bytes < 0 ? 0 : asked->max_bytes < room ? asked->max_bytes : (int32_t)room;
 }
@@ -269,7 +269,7 @@ static void pass_turn(const struct part *part)
 static bool hold(struct fetch_session *session, int64_t until_ms)
 {
     until_ms = until_ms < session->used_ms + COLD_MS ? until_ms : session->used_ms + COLD_MS;
-    if (until_ms <= env_now(session->node->env))
+    if (until_ms <= env_now(session->node->runtime.env))
         return false;
     session->look_ms = until_ms;
     return true;
@@ -288,8 +288,8 @@ static void serve(struct fetch_session *session, bool expired)
               full; /* It cannot name more partitions until it knows the session. */
     int64_t bytes = 0, awaited_ms = 0;
     int32_t count = 0;
-    urgent |=
-        session->look_ms > session->expires_ms && env_now(node->env) >= session->expires_ms; /* See hold(). */
+    urgent |= session->look_ms > session->expires_ms &&
+              env_now(node->runtime.env) >= session->expires_ms; /* See hold(). */
     size_t left = 0;
     session->look_ms = session->expires_ms;
     list_each(&session->ready, link)
@@ -320,7 +320,7 @@ static void serve(struct fetch_session *session, bool expired)
         /* Whatever was found waits with the request: look at all of it again next time. In this order, since
          * Sarama forgets the first part of a topic that stands twice in an answer. */
         drop_parts(parts, count);
-        timer_set(&node->timers, &request->timer, session->look_ms);
+        timer_set(&node->runtime.timers, &request->timer, session->look_ms);
     }
     mem_free(parts);
 }
@@ -328,7 +328,7 @@ static void serve(struct fetch_session *session, bool expired)
 static void on_expired(struct timer *timer)
 {
     struct fetch_session *session = container_of(timer, struct request, timer)->context;
-    serve(session, !session->request->conn || env_now(session->node->env) >= session->expires_ms);
+    serve(session, !session->request->conn || env_now(session->node->runtime.env) >= session->expires_ms);
 }
 
 void fetch_settle(struct node *node)
@@ -404,13 +404,13 @@ void handle_fetch(struct node *node, struct request *request)
         if (!may(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME))
             refuse(request, KE_CLUSTER_AUTHORIZATION_FAILED);
         else if (metadata)
-            quorum_on_fetch(node, request);
+            quorum_on_fetch(&node->quorum, request);
         else
             refuse(request, KE_INVALID_REQUEST);
         return;
     }
     if (metadata && request->of_broker) {
-        quorum_on_seek(node, request);
+        quorum_on_seek(&node->quorum, request);
         return;
     }
     int16_t error;
@@ -438,7 +438,7 @@ void handle_fetch(struct node *node, struct request *request)
     session->request = request;
     if (!session->id)
         request->apart_bytes = session->slots.count * SLOT_BYTES;
-    session->used_ms = env_now(node->env);
+    session->used_ms = env_now(node->runtime.env);
     session->expires_ms = session->used_ms + asked->max_wait_ms;
     request->context = session;
     request->timer.fire = on_expired;

@@ -61,7 +61,7 @@ static void go_on(struct fetch_proofs *proofs)
 {
     /* One for each disk, and not that of its flushes: they take their time, and writers wait for them. */
     proofs->job.lane = proofs->parts.items[proofs->done].dir->path;
-    proofs->node->env->ops->submit(proofs->node->env, &proofs->job);
+    proofs->node->runtime.env->ops->submit(proofs->node->runtime.env, &proofs->job);
 }
 
 static void take_out_damage(struct node *node, const struct proved *part)
@@ -153,7 +153,7 @@ void fetch_proofs_begin(struct fetch_proofs *proofs, struct request *request,
         return;
     }
     list_push(&proofs->node->sessions->proofs, &proofs->link);
-    timer_cancel(&proofs->node->timers, &request->timer);
+    timer_cancel(&proofs->node->runtime.timers, &request->timer);
     request->apart_bytes = memory_of(proofs);
     request_count(request);
     conn_hold(request->conn);

@@ -111,7 +111,7 @@ void fetch_session_put(struct fetch_session *session, struct str name, struct uu
                        const struct fetch_request_partition *asked)
 {
     struct node *node = session->node;
-    const struct topic *topic = name.size > 0 ? image_topic(node->image, name) : NULL;
+    const struct topic *topic = name.size > 0 ? image_topic(node->view.image, name) : NULL;
     if (topic)
         topic_id = topic->id;
     struct slot_key key = key_of(topic_id, name, asked->partition);
@@ -159,7 +159,7 @@ static bool evict(const struct fetch_session *needy, bool followers_too)
         if (session != needy && !session->request && (!session->follower || followers_too) &&
             (!oldest || session->used_ms < oldest->used_ms))
             oldest = session;
-    if (!oldest || (!needy->follower && env_now(node->env) - oldest->used_ms < EVICT_AFTER_MS))
+    if (!oldest || (!needy->follower && env_now(node->runtime.env) - oldest->used_ms < EVICT_AFTER_MS))
         return false;
     fetch_session_free(oldest);
     return true;
@@ -178,7 +178,7 @@ static bool make_room(const struct fetch_session *session)
 {
     const struct node *node = session->node;
     return (int64_t)node->sessions->by_id.count <
-               config_int(node->config, "max.incremental.fetch.session.cache.slots") ||
+               config_int(node->runtime.config, "max.incremental.fetch.session.cache.slots") ||
            evict(session, session->follower);
 }
 
@@ -197,7 +197,7 @@ struct fetch_session *fetch_session_new(struct node *node, const struct request 
     /* Only clients that go by topic ids get one to keep: names may change their meaning meanwhile. */
     if (request->version >= 13 && asked->session_epoch == 0 && make_room(session)) {
         do
-            session->id = (int32_t)(prng_next(&node->prng) & INT32_MAX);
+            session->id = (int32_t)(prng_next(&node->runtime.prng) & INT32_MAX);
         while (session->id == 0 || map_get_int(&node->sessions->by_id, session->id));
         session->epoch = 1;
         map_put_int(&node->sessions->by_id, session->id, session);

@@ -34,14 +34,14 @@ static bool find(struct node *node, const struct request *request, int8_t type, 
         refuse(out, refused, needed[type].why);
         return false;
     }
-    const struct topic *topic = image_topic(node->image, str_of(kind->topic));
+    const struct topic *topic = image_topic(node->view.image, str_of(kind->topic));
     if (!topic) {
         refuse(out, KE_COORDINATOR_NOT_AVAILABLE, "The coordinator is not available.");
         return true;
     }
     const struct meta_partition *partition =
         &topic->partitions[coordinator_partition(out->key, topic->partition_count)];
-    const struct meta_broker *broker = image_broker(node->image, partition->leader);
+    const struct meta_broker *broker = image_broker(node->view.image, partition->leader);
     struct endpoint endpoint;
     if (!broker_endpoint(node, request->conn, broker, &endpoint)) {
         refuse(out, KE_COORDINATOR_NOT_AVAILABLE, "The coordinator is not available.");
@@ -63,7 +63,8 @@ static bool is_made(const struct node *node, const struct request *request)
 {
     struct str name = topic_of(node, request);
     const uint64_t *unheard = request->context;
-    return image_topic(node->image, name) || map_get_str(&node->unmade, name) || *unheard != node->unheard;
+    return image_topic(node->view.image, name) || map_get_str(&node->unmade, name) ||
+           *unheard != node->unheard;
 }
 
 static void answer(struct node *node, struct request *request);
@@ -113,11 +114,11 @@ static bool is_settled(const struct node *node, int8_t type, struct str key)
 {
     const struct coordinator_kind *kind =
         type >= 0 && type < COORDINATOR_TYPES ? node->coordinators.kinds[type] : NULL;
-    const struct topic *topic = kind ? image_topic(node->image, str_of(kind->topic)) : NULL;
+    const struct topic *topic = kind ? image_topic(node->view.image, str_of(kind->topic)) : NULL;
     if (!topic)
         return true;
     int32_t leader = topic->partitions[coordinator_partition(key, topic->partition_count)].leader;
-    return leader >= 0 && !fetchers_miss(node, leader);
+    return leader >= 0 && !fetchers_miss(&node->replication, leader);
 }
 
 static bool all_settled(const struct node *node, const struct request *request)

@@ -1,5 +1,6 @@
 /* metadata.c - Metadata, DescribeCluster and DescribeTopicPartitions: where everything is. */
 #include "broker/api/api.h"
+#include "broker/cluster/identity.h"
 
 #include "broker/controller/roster.h"
 #include "common/bugs.h"
@@ -9,12 +10,12 @@
 bool broker_endpoint(const struct node *node, const struct conn *conn, const struct meta_broker *broker,
                      struct endpoint *endpoint)
 {
-    const struct listener *listener = &node->listeners.list[conn->listener];
+    const struct listener *listener = &node->view.listeners.list[conn->listener];
     for (int32_t i = 0; broker && i < broker->endpoint_count; i++) {
         if (!str_is(broker->endpoints[i].listener, listener->name))
             continue;
         *endpoint = broker->endpoints[i];
-        if (broker->id == node->id && !*listener->advertised && *conn->local)
+        if (broker->id == node->runtime.id && !*listener->advertised && *conn->local)
             endpoint->host = str_of(conn->local);
         return true;
     }
@@ -27,7 +28,8 @@ bool broker_is_listed(const struct node *node, const struct meta_broker *broker)
         return true;
     /* librdkafka forgets a broker that is missing here, coordinator or not, and does not always find back. */
     intptr_t since = (intptr_t)map_get_int(&node->fenced_since, broker->id);
-    return since && env_now(node->env) - (since - 1) < config_int(node->config, "broker.session.timeout.ms");
+    return since && env_now(node->runtime.env) - (since - 1) <
+                        config_int(node->runtime.config, "broker.session.timeout.ms");
 }
 
 static void put_ids(struct arena *arena, const struct id_list *from, int32_t **items, int32_t *count)
@@ -41,7 +43,7 @@ static struct id_list offline_replicas(const struct node *node, const struct met
 {
     struct id_list offline = {0};
     for (int32_t i = 0; i < partition->replicas.count; i++)
-        if (!image_broker_alive(node->image, partition->replicas.ids[i]) ||
+        if (!image_broker_alive(node->view.image, partition->replicas.ids[i]) ||
             ids_has(&partition->offline, partition->replicas.ids[i]))
             ids_add(&offline, partition->replicas.ids[i]);
     return offline;
@@ -78,8 +80,8 @@ static void put_brokers(const struct node *node, const struct request *request, 
 {
     struct image_broker *broker;
     int32_t count = 0, alive = 0;
-    wire_array(arena, &response->brokers, metadata_response_broker, (int32_t)node->image->brokers.count);
-    for (size_t at = 0; map_next(&node->image->brokers, &at, &broker);) {
+    wire_array(arena, &response->brokers, metadata_response_broker, (int32_t)node->view.image->brokers.count);
+    for (size_t at = 0; map_next(&node->view.image->brokers, &at, &broker);) {
         struct endpoint endpoint;
         if (!broker_is_listed(node, &broker->info) ||
             !broker_endpoint(node, request->conn, &broker->info, &endpoint))
@@ -90,9 +92,9 @@ static void put_brokers(const struct node *node, const struct request *request, 
     }
     response->brokers.count = count;
     /* In KRaft any living broker will do: it passes on what is for the controller. */
-    response->controller_id = image_broker_alive(node->image, node->id) ? node->id : -1;
+    response->controller_id = image_broker_alive(node->view.image, node->runtime.id) ? node->runtime.id : -1;
     for (int32_t i = 0; i < count && response->controller_id < 0 && alive; i++)
-        if (image_broker_alive(node->image, response->brokers.items[i].node_id))
+        if (image_broker_alive(node->view.image, response->brokers.items[i].node_id))
             response->controller_id = response->brokers.items[i].node_id;
 }
 
@@ -117,8 +119,8 @@ static int32_t cluster_operations(const struct request *request)
 
 static const struct topic *asked_topic(const struct node *node, const struct metadata_request_topic *asked)
 {
-    return asked->name.size >= 0 ? image_topic(node->image, asked->name)
-                                 : image_topic_by_id(node->image, asked->topic_id);
+    return asked->name.size >= 0 ? image_topic(node->view.image, asked->name)
+                                 : image_topic_by_id(node->view.image, asked->topic_id);
 }
 
 /* true: there is no such topic, and it has to be created. */
@@ -166,7 +168,7 @@ static bool are_made(const struct node *node, const struct request *request)
 {
     const struct making *making = request->context;
     for (int32_t i = 0; i < making->count && making->unheard == node->unheard; i++)
-        if (!image_topic(node->image, making->names[i]) && !map_get_str(&node->unmade, making->names[i]))
+        if (!image_topic(node->view.image, making->names[i]) && !map_get_str(&node->unmade, making->names[i]))
             return false;
     return true;
 }
@@ -190,7 +192,7 @@ static void hide_leaders_out_of_reach(const struct node *node, const struct requ
 {
     for (int32_t i = 0; i < topic->partitions.count; i++) {
         struct metadata_response_partition *partition = &topic->partitions.items[i];
-        const struct meta_broker *leader = image_broker(node->image, partition->leader_id);
+        const struct meta_broker *leader = image_broker(node->view.image, partition->leader_id);
         if (!leader || broker_endpoint(node, request->conn, leader, &(struct endpoint){0}))
             continue;
         partition->leader_id = -1;
@@ -200,7 +202,7 @@ static void hide_leaders_out_of_reach(const struct node *node, const struct requ
 
 static void reply(const struct node *node, struct request *request, struct metadata_response *response)
 {
-    if ((size_t)response->brokers.count < node->image->brokers.count)
+    if ((size_t)response->brokers.count < node->view.image->brokers.count)
         for (int32_t i = 0; i < response->topics.count; i++)
             hide_leaders_out_of_reach(node, request, &response->topics.items[i]);
     request_reply(request, response);
@@ -212,14 +214,15 @@ static void answer(struct node *node, struct request *request)
     const struct metadata_request *asked = request->body;
     struct metadata_response *response = wire_new(arena, metadata_response);
     put_brokers(node, request, arena, response);
-    response->cluster_id = str_of(node->image->cluster_id);
+    response->cluster_id = str_of(node->view.image->cluster_id);
     if (asked->include_cluster_authorized_operations)
         response->cluster_authorized_operations = cluster_operations(request);
     if (asks_for_all(request)) {
         struct topic *topic;
         int32_t count = 0;
-        wire_array(arena, &response->topics, metadata_response_topic, (int32_t)node->image->topics.count);
-        for (size_t at = 0; map_next(&node->image->topics, &at, &topic);)
+        wire_array(arena, &response->topics, metadata_response_topic,
+                   (int32_t)node->view.image->topics.count);
+        for (size_t at = 0; map_next(&node->view.image->topics, &at, &topic);)
             if (may_describe(request, topic->name))
                 describe_topic(node, request, topic, arena, &response->topics.items[count++]);
         response->topics.count = count;
@@ -230,7 +233,7 @@ static void answer(struct node *node, struct request *request)
     struct map seen = {0};
     struct str *names = arena_alloc(arena, (size_t)asked->topics.count * sizeof *names);
     bool creates = (asked->allow_auto_topic_creation || request->version < 4) &&
-                   config_bool(node->config, "auto.create.topics.enable");
+                   config_bool(node->runtime.config, "auto.create.topics.enable");
     wire_array(arena, &response->topics, metadata_response_topic, asked->topics.count);
     response->topics.count = 0;
     for (int32_t i = 0; i < asked->topics.count; i++) {
@@ -254,7 +257,7 @@ static void answer(struct node *node, struct request *request)
 static bool has_leaders(const struct node *node, const struct topic *topic)
 {
     for (int32_t i = 0; topic && i < topic->partition_count; i++)
-        if (fetchers_miss(node, topic->partitions[i].leader))
+        if (fetchers_miss(&node->replication, topic->partitions[i].leader))
             return false;
     return true;
 }
@@ -267,9 +270,9 @@ static bool is_settled(const struct node *node, const struct request *request)
     for (int32_t i = 0; i < asked->topics.count && !quorum_is_fresh(&node->quorum); i++)
         if (!asked_topic(node, &asked->topics.items[i]))
             return false;
-    if (!fetchers_miss_any(node))
+    if (!fetchers_miss_any(&node->replication))
         return true;
-    for (size_t at = 0; asks_for_all(request) && map_next(&node->image->topics, &at, &topic);)
+    for (size_t at = 0; asks_for_all(request) && map_next(&node->view.image->topics, &at, &topic);)
         if (!has_leaders(node, topic))
             return false;
     struct map seen = {0};
@@ -298,19 +301,20 @@ void handle_metadata(struct node *node, struct request *request)
 static bool find_controller(struct node *node, const struct conn *conn, int32_t id,
                             struct describe_cluster_response_broker *out)
 {
-    const struct listener *listener = &node->listeners.list[conn->listener];
+    const struct listener *listener = &node->view.listeners.list[conn->listener];
     const struct quorum_server *place = quorum_server_of(&node->quorum, id);
     struct raft *raft = &node->quorum.raft;
     *out = (struct describe_cluster_response_broker){.broker_id = id, .rack = STR_NULL};
-    if (conn->listener == node->listeners.controller && place &&
+    if (conn->listener == node->view.listeners.controller && place &&
         (raft_voter_of(raft, id) || id == raft->durable.leader_id)) {
         out->host = str_of(place->host);
         out->port = place->port;
         return true;
     }
-    if (id != node->id)
-        return roster_find(node->image, id, listener->name, &out->host, &out->port);
-    out->host = str_of(!*listener->advertised && *conn->local ? conn->local : node_host(node, listener));
+    if (id != node->runtime.id)
+        return roster_find(node->view.image, id, listener->name, &out->host, &out->port);
+    out->host =
+        str_of(!*listener->advertised && *conn->local ? conn->local : node_host(&node->view, listener));
     out->port = listener->advertised_port;
     return true;
 }
@@ -325,10 +329,10 @@ static int32_t list_controllers(struct node *node, struct request *request,
     for (size_t i = 0; i < quorum->peers.count; i++)
         if (quorum->peers.items[i]->place.id >= 0)
             vec_push(&ids, quorum->peers.items[i]->place.id);
-    if (node->roles.controller && !quorum_server_of(quorum, node->id))
-        vec_push(&ids, node->id);
-    for (size_t at = 0; roster_next(node->image, &at, &id);)
-        if (id != node->id && !quorum_server_of(quorum, id))
+    if (node->runtime.roles.controller && !quorum_server_of(quorum, node->runtime.id))
+        vec_push(&ids, node->runtime.id);
+    for (size_t at = 0; roster_next(node->view.image, &at, &id);)
+        if (id != node->runtime.id && !quorum_server_of(quorum, id))
             vec_push(&ids, id);
     wire_array(&request->arena, &response->brokers, describe_cluster_response_broker, (int32_t)ids.count);
     response->controller_id = -1;
@@ -357,7 +361,7 @@ void handle_describe_cluster(struct node *node, struct request *request)
         return;
     }
     response->endpoint_type = asked->endpoint_type;
-    response->cluster_id = str_of(node_cluster_id(node));
+    response->cluster_id = str_of(node_cluster_id(&node->log_dirs));
     if (asked->include_cluster_authorized_operations)
         response->cluster_authorized_operations = cluster_operations(request);
     if (asked->endpoint_type != (controllers ? 2 : 1)) {
@@ -375,15 +379,16 @@ void handle_describe_cluster(struct node *node, struct request *request)
     } else {
         struct image_broker *broker;
         wire_array(arena, &response->brokers, describe_cluster_response_broker,
-                   (int32_t)node->image->brokers.count);
-        for (size_t at = 0; map_next(&node->image->brokers, &at, &broker);) {
+                   (int32_t)node->view.image->brokers.count);
+        for (size_t at = 0; map_next(&node->view.image->brokers, &at, &broker);) {
             struct endpoint endpoint;
             if ((!broker->info.fenced || asked->include_fenced_brokers) &&
                 broker_endpoint(node, request->conn, &broker->info, &endpoint))
                 response->brokers.items[count++] = (struct describe_cluster_response_broker){
                     broker->info.id, endpoint.host, endpoint.port, broker->info.rack, broker->info.fenced};
         }
-        response->controller_id = image_broker_alive(node->image, node->id) ? node->id : -1;
+        response->controller_id =
+            image_broker_alive(node->view.image, node->runtime.id) ? node->runtime.id : -1;
     }
     response->brokers.count = count;
     request_reply(request, response);
@@ -405,11 +410,11 @@ static struct str *wanted_names(const struct node *node,
                                 int32_t *count)
 {
     bool all = asked->topics.count == 0;
-    struct str *names =
-        arena_alloc(arena, (all ? node->image->topics.count : (size_t)asked->topics.count) * sizeof *names);
+    struct str *names = arena_alloc(
+        arena, (all ? node->view.image->topics.count : (size_t)asked->topics.count) * sizeof *names);
     struct topic *topic;
     int32_t most = 0;
-    for (size_t at = 0; all && map_next(&node->image->topics, &at, &topic);)
+    for (size_t at = 0; all && map_next(&node->view.image->topics, &at, &topic);)
         names[most++] = str_of(topic->name);
     for (int32_t i = 0; i < asked->topics.count; i++)
         names[most++] = asked->topics.items[i].name;
@@ -443,7 +448,7 @@ static int32_t describe_page(struct request *request, struct str name, int32_t f
 {
     const struct node *node = request->server->owner;
     struct arena *arena = &request->arena;
-    const struct topic *topic = image_topic(node->image, name);
+    const struct topic *topic = image_topic(node->view.image, name);
     out->name = name;
     out->is_internal = topic_is_internal(name);
     out->topic_authorized_operations = operations_on(request, ACL_TOPIC, name);
@@ -490,7 +495,8 @@ void handle_describe_topic_partitions(struct node *node, struct request *request
     struct arena *arena = &request->arena;
     const struct describe_topic_partitions_request *asked = request->body;
     struct describe_topic_partitions_response *response = wire_new(arena, describe_topic_partitions_response);
-    int32_t count, put = 0, room = (int32_t)config_int(node->config, "max.request.partition.size.limit");
+    int32_t count, put = 0,
+                   room = (int32_t)config_int(node->runtime.config, "max.request.partition.size.limit");
     if (room > asked->response_partition_limit)
         room = asked->response_partition_limit > 0 ? asked->response_partition_limit : 1;
     struct str *names = wanted_names(node, asked, arena, &count);

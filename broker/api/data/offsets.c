@@ -17,7 +17,7 @@ static int16_t find_offset(struct node *node, const struct request *request, str
     if (!is_known_timestamp(asked->timestamp, request->version))
         return KE_UNSUPPORTED_VERSION;
     if (!partition)
-        return absent_error(image_topic(node->image, topic), asked->partition_index);
+        return absent_error(image_topic(node->view.image, topic), asked->partition_index);
     struct offset_want want = {.timestamp = asked->timestamp,
                                .leader_epoch = asked->current_leader_epoch,
                                .replica_id = body->replica_id,
@@ -92,7 +92,7 @@ static struct partition *in_hand(const struct node *node, const struct finding *
 static enum progress find_some(struct node *node, struct finding *finding)
 {
     const struct list_offsets_request *asked = finding->request->body;
-    int64_t begun_ns = env_now_ns(node->env);
+    int64_t begun_ns = env_now_ns(node->runtime.env);
     int times = 0;
     for (; finding->topic < asked->topics.count; finding->topic++, finding->partition = 0) {
         const struct list_offsets_request_topic *topic = &asked->topics.items[finding->topic];
@@ -105,12 +105,12 @@ static enum progress find_some(struct node *node, struct finding *finding)
                 continue;
             bool by_time = want->timestamp >= 0 || want->timestamp == OFFSET_MAX_TIMESTAMP;
             if (by_time && times > 0 &&
-                (times == TIMES_AT_ONCE || env_now_ns(node->env) - begun_ns > LONG_NS))
+                (times == TIMES_AT_ONCE || env_now_ns(node->runtime.env) - begun_ns > LONG_NS))
                 return FOUND_SOME;
             times += by_time;
             struct partition *searched = by_time ? in_hand(node, finding) : NULL;
-            if (searched && partition_time_is_cold(searched, want->timestamp, env_now(node->env))) {
-                int64_t waited_ms = env_now(node->env) - searched->warmth[WARMTH_SEARCHES].begun_ms;
+            if (searched && partition_time_is_cold(searched, want->timestamp, env_now(node->runtime.env))) {
+                int64_t waited_ms = env_now(node->runtime.env) - searched->warmth[WARMTH_SEARCHES].begun_ms;
                 if (waited_ms < DISK_MS && searched->dir != finding->hung)
                     return FOUND_COLD;
                 finding->hung = searched->dir;
@@ -151,7 +151,7 @@ static bool is_warm(const struct node *node, const struct request *request)
 static void await_turn(struct node *node, struct request *request)
 {
     list_push(&node->findings, &((struct finding *)request->context)->link);
-    timer_set(&node->timers, &node->finding_turn, env_now(node->env));
+    timer_set(&node->runtime.timers, &node->finding_turn, env_now(node->runtime.env));
 }
 
 /* What new leaders do not know they hear from the others in a moment. Some clients do not ask again. */
@@ -180,7 +180,7 @@ static void take_turn(struct timer *timer)
     else
         go_on(node, finding);
     if (!list_empty(&node->findings))
-        timer_set(&node->timers, timer, env_now(node->env));
+        timer_set(&node->runtime.timers, timer, env_now(node->runtime.env));
 }
 
 void offsets_init(struct node *node)
@@ -191,7 +191,7 @@ void offsets_init(struct node *node)
 
 void offsets_free(struct node *node)
 {
-    timer_cancel(&node->timers, &node->finding_turn);
+    timer_cancel(&node->runtime.timers, &node->finding_turn);
     list_each_safe(&node->findings, link) {
         list_unlink(link);
         request_abort(((struct finding *)(void *)link)->request);
@@ -258,7 +258,7 @@ void handle_offset_for_leader_epoch(struct node *node, struct request *request)
                 refused ? refused
                 : partition
                     ? partition_end_of_epoch(partition, want->current_leader_epoch, want->leader_epoch, &end)
-                    : absent_error(image_topic(node->image, topic->topic), want->partition);
+                    : absent_error(image_topic(node->view.image, topic->topic), want->partition);
             result->leader_epoch = end.epoch;
             result->end_offset = end.offset;
         }

@@ -15,8 +15,8 @@ static void hint_leaders(struct node *node, struct request *request, struct prod
             if (result->error_code != KE_NOT_LEADER_OR_FOLLOWER)
                 continue;
             const struct topic *known = topic->name.size > 0
-                                            ? image_topic(node->image, topic->name)
-                                            : image_topic_by_id(node->image, topic->topic_id);
+                                            ? image_topic(node->view.image, topic->name)
+                                            : image_topic_by_id(node->view.image, topic->topic_id);
             const struct meta_partition *partition = topic_partition(known, result->index);
             if (!partition)
                 continue;
@@ -75,7 +75,7 @@ void producing_go_on(struct producing *producing)
         int32_t patience_ms = request->conn ? ((const struct produce_request *)request->body)->timeout_ms : 0;
         request->timer.fire = on_timeout;
         request->impatient = true;
-        timer_set(&node->timers, &request->timer, env_now(node->env) + patience_ms);
+        timer_set(&node->runtime.timers, &request->timer, env_now(node->runtime.env) + patience_ms);
     }
     producing->started |= !producing->lined;
     if (!producing->waiting)
@@ -179,7 +179,7 @@ static void greet(struct node *node, struct conn *conn, int64_t newcomer)
     if (newcomer < 0 || !conn || conn->producer_id == (uint64_t)newcomer + 1)
         return;
     conn->producer_id = (uint64_t)newcomer + 1;
-    conn_throttle(conn, expiry_pause_ms(&node->replicas, env_now(node->env)));
+    conn_throttle(conn, expiry_pause_ms(&node->replicas, env_now(node->runtime.env)));
 }
 
 static bool wants_all(const struct produced *produced)
@@ -192,8 +192,8 @@ int16_t produced_write(const struct produced *produced, struct partition *partit
 {
     const struct node *node = producing_node(produced->producing);
     struct append_how how = {.all = wants_all(produced),
-                             .now_ms = env_now(node->env),
-                             .wall_ms = env_wall(node->env),
+                             .now_ms = env_now(node->runtime.env),
+                             .wall_ms = env_wall(node->runtime.env),
                              .review = produced->reviewing ? &produced->reviewing->review : NULL};
     const struct records *records = &produced->asked->records;
     /* The frame is ours: the leader writes offset and epoch where the client left room for them. */
@@ -274,7 +274,7 @@ static void on_guarded(struct txn_guard *guard, int16_t error)
     if (error) {
         refuse(node, produced, guard_error(producing->request, error));
         if (produced->result->error_code != KE_NOT_ENOUGH_REPLICAS && server_may_complain(&node->server))
-            log_event(&node->logger, LOG_INFO, "txn", "refused a first batch of a transaction",
+            log_event(&node->runtime.logger, LOG_INFO, "txn", "refused a first batch of a transaction",
                       "id=\"%.*s\" partition=%d error=%s",
                       STR_ARG(((const struct produce_request *)producing->request->body)->transactional_id),
                       produced->asked->index, kafka_error_name(error));
@@ -387,8 +387,8 @@ static void produce_one(struct node *node, struct producing *producing, struct s
     result->index = asked->index;
     result->base_offset = -1;
     if (!partition) {
-        const struct topic *known = topic_name.size > 0 ? image_topic(node->image, topic_name)
-                                                        : image_topic_by_id(node->image, topic_id);
+        const struct topic *known = topic_name.size > 0 ? image_topic(node->view.image, topic_name)
+                                                        : image_topic_by_id(node->view.image, topic_id);
         result->error_code =
             known || topic_name.size > 0 ? absent_error(known, asked->index) : KE_UNKNOWN_TOPIC_ID;
         return;
@@ -422,7 +422,7 @@ static int16_t check_request(const struct node *node, const struct request *requ
     struct record_batch batch;
     if (asked->acks < -1 || asked->acks > 1)
         return KE_INVALID_REQUIRED_ACKS;
-    for (int32_t t = 0; t < asked->topics.count && node->acl_rules.on; t++)
+    for (int32_t t = 0; t < asked->topics.count && node->view.acl_rules.on; t++)
         for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++) {
             const struct records *records = &asked->topics.items[t].partitions.items[p].records;
             if (records->size > 0 && !batch_view(records->data, (size_t)records->size, &batch) &&

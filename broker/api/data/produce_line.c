@@ -143,7 +143,7 @@ static void write_all(struct node *node)
     struct list *batches = &node->line.batches;
     list_each(batches, link)
         hand_in(node, lined_of(link));
-    shards_run(&node->replicas.shards, node->env);
+    shards_run(&node->replicas.shards, node->runtime.env);
     while (!list_empty(batches))
         take_back(lined_of(batches->next));
     node->line.bytes = 0;
@@ -162,7 +162,7 @@ void line_settle(struct node *node)
     if (list_empty(&node->line.batches))
         return;
     const struct request *first = lined_of(node->line.batches.next)->produced->producing->request;
-    if (!node->server.pouring || env_now_ns(node->env) - first->arrived_ns >= PATIENCE_NS)
+    if (!node->server.pouring || env_now_ns(node->runtime.env) - first->arrived_ns >= PATIENCE_NS)
         write_all(node);
 }
 

@@ -40,7 +40,7 @@ void reviewing_begin(struct produced *produced, const struct partition *partitio
     reviewing->batch = batch;
     reviewing->state = batch.size <= PACKED_MOST ? REVIEW_DUE : REVIEW_TOO_LONG;
     review_begin(&reviewing->review, partition, &reviewing->batch,
-                 env_wall(producing_node(produced->producing)->env));
+                 env_wall(producing_node(produced->producing)->runtime.env));
     produced->reviewing = reviewing;
 }
 
@@ -72,8 +72,8 @@ static void start_reviews(struct node *node)
         struct reviewing *next = container_of(node->reviews.next, struct reviewing, link);
         list_unlink(&next->link);
         node->reviewing++;
-        next->begin_ns = env_now_ns(node->env);
-        node->env->ops->submit(node->env, &next->job);
+        next->begin_ns = env_now_ns(node->runtime.env);
+        node->runtime.env->ops->submit(node->runtime.env, &next->job);
     }
 }
 

@@ -5,7 +5,7 @@
 /* Only once the whole cluster can do it. */
 static int16_t check_level(const struct node *node)
 {
-    return image_feature(node->image, "group.version") > 0 ? KE_NONE : KE_UNSUPPORTED_VERSION;
+    return image_feature(node->view.image, "group.version") > 0 ? KE_NONE : KE_UNSUPPORTED_VERSION;
 }
 
 void handle_consumer_group_heartbeat(struct node *node, struct request *request)
@@ -38,7 +38,7 @@ void *name_partitions(const struct node *node, const struct partition_set *set, 
         wire_make(arena, &consumer_group_describe_response_topic_partition_schema, topics);
     *count = 0;
     for (int32_t i = 0; i < topics; i++) {
-        const struct topic *topic = image_topic_by_id(node->image, from[i].topic_id);
+        const struct topic *topic = image_topic_by_id(node->view.image, from[i].topic_id);
         if (!topic)
             continue;
         struct consumer_group_describe_response_topic_partition *to = &named[(*count)++];
@@ -74,7 +74,7 @@ static bool shows_hidden(const struct request *request,
                          const struct consumer_group_describe_response_group *out)
 {
     const struct node *node = request->server->owner;
-    for (int32_t m = 0; node->acl_rules.on && m < out->members.count; m++) {
+    for (int32_t m = 0; node->view.acl_rules.on && m < out->members.count; m++) {
         const member_out *member = &out->members.items[m];
         for (int32_t t = 0; t < member->assignment.topic_partitions.count; t++)
             if (!may_quietly(request, ACL_DESCRIBE, ACL_TOPIC,

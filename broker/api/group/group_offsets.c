@@ -19,7 +19,7 @@ static int64_t length_of(struct str text)
 
 static int16_t check_metadata(const struct node *node, struct str metadata)
 {
-    return length_of(metadata) > config_int(node->config, "offset.metadata.max.bytes")
+    return length_of(metadata) > config_int(node->runtime.config, "offset.metadata.max.bytes")
                ? KE_OFFSET_METADATA_TOO_LARGE
                : KE_NONE;
 }
@@ -73,8 +73,8 @@ static bool is_late(const struct node *node, const struct request *request, cons
     bool had = true;
     for (int32_t t = 0; had && t < body->topics.count; t++) {
         const struct topic *topic = request->version >= 10
-                                        ? image_topic_by_id(node->image, body->topics.items[t].topic_id)
-                                        : image_topic(node->image, body->topics.items[t].name);
+                                        ? image_topic_by_id(node->view.image, body->topics.items[t].topic_id)
+                                        : image_topic(node->view.image, body->topics.items[t].name);
         had = topic != NULL;
         for (int32_t p = 0; had && p < body->topics.items[t].partitions.count; p++)
             had = group_had(group, body->member_id, epoch, topic,
@@ -99,8 +99,9 @@ void handle_offset_commit(struct node *node, struct request *request)
     for (int32_t t = 0; t < body->topics.count; t++) {
         const struct offset_commit_request_topic *asked = &body->topics.items[t];
         struct offset_commit_response_topic *out = &response->topics.items[t];
-        const struct topic *topic = request->version >= 10 ? image_topic_by_id(node->image, asked->topic_id)
-                                                           : image_topic(node->image, asked->name);
+        const struct topic *topic = request->version >= 10
+                                        ? image_topic_by_id(node->view.image, asked->topic_id)
+                                        : image_topic(node->view.image, asked->name);
         out->name = asked->name;
         out->topic_id = asked->topic_id;
         wire_array(arena, &out->partitions, offset_commit_response_partition, asked->partitions.count);
@@ -127,7 +128,7 @@ void handle_offset_commit(struct node *node, struct request *request)
                                                  .leader_epoch = from->committed_leader_epoch,
                                                  .metadata = from->committed_metadata,
                                                  .expire_ms = body->retention_time_ms >= 0
-                                                                  ? env_wall(node->env) +
+                                                                  ? env_wall(node->runtime.env) +
                                                                         span_of(body->retention_time_ms)
                                                                   : -1,
                                                  .producer_id = -1});
@@ -149,7 +150,7 @@ static bool is_late_txn(const struct node *node, const struct txn_offset_commit_
 {
     bool had = true;
     for (int32_t t = 0; had && t < body->topics.count; t++) {
-        const struct topic *topic = image_topic(node->image, body->topics.items[t].name);
+        const struct topic *topic = image_topic(node->view.image, body->topics.items[t].name);
         had = topic != NULL;
         for (int32_t p = 0; had && p < body->topics.items[t].partitions.count; p++)
             had = group_had(group, body->member_id, body->generation_id, topic,
@@ -175,7 +176,7 @@ static void commit_in_txn(struct node *node, struct request *request, int16_t re
     for (int32_t t = 0; t < body->topics.count; t++) {
         const struct txn_offset_commit_request_topic *asked = &body->topics.items[t];
         struct txn_offset_commit_response_topic *out = &response->topics.items[t];
-        const struct topic *topic = image_topic(node->image, asked->name);
+        const struct topic *topic = image_topic(node->view.image, asked->name);
         out->name = asked->name;
         wire_array(arena, &out->partitions, txn_offset_commit_response_partition, asked->partitions.count);
         int16_t hidden = denied ? KE_NONE : check_access(request, ACL_READ, ACL_TOPIC, asked->name);
@@ -291,7 +292,7 @@ static void fetch_all(struct request *request, const struct group *group, group_
     for (size_t at = 0; group && map_next(&group->offsets, &at, &offset); topic->partitions.count++) {
         if ((topic = map_get_str(&topics, str_of(offset->topic))))
             continue;
-        const struct topic *known = image_topic(node->image, str_of(offset->topic));
+        const struct topic *known = image_topic(node->view.image, str_of(offset->topic));
         bool shown = known && may_describe(request, known->name);
         topic = shown ? &out->topics.items[out->topics.count++] : &hidden;
         topic->name = str_of(offset->topic);
@@ -341,7 +342,8 @@ static void fetch_group(struct request *request, const struct offset_fetch_reque
     for (int32_t t = 0; t < asked->topics.count; t++) {
         const struct offset_fetch_request_group_topic *from = &asked->topics.items[t];
         topic_out *to = &out->topics.items[t];
-        const struct topic *topic = version >= 10 ? image_topic_by_id(node->image, from->topic_id) : NULL;
+        const struct topic *topic =
+            version >= 10 ? image_topic_by_id(node->view.image, from->topic_id) : NULL;
         to->name = topic ? str_of(topic->name) : from->name;
         to->topic_id = from->topic_id;
         wire_array(arena, &to->partitions, offset_fetch_response_group_topic_partition,
@@ -470,7 +472,7 @@ void handle_offset_delete(struct node *node, struct request *request)
         for (int32_t p = 0; p < asked->partitions.count; p++) {
             int32_t partition = asked->partitions.items[p].partition_index;
             int16_t error =
-                refused ? refused : check_partition(image_topic(node->image, asked->name), partition);
+                refused ? refused : check_partition(image_topic(node->view.image, asked->name), partition);
             if (!error && read)
                 error = KE_GROUP_SUBSCRIBED_TO_TOPIC;
             out->partitions.items[p] = (struct offset_delete_response_partition){partition, error};

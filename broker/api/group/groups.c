@@ -18,9 +18,9 @@ int16_t find_groups_of(struct node *node, const char *type, struct str group_id,
 {
     char feature[32];
     text_join(feature, sizeof feature, str_of(type), ".version");
-    return image_feature(node->image, feature) < 1 ? KE_UNSUPPORTED_VERSION
-           : str_empty(group_id)                   ? KE_INVALID_GROUP_ID
-                                                   : find_groups(node, group_id, groups);
+    return image_feature(node->view.image, feature) < 1 ? KE_UNSUPPORTED_VERSION
+           : str_empty(group_id)                        ? KE_INVALID_GROUP_ID
+                                                        : find_groups(node, group_id, groups);
 }
 
 struct found_group find_described(struct request *request, const char *type, struct str group_id)

@@ -61,9 +61,9 @@ static void create_internal_topics(struct node *node, struct request *request, s
         if (!why && (why = map_get_str(&node->unmade, missing->name)))
             explain(response, arena, missing->name, why);
     }
-    if (env_now(node->env) < streams->create_ms)
+    if (env_now(node->runtime.env) < streams->create_ms)
         return;
-    streams->create_ms = env_now(node->env) + AGAIN_MS;
+    streams->create_ms = env_now(node->runtime.env) + AGAIN_MS;
     create_topics_for(node, request, create);
 }
 
@@ -187,7 +187,7 @@ static void describe(const struct group *group, struct request *request, group_o
         wire_array(arena, &out->topology->subtopologies, streams_group_describe_response_subtopology,
                    topology->subtopologies.count);
         for (int32_t i = 0; i < topology->subtopologies.count; i++)
-            describe_part(&topology->subtopologies.items[i], node->image, arena,
+            describe_part(&topology->subtopologies.items[i], node->view.image, arena,
                           &out->topology->subtopologies.items[i]);
     }
     wire_array(arena, &out->members, streams_group_describe_response_member, (int32_t)streams->members.count);

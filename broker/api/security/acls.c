@@ -39,13 +39,13 @@ void handle_describe_acls(struct node *node, struct request *request)
                                          .principal = asked->principal_filter,
                                          .host = asked->host_filter}};
     const char *fault = acl_filter_fault(&listing.filter);
-    if (!node->acl_rules.on || fault) {
+    if (!node->view.acl_rules.on || fault) {
         response->error_code = fault ? KE_INVALID_REQUEST : KE_SECURITY_DISABLED;
         response->error_message = fault ? str_of(fault) : STR("No Authorizer is configured on the broker");
         request_reply(request, response);
         return;
     }
-    acls_each(&node->image->acls, list_acl, &listing);
+    acls_each(&node->view.image->acls, list_acl, &listing);
     acl_out *next = listing.acls.items;
     for (size_t i = 0; i < listing.resources.count; i++) {
         listing.resources.items[i].acls.items = next;

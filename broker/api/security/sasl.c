@@ -13,12 +13,12 @@ enum { NONCE_SIZE = 24, STEPS_MAX = 4 /* Before the last: ApiVersions twice, the
 void sasl_greet(struct conn *conn)
 {
     const struct node *node = conn->server->owner;
-    const struct sasl_door *door = node->doors[conn->listener];
+    const struct sasl_door *door = node->auth.doors[conn->listener];
     if (!door)
         return;
     conn->sasl = mem_zalloc(sizeof *conn->sasl);
     conn->sasl->door = door;
-    conn->stream.frame_max = (size_t)config_int(node->config, "sasl.server.max.receive.size");
+    conn->stream.frame_max = (size_t)config_int(node->runtime.config, "sasl.server.max.receive.size");
 }
 
 /* ---- the end for those who fail ---- */
@@ -40,9 +40,9 @@ static void complain(const struct request *request, const char *why)
     struct node *node = request->server->owner;
     const struct conn *conn = request->conn;
     if (server_drops(&node->server, DROPPED_UNPROVED))
-        log_event(&node->logger, LOG_WARN, "net", "turned away a client that did not prove who it is",
+        log_event(&node->runtime.logger, LOG_WARN, "net", "turned away a client that did not prove who it is",
                   "peer=%s listener=%s user=\"%.*s\" reason=\"%s\"", conn->peer,
-                  node->listeners.list[conn->listener].name,
+                  node->view.listeners.list[conn->listener].name,
                   (int)(conn->sasl->user.size < 100 ? conn->sasl->user.size : 100),
                   conn->sasl->user.data ? (char *)conn->sasl->user.data : "", why);
 }
@@ -52,7 +52,7 @@ static void dismiss(struct request *request, const void *response, const char *w
 {
     struct node *node = request->server->owner;
     struct conn *conn = request->conn;
-    int64_t delay = config_int(node->config, "connection.failed.authentication.delay.ms");
+    int64_t delay = config_int(node->runtime.config, "connection.failed.authentication.delay.ms");
     complain(request, why);
     if (response)
         request_prepare(request, response);
@@ -60,7 +60,7 @@ static void dismiss(struct request *request, const void *response, const char *w
     conn_update_pause(conn);
     request->impatient = true;
     request->timer.fire = on_late_enough;
-    timer_set(&node->timers, &request->timer, env_now(node->env) + delay);
+    timer_set(&node->runtime.timers, &request->timer, env_now(node->runtime.env) + delay);
 }
 
 /* ---- tokens ---- */
@@ -80,26 +80,26 @@ static const char *hear(struct request *request, struct str token, struct buf *a
     struct sasl *sasl = conn->sasl;
     struct buf nonce = {0};
     uint8_t random[NONCE_SIZE];
-    node->env->ops->random(node->env, random, sizeof random);
+    node->runtime.env->ops->random(node->runtime.env, random, sizeof random);
     buf_put_base64(&nonce, random, sizeof random);
-    sasl->begun_ms = sasl->scram ? sasl->begun_ms : env_now(node->env);
+    sasl->begun_ms = sasl->scram ? sasl->begun_ms : env_now(node->runtime.env);
     const char *fault = sasl_hear(sasl, token, (struct str){(char *)nonce.data, (int32_t)nonce.size}, answer);
     buf_free(&nonce);
     /* Be the password right or wrong: or who is in could try those of others, and without a limit. */
     if ((fault || sasl->state == SASL_KNOWN) && !is_same_user(conn))
         return "Cannot change principals during re-authentication";
     if (fault && !sasl->known_once)
-        guesses_note(&node->doors[conn->listener]->guesses, str_of(conn->peer),
-                     (double)config_int(node->config, "connection.failed.authentication.max.rate"),
-                     env_now(node->env));
+        guesses_note(&node->auth.doors[conn->listener]->guesses, str_of(conn->peer),
+                     (double)config_int(node->runtime.config, "connection.failed.authentication.max.rate"),
+                     env_now(node->runtime.env));
     if (fault || sasl->state != SASL_KNOWN)
         return fault;
-    int64_t taken_ms = sasl->by_token ? env_now(node->env) - sasl->begun_ms : 0;
+    int64_t taken_ms = sasl->by_token ? env_now(node->runtime.env) - sasl->begun_ms : 0;
     if (sasl->session_ms > 0)
         sasl->session_ms = sasl->session_ms > taken_ms ? sasl->session_ms - taken_ms : 1;
-    sasl->end_ms = sasl->session_ms > 0 ? env_now(node->env) + sasl->session_ms : INT64_MAX;
+    sasl->end_ms = sasl->session_ms > 0 ? env_now(node->runtime.env) + sasl->session_ms : INT64_MAX;
     if (sasl->known_once)
-        log_event(&node->logger, LOG_DEBUG, "net", "a client has proved again who it is",
+        log_event(&node->runtime.logger, LOG_DEBUG, "net", "a client has proved again who it is",
                   "peer=%s user=\"%.*s\"", conn->peer, STR_ARG(conn_user(conn)));
     else
         conn_set_user(conn, (struct str){(char *)sasl->user.data, (int32_t)sasl->user.size});
@@ -128,7 +128,8 @@ static void hear_bare(struct request *request)
 static bool has_guessed_enough(struct node *node, const struct conn *conn)
 {
     return conn->sasl->state == SASL_TALKING && !conn->sasl->known_once &&
-           !guesses_allow(&node->doors[conn->listener]->guesses, str_of(conn->peer), env_now(node->env));
+           !guesses_allow(&node->auth.doors[conn->listener]->guesses, str_of(conn->peer),
+                          env_now(node->runtime.env));
 }
 
 bool sasl_admits(struct request *request)
@@ -152,7 +153,7 @@ bool sasl_admits(struct request *request)
     }
     switch (sasl->state) {
     case SASL_KNOWN:
-        if (handshake || env_now(node->env) < sasl->end_ms)
+        if (handshake || env_now(node->runtime.env) < sasl->end_ms)
             return true;
         /* He guesses nothing: he may come again at once. Other nodes would wait for their answers meanwhile.
          */

@@ -68,7 +68,7 @@ void handle_describe_delegation_token(struct node *node, struct request *request
     const struct describe_delegation_token_request *asked = request->body;
     struct arena *arena = &request->arena;
     struct describe_delegation_token_response *response = wire_new(arena, describe_delegation_token_response);
-    const char *key = tokens_key(node->config);
+    const char *key = tokens_key(node->runtime.config);
     struct token *token;
     struct map owners = {0};
     int32_t count = 0;
@@ -77,8 +77,8 @@ void handle_describe_delegation_token(struct node *node, struct request *request
             map_put_str(&owners, asked->owners.items[i].principal_name, &owners);
     response->error_code = key ? KE_NONE : KE_DELEGATION_TOKEN_AUTH_DISABLED;
     wire_array(arena, &response->tokens, describe_delegation_token_response_token,
-               key ? (int32_t)node->image->tokens.count : 0);
-    for (size_t at = 0; key && map_next(&node->image->tokens, &at, &token);)
+               key ? (int32_t)node->view.image->tokens.count : 0);
+    for (size_t at = 0; key && map_next(&node->view.image->tokens, &at, &token);)
         if (is_wanted(asked->owners.count < 0 ? NULL : &owners, &token->info) &&
             may_see(request, &token->info))
             describe(token, key, arena, &response->tokens.items[count++]);

@@ -45,7 +45,7 @@ void handle_describe_user_scram_credentials(struct node *node, struct request *r
         wire_new(arena, describe_user_scram_credentials_response);
     struct map named = {0}; /* User -> his place in the answer, plus one. */
     if (asked->users.count <= 0)
-        describe_all(node->image, arena, response);
+        describe_all(node->view.image, arena, response);
     else
         wire_array(arena, &response->results, describe_user_scram_credentials_response_result,
                    asked->users.count);
@@ -65,7 +65,7 @@ void handle_describe_user_scram_credentials(struct node *node, struct request *r
         out->user = name;
         map_put_str(&named, name, out);
         const struct config_set *set =
-            name.size <= SCRAM_USER_MAX ? image_config_set(node->image, RESOURCE_SCRAM, name) : NULL;
+            name.size <= SCRAM_USER_MAX ? image_config_set(node->view.image, RESOURCE_SCRAM, name) : NULL;
         if (set) {
             describe(set, arena, out);
         } else {

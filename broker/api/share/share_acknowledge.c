@@ -69,7 +69,7 @@ static void wait_for(struct share_leader *leader, struct share_part *part)
         return;
     task->waiting++;
     task->late.fire = on_late;
-    timer_set(&task->node->timers, &task->late, env_now(task->node->env) + SAFE_MS);
+    timer_set(&task->node->runtime.timers, &task->late, env_now(task->node->runtime.env) + SAFE_MS);
 }
 
 static int16_t acknowledge(struct share_part *part, const struct share_acker *who,
@@ -79,7 +79,7 @@ static int16_t acknowledge(struct share_part *part, const struct share_acker *wh
     struct share_id id = {who->group, part->topic_id, part->index};
     struct share_leader *leader = share_leader_find(&node->sharing->leaders, id);
     const struct partition *partition = replicas_find(&node->replicas, part->topic_id, part->index);
-    const struct topic *topic = image_topic_by_id(node->image, part->topic_id);
+    const struct topic *topic = image_topic_by_id(node->view.image, part->topic_id);
     if (!topic)
         return KE_UNKNOWN_TOPIC_ID;
     if (!may(part->task->request, ACL_READ, ACL_TOPIC, str_of(topic->name)))
@@ -92,7 +92,7 @@ static int16_t acknowledge(struct share_part *part, const struct share_acker *wh
         return KE_NOT_LEADER_OR_FOLLOWER;
     if (!leader || leader->phase != LEADER_ACTIVE)
         return KE_INVALID_RECORD_STATE;
-    const char *renewal = group_setting(&node->settings, who->group, "share.renew.acknowledge.enable");
+    const char *renewal = group_setting(&node->view.settings, who->group, "share.renew.acknowledge.enable");
     if (has_any(acks, true) && strcmp(renewal, "true") != 0)
         return KE_INVALID_RECORD_STATE;
     struct share_ack *list = arena_alloc(&part->task->request->arena, (size_t)acks->count * sizeof *list);
@@ -100,7 +100,8 @@ static int16_t acknowledge(struct share_part *part, const struct share_acker *wh
         list[i] = (struct share_ack){acks->items[i].first_offset, acks->items[i].last_offset,
                                      acks->items[i].acknowledge_types.items,
                                      acks->items[i].acknowledge_types.count};
-    int16_t error = share_acknowledge(&leader->share, who->member, list, acks->count, env_now(node->env));
+    int16_t error =
+        share_acknowledge(&leader->share, who->member, list, acks->count, env_now(node->runtime.env));
     if (error)
         return error;
     share_leader_changed(leader);
@@ -129,8 +130,8 @@ static const void *answer(struct share_task *task)
     struct arena *arena = &task->request->arena;
     const struct share_acknowledge_request *asked = task->request->body;
     struct share_acknowledge_response *response = wire_new(arena, share_acknowledge_response);
-    response->acquisition_lock_timeout_ms =
-        (int32_t)group_setting_int(&task->node->settings, asked->group_id, "share.record.lock.duration.ms");
+    response->acquisition_lock_timeout_ms = (int32_t)group_setting_int(
+        &task->node->view.settings, asked->group_id, "share.record.lock.duration.ms");
     wire_array(arena, &response->responses, share_acknowledge_response_response, asked->topics.count);
     for (int32_t t = 0; t < asked->topics.count; t++) {
         const struct share_acknowledge_request_topic *topic = &asked->topics.items[t];

@@ -51,8 +51,8 @@ static const void *answer(struct share_task *task)
     struct share_fetch_response_response *topic = NULL;
     struct share_part *part;
     int64_t bytes = 0;
-    response->acquisition_lock_timeout_ms =
-        (int32_t)group_setting_int(&task->node->settings, asked->group_id, "share.record.lock.duration.ms");
+    response->acquisition_lock_timeout_ms = (int32_t)group_setting_int(
+        &task->node->view.settings, asked->group_id, "share.record.lock.duration.ms");
     wire_array(arena, &response->responses, share_fetch_response_response, (int32_t)task->parts.count);
     response->responses.count = 0;
     for (size_t at = 0; map_next(&task->parts, &at, &part);) {
@@ -80,7 +80,7 @@ static struct share_leader *lead(const struct request *request, struct share_slo
     struct share_id id = {slot->session->group, slot->topic_id, slot->index};
     struct share_leader *leader = NULL;
     struct partition *partition = replicas_find(&node->replicas, slot->topic_id, slot->index);
-    const struct topic *topic = image_topic_by_id(node->image, slot->topic_id);
+    const struct topic *topic = image_topic_by_id(node->view.image, slot->topic_id);
     *error = !topic                                                    ? KE_UNKNOWN_TOPIC_ID
              : !may(request, ACL_READ, ACL_TOPIC, str_of(topic->name)) ? KE_TOPIC_AUTHORIZATION_FAILED
              : partition ? share_lead(&node->sharing->leaders, id, &leader)
@@ -189,7 +189,7 @@ void share_fetch_serve(struct share_session *session, bool expired)
     if (serving.served.count > 0 || serving.urgent || expired) {
         session->fetch = NULL;
         task->session = NULL;
-        timer_cancel(&task->node->timers, &task->request->timer);
+        timer_cancel(&task->node->runtime.timers, &task->request->timer);
         share_task_done(task);
     } else if (serving.unfinished) {
         share_session_wake(session);
@@ -242,8 +242,8 @@ static int16_t open_session(struct node *node, struct request *request, struct s
     *session = share_session_find(node, asked->group_id, asked->member_id);
     if (asked->share_session_epoch != 0)
         return share_session_next(*session, asked->share_session_epoch);
-    if (!*session &&
-        (int64_t)node->sharing->sessions.count >= config_int(node->config, "group.share.max.share.sessions"))
+    if (!*session && (int64_t)node->sharing->sessions.count >=
+                         config_int(node->runtime.config, "group.share.max.share.sessions"))
         return KE_SHARE_SESSION_LIMIT_REACHED;
     *session = share_session_new(node, request, asked->group_id, asked->member_id);
     return KE_NONE;
@@ -305,7 +305,8 @@ void handle_share_fetch(struct node *node, struct request *request)
             request->context = task;
             request->impatient = true;
             request->timer.fire = on_expired;
-            timer_set(&node->timers, &request->timer, env_now(node->env) + asked->max_wait_ms);
+            timer_set(&node->runtime.timers, &request->timer,
+                      env_now(node->runtime.env) + asked->max_wait_ms);
             share_fetch_serve(session, asked->max_wait_ms <= 0);
         }
     }

@@ -14,7 +14,7 @@ static int16_t check_heartbeat(struct request *request)
 void create_ledger_topic(struct node *node)
 {
     struct str name = str_of(share_kind.topic);
-    if (!image_topic(node->image, name))
+    if (!image_topic(node->view.image, name))
         create_missing_topics(node, NULL, &name, 1);
 }
 

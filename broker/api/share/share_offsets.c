@@ -81,7 +81,7 @@ static void ask_for_end(struct describing *describing, const struct topic *topic
     struct list_offsets_request_topic place_topic = {.name = str_of(topic->name), .partitions = {&place, 1}};
     struct list_offsets_request request = {.replica_id = -1, .topics = {&place_topic, 1}};
     describing->waiting++;
-    ask_broker(node, partition->leader, &(struct call){on_end, asked, API_LIST_OFFSETS, 7, ENDS_MS},
+    ask_broker(&node->peers, partition->leader, &(struct call){on_end, asked, API_LIST_OFFSETS, 7, ENDS_MS},
                &request);
 }
 
@@ -110,7 +110,7 @@ static void on_ledgers(struct share_round *round)
             out->start_offset = found->start;
             out->leader_epoch = found->leader_epoch;
             if (!found->error && found->start >= 0)
-                ask_for_end(asked->describing, image_topic_by_id(node->image, found->topic_id), out,
+                ask_for_end(asked->describing, image_topic_by_id(node->view.image, found->topic_id), out,
                             found->done);
         }
     end_one(asked->describing);
@@ -131,7 +131,7 @@ static void list_all(const struct node *node, const struct group *group, struct 
     const struct topic_partitions *topics = group ? pset_write(&group->share->ready, arena, &count) : NULL;
     wire_array(arena, &out->topics, describe_share_group_offsets_response_topic, count);
     for (int32_t t = 0; t < count; t++) {
-        const struct topic *topic = image_topic_by_id(node->image, topics[t].topic_id);
+        const struct topic *topic = image_topic_by_id(node->view.image, topics[t].topic_id);
         if (!topic)
             continue;
         struct describe_share_group_offsets_response_topic *to = &out->topics.items[kept++];
@@ -151,7 +151,7 @@ static void list_asked(const struct node *node,
 {
     wire_array(arena, &out->topics, describe_share_group_offsets_response_topic, asked->topics.count);
     for (int32_t t = 0; t < asked->topics.count; t++) {
-        const struct topic *topic = image_topic(node->image, asked->topics.items[t].topic_name);
+        const struct topic *topic = image_topic(node->view.image, asked->topics.items[t].topic_name);
         struct describe_share_group_offsets_response_topic *to = &out->topics.items[t];
         to->topic_name = asked->topics.items[t].topic_name;
         to->topic_id = topic ? topic->id : UUID_ZERO;
@@ -209,7 +209,7 @@ static void list_partitions(struct node *node, struct request *request,
 /* Each partition costs a letter. Who names more than there are repeats himself; others may ask again. */
 static int16_t check_letters(const struct node *node, int32_t count, int64_t under_way)
 {
-    return count > node->image->partition_count                ? KE_INVALID_REQUEST
+    return count > node->view.image->partition_count           ? KE_INVALID_REQUEST
            : under_way > 0 && under_way + count > LETTERS_MOST ? KE_COORDINATOR_LOAD_IN_PROGRESS
                                                                : KE_NONE;
 }
@@ -218,7 +218,8 @@ static void ask_ledgers(struct describing *describing, struct str group_id, grou
                         int64_t *under_way)
 {
     struct node *node = describing->request->server->owner;
-    bool any = image_topic(node->image, str_of(share_kind.topic)); /* Or nobody has ever read anything. */
+    bool any =
+        image_topic(node->view.image, str_of(share_kind.topic)); /* Or nobody has ever read anything. */
     int32_t count = 0;
     for (int32_t t = 0; t < out->topics.count; t++)
         for (int32_t p = 0; p < out->topics.items[t].partitions.count; p++) {
@@ -311,7 +312,7 @@ static void on_altered(void *context, const struct share_stop *stops, int32_t co
     wire_array(arena, &response->responses, alter_share_group_offsets_response_response, body->topics.count);
     for (int32_t t = 0; t < body->topics.count; t++) {
         const struct alter_share_group_offsets_request_topic *asked = &body->topics.items[t];
-        const struct topic *topic = image_topic(node->image, asked->topic_name);
+        const struct topic *topic = image_topic(node->view.image, asked->topic_name);
         struct alter_share_group_offsets_response_response *out = &response->responses.items[t];
         out->topic_name = asked->topic_name;
         out->topic_id = topic && may_describe(request, topic->name) ? topic->id : UUID_ZERO;
@@ -338,7 +339,7 @@ void handle_alter_share_group_offsets(struct node *node, struct request *request
     VEC(struct share_stop) stops = {0};
     int16_t error = find_group(node, body->group_id, &groups, &group);
     for (int32_t t = 0; !error && t < body->topics.count; t++) {
-        const struct topic *topic = image_topic(node->image, body->topics.items[t].topic_name);
+        const struct topic *topic = image_topic(node->view.image, body->topics.items[t].topic_name);
         for (int32_t p = 0; p < body->topics.items[t].partitions.count; p++) {
             int32_t index = body->topics.items[t].partitions.items[p].partition_index;
             if (!check_place(request, topic, body->topics.items[t].topic_name, index))
@@ -423,7 +424,7 @@ static void list_forgotten(struct forgetting *forgetting)
                delete_share_group_offsets_response_response, body->topics.count);
     for (int32_t t = 0; t < body->topics.count; t++) {
         struct str name = body->topics.items[t].topic_name;
-        const struct topic *topic = image_topic(node->image, name);
+        const struct topic *topic = image_topic(node->view.image, name);
         forgotten *out = &forgetting->response->responses.items[t];
         bool allowed = may(request, ACL_READ, ACL_TOPIC, name);
         out->topic_name = name;

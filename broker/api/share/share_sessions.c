@@ -37,7 +37,7 @@ struct share_part *share_task_part(struct share_task *task, struct uuid topic_id
 
 const struct meta_partition *share_part_state(const struct share_part *part)
 {
-    return topic_partition(image_topic_by_id(part->task->node->image, part->topic_id), part->index);
+    return topic_partition(image_topic_by_id(part->task->node->view.image, part->topic_id), part->index);
 }
 
 void share_task_done(struct share_task *task)
@@ -46,7 +46,7 @@ void share_task_done(struct share_task *task)
     struct share_part *part;
     if (--task->waiting > 0)
         return;
-    timer_cancel(&task->node->timers, &task->late);
+    timer_cancel(&task->node->runtime.timers, &task->late);
     const void *response = task->uncertain ? NULL : task->answer(task);
     for (size_t at = 0; map_next(&task->parts, &at, &part);) {
         vec_free(&part->taken.records);
@@ -100,7 +100,7 @@ void share_session_add(struct share_session *session, struct uuid topic_id, int3
     struct place place = {topic_id, index};
     /* Whoever wants more partitions than there are only wants our memory. */
     if (map_get(&session->slots, &place, sizeof place) ||
-        (int64_t)session->slots.count >= session->node->image->partition_count + SPARE)
+        (int64_t)session->slots.count >= session->node->view.image->partition_count + SPARE)
         return;
     struct share_slot *slot = mem_zalloc(sizeof *slot);
     slot->log.moved = on_log;
@@ -130,7 +130,7 @@ void share_slot_to_end(struct share_slot *slot)
 
 int16_t share_check_member(const struct node *node, struct str group, struct str member)
 {
-    if (image_feature(node->image, "share.version") < 1)
+    if (image_feature(node->view.image, "share.version") < 1)
         return KE_UNSUPPORTED_VERSION;
     return str_empty(group) || group.size > GROUP_ID_MAX || str_empty(member) ||
                    member.size > SHARE_MEMBER_MAX || memchr(member.data, '\0', (size_t)member.size)
@@ -262,7 +262,7 @@ void sharing_settle(struct node *node)
             share_fetch_serve(session, false);
     }
     if (node->sharing->looks <= 0 && !timer_is_set(&node->sharing->rest))
-        timer_set(&node->timers, &node->sharing->rest, env_now(node->env));
+        timer_set(&node->runtime.timers, &node->sharing->rest, env_now(node->runtime.env));
 }
 
 void sharing_free(struct node *node)
@@ -274,6 +274,6 @@ void sharing_free(struct node *node)
         share_round_drop((struct share_round *)(void *)link);
     share_leaders_free(&node->sharing->leaders);
     map_free(&node->sharing->sessions);
-    timer_cancel(&node->timers, &node->sharing->rest);
+    timer_cancel(&node->runtime.timers, &node->sharing->rest);
     mem_free(node->sharing);
 }

@@ -54,10 +54,10 @@ static void ask_for_block(struct node *node)
         return;
     struct arena arena = {0};
     struct allocate_producer_ids_request *request = wire_new(&arena, allocate_producer_ids_request);
-    request->broker_id = node->id;
-    request->broker_epoch = node->broker_epoch;
+    request->broker_id = node->runtime.id;
+    request->broker_epoch = node->replicas.broker_epoch;
     node->fetching_ids = true;
-    channel_call(node,
+    channel_call(&node->quorum,
                  &(struct call){.on_reply = on_block,
                                 .context = node,
                                 .key = API_ALLOCATE_PRODUCER_IDS,
@@ -89,7 +89,7 @@ static void on_id(void *context, int64_t id)
 void handle_init_producer_id(struct node *node, struct request *request)
 {
     const struct init_producer_id_request *asked = request->body;
-    if (asked->transactional_id.size < 0 && node->acl_rules.on && !may_write_somewhere(request)) {
+    if (asked->transactional_id.size < 0 && node->view.acl_rules.on && !may_write_somewhere(request)) {
         request_refuse(request, KE_CLUSTER_AUTHORIZATION_FAILED, STR_NULL);
         return;
     }

@@ -38,7 +38,7 @@ static bool is_wanted(const struct txn *txn, const struct listing *listing, int6
 static void collect(struct node *node, struct listing *listing)
 {
     struct request *request = listing->request;
-    int64_t wall_ms = env_wall(node->env);
+    int64_t wall_ms = env_wall(node->runtime.env);
     struct shard *shard;
     for (size_t at = 0; map_next(&node->coordinators.shards[COORDINATOR_TXN], &at, &shard);) {
         const struct txns *txns = shard->state;
@@ -135,7 +135,7 @@ void listings_settle(struct node *node)
         return;
     request = ((struct listing *)(void *)node->listings.next)->request;
     request->timer.fire = on_turn;
-    timer_set(&node->timers, &request->timer, env_now(node->env));
+    timer_set(&node->runtime.timers, &request->timer, env_now(node->runtime.env));
 }
 
 void listings_free(struct node *node)

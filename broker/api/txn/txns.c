@@ -81,8 +81,8 @@ static void init_txn(struct request *request, int64_t fresh_id)
                             .epoch = body->producer_epoch,
                             .fresh_id = fresh_id};
     int16_t error = find_txns(node, body->transactional_id, &txns);
-    if (!error &&
-        (init.timeout_ms <= 0 || init.timeout_ms > config_int(node->config, "transaction.max.timeout.ms")))
+    if (!error && (init.timeout_ms <= 0 ||
+                   init.timeout_ms > config_int(node->runtime.config, "transaction.max.timeout.ms")))
         error = KE_INVALID_TRANSACTION_TIMEOUT;
     if (!error && (init.producer_id >= 0) != (init.epoch >= 0))
         error = KE_INVALID_REQUEST;
@@ -163,7 +163,7 @@ static int16_t add_or_verify(struct node *node, const struct request *request, c
     wire_array(arena, &out->topic_results, add_partitions_to_txn_response_topic_result, asked->topics.count);
     for (int pass = 0; pass < 2; pass++) /* First look whether all are known: then all are added, or none. */
         for (int32_t t = 0; t < asked->topics.count; t++) {
-            const struct topic *topic = image_topic(node->image, asked->topics.items[t].name);
+            const struct topic *topic = image_topic(node->view.image, asked->topics.items[t].name);
             int32_t count = asked->topics.items[t].partitions.count;
             struct add_partitions_to_txn_response_topic_result *result = &out->topic_results.items[t];
             result->name = asked->topics.items[t].name;
@@ -311,7 +311,7 @@ static void add_offsets(struct request *request)
 {
     struct node *node = request->server->owner;
     const struct add_offsets_to_txn_request *body = request->body;
-    const struct topic *offsets = image_topic(node->image, offsets_topic(node));
+    const struct topic *offsets = image_topic(node->view.image, offsets_topic(node));
     struct txn_producer producer = {body->producer_id, body->producer_epoch};
     struct txns *txns;
     int16_t error = find_txns(node, body->transactional_id, &txns);
@@ -346,7 +346,7 @@ static void add_offsets(struct request *request)
 static bool has_offsets_topic(const struct node *node, const struct request *request)
 {
     (void)request;
-    return image_topic(node->image, offsets_topic(node)) != NULL;
+    return image_topic(node->view.image, offsets_topic(node)) != NULL;
 }
 
 static void add_offsets_now(struct node *node, struct request *request)

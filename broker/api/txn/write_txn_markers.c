@@ -42,8 +42,10 @@ static int16_t write_marker(struct node *node, struct partition *partition,
     if (error)
         return error;
     struct buf batch = {0};
-    struct append_how how = {
-        .all = true, .internal = true, .now_ms = env_now(node->env), .wall_ms = env_wall(node->env)};
+    struct append_how how = {.all = true,
+                             .internal = true,
+                             .now_ms = env_now(node->runtime.env),
+                             .wall_ms = env_wall(node->runtime.env)};
     struct append_result result;
     txn_marker_write(marker->producer_id, marker->producer_epoch,
                      (struct txn_marker){marker->transaction_result, marker->coordinator_epoch}, how.wall_ms,

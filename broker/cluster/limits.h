@@ -1,0 +1,12 @@
+/* limits.h - connection limits, from the configs. */
+#ifndef BROKER_CLUSTER_LIMITS_H
+#define BROKER_CLUSTER_LIMITS_H
+
+#include "broker/cluster/view.h"
+
+struct server;
+
+void limits_apply(struct cluster_view *view,
+                  struct server *server); /* Settings of the broker may have changed. */
+
+#endif

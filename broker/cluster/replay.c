@@ -1,0 +1,31 @@
+/* replay.c - see replay.h. */
+#include "broker/cluster/replay.h"
+#include "protocol/record_iter.h"
+
+enum err quorum_replay(struct image *image, const struct record_batch *batch,
+                       void (*apply)(void *context, const struct meta_record *record), void *context)
+{
+    enum err err = OK;
+    if (!(batch->attributes & BATCH_CONTROL)) {
+        struct record_iter iter;
+        struct record record;
+        struct arena arena = {0};
+        err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
+        while (!err && record_next(&iter, &record)) {
+            struct meta_record change;
+            size_t size = record.value.size > 0 ? (size_t)record.value.size : 0;
+            err = meta_decode(record.value.data, size, &arena, &change);
+            if (!err && !image_fits(image, &change))
+                err = ERR_CORRUPT;
+            if (!err)
+                apply(context, &change);
+            arena_free(&arena);
+        }
+        if (!err && iter.in.bad)
+            err = ERR_CORRUPT;
+        record_iter_free(&iter);
+    }
+    image->next_offset = batch_next_offset(batch);
+    image->epoch = batch->leader_epoch;
+    return err;
+}

@@ -1,0 +1,31 @@
+/*
+ * security.h - how each listener authenticates clients, and which certificates it shows.
+ *
+ * OWNER: struct node. THREAD: the node's.
+ */
+#ifndef BROKER_CLUSTER_SECURITY_H
+#define BROKER_CLUSTER_SECURITY_H
+
+#include "broker/cluster/view.h"
+#include "broker/net/certificate.h"
+
+struct listener_auth {
+    struct runtime *runtime;
+    struct cluster_view *view;
+    struct peers *peers;
+    struct sasl_door *doors[LISTENERS_MAX]; /* NULL: everybody may come by this listener. */
+    struct image *login_image; /* See scram_fallback_read_log(). NULL: `image` has the credentials. */
+    struct certificate certificates[LISTENERS_MAX + 1]; /* Those that it shows. */
+    int certificate_count;
+    /* Their keys, and those of others, are the shell's: see server/keys.h. Could it go on with these settings
+     * of this broker (name -> text)? Otherwise `why` says why not. NULL: there are no keys. */
+    bool (*try_keys)(void *keys, const struct map *own, struct buf *why);
+    void *keys;
+    bool keys_changed; /* Settings of them have; the shell reads them anew. */
+};
+
+/* ERR_INVALID and others: `why` says which setting of SASL is wrong. */
+NODISCARD enum err security_open(struct listener_auth *auth, struct buf *why);
+void security_close(struct listener_auth *auth);
+
+#endif

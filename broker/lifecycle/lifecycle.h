@@ -1,0 +1,47 @@
+/*
+ * lifecycle.h - this broker's registration with the controller, its heartbeats and its controlled shutdown.
+ * lifecycle.c lists the states.
+ *
+ * OWNER: struct node. THREAD: the node's.
+ */
+#ifndef BROKER_LIFECYCLE_LIFECYCLE_H
+#define BROKER_LIFECYCLE_LIFECYCLE_H
+
+#include "broker/cluster/view.h"
+#include "broker/lifecycle/internal_topics.h"
+
+struct registration {
+    struct runtime *runtime;
+    struct cluster_view *view;
+    struct log_dirs *log_dirs;
+    struct server *server;
+    struct replicas *replicas;
+    struct quorum *quorum;
+    void (*on_running)(void *owner); /* Each time the broker is unfenced. */
+    void *owner;
+
+    int64_t previous_epoch; /* Of the life before, if it ended in order and nothing was damaged. */
+    bool registering, reporting, telling_dirs;
+    bool cordons_untold; /* The heartbeat under way tells what was so before. */
+    bool dirs_untold;    /* The next heartbeat tells again which replicas are offline. */
+    struct timer heartbeat;
+    int64_t refusal_ms; /* A rejected registration is not logged again before this time. */
+    int64_t leaving_ms; /* When it began to leave. */
+    bool parting;       /* It may go; only its last words and its files are left. */
+    struct internal_growth internal_growth;
+};
+
+/* `trusted`: the last process shut down cleanly, and no log is damaged. */
+void lifecycle_start(struct registration *registration, bool trusted);
+void lifecycle_leave(struct registration *registration);
+void lifecycle_applied(struct registration *registration); /* More metadata is there. */
+void lifecycle_report_soon(struct registration *registration);
+void lifecycle_free(struct registration *registration);
+
+/* ---- dirs_report.c ---- */
+/* Which of them are cordoned, by the settings that are in force now. The controller hears of a change. */
+void dirs_note_cordons(struct registration *registration);
+void dirs_report(
+    struct registration *registration); /* Which replicas have lost their disk, or got it back. */
+
+#endif

@@ -1,0 +1,145 @@
+/* node_metadata.c - see node_metadata.h. */
+#include "broker/node/node_metadata.h"
+#include "broker/api/api.h"
+#include "broker/cluster/identity.h"
+#include "broker/cluster/limits.h"
+#include "broker/cluster/stored_configs.h"
+#include "broker/group/group.h"
+#include "broker/http/admin.h"
+#include "broker/replica/strays.h"
+#include "broker/share/ledger.h"
+#include "common/bugs.h"
+
+#include <stdio.h>
+
+/* A name server may be dead when this node wants to go there. */
+static void meet(struct node *node, const struct meta_broker *broker)
+{
+    for (int32_t i = 0; i < broker->endpoint_count; i++) {
+        char host[HOST_MAX];
+        snprintf(host, sizeof host, "%.*s", STR_ARG(broker->endpoints[i].host));
+        env_meet(node->runtime.env, host);
+    }
+}
+
+/* The shell reads the keys anew, even if the setting is the same as before: the file may be another one. */
+static void note_keys(struct node *node, const struct meta_record *record)
+{
+    if (record->type == META_CONFIG && record->config.type == RESOURCE_BROKER &&
+        view_is_own_name(&node->view, record->config.name))
+        node->auth.keys_changed |= option_is_key(record->config.key);
+}
+
+/* Settings of this broker have changed. */
+static void configure(struct node *node)
+{
+    replicas_configure(&node->replicas, STR_NULL);
+    limits_apply(&node->view, &node->server);
+}
+
+void node_take_settings(struct node *node)
+{
+    if (node->settings_due)
+        configure(node);
+    node->settings_due = false;
+}
+
+/* Such a one is never published, and has listeners all the same. */
+static bool only_controls(const struct node *node)
+{
+    return node->runtime.roles.controller && !node->runtime.roles.broker;
+}
+
+void node_apply(struct node *node, const struct meta_record *record)
+{
+    if (record->type != META_CONFIG || record->config.type != RESOURCE_BROKER)
+        node_take_settings(node);
+    struct topic *gone =
+        record->type == META_TOPIC_GONE ? image_topic_by_id(node->view.image, record->topic.id) : NULL;
+    if (gone)
+        topic_ref(gone);
+    admin_on_record(node->admin, record);
+    if (!node->runtime.published)
+        strays_note_record(&node->replicas, record);
+    if (!has_bug(BUG_IDS_PASSED_OVER) || record->type != META_PRODUCER_IDS || node->quorum.controller)
+        image_apply(node->view.image, record);
+    if (record->type == META_CLUSTER)
+        node_join_cluster(&node->log_dirs, &node->replicas);
+    if (record->type == META_BROKER)
+        meet(node, &record->broker);
+    /* Only a record about this very process is sure to be new. The first comes before it is published. */
+    if (record->type == META_BROKER && uuid_eq(record->broker.incarnation, node->runtime.incarnation))
+        replicas_compare_wall(&node->replicas, node->view.decided_ms);
+    if (record->type == META_FEATURE ||
+        (record->type == META_CONFIG && record->config.type == RESOURCE_BROKER))
+        dirs_note_cordons(&node->registration);
+    note_keys(node, record);
+    if (node->runtime.published || only_controls(node))
+        stored_configs_on_record(&node->view, record);
+    if (only_controls(node) && record->type == META_CONFIG && record->config.type == RESOURCE_BROKER)
+        limits_apply(&node->view, &node->server);
+    if (node->runtime.published) {
+        switch (record->type) {
+        case META_PARTITION: replicas_update(&node->replicas, &record->partition); break;
+        case META_TOPIC_GONE:
+            replicas_topic_gone(&node->replicas, gone);
+            groups_topic_gone(&node->coordinators, gone);
+            ledgers_topic_gone(&node->coordinators, gone->id);
+            break;
+        case META_BROKER:
+            fetchers_readdress(&node->replication);
+            if (!record->broker.fenced)
+                replicas_broker_back(&node->replicas, record->broker.id);
+            break;
+        case META_CONFIG:
+            if (record->config.type == RESOURCE_TOPIC)
+                replicas_configure(&node->replicas, record->config.name);
+            else if (record->config.type == RESOURCE_BROKER)
+                node->settings_due = true;
+            else if (record->config.type == RESOURCE_CLIENT_METRICS)
+                node->telemetry.subscriptions.stale = true;
+            break;
+        default: break;
+        }
+        api_on_metadata(node, record);
+    }
+    topic_unref(gone);
+}
+
+void node_adopt(struct node *node, struct image *image)
+{
+    struct image *old = node->view.image;
+    struct image_broker *broker;
+    node->view.image = image;
+    image->topics_version = old->topics_version + 1; /* Who goes by it must not take them for the same. */
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);) {
+        meet(node, &broker->info);
+        if (node->runtime.published)
+            api_on_metadata(node, &(struct meta_record){.type = META_BROKER, .broker = broker->info});
+    }
+    node->view.settings.image = image;
+    node->auth.keys_changed |= node_own_settings(&node->view, image) || node_own_settings(&node->view, old);
+    if (image->cluster_id)
+        node_join_cluster(&node->log_dirs, &node->replicas);
+    dirs_note_cordons(&node->registration);
+    if (node->runtime.published || only_controls(node))
+        stored_configs_log_all(&node->view);
+    if (only_controls(node))
+        limits_apply(&node->view, &node->server);
+    if (node->runtime.published) {
+        struct topic *topic;
+        for (size_t at = 0; map_next(&old->topics, &at, &topic);)
+            if (!image_topic_by_id(image, topic->id)) {
+                strays_topic_missing(&node->replicas, topic);
+                groups_topic_gone(&node->coordinators, topic);
+                ledgers_topic_gone(&node->coordinators, topic->id);
+            }
+        for (size_t at = 0; map_next(&image->topics, &at, &topic);)
+            for (int32_t i = 0; i < topic->partition_count && !has_bug(BUG_SNAPSHOT_UNTOLD); i++)
+                replicas_update(&node->replicas, &topic->partitions[i]);
+        configure(node);
+        node->telemetry.subscriptions.stale = true;
+        fetchers_readdress(&node->replication);
+    }
+    image_free(old);
+}
