@@ -5,7 +5,6 @@
  * all. So ids are compared wherever controllers and nodes talk, before anything is taken in. A wrong address
  * may be mended while both sides run: a node that meets strangers says so and goes on looking.
  */
-
 #include "broker/cluster/identity.h"
 
 #include "broker/net/conn.h"

@@ -1,8 +1,9 @@
 /* kafka_metadata.c - see kafka_metadata.h. */
 #include "broker/cluster/kafka_metadata.h"
 
-#include "broker/node/node.h"
+#include "broker/metadata/image.h"
 #include "protocol/record_iter.h"
+#include "storage/segment.h"
 
 #include <stdio.h>
 

@@ -1,5 +1,4 @@
 /* security.c - what listeners with SASL ask of whoever comes. */
-
 #include "broker/cluster/security.h"
 
 #include "broker/cluster/peers.h"

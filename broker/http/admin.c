@@ -1,6 +1,8 @@
 /* admin.c - who answers which path; see admin.h. */
 #include "broker/http/admin.h"
 
+#include "messages.h"
+
 #define TEXT "text/plain; charset=utf-8"
 #define JSON "application/json"
 
@@ -17,7 +19,7 @@ static void on_ready(struct http_conn *conn, const struct http_request *request)
     const struct admin *admin = conn->http->owner;
     struct buf body = {0};
     bool verbose = http_value(request, "verbose").size >= 0;
-    bool ready = health_report(admin->node, verbose, &body);
+    bool ready = health_report(admin, verbose, &body);
     http_reply(conn, ready ? 200 : 503, verbose ? JSON : TEXT, &body);
 }
 
@@ -48,7 +50,7 @@ static void on_topic(struct http_conn *conn, const struct http_request *request)
     const struct admin *admin = conn->http->owner;
     struct buf body = {0};
     struct str name = http_value(request, "name"); /* What a topic can be called needs no escaping. */
-    if (status_print_topic(admin->node, name, &body)) {
+    if (status_print_topic(admin, name, &body)) {
         http_reply(conn, 200, JSON, &body);
         return;
     }
@@ -84,7 +86,7 @@ static void on_groups(struct http_conn *conn, const struct http_request *request
 {
     struct admin *admin = conn->http->owner;
     (void)request;
-    if (admin->node->view.listeners.inter_broker < 0) {
+    if (admin->view->listeners.inter_broker < 0) {
         struct buf body = {0};
         buf_printf(&body, "This node is only a controller: ask a broker about groups.\n");
         http_reply(conn, 404, TEXT, &body);
@@ -131,15 +133,14 @@ static void on_request(struct http_conn *conn, const struct http_request *reques
     http_reply(conn, 404, TEXT, &body);
 }
 
-struct admin *admin_new(struct node *node)
+struct admin *admin_new(const struct admin *wired)
 {
-    struct admin *admin = mem_zalloc(sizeof *admin);
-    admin->node = node;
+    struct admin *admin = mem_copy(wired, sizeof *admin);
     admin->idle = -1;
     list_init(&admin->reporting);
-    survey_init(&admin->own_groups, node, false);
-    survey_init(&admin->all_groups, node, true);
-    http_init(&admin->http, node->runtime.env, &node->runtime.timers);
+    survey_init(&admin->own_groups, admin->peers, false);
+    survey_init(&admin->all_groups, admin->peers, true);
+    http_init(&admin->http, admin->runtime->env, &admin->runtime->timers);
     admin->http.owner = admin;
     admin->http.on_request = on_request;
     return admin;
@@ -156,13 +157,12 @@ void admin_free(struct admin *admin)
 
 void admin_on_record(struct admin *admin, const struct meta_record *record)
 {
-    const struct node *node = admin->node;
-    events_on_record(&admin->events, node->view.image, node->runtime.id, record, node->view.decided_ms);
+    events_on_record(&admin->events, admin->view->image, admin->runtime->id, record, admin->view->decided_ms);
 }
 
 void admin_on_leader(struct admin *admin, int32_t id, int32_t epoch)
 {
-    events_note(&admin->events, &(struct happening){.wall_ms = env_wall(admin->node->runtime.env),
+    events_note(&admin->events, &(struct happening){.wall_ms = env_wall(admin->runtime->env),
                                                     .type = EVENT_CONTROLLER,
                                                     .from = -1,
                                                     .to = id,

@@ -10,19 +10,34 @@
  *   /v1/groups                     consumer groups, how far behind they are, and why they shared anew
  *   /metrics                       numbers for Prometheus, under the names that Kafka's exporters give them
  *
- * READ ONLY. Nothing here changes anything. OWNER: struct node. THREAD: the node's.
+ * READ ONLY. Nothing here changes anything. OWNER: the node. THREAD: the node's.
  */
 #ifndef BROKER_HTTP_ADMIN_H
 #define BROKER_HTTP_ADMIN_H
 
+#include "broker/cluster/dirs.h"
+#include "broker/cluster/security.h"
+#include "broker/coordinator/coordinator.h"
 #include "broker/http/events.h"
 #include "broker/http/survey.h"
 #include "broker/net/http.h"
-#include "broker/node/node.h"
+#include "broker/quorum/quorum.h"
+#include "broker/replica/partition.h"
+#include "broker/telemetry/telemetry.h"
 
 struct admin {
+    struct runtime *runtime;
+    struct cluster_view *view;
+    struct server *server;
+    struct log_dirs *log_dirs;
+    struct peers *peers;
+    struct listener_auth *auth;
+    struct quorum *quorum;
+    struct replicas *replicas;
+    struct coordinators *coordinators;
+    struct telemetry *telemetry;
+
     struct http http;
-    struct node *node;
     struct events events;
     struct survey own_groups; /* That this broker coordinates... */
     struct survey all_groups; /* ...and those of all brokers. */
@@ -35,7 +50,7 @@ struct admin {
     int64_t summary_offset; /* ...as of so much metadata. */
 };
 
-struct admin *admin_new(struct node *node);
+struct admin *admin_new(const struct admin *wired); /* `wired` has the pointers to components, and no more. */
 void admin_free(struct admin *admin);
 void admin_settle(struct admin *admin); /* At the end of each turn. */
 
@@ -53,12 +68,12 @@ static inline int32_t effective_min_isr(const struct partition *partition)
 /* ---- health.c ---- */
 /* Can clients be sent to this node? Appends a line for each thing that is missing or not as it should be, or
  * all of it as JSON. */
-bool health_report(const struct node *node, bool json, struct buf *out);
+bool health_report(const struct admin *admin, bool json, struct buf *out);
 
 /* ---- status.c: all of it as JSON ---- */
 void status_print_cluster(struct admin *admin, struct buf *out);
 /* false: there is no such topic. */
-bool status_print_topic(const struct node *node, struct str name, struct buf *out);
+bool status_print_topic(const struct admin *admin, struct str name, struct buf *out);
 void status_print_groups(const struct survey *survey, struct buf *out);
 
 /* ---- page.c ---- */
@@ -72,12 +87,12 @@ void metrics_of_groups(const struct survey *survey, bool by_partition, struct bu
 
 /* ---- metrics_clients.c ---- */
 /* What clients have sent of themselves; see telemetry/telemetry.h. */
-void metrics_of_clients(struct node *node, struct buf *out);
+void metrics_of_clients(struct admin *admin, struct buf *out);
 
 /* ---- metrics_node.c ---- */
 /* What is told of the node as a whole, and by one broker for all of them. */
 void metrics_of_node(struct admin *admin, struct buf *out);
 /* Does this broker tell what nobody is in charge of? Who adds up what all tell must find it once. */
-bool metrics_for_all(const struct node *node);
+bool metrics_for_all(const struct admin *admin);
 
 #endif

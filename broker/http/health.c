@@ -34,39 +34,39 @@ static void check(struct report *report, const char *name, bool needed, const ch
     }
 }
 
-static const char *service_problem(const struct node *node)
+static const char *service_problem(const struct admin *admin)
 {
-    if (node->runtime.state == NODE_LEAVING || node->runtime.state == NODE_STOPPED)
+    if (admin->runtime->state == NODE_LEAVING || admin->runtime->state == NODE_STOPPED)
         return "this node is leaving";
-    if (!node->runtime.roles.broker)
+    if (!admin->runtime->roles.broker)
         return "";
-    if (node->runtime.state == NODE_STARTING)
+    if (admin->runtime->state == NODE_STARTING)
         return "the broker is not registered yet";
-    if (node->runtime.state == NODE_FENCED || !image_broker_alive(node->view.image, node->runtime.id))
+    if (admin->runtime->state == NODE_FENCED || !image_broker_alive(admin->view->image, admin->runtime->id))
         return "the controller has fenced this broker";
     return "";
 }
 
-static void check_dirs(struct report *report, const struct node *node)
+static void check_dirs(struct report *report, const struct admin *admin)
 {
     struct buf problem = {0};
-    for (size_t i = 0; i < node->log_dirs.dirs.count; i++)
-        if (node->log_dirs.dirs.items[i]->failed)
+    for (size_t i = 0; i < admin->log_dirs->dirs.count; i++)
+        if (admin->log_dirs->dirs.items[i]->failed)
             buf_printf(&problem, "%s%s",
-                       problem.size ? ", " : "offline: ", node->log_dirs.dirs.items[i]->path);
+                       problem.size ? ", " : "offline: ", admin->log_dirs->dirs.items[i]->path);
     buf_put_u8(&problem, 0);
     check(report, "directories", false, (char *)problem.data);
     buf_free(&problem);
 }
 
-static void check_records(struct report *report, const struct node *node)
+static void check_records(struct report *report, const struct admin *admin)
 {
     struct buf problem = {0};
     const struct partition *partition;
-    int64_t count = node->quorum.scrubber.damaged > 0;
+    int64_t count = admin->quorum->scrubber.damaged > 0;
     if (count)
         buf_printf(&problem, "damaged on disk: %s-0", METADATA_TOPIC);
-    for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);)
+    for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);)
         if ((partition->log ? partition->log->rotten.count > 0 : partition->damaged) && count++ < NAMED_MOST)
             buf_printf(&problem, "%s%s-%d", problem.size ? ", " : "damaged on disk: ", partition->topic,
                        partition->index);
@@ -77,28 +77,28 @@ static void check_records(struct report *report, const struct node *node)
     buf_free(&problem);
 }
 
-static void check_coordinators(struct report *report, const struct node *node)
+static void check_coordinators(struct report *report, const struct admin *admin)
 {
     char problem[64] = "";
     const struct shard *shard;
     int loading = 0;
     for (int type = 0; type < COORDINATOR_TYPES; type++)
-        for (size_t at = 0; map_next(&node->coordinators.shards[type], &at, &shard);)
+        for (size_t at = 0; map_next(&admin->coordinators->shards[type], &at, &shard);)
             loading += shard->loading;
     if (loading)
         snprintf(problem, sizeof problem, "%d still load their groups or transactions", loading);
     check(report, "coordinators", false, problem);
 }
 
-static void check_certificates(struct report *report, const struct node *node)
+static void check_certificates(struct report *report, const struct admin *admin)
 {
     struct buf problem = {0};
-    for (int i = 0; i < node->auth.certificate_count; i++) {
-        const struct certificate *one = &node->auth.certificates[i];
-        double days = certificate_days(one, node->runtime.env);
+    for (int i = 0; i < admin->auth->certificate_count; i++) {
+        const struct certificate *one = &admin->auth->certificates[i];
+        double days = certificate_days(one, admin->runtime->env);
         if (days <= 0)
             buf_printf(&problem, "%sthat of %s has ended", problem.size ? ", " : "", one->listener);
-        else if (certificate_is_due(one, node->runtime.env))
+        else if (certificate_is_due(one, admin->runtime->env))
             buf_printf(&problem, "%sthat of %s ends in %.1f days", problem.size ? ", " : "", one->listener,
                        days);
     }
@@ -107,34 +107,35 @@ static void check_certificates(struct report *report, const struct node *node)
     buf_free(&problem);
 }
 
-static void list_certificates(const struct node *node, struct buf *out)
+static void list_certificates(const struct admin *admin, struct buf *out)
 {
-    for (int i = 0; i < node->auth.certificate_count; i++)
+    for (int i = 0; i < admin->auth->certificate_count; i++)
         buf_printf(out, "%s{\"listener\":\"%s\",\"days\":%.1f}", i ? "," : "",
-                   node->auth.certificates[i].listener,
-                   certificate_days(&node->auth.certificates[i], node->runtime.env));
+                   admin->auth->certificates[i].listener,
+                   certificate_days(&admin->auth->certificates[i], admin->runtime->env));
 }
 
-bool health_report(const struct node *node, bool json, struct buf *out)
+bool health_report(const struct admin *admin, bool json, struct buf *out)
 {
     static const char *const states[] = {"starting", "fenced", "running", "leaving", "stopped"};
     struct report report = {.out = out, .json = json, .ready = true};
     if (json)
-        buf_printf(out, "{\"node\":%d,\"state\":\"%s\",\"checks\":[", node->runtime.id,
-                   states[node->runtime.state]);
+        buf_printf(out, "{\"node\":%d,\"state\":\"%s\",\"checks\":[", admin->runtime->id,
+                   states[admin->runtime->state]);
     check(&report, "quorum", true,
-          raft_known_leader(&node->quorum.raft) < 0 ? "no leader of the metadata quorum is known" : "");
+          raft_known_leader(&admin->quorum->raft) < 0 ? "no leader of the metadata quorum is known" : "");
     check(&report, "metadata", true,
-          node->runtime.roles.broker && !node->runtime.published ? "the metadata of the cluster is being read"
-                                                                 : "");
-    check(&report, "service", true, service_problem(node));
-    check_dirs(&report, node);
-    check_records(&report, node);
-    check_coordinators(&report, node);
-    check_certificates(&report, node);
+          admin->runtime->roles.broker && !admin->runtime->published
+              ? "the metadata of the cluster is being read"
+              : "");
+    check(&report, "service", true, service_problem(admin));
+    check_dirs(&report, admin);
+    check_records(&report, admin);
+    check_coordinators(&report, admin);
+    check_certificates(&report, admin);
     if (json) {
         buf_printf(out, "],\"certificates\":[");
-        list_certificates(node, out);
+        list_certificates(admin, out);
         buf_printf(out, "],\"ready\":%s}\n", report.ready ? "true" : "false");
     } else if (report.ready) {
         buf_printf(out, "ok\n");

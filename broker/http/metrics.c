@@ -148,9 +148,9 @@ static void report_free(struct report *report)
     bool was_first = admin->reporting.next == &report->link;
     list_unlink(&report->link);
     if (was_first && !list_empty(&admin->reporting))
-        timer_set(&admin->node->runtime.timers, &((struct report *)(void *)admin->reporting.next)->timer,
-                  env_now(admin->node->runtime.env));
-    timer_cancel(&admin->node->runtime.timers, &report->timer);
+        timer_set(&admin->runtime->timers, &((struct report *)(void *)admin->reporting.next)->timer,
+                  env_now(admin->runtime->env));
+    timer_cancel(&admin->runtime->timers, &report->timer);
     list_unlink(&report->groups.link);
     for (size_t i = 0; i < countof(report->out); i++)
         buf_free(&report->out[i]);
@@ -190,7 +190,7 @@ static void label_partition(struct report *report, const char *topic, int32_t in
 
 static void tell_orphan(struct report *report, const struct told *told)
 {
-    const struct topic *topic = image_topic_by_id(report->admin->node->view.image, told->topic_id);
+    const struct topic *topic = image_topic_by_id(report->admin->view->image, told->topic_id);
     const struct meta_partition *state = topic_partition(topic, told->index);
     if (!state || state->leader >= 0)
         return;
@@ -206,7 +206,7 @@ static void tell_orphan(struct report *report, const struct told *told)
 
 static void tell(struct report *report, const struct told *told)
 {
-    struct partition *partition = replicas_find(&report->admin->node->replicas, told->topic_id, told->index);
+    struct partition *partition = replicas_find(report->admin->replicas, told->topic_id, told->index);
     if (!partition)
         return;
     label_partition(report, partition->topic, partition->index);
@@ -226,7 +226,7 @@ static void tell(struct report *report, const struct told *told)
 static void tell_sums(struct report *report)
 {
     static const struct buf none;
-    const struct traffics *traffics = &report->admin->node->replicas.traffics;
+    const struct traffics *traffics = &report->admin->replicas->traffics;
     const struct topic_traffic *traffic;
     struct topic_traffic sum = traffics->gone;
     for (size_t at = 0; map_next(&traffics->topics, &at, &traffic);)
@@ -240,7 +240,7 @@ static void tell_sums(struct report *report)
 static void finish(struct report *report)
 {
     metrics_of_node(report->admin, &report->out[0]);
-    metrics_of_clients(report->admin->node, &report->out[0]);
+    metrics_of_clients(report->admin, &report->out[0]);
     tell_sums(report);
     for (size_t i = 0; i < countof(columns); i++)
         if (report->out[1 + i].size == report->begun[i])
@@ -253,7 +253,7 @@ static void finish(struct report *report)
 static void go_on(struct timer *timer)
 {
     struct report *report = container_of(timer, struct report, timer);
-    struct node *node = report->admin->node;
+    struct admin *admin = report->admin;
     for (int i = 0; i < AT_ONCE && report->at < report->partitions.count; i++) {
         const struct told *told = &report->partitions.items[report->at++];
         if (told->orphan)
@@ -262,7 +262,7 @@ static void go_on(struct timer *timer)
             tell(report, told);
     }
     if (report->at < report->partitions.count)
-        timer_set(&node->runtime.timers, timer, env_now(node->runtime.env) + 1);
+        timer_set(&admin->runtime->timers, timer, env_now(admin->runtime->env) + 1);
     else
         finish(report);
 }
@@ -275,13 +275,13 @@ static int larger_first(const void *a, const void *b)
 
 static void choose(struct report *report)
 {
-    struct node *node = report->admin->node;
-    struct str name, level = str_of(broker_setting(&node->view.settings, "metrics.partition.level"));
+    struct admin *admin = report->admin;
+    struct str name, level = str_of(broker_setting(&admin->view->settings, "metrics.partition.level"));
     const struct partition *partition;
     int32_t most = INT32_MAX;
     bool some = item_split(level, &name, &most);
     report->by_partition = !str_is(level, "false");
-    for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);)
+    for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);)
         vec_push(&report->partitions,
                  ((struct told){partition->topic_id, partition->index, report->by_partition, false,
                                 some && partition->log ? plog_size(partition->log) : 0}));
@@ -294,7 +294,7 @@ static void choose(struct report *report)
 static void find_orphans(struct report *report)
 {
     const struct topic *topic;
-    for (size_t at = 0; map_next(&report->admin->node->view.image->topics, &at, &topic);)
+    for (size_t at = 0; map_next(&report->admin->view->image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++)
             if (topic->partitions[i].leader < 0)
                 vec_push(&report->partitions, ((struct told){topic->id, i, false, true, 0}));
@@ -306,10 +306,9 @@ static void on_groups(struct survey_wait *wait)
     choose(report);
     /* Now, since the next one who asks may begin another survey. */
     metrics_of_groups(&report->admin->own_groups, report->by_partition, &report->out[0]);
-    if (report->by_partition && metrics_for_all(report->admin->node))
+    if (report->by_partition && metrics_for_all(report->admin))
         find_orphans(report);
-    timer_set(&report->admin->node->runtime.timers, &report->timer,
-              env_now(report->admin->node->runtime.env));
+    timer_set(&report->admin->runtime->timers, &report->timer, env_now(report->admin->runtime->env));
 }
 
 static void begin(struct timer *timer)

@@ -47,12 +47,12 @@ static int64_t tell_client(struct map *families, const struct telemetry_client *
     return left_out;
 }
 
-void metrics_of_clients(struct node *node, struct buf *out)
+void metrics_of_clients(struct admin *admin, struct buf *out)
 {
-    struct telemetry *telemetry = &node->telemetry;
+    struct telemetry *telemetry = admin->telemetry;
     struct map families = {0};
     struct family *family;
-    int64_t left_out = 0, now_ms = env_now(node->runtime.env);
+    int64_t left_out = 0, now_ms = env_now(admin->runtime->env);
     size_t size = 0;
     telemetry_sweep(telemetry, now_ms);
     list_each(&telemetry->clients, link) {

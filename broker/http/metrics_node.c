@@ -2,16 +2,17 @@
 #include "broker/http/admin.h"
 #include "broker/telemetry/exposition.h"
 #include "common/version.h"
+#include "messages.h"
 
 enum { IDLE_MS = 5000, NS_PER_MS = 1000000 };
 
-bool metrics_for_all(const struct node *node)
+bool metrics_for_all(const struct admin *admin)
 {
     const struct image_broker *broker;
-    for (size_t at = 0; map_next(&node->view.image->brokers, &at, &broker);)
-        if (!broker->info.fenced && broker->info.id < node->runtime.id)
+    for (size_t at = 0; map_next(&admin->view->image->brokers, &at, &broker);)
+        if (!broker->info.fenced && broker->info.id < admin->runtime->id)
             return false;
-    return node->runtime.roles.broker && image_broker_alive(node->view.image, node->runtime.id);
+    return admin->runtime->roles.broker && image_broker_alive(admin->view->image, admin->runtime->id);
 }
 
 /* ---- the process ---- */
@@ -19,7 +20,7 @@ bool metrics_for_all(const struct node *node)
 static void tell_process(struct admin *admin, struct buf *out)
 {
     static const struct buf none;
-    struct env *env = admin->node->runtime.env;
+    struct env *env = admin->runtime->env;
     int64_t now_ns = env_now_ns(env);
     struct usage usage;
     if (!env->ops->usage)
@@ -71,7 +72,7 @@ static void label_kind(struct buf *labels, int kind)
     label_put(labels, "request", (struct str){text, size});
 }
 
-static void tell_requests(const struct node *node, struct buf *out)
+static void tell_requests(const struct admin *admin, struct buf *out)
 {
     static const char *const requests = "kafka_network_requestmetrics_requests_total";
     static const double parts[] = {0.5, 0.75, 0.95, 0.99, 0.999};
@@ -81,7 +82,7 @@ static void tell_requests(const struct node *node, struct buf *out)
         &times, "kafka_network_requestmetrics_totaltimems", "summary",
         "Milliseconds from a request to its answer, with all waiting; quantiles of the last minutes");
     for (int kind = 0; kind < REQUEST_KINDS; kind++) {
-        struct quantiles *taken = node->server.times[kind];
+        struct quantiles *taken = admin->server->times[kind];
         if (!taken)
             continue;
         labels.size = 0;
@@ -95,7 +96,7 @@ static void tell_requests(const struct node *node, struct buf *out)
             labels.size = size;
             buf_printf(&labels, ",quantile=\"%g\"", parts[i]);
             metric_put_real(&times, "kafka_network_requestmetrics_totaltimems", &labels,
-                            (double)quantiles_at(taken, parts[i], env_now(node->runtime.env)) / 1000);
+                            (double)quantiles_at(taken, parts[i], env_now(admin->runtime->env)) / 1000);
         }
     }
     buf_put(out, times.data, times.size);
@@ -103,23 +104,23 @@ static void tell_requests(const struct node *node, struct buf *out)
     buf_free(&times);
 }
 
-static void tell_connections(const struct node *node, struct buf *out)
+static void tell_connections(const struct admin *admin, struct buf *out)
 {
     static const char *const name = "kafka_server_socket_server_metrics_connection_count";
     int64_t counts[LISTENERS_MAX] = {0};
-    list_each(&node->server.conns, link)
+    list_each(&admin->server->conns, link)
         counts[((const struct conn *)(void *)link)->listener]++;
     metric_begin(out, name, "gauge", "Open connections");
-    for (int i = 0; i < node->view.listeners.count; i++) {
+    for (int i = 0; i < admin->view->listeners.count; i++) {
         struct buf labels = {0};
-        label_put(&labels, "listener", str_of(node->view.listeners.list[i].name));
+        label_put(&labels, "listener", str_of(admin->view->listeners.list[i].name));
         label_put(&labels, "networkProcessor", STR("0"));
         metric_put(out, name, &labels, counts[i]);
         buf_free(&labels);
     }
 }
 
-static void tell_dropped(const struct node *node, struct buf *out)
+static void tell_dropped(const struct admin *admin, struct buf *out)
 {
     static const char *const name = "kafka_server_socket_server_metrics_connection_dropped_total";
     static const char *const reasons[DROPPED_KINDS] = {"garbage", "crowd", "memory",
@@ -128,21 +129,22 @@ static void tell_dropped(const struct node *node, struct buf *out)
     for (int i = 0; i < DROPPED_KINDS; i++) {
         struct buf labels = {0};
         label_put(&labels, "reason", str_of(reasons[i]));
-        metric_put(out, name, &labels, (int64_t)node->server.dropped[i]);
+        metric_put(out, name, &labels, (int64_t)admin->server->dropped[i]);
         buf_free(&labels);
     }
 }
 
-static void tell_certificates(const struct node *node, struct buf *out)
+static void tell_certificates(const struct admin *admin, struct buf *out)
 {
     static const char *const name = "kafka_server_certificate_days";
     struct buf labels = {0};
-    if (node->auth.certificate_count)
+    if (admin->auth->certificate_count)
         metric_begin(out, name, "gauge", "Days until a certificate ends that this node shows");
-    for (int i = 0; i < node->auth.certificate_count; i++) {
+    for (int i = 0; i < admin->auth->certificate_count; i++) {
         labels.size = 0;
-        label_put(&labels, "listener", str_of(node->auth.certificates[i].listener));
-        metric_put_real(out, name, &labels, certificate_days(&node->auth.certificates[i], node->runtime.env));
+        label_put(&labels, "listener", str_of(admin->auth->certificates[i].listener));
+        metric_put_real(out, name, &labels,
+                        certificate_days(&admin->auth->certificates[i], admin->runtime->env));
     }
     buf_free(&labels);
 }
@@ -151,12 +153,11 @@ static void tell_certificates(const struct node *node, struct buf *out)
 
 static void tell_replicas(const struct admin *admin, struct buf *out)
 {
-    const struct node *node = admin->node;
     const struct partition *partition;
-    const struct replicas *replicas = &node->replicas;
+    const struct replicas *replicas = admin->replicas;
     int64_t leads = 0, under = 0, under_min = 0, at_min = 0, offline = 0, dirs = 0, full = 0;
-    int64_t rotten = (int64_t)node->quorum.scrubber.damaged;
-    for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);) {
+    int64_t rotten = (int64_t)admin->quorum->scrubber.damaged;
+    for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);) {
         offline += !partition->log;
         rotten += partition->log ? (int64_t)partition->log->rotten.count : 0;
         if (partition->role != PARTITION_LEADER)
@@ -166,13 +167,13 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
         under_min += partition->state.isr.count < effective_min_isr(partition);
         at_min += partition->state.isr.count == effective_min_isr(partition);
     }
-    for (size_t i = 0; i < node->log_dirs.dirs.count; i++) {
-        dirs += node->log_dirs.dirs.items[i]->failed;
-        full += node->log_dirs.dirs.items[i]->full;
+    for (size_t i = 0; i < admin->log_dirs->dirs.count; i++) {
+        dirs += admin->log_dirs->dirs.items[i]->failed;
+        full += admin->log_dirs->dirs.items[i]->full;
     }
 #define TELL(name, help, value) metric_gauge(out, "kafka_server_replicamanager_" name, help, value)
     TELL("leadercount", "Partitions that this broker leads", leads);
-    TELL("partitioncount", "Replicas on this broker", (int64_t)node->replicas.partitions.count);
+    TELL("partitioncount", "Replicas on this broker", (int64_t)admin->replicas->partitions.count);
     TELL("underreplicatedpartitions", "Led here, and not all replicas are in sync", under);
     TELL("underminisrpartitioncount", "Led here, and fewer are in sync than min.insync.replicas", under_min);
     TELL("atminisrpartitioncount", "Led here, and one less in sync would stop acks=all", at_min);
@@ -210,11 +211,10 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
 /* The others say 0, so that the sum over all nodes is right. */
 static void tell_controller(const struct admin *admin, struct buf *out)
 {
-    const struct node *node = admin->node;
-    const struct image *image = node->view.image;
+    const struct image *image = admin->view->image;
     const struct image_broker *broker;
     const struct topic *topic;
-    int64_t alive = 0, fenced = 0, offline = 0, imbalance = 0, active = node->quorum.controller != NULL;
+    int64_t alive = 0, fenced = 0, offline = 0, imbalance = 0, active = admin->quorum->controller != NULL;
     for (size_t at = 0; active && map_next(&image->brokers, &at, &broker);) {
         alive += !broker->info.fenced;
         fenced += broker->info.fenced;
@@ -240,9 +240,9 @@ static void tell_controller(const struct admin *admin, struct buf *out)
                    active ? admin->events.unclean_elections : 0);
 }
 
-static void tell_raft(const struct node *node, struct buf *out)
+static void tell_raft(const struct admin *admin, struct buf *out)
 {
-    const struct raft *raft = &node->quorum.raft;
+    const struct raft *raft = &admin->quorum->raft;
     struct buf labels = {0};
     bool observes = raft->role == RAFT_FOLLOWER && !raft_is_voter(raft);
     label_put(&labels, "current_state", str_of(observes ? "observer" : raft_role_name(raft->role)));
@@ -258,14 +258,14 @@ static void tell_raft(const struct node *node, struct buf *out)
 #undef TELL
 }
 
-static void tell_for_all(const struct node *node, struct buf *out)
+static void tell_for_all(const struct admin *admin, struct buf *out)
 {
     const struct image_broker *broker;
     const struct topic *topic;
     struct buf labels = {0};
     int64_t alive = 0;
     metric_begin(out, "kafka_broker_info", "gauge", "Brokers in service and where they listen");
-    for (size_t at = 0; map_next(&node->view.image->brokers, &at, &broker);) {
+    for (size_t at = 0; map_next(&admin->view->image->brokers, &at, &broker);) {
         const struct meta_broker *info = &broker->info;
         struct buf text = {0};
         if (info->fenced)
@@ -280,9 +280,9 @@ static void tell_for_all(const struct node *node, struct buf *out)
         buf_free(&text);
     }
     metric_gauge(out, "kafka_brokers", "Brokers in service", alive);
-    if (node->view.image->topics.count)
+    if (admin->view->image->topics.count)
         metric_begin(out, "kafka_topic_partitions", "gauge", "Partitions of a topic");
-    for (size_t at = 0; map_next(&node->view.image->topics, &at, &topic);) {
+    for (size_t at = 0; map_next(&admin->view->image->topics, &at, &topic);) {
         labels.size = 0;
         label_put(&labels, "topic", str_of(topic->name));
         metric_put(out, "kafka_topic_partitions", &labels, topic->partition_count);
@@ -292,17 +292,16 @@ static void tell_for_all(const struct node *node, struct buf *out)
 
 void metrics_of_node(struct admin *admin, struct buf *out)
 {
-    const struct node *node = admin->node;
     tell_process(admin, out);
-    tell_raft(node, out);
-    tell_requests(node, out);
-    tell_connections(node, out);
-    tell_dropped(node, out);
-    tell_certificates(node, out);
-    if (node->runtime.roles.broker)
+    tell_raft(admin, out);
+    tell_requests(admin, out);
+    tell_connections(admin, out);
+    tell_dropped(admin, out);
+    tell_certificates(admin, out);
+    if (admin->runtime->roles.broker)
         tell_replicas(admin, out);
-    if (node->runtime.roles.controller)
+    if (admin->runtime->roles.controller)
         tell_controller(admin, out);
-    if (metrics_for_all(node))
-        tell_for_all(node, out);
+    if (metrics_for_all(admin))
+        tell_for_all(admin, out);
 }

@@ -7,6 +7,7 @@
 #include "broker/http/admin.h"
 #include "common/printable.h"
 #include "common/version.h"
+#include "messages.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -135,8 +136,7 @@ static void print_summary(const struct image *image, struct buf *out)
 
 static void print_node(struct admin *admin, struct buf *out)
 {
-    const struct node *node = admin->node;
-    const struct traffics *traffics = &node->replicas.traffics;
+    const struct traffics *traffics = &admin->replicas->traffics;
     const struct topic_traffic *traffic;
     struct topic_traffic sum = traffics->gone;
     struct usage usage = {0};
@@ -145,17 +145,17 @@ static void print_node(struct admin *admin, struct buf *out)
     for (size_t at = 0; map_next(&traffics->topics, &at, &traffic);)
         traffic_add(&sum, traffic);
     for (int i = 0; i < REQUEST_KINDS; i++)
-        requests += node->server.times[i] ? node->server.times[i]->count : 0;
-    list_each(&node->server.conns, link)
+        requests += admin->server->times[i] ? admin->server->times[i]->count : 0;
+    list_each(&admin->server->conns, link)
         connections++;
-    if (node->runtime.env->ops->usage)
-        node->runtime.env->ops->usage(node->runtime.env, &usage);
+    if (admin->runtime->env->ops->usage)
+        admin->runtime->env->ops->usage(admin->runtime->env, &usage);
     buf_printf(out,
                "\"self\":{\"id\":%d,\"version\":\"" CAIRN_VERSION "\","
                "\"startedMs\":%lld,\"recordsIn\":%llu,\"bytesIn\":%llu,\"bytesOut\":%llu,"
                "\"replicaBytesIn\":%llu,\"replicaBytesOut\":%llu,\"requests\":%llu,\"connections\":%zu,"
                "\"memory\":%lld,\"cpuMs\":%lld,\"p99Ms\":{",
-               node->runtime.id, (long long)usage.start_ms,
+               admin->runtime->id, (long long)usage.start_ms,
                (unsigned long long)(sum.records_in + sum.replica_records_in),
                (unsigned long long)sum.bytes_in, (unsigned long long)sum.bytes_out,
                (unsigned long long)sum.replica_bytes_in, (unsigned long long)sum.replica_bytes_out,
@@ -163,29 +163,28 @@ static void print_node(struct admin *admin, struct buf *out)
                (long long)(usage.cpu_ns / 1000000));
     static const int16_t kinds[] = {API_PRODUCE, API_FETCH, API_METADATA};
     for (size_t i = 0; i < countof(kinds); i++) {
-        struct quantiles *times = node->server.times[kinds[i]];
+        struct quantiles *times = admin->server->times[kinds[i]];
         buf_printf(out, "%s\"%s\":%.3f", i ? "," : "", wire_apis[kinds[i]].name,
-                   times ? (double)quantiles_at(times, 0.99, env_now(node->runtime.env)) / 1000 : 0.0);
+                   times ? (double)quantiles_at(times, 0.99, env_now(admin->runtime->env)) / 1000 : 0.0);
     }
     buf_printf(out, "}},");
 }
 
 void status_print_cluster(struct admin *admin, struct buf *out)
 {
-    const struct node *node = admin->node;
-    const struct raft *raft = &node->quorum.raft;
+    const struct raft *raft = &admin->quorum->raft;
     buf_printf(out, "{\"cluster\":");
-    printable_put_json(out, str_of(node->view.image->cluster_id));
+    printable_put_json(out, str_of(admin->view->image->cluster_id));
     buf_printf(out, ",\"nowMs\":%lld,\"controller\":%d,\"epoch\":%d,\"voters\":[",
-               (long long)env_wall(node->runtime.env), raft_known_leader(raft), raft->durable.epoch);
+               (long long)env_wall(admin->runtime->env), raft_known_leader(raft), raft->durable.epoch);
     for (size_t i = 0; i < raft->voters.count; i++)
         buf_printf(out, "%s%d", i ? "," : "", raft->voters.items[i].id);
     buf_printf(out, "],");
     print_node(admin, out);
-    if (admin->summary_offset != node->view.image->next_offset || admin->summary.size == 0) {
+    if (admin->summary_offset != admin->view->image->next_offset || admin->summary.size == 0) {
         admin->summary.size = 0;
-        admin->summary_offset = node->view.image->next_offset;
-        print_summary(node->view.image, &admin->summary);
+        admin->summary_offset = admin->view->image->next_offset;
+        print_summary(admin->view->image, &admin->summary);
     }
     buf_put(out, admin->summary.data, admin->summary.size);
     buf_printf(out, ",\"events\":");
@@ -203,9 +202,9 @@ static void print_ids(struct buf *out, const char *name, const struct id_list *l
     buf_put_u8(out, ']');
 }
 
-bool status_print_topic(const struct node *node, struct str name, struct buf *out)
+bool status_print_topic(const struct admin *admin, struct str name, struct buf *out)
 {
-    const struct topic *topic = image_topic(node->view.image, name);
+    const struct topic *topic = image_topic(admin->view->image, name);
     if (!topic)
         return false;
     buf_printf(out, "{\"name\":");
@@ -213,7 +212,7 @@ bool status_print_topic(const struct node *node, struct str name, struct buf *ou
     buf_printf(out, ",\"partitions\":[");
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct meta_partition *state = &topic->partitions[i];
-        const struct partition *here = replicas_find(&node->replicas, topic->id, i);
+        const struct partition *here = replicas_find(admin->replicas, topic->id, i);
         buf_printf(out, "%s{\"id\":%d,\"leader\":%d,\"epoch\":%d", i ? "," : "", i, state->leader,
                    state->leader_epoch);
         print_ids(out, "replicas", &state->replicas);

@@ -1,6 +1,9 @@
 /* survey.c - see survey.h. */
 #include "broker/http/survey.h"
 
+#include "messages.h"
+#include "protocol/list_offsets.h"
+
 #include <stdlib.h>
 
 enum { CALL_MS = 2000, FRESH_MS = 1000, GROUPS_AT_ONCE = 100, PARTITIONS_AT_ONCE = 1000 };
@@ -15,17 +18,16 @@ static void go_on(struct survey *survey);
 static void ask(struct survey *survey, int32_t broker, int16_t key, int16_t version, const void *request,
                 void (*on_reply)(void *context, enum err err, void *response, struct arena *arena))
 {
-    struct node *node = survey->node;
     struct peer *peer = map_get_int(&survey->peers, broker);
     struct question *question = mem_alloc(sizeof *question);
     *question = (struct question){survey, broker};
     survey->open++; /* Before the broker is found to have moved, which fails what it was asked there. */
     if (!peer) {
         peer = mem_zalloc(sizeof *peer);
-        node_peer_init(&node->peers, peer, REMOTE_BROKER, "cairn-admin");
+        node_peer_init(survey->node_peers, peer, REMOTE_BROKER, "cairn-admin");
         map_put_int(&survey->peers, broker, peer);
     }
-    peer_to_broker(&node->peers, peer, broker);
+    peer_to_broker(survey->node_peers, peer, broker);
     peer_call(peer, &(struct call){on_reply, question, key, version, CALL_MS}, request);
 }
 
@@ -97,7 +99,7 @@ static const struct partition_end *end_of(struct survey *survey, struct str topi
     struct partition_end *end = map_get(&survey->ends, key.data, key.size);
     if (!end) {
         const struct meta_partition *known =
-            topic_partition(image_topic(survey->node->view.image, topic), partition);
+            topic_partition(image_topic(survey->view->image, topic), partition);
         end = arena_alloc(&survey->memory, sizeof *end);
         *end = (struct partition_end){arena_str(&survey->memory, topic), partition,
                                       known ? known->leader : -1, -1};
@@ -282,14 +284,13 @@ static void forget(struct survey *survey)
 
 static void start(struct survey *survey)
 {
-    struct node *node = survey->node;
     struct image_broker *broker;
     struct list_groups_request request = {0};
     forget(survey);
     survey->running = true;
     survey->asked_ends = false;
-    for (size_t at = 0; map_next(&node->view.image->brokers, &at, &broker);)
-        if (!broker->info.fenced && (survey->everywhere || broker->info.id == node->runtime.id))
+    for (size_t at = 0; map_next(&survey->view->image->brokers, &at, &broker);)
+        if (!broker->info.fenced && (survey->everywhere || broker->info.id == survey->runtime->id))
             ask(survey, broker->info.id, API_LIST_GROUPS, 5, &request, on_listed);
     go_on(survey);
 }
@@ -301,28 +302,32 @@ static void go_on(struct survey *survey)
         return;
     if (!survey->asked_ends) {
         survey->asked_ends = true;
-        for (size_t at = 0; map_next(&survey->node->view.image->brokers, &at, &broker);)
+        for (size_t at = 0; map_next(&survey->view->image->brokers, &at, &broker);)
             ask_leader(survey, broker->info.id);
         if (survey->open)
             return;
     }
     survey->running = false;
-    survey->done_ms = env_now(survey->node->runtime.env);
+    survey->done_ms = env_now(survey->runtime->env);
     list_each_safe(&survey->waits, link) {
         list_unlink(link);
         ((struct survey_wait *)(void *)link)->done((struct survey_wait *)(void *)link);
     }
 }
 
-void survey_init(struct survey *survey, struct node *node, bool everywhere)
+void survey_init(struct survey *survey, struct peers *peers, bool everywhere)
 {
-    *survey = (struct survey){.node = node, .everywhere = everywhere, .done_ms = INT64_MIN / 2};
+    *survey = (struct survey){.runtime = peers->runtime,
+                              .view = peers->view,
+                              .node_peers = peers,
+                              .everywhere = everywhere,
+                              .done_ms = INT64_MIN / 2};
     list_init(&survey->waits);
 }
 
 void survey_ask(struct survey *survey, struct survey_wait *wait)
 {
-    if (!survey->running && env_now(survey->node->runtime.env) - survey->done_ms < FRESH_MS) {
+    if (!survey->running && env_now(survey->runtime->env) - survey->done_ms < FRESH_MS) {
         wait->done(wait);
         return;
     }

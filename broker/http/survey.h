@@ -10,7 +10,7 @@
 #ifndef BROKER_HTTP_SURVEY_H
 #define BROKER_HTTP_SURVEY_H
 
-#include "broker/node/node.h"
+#include "broker/cluster/peers.h"
 
 struct partition_end {
     struct str topic;
@@ -37,7 +37,9 @@ struct survey_wait {
 };
 
 struct survey {
-    struct node *node;
+    struct runtime *runtime;
+    struct cluster_view *view;
+    struct peers *node_peers;
     bool everywhere; /* Groups of all brokers, not just of this one. */
     struct arena memory;
     VEC(struct surveyed_group) groups;
@@ -50,7 +52,7 @@ struct survey {
     int64_t done_ms; /* When it was last complete. */
 };
 
-void survey_init(struct survey *survey, struct node *node, bool everywhere);
+void survey_init(struct survey *survey, struct peers *peers, bool everywhere);
 void survey_free(struct survey *survey);
 /* `done` may be called at once. */
 void survey_ask(struct survey *survey, struct survey_wait *wait);

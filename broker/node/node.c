@@ -2,6 +2,7 @@
 #include "broker/node/node.h"
 
 #include "broker/api/api.h"
+#include "broker/api/common/first_topics.h"
 #include "broker/cluster/identity.h"
 #include "broker/cluster/kafka_metadata.h"
 #include "broker/cluster/limits.h"
@@ -10,6 +11,8 @@
 #include "broker/http/admin.h"
 #include "broker/node/node_metadata.h"
 #include "broker/quorum/watchman.h"
+#include "broker/share/ledger.h"
+#include "broker/txn/txn.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,10 +21,9 @@
 
 static void on_closed(struct conn *conn)
 {
-    struct node *node = conn->server->owner;
+    struct node *node = container_of(conn->server, struct node, server);
     watchman_conn_closed(&node->quorum, conn);
-    fetch_conn_closed(conn);
-    sharing_conn_closed(conn);
+    api_on_closed(node->apis, conn);
     telemetry_conn_closed(&node->telemetry, conn);
 }
 
@@ -94,7 +96,7 @@ static void on_leader(void *owner, int32_t id, int32_t epoch)
 static void on_running(void *owner)
 {
     struct node *node = owner;
-    first_topics_begin(node);
+    api_on_running(node->apis);
 }
 
 /* ---- the beginning ---- */
@@ -152,6 +154,52 @@ static enum err init_replicas(struct node *node, bool *trusted, struct buf *why)
     return replicas_init(replicas, trusted, why);
 }
 
+static void init_coordinators(struct node *node)
+{
+    node->coordinators.env = node->runtime.env;
+    node->coordinators.timers = &node->runtime.timers;
+    node->coordinators.logger = &node->runtime.logger;
+    node->coordinators.replicas = &node->replicas;
+    node->coordinators.settings = &node->view.settings;
+    node->coordinators.acl_rules = &node->view.acl_rules;
+    node->coordinators.budget = &node->server.budget;
+    node->coordinators.node = &node->peers;
+    node->coordinators.last_epoch = INT16_MAX - 1;
+    node->coordinators.ask_broker = ask_broker;
+    node->coordinators.kinds[COORDINATOR_GROUP] = &group_kind;
+    node->coordinators.kinds[COORDINATOR_TXN] = &txn_kind;
+    node->coordinators.kinds[COORDINATOR_SHARE] = &share_kind;
+}
+
+static struct apis *new_apis(struct node *node)
+{
+    return api_new(&(struct api_parts){.runtime = &node->runtime,
+                                       .view = &node->view,
+                                       .server = &node->server,
+                                       .log_dirs = &node->log_dirs,
+                                       .peers = &node->peers,
+                                       .auth = &node->auth,
+                                       .quorum = &node->quorum,
+                                       .replicas = &node->replicas,
+                                       .replication = &node->replication,
+                                       .coordinators = &node->coordinators,
+                                       .telemetry = &node->telemetry});
+}
+
+static struct admin *new_admin(struct node *node)
+{
+    return admin_new(&(struct admin){.runtime = &node->runtime,
+                                     .view = &node->view,
+                                     .server = &node->server,
+                                     .log_dirs = &node->log_dirs,
+                                     .peers = &node->peers,
+                                     .auth = &node->auth,
+                                     .quorum = &node->quorum,
+                                     .replicas = &node->replicas,
+                                     .coordinators = &node->coordinators,
+                                     .telemetry = &node->telemetry});
+}
+
 static enum err check_config(struct node *node, struct buf *why)
 {
     if (!config_given(node->runtime.config, "node.id")) {
@@ -175,32 +223,17 @@ static enum err check_config(struct node *node, struct buf *why)
     return err ? err : peers_open(&node->peers, why);
 }
 
-static void greet(struct conn *conn)
-{
-    sasl_greet(conn);
-    throttle_connection(conn);
-}
-
 static void init_basics(struct node *node, struct env *env, const struct config *config)
 {
     wire_components(node);
     node->peers.last_sender = runtime_init(&node->runtime, env, config);
     view_init(&node->view, &node->runtime);
-    list_init(&node->seekers);
-    list_init(&node->retries);
-    list_init(&node->listings);
     struct conn_limits limits = {.request_max = (size_t)config_int(config, "socket.request.max.bytes"),
                                  .idle_ms = config_int(config, "connections.max.idle.ms"),
                                  .login_ms = config_int(config, "socket.connection.setup.timeout.ms")};
     server_init(&node->server, env, &node->runtime.timers, &node->runtime.logger, &limits);
     if (config_int(config, "queued.max.request.bytes") > 0)
         node->server.budget.most = config_int(config, "queued.max.request.bytes");
-    quotas_init(&node->quotas, config);
-    node->server.owner = node;
-    node->server.must_wait = api_must_wait;
-    node->server.on_request = api_on_request;
-    node->server.on_reply = throttle_reply;
-    node->server.on_open = greet;
     node->server.on_closed = on_closed;
 }
 
@@ -222,7 +255,7 @@ enum err node_create(struct env *env, const struct config *config, struct node *
         snprintf(path, sizeof path, "%s/%s-0", node->log_dirs.metadata_dir->path, METADATA_TOPIC);
         limits_apply(&node->view, &node->server);
         channel_init(&node->quorum);
-        node->admin = admin_new(node);
+        node->admin = new_admin(node);
         err = init_replicas(node, &trusted, why);
         if (!err)
             err = quorum_open(&node->quorum, path, why);
@@ -231,7 +264,9 @@ enum err node_create(struct env *env, const struct config *config, struct node *
         if (!err) {
             scram_fallback_read_log(&node->auth, node->quorum.log);
             node->replicas.first_new_offset = node->quorum.log->end_offset;
-            api_init(node);
+            init_coordinators(node);
+            telemetry_init(&node->telemetry);
+            node->apis = new_apis(node);
             lifecycle_start(&node->registration, trusted);
             quorum_start(&node->quorum);
             *out = node;
@@ -261,11 +296,11 @@ void node_destroy(struct node *node)
     node->runtime.closing = true;
     server_close_all(&node->server);
     admin_free(node->admin);
-    api_free(node);
+    api_close(node->apis);
+    telemetry_free(&node->telemetry);
     fetchers_free(&node->replication);
     watchman_free(&node->quorum);
     colleagues_free(&node->peers);
-    map_free(&node->txn_questions); /* Each has had its answer now, if only that there is none. */
     coordinators_free(&node->coordinators);
     matches_free(&node->coordinators);
     replicas_free(&node->replicas);
@@ -278,8 +313,7 @@ void node_destroy(struct node *node)
     peers_close(&node->peers);
     mender_free(&node->replication);
     lifecycle_free(&node->registration);
-    timer_cancel(&node->runtime.timers, &node->first_topics);
-    map_free(&node->topics_met);
+    api_free(node->apis);
     runtime_free(&node->runtime);
     mem_free(node);
 }
@@ -291,7 +325,7 @@ static void settle_parts(struct node *node)
     /* Each part can give the others work; all are quiet when nothing is touched any more. */
     do {
         replicas_settle(&node->replicas);
-        api_settle(node);
+        api_settle(node->apis);
         quorum_settle(&node->quorum);
     } while (!list_empty(&node->replicas.touched) && !node->runtime.failed);
     server_flush(&node->server);
@@ -315,7 +349,6 @@ void node_tick(struct node *node)
 
 int64_t node_next_ms(const struct node *node)
 {
-    return turns_wait(&node->server.turns) || !list_empty(&node->line.batches)
-               ? 0
-               : timers_next(&node->runtime.timers);
+    return turns_wait(&node->server.turns) || api_has_work(node->apis) ? 0
+                                                                       : timers_next(&node->runtime.timers);
 }

@@ -101,7 +101,7 @@ void node_apply(struct node *node, const struct meta_record *record)
             break;
         default: break;
         }
-        api_on_metadata(node, record);
+        api_on_metadata(node->apis, record);
     }
     topic_unref(gone);
 }
@@ -115,7 +115,7 @@ void node_adopt(struct node *node, struct image *image)
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);) {
         meet(node, &broker->info);
         if (node->runtime.published)
-            api_on_metadata(node, &(struct meta_record){.type = META_BROKER, .broker = broker->info});
+            api_on_metadata(node->apis, &(struct meta_record){.type = META_BROKER, .broker = broker->info});
     }
     node->view.settings.image = image;
     node->auth.keys_changed |= node_own_settings(&node->view, image) || node_own_settings(&node->view, old);

@@ -7,7 +7,6 @@
  * The leader hears of a follower only by its next question. So one that is far behind asks for no more than
  * its line brings in a part of the fetch time-out: a little at first, and more with each quick answer.
  */
-
 #include "broker/cluster/identity.h"
 #include "broker/controller/controller.h"
 #include "broker/quorum/quorum.h"

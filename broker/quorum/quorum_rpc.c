@@ -1,5 +1,4 @@
 /* quorum_rpc.c - raft's messages as Kafka's requests, both ways; see quorum.h. */
-
 #include "broker/cluster/identity.h"
 #include "broker/quorum/quorum.h"
 #include "common/bugs.h"

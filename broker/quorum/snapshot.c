@@ -9,7 +9,6 @@
  * those two, or a slow one would begin anew for ever; but not for one who is silent, and not beyond
  * metadata.max.retention.bytes of log.
  */
-
 #include "broker/cluster/identity.h"
 #include "broker/cluster/replay.h"
 #include "broker/controller/controller.h"

@@ -14,7 +14,6 @@
  * LOSSY LINES. That question and its answer take four packets, and TCP does not send the first two again in
  * time. Where 30 % are lost three of four come to nothing. So it is repeated, each time on a new connection.
  */
-
 #include "broker/quorum/watchman.h"
 
 #include "broker/controller/controller.h"

@@ -7,7 +7,7 @@
  *
  * Quotas are settings in the metadata, under the name that quota_entity_print() gives.
  *
- * PURE. OWNER: struct node.
+ * PURE. OWNER: struct api_common.
  */
 #ifndef BROKER_QUOTA_QUOTA_H
 #define BROKER_QUOTA_QUOTA_H

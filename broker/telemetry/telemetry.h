@@ -15,7 +15,7 @@
  * BOUNDS. So many clients, and so much memory for what they sent; whoever comes too late is listed without
  * it.
  *
- * PURE. Time comes in. OWNER: struct node. SPEC: Kafka's ClientMetricsManager.
+ * PURE. Time comes in. OWNER: the node. SPEC: Kafka's ClientMetricsManager.
  */
 #ifndef BROKER_TELEMETRY_TELEMETRY_H
 #define BROKER_TELEMETRY_TELEMETRY_H

@@ -1,6 +1,7 @@
 /* broker.c - see broker.h. */
 #include "tests/sim/broker.h"
 
+#include "broker/api/apis.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/truth.h"
@@ -268,8 +269,8 @@ void broker_start(struct machine *machine)
     }
     if (!err) {
         broker->node->coordinators.last_epoch = (int16_t)machine->world->plan.last_epoch;
-        broker->node->review_most = (size_t)machine->world->plan.unpack_max;
-        broker->node->line.shard_bytes = (size_t)machine->world->plan.round_bytes;
+        broker->node->apis->produce.review_most = (size_t)machine->world->plan.unpack_max;
+        broker->node->apis->produce.line.shard_bytes = (size_t)machine->world->plan.round_bytes;
         broker->node->replicas.shards.worth_bytes = 1;
         open_doors(broker, true);
     }

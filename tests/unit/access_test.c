@@ -3,6 +3,8 @@
  * with the error that Kafka has for that; let through with it.
  */
 #include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/coordinator/coordinator.h"
 #include "tests/bench/lab.h"
 
 #include <criterion/criterion.h>

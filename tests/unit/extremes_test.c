@@ -1,5 +1,5 @@
 /* extremes_test.c - the largest numbers, and one thing named a million times; see also hostile_test.c. */
-#include "broker/api/api.h"
+#include "broker/coordinator/coordinator.h"
 #include "broker/net/header.h"
 #include "protocol/record_batch.h"
 #include "tests/bench/lab.h"

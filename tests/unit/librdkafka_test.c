@@ -1,5 +1,6 @@
 /* librdkafka_test.c - answers that librdkafka does not get over, though what they say passes. */
-#include "broker/api/api.h"
+#include "broker/api/common/leader_hint.h"
+#include "broker/api/common/txn_guard.h"
 #include "broker/net/header.h"
 #include "tests/bench/lab.h"
 
@@ -168,14 +169,13 @@ Test(librdkafka, waits_for_a_topic_that_is_new)
 Test(librdkafka, hears_of_no_leader_where_there_is_none)
 {
     struct image *image = image_new();
-    struct node *node = mem_zalloc(sizeof *node);
+    struct api_common common = {.view = &(struct cluster_view){.image = image}};
     struct request request = {0};
     struct leader_hint hint = {-1, -1};
     struct leader_endpoints endpoints = {0};
-    node->view.image = image;
-    hint_leader(node, &request, &(struct meta_partition){.leader = -1, .leader_epoch = 5}, &hint, &endpoints);
+    hint_leader(&common, &request, &(struct meta_partition){.leader = -1, .leader_epoch = 5}, &hint,
+                &endpoints);
     cr_expect(hint.leader_id == -1 && hint.leader_epoch == -1 && endpoints.count == 0);
-    mem_free(node);
     image_free(image);
     arena_free(&request.arena);
 }

@@ -1,5 +1,6 @@
 /* produce_test.c - times, sizes and transactions of what is written; see also api_test.c. */
 #include "broker/api/data/producing.h"
+#include "broker/coordinator/coordinator.h"
 #include "broker/net/header.h"
 #include "protocol/record_iter.h"
 #include "tests/bench/lab.h"

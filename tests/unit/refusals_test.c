@@ -1,5 +1,6 @@
 /* refusals_test.c - a gap in a producer's batches that the broker itself has made. */
-#include "broker/api/api.h"
+#include "broker/api/data/refusals.h"
+#include "broker/replica/partition.h"
 
 #include <criterion/criterion.h>
 

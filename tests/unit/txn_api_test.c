@@ -1,25 +1,29 @@
 /* txn_api_test.c - what transactional producers hear from a coordinator: see api/txn/txns.c. */
-#include "broker/api/api.h"
+#include "broker/api/common/seekers.h"
+#include "broker/api/txn/txn_api.h"
+#include "broker/node/node.h"
 #include "broker/txn/txn.h"
 #include "tests/unit/group_world.h"
 
 #include <criterion/criterion.h>
 
 static struct node *node;
+static struct api_common common;
+static struct txn_api api;
 static struct conn conn;
 static int16_t told;
 static int answers;
 static int made; /* Topics that the controller was asked for. */
 
-void __wrap_create_missing_topics(struct node *of, const struct request *client, const struct str *names,
-                                  int32_t count);
-void __real_create_missing_topics(struct node *of, const struct request *client, const struct str *names,
-                                  int32_t count);
+void __wrap_create_missing_topics(struct api_common *of, const struct request *client,
+                                  const struct str *names, int32_t count);
+void __real_create_missing_topics(struct api_common *of, const struct request *client,
+                                  const struct str *names, int32_t count);
 
-void __wrap_create_missing_topics(struct node *of, const struct request *client, const struct str *names,
-                                  int32_t count)
+void __wrap_create_missing_topics(struct api_common *of, const struct request *client,
+                                  const struct str *names, int32_t count)
 {
-    if (of == node)
+    if (of == &common)
         made += count == 1 && str_is(names[0], "__consumer_offsets");
     else
         __real_create_missing_topics(of, client, names, count);
@@ -47,13 +51,22 @@ static void begin(void)
     group_world.on_reply = take_answer;
     node = mem_zalloc(sizeof *node);
     node->runtime.env = &group_world.env;
-    node->server.owner = node;
+    node->server.owner = &common;
+    common = (struct api_common){.runtime = &node->runtime,
+                                 .view = &node->view,
+                                 .coordinators = &node->coordinators,
+                                 .replication = &node->replication,
+                                 .families.txn = &api};
+    api = (struct txn_api){.runtime = &node->runtime,
+                           .view = &node->view,
+                           .common = &common,
+                           .coordinators = &node->coordinators};
     node->view.image = group_world.image;
     node->coordinators = group_world.coordinators;
     node->coordinators.kinds[COORDINATOR_TXN] = &txn_kind;
     node->coordinators.kinds[COORDINATOR_GROUP] = &group_kind;
     map_put_int(&node->coordinators.shards[COORDINATOR_TXN], 0, &group_world.shard);
-    list_init(&node->seekers);
+    list_init(&common.seekers);
 }
 
 static void end(void)
@@ -87,13 +100,13 @@ Test(txn_api, that_an_id_is_not_known_only_a_coordinator_in_office_says, .init =
                                  request_of(API_ADD_OFFSETS_TO_TXN, 4, &offsets),
                                  request_of(API_END_TXN, 5, &ending)};
     group_world_topic("__consumer_offsets", 1);
-    handle_add_partitions_to_txn(node, &requests[0]);
+    handle_add_partitions_to_txn(&api, &requests[0]);
     cr_expect(answers == 1 && told == KE_INVALID_PRODUCER_ID_MAPPING);
     cr_expect_eq(group_world.batches.count, 1);
-    handle_add_offsets_to_txn(node, &requests[1]);
+    handle_add_offsets_to_txn(&api, &requests[1]);
     cr_expect(answers == 2 && told == KE_INVALID_PRODUCER_ID_MAPPING);
     cr_expect_eq(group_world.batches.count, 2);
-    handle_end_txn(node, &requests[2]);
+    handle_end_txn(&api, &requests[2]);
     cr_expect(answers == 3 && told == KE_INVALID_PRODUCER_ID_MAPPING);
     cr_expect_eq(group_world.batches.count, 3);
     group_world_fail_over();
@@ -112,12 +125,12 @@ Test(txn_api, the_first_offsets_wait_for_their_topic, .init = begin, .fini = end
                           &(struct txn_init){STR("p"), .timeout_ms = 60000, .producer_id = -1, .fresh_id = 7},
                           &txn),
                  KE_NONE);
-    handle_add_offsets_to_txn(node, &request);
+    handle_add_offsets_to_txn(&api, &request);
     for (int turn = 0; turn < 30; turn++, group_world.now_ms += 100)
-        seekers_settle(node);
+        seekers_settle(&common);
     cr_assert(made == 1 && answers == 0);
     group_world_topic("__consumer_offsets", 1);
-    seekers_settle(node);
+    seekers_settle(&common);
     cr_assert(answers == 1 && told == KE_NONE);
     cr_assert(txn_has_partition(txn, STR("__consumer_offsets"), 0));
     timer_cancel(&node->runtime.timers, &request.timer);

@@ -1,6 +1,7 @@
 /* txn_list_test.c - ListTransactions, and what a client's pattern costs a turn of the node: see txn_list.c.
  */
-#include "broker/api/api.h"
+#include "broker/api/txn/txn_api.h"
+#include "broker/node/node.h"
 #include "broker/txn/txn.h"
 #include "tests/unit/group_world.h"
 
@@ -10,6 +11,8 @@
 enum { TXNS = 100, TURN_STEPS = 50000 + PATTERN_STEPS + 1 };
 
 static struct node *node;
+static struct api_common common;
+static struct txn_api api;
 static struct conn conn;
 static struct request requests[2];
 static int32_t listed;
@@ -30,9 +33,17 @@ static void begin(void)
     group_world.on_reply = take_answer;
     node = mem_zalloc(sizeof *node);
     node->runtime.env = &group_world.env;
-    node->server.owner = node;
+    node->server.owner = &common;
+    common = (struct api_common){.runtime = &node->runtime,
+                                 .view = &node->view,
+                                 .coordinators = &node->coordinators,
+                                 .families.txn = &api};
+    api = (struct txn_api){.runtime = &node->runtime,
+                           .view = &node->view,
+                           .common = &common,
+                           .coordinators = &node->coordinators};
     node->view.image = group_world.image;
-    list_init(&node->listings);
+    listings_init(&api);
     map_put_int(&node->coordinators.shards[COORDINATOR_TXN], 0, &group_world.shard);
     for (int i = 0; i < TXNS; i++) {
         snprintf(name, sizeof name, "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa%d", i);
@@ -42,7 +53,7 @@ static void begin(void)
 
 static void end(void)
 {
-    listings_free(node);
+    listings_free(&api);
     vec_free(&node->runtime.timers.heap);
     map_free(&node->coordinators.shards[COORDINATOR_TXN]);
     mem_free(node);
@@ -59,7 +70,7 @@ static void ask(int which, const char *pattern)
                                        .body = &bodies[which],
                                        .server = &node->server,
                                        .conn = &conn};
-    handle_list_transactions(node, &requests[which]);
+    handle_list_transactions(&api, &requests[which]);
 }
 
 Test(txn_list, gives_those_that_match, .init = begin, .fini = end)
@@ -67,7 +78,7 @@ Test(txn_list, gives_those_that_match, .init = begin, .fini = end)
     ask(0, NULL);
     cr_assert(answers == 1 && listed == TXNS);
     ask(0, "a+1.");
-    listings_settle(node);
+    listings_settle(&api);
     cr_assert(answers == 2 && listed == 10);
 }
 
@@ -80,7 +91,7 @@ Test(txn_list, a_pattern_never_holds_up_a_turn, .init = begin, .fini = end)
     for (; answers < 2; turns++) {
         cr_assert_lt(turns, 100);
         group_world.steps = 0;
-        listings_settle(node);
+        listings_settle(&api);
         cr_assert_leq(group_world.steps, TURN_STEPS);
         cr_assert(answers == 2 || timers_next(&node->runtime.timers) <= group_world.now_ms,
                   "There is a next turn.");

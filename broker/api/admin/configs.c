@@ -4,8 +4,8 @@
  * Synonyms stand in order of precedence; the first one is in force (operability: UIs and Terraform
  * compare by source).
  */
-#include "broker/api/api.h"
-
+#include "broker/api/admin/admin_api.h"
+#include "broker/api/common/access.h"
 #include "broker/metadata/dynamic_configs.h"
 
 #include <stdio.h>
@@ -15,7 +15,7 @@ enum { SYNONYMS_MAX = 1 + 3 * 4 }; /* A topic's value, and each name of the brok
 typedef struct describe_configs_response_config config_out;
 
 struct describing {
-    const struct node *node;
+    const struct admin_api *api;
     const struct request *request;
     struct arena *arena;
     const struct describe_configs_request *asked;
@@ -50,19 +50,19 @@ static void add_broker_values(struct describing *d, const char *name)
     for (enum setting_source source = SETTING_BROKER; source <= SETTING_DEFAULT; source++)
         for (size_t i = 0; i < countof(names) && names[i]; i++)
             if (i == 0 || d->out->synonyms.count > before)
-                add_synonym(d, names[i], broker_setting_from(&d->node->view.settings, source, names[i]),
+                add_synonym(d, names[i], broker_setting_from(&d->api->view->settings, source, names[i]),
                             source);
 }
 
 /* Of a name without a default of its own: listener.name.NAME.OPTION, or an unknown one. */
 static void add_given_values(struct describing *d, const char *name)
 {
-    const struct node *node = d->node;
-    add_synonym(d, name, broker_setting_from(&node->view.settings, SETTING_BROKER, name), SETTING_BROKER);
-    add_synonym(d, name, broker_setting_from(&node->view.settings, SETTING_ALL_BROKERS, name),
+    const struct admin_api *api = d->api;
+    add_synonym(d, name, broker_setting_from(&api->view->settings, SETTING_BROKER, name), SETTING_BROKER);
+    add_synonym(d, name, broker_setting_from(&api->view->settings, SETTING_ALL_BROKERS, name),
                 SETTING_ALL_BROKERS);
-    const char *given = map_get_str(&node->runtime.config->values, str_of(name));
-    add_synonym(d, name, given ? given : map_get_str(&node->runtime.config->unknown, str_of(name)),
+    const char *given = map_get_str(&api->runtime->config->values, str_of(name));
+    add_synonym(d, name, given ? given : map_get_str(&api->runtime->config->unknown, str_of(name)),
                 SETTING_STATIC);
 }
 
@@ -122,7 +122,7 @@ static void describe_owned(struct describing *d, const struct describe_configs_r
                            const struct topic_option *options, size_t option_count,
                            enum setting_source source, struct describe_configs_response_result *result)
 {
-    const struct node *node = d->node;
+    const struct admin_api *api = d->api;
     wire_array(d->arena, &result->configs, describe_configs_response_config, (int32_t)option_count);
     result->configs.count = 0;
     for (size_t i = 0; i < option_count; i++) {
@@ -132,7 +132,7 @@ static void describe_owned(struct describing *d, const struct describe_configs_r
         begin(d, &option->option, &result->configs.items[result->configs.count++]);
         add_synonym(
             d, option->name,
-            image_config(node->view.image, resource->resource_type, resource->resource_name, option->name),
+            image_config(api->view->image, resource->resource_type, resource->resource_name, option->name),
             source);
         if (option->broker_name)
             add_broker_values(d, option->broker_name);
@@ -142,7 +142,7 @@ static void describe_owned(struct describing *d, const struct describe_configs_r
             char number[NUMBER_TEXT];
             d->out->config_source = SETTING_DEFAULT;
             d->out->value =
-                arena_str(d->arena, str_of(config_topic_default(node->runtime.config, option, number)));
+                arena_str(d->arena, str_of(config_topic_default(api->runtime->config, option, number)));
         }
         end(d);
     }
@@ -163,7 +163,7 @@ static void describe_broker_option(struct describing *d, struct str name, bool a
 {
     static const struct option unknown = {.name = ""}; /* Its type, 0, is UNKNOWN. */
     const char *text = arena_str(d->arena, name).data;
-    const char *general = all ? image_config(d->node->view.image, RESOURCE_BROKER, STR(""), text) : NULL;
+    const char *general = all ? image_config(d->api->view->image, RESOURCE_BROKER, STR(""), text) : NULL;
     if (all && !general)
         return;
     struct dynamic_config config = dynamic_config_of(name);
@@ -191,7 +191,7 @@ static void describe_broker_id(struct describing *d, struct describe_configs_res
     static const struct option broker_id = {
         .name = "broker.id", .type = OPTION_INT, .doc = "Another name of node.id."};
     begin(d, &broker_id, &result->configs.items[result->configs.count++]);
-    add_synonym(d, broker_id.name, arena_printf(d->arena, "%d", d->node->runtime.id).data, SETTING_STATIC);
+    add_synonym(d, broker_id.name, arena_printf(d->arena, "%d", d->api->runtime->id).data, SETTING_STATIC);
     add_synonym(d, broker_id.name, "-1", SETTING_DEFAULT);
     end(d);
 }
@@ -199,13 +199,13 @@ static void describe_broker_id(struct describing *d, struct describe_configs_res
 static void describe_broker(struct describing *d, const struct describe_configs_request_resource *resource,
                             struct describe_configs_response_result *result)
 {
-    const struct node *node = d->node;
+    const struct admin_api *api = d->api;
     bool all = str_empty(resource->resource_name);
     const struct config_set *own =
-        image_config_set(node->view.image, RESOURCE_BROKER, resource->resource_name);
-    const struct config_set *general = image_config_set(node->view.image, RESOURCE_BROKER, STR(""));
+        image_config_set(api->view->image, RESOURCE_BROKER, resource->resource_name);
+    const struct config_set *general = image_config_set(api->view->image, RESOURCE_BROKER, STR(""));
     const struct map *places[] = {own ? &own->values : NULL, general ? &general->values : NULL,
-                                  &node->runtime.config->values, &node->runtime.config->unknown};
+                                  &api->runtime->config->values, &api->runtime->config->unknown};
     size_t most = broker_option_count + inert_option_count + 1;
     for (size_t i = 0; i < countof(places); i++)
         most += places[i] ? places[i]->count : 0;
@@ -242,7 +242,7 @@ static void describe_metrics(struct describing *d, const struct describe_configs
         begin(d, option, &result->configs.items[result->configs.count++]);
         add_synonym(
             d, option->name,
-            image_config(d->node->view.image, RESOURCE_CLIENT_METRICS, resource->resource_name, option->name),
+            image_config(d->api->view->image, RESOURCE_CLIENT_METRICS, resource->resource_name, option->name),
             SETTING_CLIENT_METRICS);
         if (d->out->synonyms.count == 0) {
             d->out->config_source = SETTING_DEFAULT;
@@ -269,25 +269,26 @@ static int16_t check_right(const struct request *request,
 }
 
 /* What is wrong with the name of such a resource? */
-static int16_t check_name(const struct node *node, const struct describe_configs_request_resource *resource,
-                          struct arena *arena, struct str *why)
+static int16_t check_name(const struct admin_api *api,
+                          const struct describe_configs_request_resource *resource, struct arena *arena,
+                          struct str *why)
 {
     struct str name = resource->resource_name;
     int32_t id;
     switch (resource->resource_type) {
     case RESOURCE_TOPIC:
-        if (image_topic(node->view.image, name))
+        if (image_topic(api->view->image, name))
             return KE_NONE;
         *why = topic_name_fault(name) ? str_of(topic_name_fault(name))
                                       : STR("This server does not host this topic-partition.");
         return topic_name_fault(name) ? KE_INVALID_TOPIC_EXCEPTION : KE_UNKNOWN_TOPIC_OR_PARTITION;
     case RESOURCE_BROKER:
-        if (str_empty(name) || (item_number(name, &id) && id == node->runtime.id))
+        if (str_empty(name) || (item_number(name, &id) && id == api->runtime->id))
             return KE_NONE;
         *why =
             item_number(name, &id)
                 ? arena_printf(arena, "Unexpected broker id, expected %d or empty string, but received %.*s",
-                               node->runtime.id, STR_ARG(name))
+                               api->runtime->id, STR_ARG(name))
                 : arena_printf(arena, "Broker id must be an integer, but it is: %.*s", STR_ARG(name));
         return KE_INVALID_REQUEST;
     case RESOURCE_GROUP:
@@ -300,7 +301,7 @@ static int16_t check_name(const struct node *node, const struct describe_configs
 static void describe(struct describing *d, const struct describe_configs_request_resource *resource,
                      struct describe_configs_response_result *result)
 {
-    const struct node *node = d->node;
+    const struct admin_api *api = d->api;
     map_free(&d->keys);
     for (int32_t i = 0; i < resource->configuration_keys.count; i++)
         map_put_str(&d->keys, resource->configuration_keys.items[i], d);
@@ -308,7 +309,7 @@ static void describe(struct describing *d, const struct describe_configs_request
     result->resource_name = resource->resource_name;
     result->error_code = check_right(d->request, resource, &result->error_message);
     if (!result->error_code)
-        result->error_code = check_name(node, resource, d->arena, &result->error_message);
+        result->error_code = check_name(api, resource, d->arena, &result->error_message);
     if (result->error_code)
         return;
     switch (resource->resource_type) {
@@ -320,7 +321,7 @@ static void describe(struct describing *d, const struct describe_configs_request
         describe_owned(d, resource, group_options, group_option_count, SETTING_GROUP, result);
         return;
     case RESOURCE_CLIENT_METRICS: describe_metrics(d, resource, result); return;
-    case RESOURCE_BROKER_LOGGER: describe_loggers(node, resource, d->arena, result); return;
+    case RESOURCE_BROKER_LOGGER: describe_loggers(api, resource, d->arena, result); return;
     default:
         result->error_code = KE_INVALID_REQUEST;
         result->error_message =
@@ -328,13 +329,13 @@ static void describe(struct describing *d, const struct describe_configs_request
     }
 }
 
-void handle_describe_configs(struct node *node, struct request *request)
+void handle_describe_configs(struct admin_api *api, struct request *request)
 {
     const struct describe_configs_request *asked = request->body;
-    if (clients_describe(node, request))
+    if (clients_describe(api, request))
         return;
     struct describe_configs_response *response = wire_new(&request->arena, describe_configs_response);
-    struct describing d = {.node = node, .request = request, .arena = &request->arena, .asked = asked};
+    struct describing d = {.api = api, .request = request, .arena = &request->arena, .asked = asked};
     wire_array(&request->arena, &response->results, describe_configs_response_result, asked->resources.count);
     for (int32_t i = 0; i < asked->resources.count; i++) {
         if (request_outgrows(request)) {
@@ -348,7 +349,7 @@ void handle_describe_configs(struct node *node, struct request *request)
 }
 
 /* Topics and brokers always have settings; of the others those are listed that were given some. */
-void handle_list_config_resources(struct node *node, struct request *request)
+void handle_list_config_resources(struct admin_api *api, struct request *request)
 {
     typedef struct list_config_resources_response_config_resource found;
     static const int8_t all[] = {RESOURCE_TOPIC, RESOURCE_BROKER, RESOURCE_BROKER_LOGGER,
@@ -356,7 +357,7 @@ void handle_list_config_resources(struct node *node, struct request *request)
     const struct list_config_resources_request *asked = request->body;
     struct arena *arena = &request->arena;
     struct list_config_resources_response *response = wire_new(arena, list_config_resources_response);
-    const struct image *image = node->view.image;
+    const struct image *image = api->view->image;
     int32_t count = 0,
             most = (int32_t)(image->topics.count + 2 * image->brokers.count + image->configs.count);
     wire_array(arena, &response->config_resources, list_config_resources_response_config_resource, most);

@@ -5,8 +5,10 @@
  * [Incremental]AlterConfigs goes to the controller. What only this broker can do or judge is taken out
  * before, and the two answers are put together again. Levels last as long as the process (KIP-412).
  */
-#include "broker/api/api.h"
-
+#include "broker/api/admin/admin_api.h"
+#include "broker/api/common/access.h"
+#include "broker/cluster/dirs.h"
+#include "broker/cluster/security.h"
 #include "broker/controller/config_request.h"
 #include "common/providers.h"
 
@@ -22,25 +24,26 @@ static const struct {
 } levels[] = {{"ERROR", LOG_ERROR}, {"WARN", LOG_WARN},   {"INFO", LOG_INFO},
               {"DEBUG", LOG_DEBUG}, {"FATAL", LOG_ERROR}, {"TRACE", LOG_DEBUG}};
 
-static int16_t check_broker(const struct node *node, struct str name, struct arena *arena, struct str *why)
+static int16_t check_broker(const struct admin_api *api, struct str name, struct arena *arena,
+                            struct str *why)
 {
     char id[16];
-    snprintf(id, sizeof id, "%d", node->runtime.id);
+    snprintf(id, sizeof id, "%d", api->runtime->id);
     if (str_is(name, id))
         return KE_NONE;
     *why = str_empty(name) ? STR("Broker id must not be empty")
                            : arena_printf(arena, "Unexpected broker id, expected %d but received %.*s",
-                                          node->runtime.id, STR_ARG(name));
+                                          api->runtime->id, STR_ARG(name));
     return KE_INVALID_REQUEST;
 }
 
 /* ---- the levels of the log ---- */
 
-void describe_loggers(const struct node *node, const struct describe_configs_request_resource *asked,
+void describe_loggers(const struct admin_api *api, const struct describe_configs_request_resource *asked,
                       struct arena *arena, struct describe_configs_response_result *result)
 {
     enum { DYNAMIC_BROKER_LOGGER = 6 };
-    result->error_code = check_broker(node, asked->resource_name, arena, &result->error_message);
+    result->error_code = check_broker(api, asked->resource_name, arena, &result->error_message);
     if (result->error_code)
         return;
     wire_array(arena, &result->configs, describe_configs_response_config, (int32_t)log_part_count + 1);
@@ -54,7 +57,7 @@ void describe_loggers(const struct node *node, const struct describe_configs_req
             continue;
         struct describe_configs_response_config *out = &result->configs.items[count++];
         out->name = str_of(name);
-        out->value = str_of(levels[log_level_of(&node->runtime.logger, name)].name);
+        out->value = str_of(levels[log_level_of(&api->runtime->logger, name)].name);
         out->config_source = DYNAMIC_BROKER_LOGGER;
     }
     result->configs.count = count;
@@ -104,19 +107,19 @@ static int16_t change_level(struct logger *logger, const change *asked, bool val
 }
 
 /* All of the changes or none. */
-static int16_t change_levels(struct node *node, const resource *asked, bool validate_only,
+static int16_t change_levels(struct admin_api *api, const resource *asked, bool validate_only,
                              struct arena *arena, struct str *why)
 {
-    int16_t error = check_broker(node, asked->resource_name, arena, why);
+    int16_t error = check_broker(api, asked->resource_name, arena, why);
     for (int pass = 0; pass < 2 && !error && !(pass && validate_only); pass++)
         for (int32_t i = 0; i < asked->configs.count && !error; i++)
-            error = change_level(&node->runtime.logger, &asked->configs.items[i], pass == 0, arena, why);
+            error = change_level(&api->runtime->logger, &asked->configs.items[i], pass == 0, arena, why);
     return error;
 }
 
 /* ---- directories: nobody else knows their names ---- */
 
-static int16_t check_dirs(const struct node *node, const resource *asked, struct arena *arena,
+static int16_t check_dirs(const struct admin_api *api, const resource *asked, struct arena *arena,
                           struct str *why)
 {
     for (int32_t i = 0; i < asked->configs.count; i++) {
@@ -124,7 +127,7 @@ static int16_t check_dirs(const struct node *node, const resource *asked, struct
         const char *at = str_empty(config->value) ? NULL : arena_str(arena, config->value).data;
         struct str item;
         while (str_is(config->name, "cordoned.log.dirs") && list_next(&at, &item))
-            if (!str_is(item, "*") && !dirs_named(&node->log_dirs, item)) {
+            if (!str_is(item, "*") && !dirs_named(api->log_dirs, item)) {
                 *why = arena_printf(
                     arena,
                     "Invalid entry in cordoned.log.dirs: %.*s. All cordoned log dirs must be entries "
@@ -149,15 +152,15 @@ static bool changes_keys(const resource *asked)
 static int16_t check_keys(const struct request *request, const resource *asked, struct arena *arena,
                           struct str *why)
 {
-    const struct node *node = request->server->owner;
+    const struct admin_api *api = admin_api_of(request);
     const struct map *now =
-        request->key == API_ALTER_CONFIGS ? NULL : node_own_settings(&node->view, node->view.image);
+        request->key == API_ALTER_CONFIGS ? NULL : node_own_settings(api->view, api->view->image);
     struct map then = {0};
     struct buf reason = {0};
     struct str name;
     char *value;
     /* Who may not change them shall not learn which files there are. */
-    if (!node->auth.try_keys || !changes_keys(asked) ||
+    if (!api->auth->try_keys || !changes_keys(asked) ||
         !may(request, ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME))
         return KE_NONE;
     for (size_t at = 0; now && map_next_key(now, &at, &name, &value);)
@@ -169,7 +172,7 @@ static int16_t check_keys(const struct request *request, const resource *asked, 
         else if (config->value.size >= 0)
             map_put_str(&then, config->name, (void *)(uintptr_t)arena_str(arena, config->value).data);
     }
-    bool good = node->auth.try_keys(node->auth.keys, &then, &reason);
+    bool good = api->auth->try_keys(api->auth->keys, &then, &reason);
     if (!good)
         *why = arena_str(arena, (struct str){(char *)reason.data, (int32_t)reason.size});
     buf_free(&reason);
@@ -178,11 +181,11 @@ static int16_t check_keys(const struct request *request, const resource *asked, 
 }
 
 /* The controller need not have the same providers. */
-static int16_t check_references(const struct node *node, const resource *asked, struct arena *arena,
+static int16_t check_references(const struct admin_api *api, const resource *asked, struct arena *arena,
                                 struct str *why)
 {
     for (int32_t i = 0; i < asked->configs.count; i++)
-        if (providers_are_meant(config_text(node->runtime.config, "config.providers"),
+        if (providers_are_meant(config_text(api->runtime->config, "config.providers"),
                                 asked->configs.items[i].value)) {
             *why = arena_printf(arena, "%.*s: " PROVIDERS_TOO_LATE, STR_ARG(asked->configs.items[i].name));
             return KE_INVALID_CONFIG;
@@ -193,14 +196,14 @@ static int16_t check_references(const struct node *node, const resource *asked, 
 /* ---- listeners: they are opened at the start alone ---- */
 
 /* Would each listener of this node keep its security protocol under this listener.security.protocol.map? */
-static bool keeps_protocols(const struct node *node, const char *map, struct arena *arena)
+static bool keeps_protocols(const struct admin_api *api, const char *map, struct arena *arena)
 {
     static const char *const protocols[] = {[SECURITY_PLAINTEXT] = "PLAINTEXT",
                                             [SECURITY_SSL] = "SSL",
                                             [SECURITY_SASL_PLAINTEXT] = "SASL_PLAINTEXT",
                                             [SECURITY_SASL_SSL] = "SASL_SSL"};
-    for (int i = 0; i < node->view.listeners.count; i++) {
-        const struct listener *listener = &node->view.listeners.list[i];
+    for (int i = 0; i < api->view->listeners.count; i++) {
+        const struct listener *listener = &api->view->listeners.list[i];
         const char *entry = arena_printf(arena, "%s:%s", listener->name, protocols[listener->security]).data,
                    *at = map;
         bool found = false;
@@ -213,7 +216,7 @@ static bool keeps_protocols(const struct node *node, const char *map, struct are
 }
 
 /* Kafka opens and closes ports at once. A success must not suggest that this broker has. */
-static int16_t check_listeners(const struct node *node, const resource *asked, struct arena *arena,
+static int16_t check_listeners(const struct admin_api *api, const resource *asked, struct arena *arena,
                                struct str *why)
 {
     for (int32_t i = 0; i < asked->configs.count; i++) {
@@ -222,9 +225,9 @@ static int16_t check_listeners(const struct node *node, const resource *asked, s
             continue;
         bool changes = str_is(config->name, "listeners")
                            ? config->config_operation != OP_SET ||
-                                 !str_is(config->value, config_text(node->runtime.config, "listeners"))
+                                 !str_is(config->value, config_text(api->runtime->config, "listeners"))
                            : str_is(config->name, "listener.security.protocol.map") &&
-                                 !keeps_protocols(node, arena_str(arena, config->value).data, arena);
+                                 !keeps_protocols(api, arena_str(arena, config->value).data, arena);
         if (changes) {
             *why = arena_printf(arena,
                                 "%.*s: Cairn cannot add, remove or change a listener dynamically. Change "
@@ -240,16 +243,16 @@ static int16_t check_listeners(const struct node *node, const resource *asked, s
 static int16_t check_own(const struct request *request, const resource *asked, struct arena *arena,
                          struct str *why)
 {
-    const struct node *node = request->server->owner;
+    const struct admin_api *api = admin_api_of(request);
     char id[16];
-    snprintf(id, sizeof id, "%d", node->runtime.id);
+    snprintf(id, sizeof id, "%d", api->runtime->id);
     if (!str_is(asked->resource_name, id))
         return KE_NONE;
-    int16_t error = check_references(node, asked, arena, why);
+    int16_t error = check_references(api, asked, arena, why);
     if (!error)
-        error = check_dirs(node, asked, arena, why);
+        error = check_dirs(api, asked, arena, why);
     if (!error)
-        error = check_listeners(node, asked, arena, why);
+        error = check_listeners(api, asked, arena, why);
     return error ? error : check_keys(request, asked, arena, why);
 }
 
@@ -285,7 +288,7 @@ static bool take(struct request *request, const resource *asked, bool validate_o
         enum acl_operation operation = request->conn->controller ? ACL_CLUSTER_ACTION : ACL_ALTER_CONFIGS;
         result->error_code =
             may(request, operation, ACL_CLUSTER, ACL_CLUSTER_NAME)
-                ? change_levels(request->server->owner, asked, validate_only, arena, &result->error_message)
+                ? change_levels(admin_api_of(request), asked, validate_only, arena, &result->error_message)
                 : KE_CLUSTER_AUTHORIZATION_FAILED;
         return true;
     }

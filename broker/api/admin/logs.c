@@ -1,15 +1,20 @@
 /* logs.c - DescribeLogDirs, AlterReplicaLogDirs and DescribeProducers: the logs as an operator sees them. */
-#include "broker/api/api.h"
+#include "broker/api/admin/admin_api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/common/leader_hint.h"
+#include "broker/cluster/dirs.h"
+#include "broker/replica/replicas.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 /* Partitions that are here and were asked for. */
-static void find_wanted(struct node *node, const struct describe_log_dirs_request *asked, struct map *wanted)
+static void find_wanted(struct admin_api *api, const struct describe_log_dirs_request *asked,
+                        struct map *wanted)
 {
     for (int32_t t = 0; t < asked->topics.count; t++)
         for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++) {
-            struct partition *partition = replicas_find_named(&node->replicas, asked->topics.items[t].topic,
+            struct partition *partition = replicas_find_named(api->replicas, asked->topics.items[t].topic,
                                                               asked->topics.items[t].partitions.items[p]);
             if (partition)
                 map_put_int(wanted, (intptr_t)partition, partition);
@@ -41,10 +46,10 @@ static struct describe_log_dirs_response_partition describe_log(const struct fou
                                                          .is_future_key = future};
 }
 
-static void describe_dir(struct node *node, const struct log_dir *dir, const struct map *wanted,
+static void describe_dir(struct admin_api *api, const struct log_dir *dir, const struct map *wanted,
                          struct arena *arena, struct describe_log_dirs_response_result *result)
 {
-    struct found *list = arena_alloc(arena, (node->replicas.partitions.count + 1) * sizeof *list);
+    struct found *list = arena_alloc(arena, (api->replicas->partitions.count + 1) * sizeof *list);
     struct partition *partition;
     int32_t count = 0, topics = 0;
     result->log_dir = str_of(dir->path);
@@ -53,7 +58,7 @@ static void describe_dir(struct node *node, const struct log_dir *dir, const str
         result->error_code = KE_KAFKA_STORAGE_ERROR;
         return;
     }
-    for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition);) {
+    for (size_t at = 0; map_next(&api->replicas->partitions, &at, &partition);) {
         const struct plog *log = partition->dir == dir ? partition->log : partition_moving_to(partition, dir);
         if (log && (!wanted || map_get_int(wanted, (intptr_t)partition)))
             list[count++] = (struct found){partition, log};
@@ -77,36 +82,36 @@ static void describe_dir(struct node *node, const struct log_dir *dir, const str
     }
     result->topics.count = topics;
     int64_t total, free_bytes;
-    if (!node->runtime.env->disk->ops->space(node->runtime.env->disk, dir->path, &total, &free_bytes)) {
+    if (!api->runtime->env->disk->ops->space(api->runtime->env->disk, dir->path, &total, &free_bytes)) {
         result->total_bytes = total;
         result->usable_bytes = free_bytes;
     }
 }
 
-void handle_describe_log_dirs(struct node *node, struct request *request)
+void handle_describe_log_dirs(struct admin_api *api, struct request *request)
 {
     const struct describe_log_dirs_request *asked = request->body;
     struct describe_log_dirs_response *response = wire_new(&request->arena, describe_log_dirs_response);
     struct map wanted = {0};
-    find_wanted(node, asked, &wanted);
+    find_wanted(api, asked, &wanted);
     wire_array(&request->arena, &response->results, describe_log_dirs_response_result,
-               (int32_t)node->log_dirs.dirs.count);
-    for (size_t i = 0; i < node->log_dirs.dirs.count; i++)
-        describe_dir(node, node->log_dirs.dirs.items[i], asked->topics.count < 0 ? NULL : &wanted,
+               (int32_t)api->log_dirs->dirs.count);
+    for (size_t i = 0; i < api->log_dirs->dirs.count; i++)
+        describe_dir(api, api->log_dirs->dirs.items[i], asked->topics.count < 0 ? NULL : &wanted,
                      &request->arena, &response->results.items[i]);
     map_free(&wanted);
     request_reply(request, response);
 }
 
-static int16_t alter_dir(struct node *node, struct map *seen, struct str path, struct str topic_name,
+static int16_t alter_dir(struct admin_api *api, struct map *seen, struct str path, struct str topic_name,
                          int32_t index)
 {
     char name[SEGMENT_PATH_MAX];
-    const struct topic *topic = image_topic(node->view.image, topic_name);
-    struct log_dir *dir = dirs_named(&node->log_dirs, path);
+    const struct topic *topic = image_topic(api->view->image, topic_name);
+    struct log_dir *dir = dirs_named(api->log_dirs, path);
     if (!dir)
         return KE_LOG_DIR_NOT_FOUND;
-    struct partition *partition = topic ? replicas_find(&node->replicas, topic->id, index) : NULL;
+    struct partition *partition = topic ? replicas_find(api->replicas, topic->id, index) : NULL;
     bool calls_off = partition && partition->move && partition->dir == dir;
     if (dir->cordoned && !calls_off)
         return KE_INVALID_REPLICA_ASSIGNMENT;
@@ -117,7 +122,7 @@ static int16_t alter_dir(struct node *node, struct map *seen, struct str path, s
     if (topic_partition_again(seen, topic, index))
         return KE_INVALID_REQUEST;
     snprintf(name, sizeof name, "%s-%d", topic->name, index);
-    replicas_want_dir(&node->replicas, name, dir);
+    replicas_want_dir(api->replicas, name, dir);
     if (!partition)
         return KE_REPLICA_NOT_AVAILABLE; /* When it comes, it comes there. */
     if (!partition->log || partition_start_move(partition, dir))
@@ -125,7 +130,7 @@ static int16_t alter_dir(struct node *node, struct map *seen, struct str path, s
     return KE_NONE;
 }
 
-void handle_alter_replica_log_dirs(struct node *node, struct request *request)
+void handle_alter_replica_log_dirs(struct admin_api *api, struct request *request)
 {
     struct arena *arena = &request->arena;
     const struct alter_replica_log_dirs_request *asked = request->body;
@@ -147,7 +152,7 @@ void handle_alter_replica_log_dirs(struct node *node, struct request *request)
             for (int32_t p = 0; p < topic->partitions.count; p++)
                 result->partitions.items[p] = (struct alter_replica_log_dirs_response_partition){
                     topic->partitions.items[p], refused ? refused
-                                                        : alter_dir(node, &seen, asked->dirs.items[d].path,
+                                                        : alter_dir(api, &seen, asked->dirs.items[d].path,
                                                                     topic->name, topic->partitions.items[p])};
         }
     map_free(&seen);
@@ -175,7 +180,7 @@ static void describe_producers(const struct partition *partition, struct arena *
     }
 }
 
-void handle_describe_producers(struct node *node, struct request *request)
+void handle_describe_producers(struct admin_api *api, struct request *request)
 {
     const struct describe_producers_request *asked = request->body;
     struct describe_producers_response *response = wire_new(&request->arena, describe_producers_response);
@@ -192,12 +197,12 @@ void handle_describe_producers(struct node *node, struct request *request)
                 return;
             struct describe_producers_response_partition *result = &out->partitions.items[p];
             struct partition *partition =
-                replicas_find_named(&node->replicas, topic->name, topic->partition_indexes.items[p]);
+                replicas_find_named(api->replicas, topic->name, topic->partition_indexes.items[p]);
             result->partition_index = topic->partition_indexes.items[p];
             /* Any replica knows them, and a tool may want to compare. */
             result->error_code = topic_name_fault(topic->name) ? KE_INVALID_TOPIC_EXCEPTION
                                  : refused                     ? refused
-                                 : !partition     ? absent_error(image_topic(node->view.image, topic->name),
+                                 : !partition     ? absent_error(image_topic(api->view->image, topic->name),
                                                                  result->partition_index)
                                  : partition->log ? KE_NONE
                                                   : KE_KAFKA_STORAGE_ERROR;

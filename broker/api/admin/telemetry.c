@@ -5,7 +5,9 @@
  * Whoever wants to see it asks for it by DescribeConfigs, with a type of resource that Kafka does not have:
  * no request of Kafka hands it out. Each client is a resource, and each thing that is known of it a setting.
  */
-#include "broker/api/api.h"
+#include "broker/telemetry/telemetry.h"
+#include "broker/api/admin/admin_api.h"
+#include "broker/api/common/access.h"
 #include "broker/telemetry/exposition.h"
 
 #include <stdio.h>
@@ -25,7 +27,7 @@ static void note_traits(const struct request *request, struct str traits[TRAITS]
     traits[TRAIT_PORT] = conn->port ? str_of(port) : STR_NULL;
 }
 
-void handle_get_telemetry_subscriptions(struct node *node, struct request *request)
+void handle_get_telemetry_subscriptions(struct admin_api *api, struct request *request)
 {
     static const int8_t codecs[] = {CODEC_ZSTD, CODEC_LZ4, CODEC_GZIP, CODEC_SNAPPY}; /* The best first. */
     const struct get_telemetry_subscriptions_request *asked = request->body;
@@ -35,20 +37,20 @@ void handle_get_telemetry_subscriptions(struct node *node, struct request *reque
     struct str traits[TRAITS];
     char port[PORT_TEXT];
     struct telemetry_caller caller = {asked->client_instance_id, traits, request->conn,
-                                      env_now(node->runtime.env)};
+                                      env_now(api->runtime->env)};
     struct wanted wanted = {.id = 0};
     if (uuid_is_zero(caller.id)) {
         uint8_t random[16];
-        node->runtime.env->ops->random(node->runtime.env, random, sizeof random);
+        api->runtime->env->ops->random(api->runtime->env, random, sizeof random);
         caller.id = uuid_make(random);
     }
     note_traits(request, traits, port);
-    response->error_code = telemetry_ask(&node->telemetry, node->view.image, &caller, &wanted);
+    response->error_code = telemetry_ask(api->telemetry, api->view->image, &caller, &wanted);
     if (!response->error_code) {
         response->client_instance_id = caller.id;
         response->subscription_id = wanted.id;
         response->push_interval_ms = wanted.interval_ms;
-        response->telemetry_max_bytes = (int32_t)config_int(node->runtime.config, "telemetry.max.bytes");
+        response->telemetry_max_bytes = (int32_t)config_int(api->runtime->config, "telemetry.max.bytes");
         response->accepted_compression_types.items = (int8_t *)(uintptr_t)codecs;
         response->accepted_compression_types.count = countof(codecs);
         /* What it sent last shall be all that one has to know. */
@@ -60,7 +62,7 @@ void handle_get_telemetry_subscriptions(struct node *node, struct request *reque
     vec_free(&wanted.metrics);
 }
 
-void handle_push_telemetry(struct node *node, struct request *request)
+void handle_push_telemetry(struct admin_api *api, struct request *request)
 {
     static const struct uuid one = {{[15] = 1}}; /* Kafka keeps it for itself, as it does zero. */
     const struct push_telemetry_request *sent = request->body;
@@ -68,16 +70,16 @@ void handle_push_telemetry(struct node *node, struct request *request)
     struct str traits[TRAITS];
     char port[PORT_TEXT];
     const struct telemetry_caller caller = {sent->client_instance_id, traits, request->conn,
-                                            env_now(node->runtime.env)};
+                                            env_now(api->runtime->env)};
     const struct telemetry_push push = {sent->subscription_id, sent->terminating, sent->compression_type,
                                         sent->metrics,
-                                        config_int(node->runtime.config, "telemetry.max.bytes")};
+                                        config_int(api->runtime->config, "telemetry.max.bytes")};
     note_traits(request, traits, port);
     response->error_code = uuid_is_zero(caller.id) || uuid_eq(caller.id, one)
                                ? KE_INVALID_REQUEST
-                               : telemetry_push(&node->telemetry, node->view.image, &caller, &push);
-    if (response->error_code == KE_TELEMETRY_TOO_LARGE && server_may_complain(&node->server))
-        log_event(&node->runtime.logger, LOG_WARN, "telemetry",
+                               : telemetry_push(api->telemetry, api->view->image, &caller, &push);
+    if (response->error_code == KE_TELEMETRY_TOO_LARGE && server_may_complain(api->server))
+        log_event(&api->runtime->logger, LOG_WARN, "telemetry",
                   "a client sends too many metrics at once; subscribe to fewer, or raise telemetry.max.bytes",
                   "peer=%s client=\"%.*s\" bytes=%d", request->conn->peer, STR_ARG(request->client_id),
                   sent->metrics.size);
@@ -154,25 +156,25 @@ static void describe(const struct telemetry_client *client, int64_t now_ms, stru
             put_figure(arena, &figure, result);
 }
 
-bool clients_describe(struct node *node, struct request *request)
+bool clients_describe(struct admin_api *api, struct request *request)
 {
     const struct describe_configs_request *asked = request->body;
     struct arena *arena = &request->arena;
-    int64_t now_ms = env_now(node->runtime.env);
+    int64_t now_ms = env_now(api->runtime->env);
     if (asked->resources.count != 1 || asked->resources.items[0].resource_type != RESOURCE_CLIENT)
         return false;
     struct describe_configs_response *response = wire_new(arena, describe_configs_response);
     int16_t refused = check_access(request, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME);
     if (asked->resources.items[0].configuration_keys.count > KEYS_MAX) /* Each is held against each figure. */
         refused = KE_INVALID_REQUEST;
-    telemetry_sweep(&node->telemetry, now_ms);
+    telemetry_sweep(api->telemetry, now_ms);
     wire_array(arena, &response->results, describe_configs_response_result,
-               refused ? 1 : (int32_t)node->telemetry.by_id.count);
+               refused ? 1 : (int32_t)api->telemetry->by_id.count);
     response->results.count = 0;
     if (refused)
         response->results.items[response->results.count++].error_code = refused;
     else
-        list_each(&node->telemetry.clients, link) {
+        list_each(&api->telemetry->clients, link) {
             if (request_outgrows(request))
                 return true;
             describe((const struct telemetry_client *)(const void *)link, now_ms, arena,

@@ -8,7 +8,7 @@
  * SPEC: KafkaApis and ControllerApis of Kafka 4.3. Whoever may not describe a topic gets the same answer
  * whether it is there or not.
  */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
 
 static const struct rule {
     int16_t key;
@@ -98,25 +98,25 @@ int16_t access_error(enum acl_resource resource)
 
 struct acl_who request_who(const struct request *request)
 {
-    const struct node *node = request->server->owner;
-    return (struct acl_who){&node->view.acl_rules, &node->view.image->acls, request_user(request),
+    const struct api_common *common = api_common_of(request);
+    return (struct acl_who){&common->view->acl_rules, &common->view->image->acls, request_user(request),
                             request_host(request)};
 }
 
 bool may_by_acls(const struct request *request, enum acl_operation operation, enum acl_resource resource,
                  struct str name, bool quiet)
 {
-    struct node *node = request->server->owner;
+    struct api_common *common = api_common_of(request);
     const struct acl_who who = request_who(request);
     if (!request->conn &&
         !request->envelope) /* He has gone while this waited, and nobody knows who he was. */
         return false;
     if (acl_may(&who, operation, resource, name))
         return true;
-    if (quiet || !server_may_complain(&node->server))
+    if (quiet || !server_may_complain(common->server))
         return false;
     bool of_cluster = operation == ACL_CLUSTER_ACTION;
-    log_event(&node->runtime.logger, of_cluster ? LOG_WARN : LOG_INFO, "acl",
+    log_event(&common->runtime->logger, of_cluster ? LOG_WARN : LOG_INFO, "acl",
               of_cluster
                   ? "refused what only nodes of the cluster may do; if this is one, its name has to stand "
                     "in super.users of all of them"
@@ -130,10 +130,10 @@ bool may_by_acls(const struct request *request, enum acl_operation operation, en
 int16_t check_topic_access(const struct request *request, enum acl_operation operation, struct str name,
                            struct uuid id)
 {
-    const struct node *node = request->server->owner;
+    const struct api_common *common = api_common_of(request);
     const struct topic *topic =
-        node->view.acl_rules.on && str_empty(name) ? image_topic_by_id(node->view.image, id) : NULL;
-    if (!node->view.acl_rules.on || (str_empty(name) && !topic))
+        common->view->acl_rules.on && str_empty(name) ? image_topic_by_id(common->view->image, id) : NULL;
+    if (!common->view->acl_rules.on || (str_empty(name) && !topic))
         return KE_NONE;
     return check_access(request, operation, ACL_TOPIC, topic ? str_of(topic->name) : name);
 }

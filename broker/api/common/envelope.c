@@ -5,9 +5,10 @@
  * The controller decides, and it has to know for whom: his rights count, and his quotas. So the request
  * travels as it came, inside an Envelope, and only nodes of the cluster may send one.
  */
-#include "broker/api/api.h"
+#include "broker/api/common/envelope.h"
 
 #include "broker/net/header.h"
+#include "broker/quorum/quorum.h"
 #include "common/address.h"
 
 enum { FORWARD_MS = 30000, FORWARD_RETRY_MS = 100 };
@@ -17,7 +18,7 @@ enum { LEADERLESS_WAIT_MS = 1000 };
 /* ---- the broker ---- */
 
 struct wrapped {
-    struct node *node;
+    struct api_common *common;
     struct call call; /* As the caller of call_controller_for() wants it answered. */
 };
 
@@ -28,8 +29,8 @@ static enum err unwrap(const struct wrapped *wrapped, const struct envelope_resp
     struct bytes data = response->response_data;
     struct cursor in = cursor_of(data.data, data.size > 0 ? (size_t)data.size : 0);
     if (response->error_code) {
-        if (response->error_code != KE_UNSUPPORTED_VERSION && server_may_complain(&wrapped->node->server))
-            log_event(&wrapped->node->runtime.logger, LOG_WARN, "api",
+        if (response->error_code != KE_UNSUPPORTED_VERSION && server_may_complain(wrapped->common->server))
+            log_event(&wrapped->common->runtime->logger, LOG_WARN, "api",
                       response->error_code == KE_INVALID_REQUEST
                           ? "the controller cannot use a client's request"
                           : "the controller takes no requests of clients from this broker",
@@ -65,25 +66,25 @@ static struct bytes principal(struct str user, struct buf *out)
 
 void call_controller_for(const struct request *client, const struct call *call, const void *body)
 {
-    struct node *node = client->server->owner;
+    struct api_common *common = api_common_of(client);
     struct wrapped *wrapped = mem_alloc(sizeof *wrapped);
     struct address host = address_parse(request_host(client));
     struct buf inner = {0}, user = {0};
-    *wrapped = (struct wrapped){node, *call};
+    *wrapped = (struct wrapped){common, *call};
     header_put(&inner, &(struct request_header){
                            call->key, call->version, client->correlation_id, client->client_id, {0}});
     wire_encode(wire_apis[call->key].request, call->version, body, &inner, NULL);
     struct envelope_request envelope = {.request_data = {inner.data, (int32_t)inner.size},
                                         .request_principal = principal(request_user(client), &user),
                                         .client_host_address = {host.bytes, host.size}};
-    channel_call(&node->quorum, &(struct call){on_answer, wrapped, API_ENVELOPE, 0, call->timeout_ms},
+    channel_call(common->quorum, &(struct call){on_answer, wrapped, API_ENVELOPE, 0, call->timeout_ms},
                  &envelope);
     buf_free(&inner);
     buf_free(&user);
 }
 
 struct retry {        /* Of a request that no controller has taken yet. */
-    struct list link; /* First: in node->retries. */
+    struct list link; /* First: in common->retries. */
     struct timer timer;
     struct request *request;
 };
@@ -97,10 +98,10 @@ static struct request *retry_end(struct retry *retry)
     return request;
 }
 
-void retries_free(struct node *node)
+void retries_free(struct api_common *common)
 {
-    while (!list_empty(&node->retries))
-        request_abort(retry_end((struct retry *)(void *)node->retries.next));
+    while (!list_empty(&common->retries))
+        request_abort(retry_end((struct retry *)(void *)common->retries.next));
 }
 
 static void forward_again(struct timer *timer)
@@ -112,12 +113,12 @@ static void forward_again(struct timer *timer)
         request_abort(request);
 }
 
-static void forward_later(struct node *node, struct request *request)
+static void forward_later(struct api_common *common, struct request *request)
 {
     struct retry *retry = mem_alloc(sizeof *retry);
     *retry = (struct retry){.timer.fire = forward_again, .request = request};
-    list_push(&node->retries, &retry->link);
-    timer_set(&node->runtime.timers, &retry->timer, env_now(node->runtime.env) + FORWARD_RETRY_MS);
+    list_push(&common->retries, &retry->link);
+    timer_set(&common->runtime->timers, &retry->timer, env_now(common->runtime->env) + FORWARD_RETRY_MS);
 }
 
 /* As a controller without a leader answers. Epoch and offsets are left out: only a controller authorizes. */
@@ -140,16 +141,16 @@ static void reply_leaderless(struct request *request)
 static void on_forwarded(void *context, enum err err, void *response, struct arena *arena)
 {
     struct request *request = context;
-    struct node *node = request->server->owner;
-    int64_t now = env_now(node->runtime.env);
+    struct api_common *common = api_common_of(request);
+    int64_t now = env_now(common->runtime->env);
     (void)arena;
     if (!err) {
         bool joined = request->key == API_ALTER_CONFIGS || request->key == API_INCREMENTAL_ALTER_CONFIGS;
-        request_reply(request, joined ? local_configs_join(request, response) : response);
+        request_reply(request, joined ? common->join_configs(request, response) : response);
     } else if (err != ERR_INVALID && request->conn && now - request->arrived_ms < FORWARD_MS &&
-               !node->runtime.closing) {
+               !common->runtime->closing) {
         /* The controller is changing; whoever takes over will do it. */
-        forward_later(node, request);
+        forward_later(common, request);
     } else {
         request_abort(request);
     }
@@ -157,10 +158,11 @@ static void on_forwarded(void *context, enum err err, void *response, struct are
 
 void forward(struct request *request)
 {
-    struct node *node = request->server->owner;
-    if (request->key == API_DESCRIBE_QUORUM && raft_known_leader(&node->quorum.raft) < 0) {
-        if (env_now(node->runtime.env) - request->arrived_ms < LEADERLESS_WAIT_MS && !node->runtime.closing)
-            forward_later(node, request);
+    struct api_common *common = api_common_of(request);
+    if (request->key == API_DESCRIBE_QUORUM && raft_known_leader(&common->quorum->raft) < 0) {
+        if (env_now(common->runtime->env) - request->arrived_ms < LEADERLESS_WAIT_MS &&
+            !common->runtime->closing)
+            forward_later(common, request);
         else
             reply_leaderless(request);
         return;
@@ -204,23 +206,22 @@ static void refuse(struct request *request, int16_t error)
     request_reply(request, response);
 }
 
-void handle_envelope(struct node *node, struct request *request)
+bool envelope_open(struct request *request)
 {
     const struct envelope_request *asked = request->body;
     struct address host = {.size = asked->client_host_address.size};
     struct str user;
     char text[ADDRESS_TEXT];
-    (void)node;
     if ((host.size != 0 && host.size != 4 && host.size != 16) || asked->request_data.size < 0 ||
         !read_principal(asked->request_principal, &request->arena, &user)) {
         refuse(request, KE_INVALID_REQUEST);
-        return;
+        return false;
     }
     if (host.size)
         memcpy(host.bytes, asked->client_host_address.data, (size_t)host.size);
     if (request_unwrap(request, asked->request_data, user,
                        arena_str(&request->arena, address_print(&host, text))))
-        api_on_request(request);
-    else
-        request_abort(request);
+        return true;
+    request_abort(request);
+    return false;
 }

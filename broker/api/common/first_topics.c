@@ -6,7 +6,9 @@
  * :CLEANUP. The brokers of a cluster begin one after the other, so what cannot be made yet is tried again,
  * until each topic has been there. After that they can be deleted like others.
  */
-#include "broker/api/api.h"
+#include "broker/api/common/first_topics.h"
+
+#include "broker/api/common/auto_topics.h"
 
 enum { AGAIN_MS = 1000, FIELDS = 4 };
 
@@ -69,31 +71,37 @@ void first_topics_shape(const struct config *config, struct arena *arena, wish *
 
 static void create_missing(struct timer *timer)
 {
-    struct node *node = container_of(timer, struct node, first_topics);
-    const char *at = config_text(node->runtime.config, "create.topics");
+    struct api_common *common = container_of(timer, struct api_common, first_topics);
+    const char *at = config_text(common->runtime->config, "create.topics");
     bool missing = false;
     for (struct str item; list_next(&at, &item);) {
         struct create_topics_request_config config;
         wish topic = {0};
         if (!read_item(item, &topic, &config))
             continue;
-        if (image_topic(node->view.image, topic.name))
-            map_put_str(&node->topics_met, topic.name, node);
-        if (map_get_str(&node->topics_met, topic.name))
+        if (image_topic(common->view->image, topic.name))
+            map_put_str(&common->topics_met, topic.name, common);
+        if (map_get_str(&common->topics_met, topic.name))
             continue;
         missing = true;
-        if (node->runtime.state ==
+        if (common->runtime->state ==
             NODE_RUNNING) /* Each by itself: what the controller refuses keeps no other away. */
-            create_topics_for(node, NULL, &(struct create_topics_request){.topics = {&topic, 1}});
+            create_topics_for(common, NULL, &(struct create_topics_request){.topics = {&topic, 1}});
     }
     if (missing)
-        timer_set(&node->runtime.timers, timer, env_now(node->runtime.env) + AGAIN_MS);
+        timer_set(&common->runtime->timers, timer, env_now(common->runtime->env) + AGAIN_MS);
 }
 
-void first_topics_begin(struct node *node)
+void first_topics_begin(struct api_common *common)
 {
-    if (node->first_topics.fire || !config_given(node->runtime.config, "create.topics"))
+    if (common->first_topics.fire || !config_given(common->runtime->config, "create.topics"))
         return; /* Once in the life of a process. */
-    node->first_topics.fire = create_missing;
-    timer_set(&node->runtime.timers, &node->first_topics, env_now(node->runtime.env));
+    common->first_topics.fire = create_missing;
+    timer_set(&common->runtime->timers, &common->first_topics, env_now(common->runtime->env));
+}
+
+void first_topics_free(struct api_common *common)
+{
+    timer_cancel(&common->runtime->timers, &common->first_topics);
+    map_free(&common->topics_met);
 }

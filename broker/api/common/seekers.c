@@ -8,22 +8,24 @@
  *
  * Nobody gets the next answer before he has taken what there is for him already.
  */
-#include "broker/api/api.h"
+#include "broker/api/common/seekers.h"
+
+#include "broker/replication/replication.h"
 
 struct seeker {
-    struct list link; /* First: in node->seekers. */
+    struct list link; /* First: in common->seekers. */
     struct request *request;
     const struct seeking *what;
     int64_t until_ms; /* 0: nobody has looked yet. */
     int64_t seen;     /* How much metadata there was when somebody did. */
 };
 
-void seek(struct node *node, struct request *request, const struct seeking *what)
+void seek(struct api_common *common, struct request *request, const struct seeking *what)
 {
     struct seeker *seeker = arena_zalloc(&request->arena, sizeof *seeker);
     seeker->request = request;
     seeker->what = what;
-    list_push(&node->seekers, &seeker->link);
+    list_push(&common->seekers, &seeker->link);
 }
 
 static void on_timeout(struct timer *timer)
@@ -31,49 +33,49 @@ static void on_timeout(struct timer *timer)
     (void)timer; /* That there is a turn is enough. */
 }
 
-static bool must_wait(struct node *node, struct seeker *seeker)
+static bool must_wait(struct api_common *common, struct seeker *seeker)
 {
-    int64_t now = env_now(node->runtime.env), seen = seeker->seen;
+    int64_t now = env_now(common->runtime->env), seen = seeker->seen;
     if (seeker->until_ms && now >= seeker->until_ms)
         return false;
-    seeker->seen = node->view.image->next_offset;
+    seeker->seen = common->view->image->next_offset;
     /* To look is dear for who asks for all topics: not again before there is news. */
     if (seeker->until_ms && seeker->seen == seen && !seeker->what->restless &&
-        fetchers_miss_any(&node->replication))
+        fetchers_miss_any(common->replication))
         return true;
-    if (seeker->what->is_settled(node, seeker->request))
+    if (seeker->what->is_settled(seeker->request))
         return false;
     if (!seeker->until_ms) {
         seeker->until_ms = now + seeker->what->patience_ms;
         seeker->request->timer.fire = on_timeout;
-        timer_set(&node->runtime.timers, &seeker->request->timer, seeker->until_ms);
+        timer_set(&common->runtime->timers, &seeker->request->timer, seeker->until_ms);
     }
     return true;
 }
 
-void seekers_settle(struct node *node)
+void seekers_settle(struct api_common *common)
 {
-    for (struct list *link = node->seekers.next, *next; link != &node->seekers; link = next) {
+    for (struct list *link = common->seekers.next, *next; link != &common->seekers; link = next) {
         struct seeker *seeker = (struct seeker *)(void *)link;
         struct request *request = seeker->request;
         struct list *before = link->prev;
         bool gone = request->conn == NULL;
         next = link->next;
-        if (!gone && (request_is_early(request) || must_wait(node, seeker)))
+        if (!gone && (request_is_early(request) || must_wait(common, seeker)))
             continue;
         list_unlink(link);
         if (gone)
             request_abort(request);
         else
-            seeker->what->answer(node, request);
+            seeker->what->answer(request);
         next = before->next; /* It may have to wait for something else now, behind all others. */
     }
 }
 
-void seekers_free(struct node *node)
+void seekers_free(struct api_common *common)
 {
-    while (!list_empty(&node->seekers)) {
-        struct seeker *seeker = (struct seeker *)(void *)node->seekers.next;
+    while (!list_empty(&common->seekers)) {
+        struct seeker *seeker = (struct seeker *)(void *)common->seekers.next;
         list_unlink(&seeker->link);
         request_abort(seeker->request);
     }

@@ -14,7 +14,10 @@
  * AN OPERATOR may do without the check, as with Kafka, but not without the adding: nobody else does that.
  * Nor for the offsets of groups: the log takes a coordinator's batch whatever its epoch, so only this fences.
  */
-#include "broker/api/api.h"
+#include "broker/api/common/txn_guard.h"
+
+#include "broker/cluster/peers.h"
+#include "broker/coordinator/coordinator.h"
 
 enum { CALL_MS = 5000, KEY_SIZE = 16 + 4 + 8 };
 enum {
@@ -23,7 +26,7 @@ enum {
 }; /* What one takes besides its id; and all. */
 
 struct question {
-    struct node *node;
+    struct api_common *common;
     uint8_t key[KEY_SIZE];
     char *topic, *txn_id;
     struct uuid topic_id;
@@ -41,7 +44,7 @@ static void make_key(const struct partition *partition, int64_t producer_id, uin
     put_be64(key + 20, (uint64_t)producer_id);
 }
 
-bool txn_guard_needed(const struct node *node, const struct partition *partition,
+bool txn_guard_needed(const struct api_common *common, const struct partition *partition,
                       struct txn_producer_id producer, bool optional)
 {
     uint8_t key[KEY_SIZE];
@@ -50,7 +53,7 @@ bool txn_guard_needed(const struct node *node, const struct partition *partition
     bool open = known && known->txn_first_offset >= 0 && known->epoch == producer.epoch;
     bool trusted = open || (optional && !broker_setting_bool(partition->replicas->settings,
                                                              "transaction.partition.verification.enable"));
-    return !trusted || map_get(&node->txn_questions, key, sizeof key);
+    return !trusted || map_get(&common->txn_questions, key, sizeof key);
 }
 
 static int16_t result_of(enum err err, const struct add_partitions_to_txn_response *response)
@@ -73,14 +76,14 @@ static void ask(struct question *question);
 
 static void count(struct question *question, size_t bytes)
 {
-    question->node->txn_question_bytes += bytes - question->counted;
+    question->common->txn_question_bytes += bytes - question->counted;
     question->counted = bytes;
 }
 
 static int32_t leader_epoch_now(const struct question *question)
 {
     const struct partition *partition =
-        replicas_find(&question->node->replicas, question->topic_id, question->partition);
+        replicas_find(question->common->replicas, question->topic_id, question->partition);
     return partition ? partition->state.leader_epoch : -1;
 }
 
@@ -100,14 +103,14 @@ static void conclude(struct question *question, int16_t error)
     struct list told;
     list_init(&told);
     list_each_safe(&question->guards, link) {
-        if (!question->node->runtime.closing && !is_about(question, (struct txn_guard *)(void *)link))
+        if (!question->common->runtime->closing && !is_about(question, (struct txn_guard *)(void *)link))
             continue;
         list_unlink(link);
         list_push(&told, link);
     }
     bool known = !list_empty(&question->guards); /* To those who come while the others go on. */
     if (!known)
-        map_remove(&question->node->txn_questions, question->key, sizeof question->key);
+        map_remove(&question->common->txn_questions, question->key, sizeof question->key);
     while (!list_empty(&told)) {
         struct txn_guard *guard = (struct txn_guard *)(void *)told.next;
         list_unlink(&guard->link);
@@ -123,7 +126,7 @@ static void conclude(struct question *question, int16_t error)
         return;
     }
     if (known)
-        map_remove(&question->node->txn_questions, question->key, sizeof question->key);
+        map_remove(&question->common->txn_questions, question->key, sizeof question->key);
     count(question, 0);
     mem_free(question->topic);
     mem_free(question->txn_id);
@@ -135,7 +138,7 @@ static void on_answer(void *context, enum err err, void *response, struct arena 
     struct question *question = context;
     int16_t error = result_of(err, response);
     (void)arena;
-    if (!error && !question->node->runtime.closing &&
+    if (!error && !question->common->runtime->closing &&
         (question->stale || question->leader_epoch != leader_epoch_now(question)))
         ask(question);
     else
@@ -144,9 +147,9 @@ static void on_answer(void *context, enum err err, void *response, struct arena 
 
 static void ask(struct question *question)
 {
-    struct node *node = question->node;
+    struct api_common *common = question->common;
     struct arena arena = {0};
-    const struct topic *txns = image_topic(node->view.image, STR("__transaction_state"));
+    const struct topic *txns = image_topic(common->view->image, STR("__transaction_state"));
     int32_t leader =
         txns ? txns->partitions[coordinator_partition(str_of(question->txn_id), txns->partition_count)].leader
              : -1;
@@ -168,17 +171,17 @@ static void ask(struct question *question)
     txn->topics.items[0].name = str_of(question->topic);
     txn->topics.items[0].partitions.items = &question->partition;
     txn->topics.items[0].partitions.count = 1;
-    ask_broker(&node->peers, leader,
+    ask_broker(common->peers, leader,
                &(struct call){on_answer, question, API_ADD_PARTITIONS_TO_TXN, 5, CALL_MS}, request);
     arena_free(&arena);
 }
 
-void txn_guard(struct node *node, struct partition *partition, const struct txn_guard_how *how,
+void txn_guard(struct api_common *common, struct partition *partition, const struct txn_guard_how *how,
                struct txn_guard *guard)
 {
     uint8_t key[KEY_SIZE];
     make_key(partition, how->producer.id, key);
-    struct question *question = map_get(&node->txn_questions, key, sizeof key);
+    struct question *question = map_get(&common->txn_questions, key, sizeof key);
     guard->producer = how->producer;
     guard->txn_id = how->txn_id;
     guard->add = how->add;
@@ -186,12 +189,12 @@ void txn_guard(struct node *node, struct partition *partition, const struct txn_
         list_push(&question->guards, &guard->link);
         return;
     }
-    if (node->txn_question_bytes >= QUESTIONS_BYTES_MAX) {
+    if (common->txn_question_bytes >= QUESTIONS_BYTES_MAX) {
         guard->go(guard, KE_COORDINATOR_NOT_AVAILABLE);
         return;
     }
     question = mem_zalloc(sizeof *question);
-    question->node = node;
+    question->common = common;
     memcpy(question->key, key, sizeof key);
     question->topic = mem_copy_text(partition->topic, strlen(partition->topic));
     question->txn_id = mem_copy_str(how->txn_id);
@@ -201,15 +204,15 @@ void txn_guard(struct node *node, struct partition *partition, const struct txn_
     question->add = how->add;
     list_init(&question->guards);
     list_push(&question->guards, &guard->link);
-    map_put(&node->txn_questions, key, sizeof key, question);
+    map_put(&common->txn_questions, key, sizeof key, question);
     ask(question);
 }
 
-void txn_guard_on_marker(struct node *node, const struct partition *partition, int64_t producer_id)
+void txn_guard_on_marker(struct api_common *common, const struct partition *partition, int64_t producer_id)
 {
     uint8_t key[KEY_SIZE];
     make_key(partition, producer_id, key);
-    struct question *question = map_get(&node->txn_questions, key, sizeof key);
+    struct question *question = map_get(&common->txn_questions, key, sizeof key);
     if (question)
         question->stale = true;
 }

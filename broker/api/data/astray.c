@@ -9,7 +9,7 @@
  *
  *     refused --refused again, STUBBORN_MS later, in the same epoch--> astray --Metadata--> forgotten
  */
-#include "broker/api/api.h"
+#include "broker/api/data/astray.h"
 
 enum { STUBBORN_MS = 1000, KEPT_MS = 30000, KEPT_MAX = 4096 };
 enum { PRODUCE_VERSION_MAX = 7, METADATA_VERSION_MAX = 6 }; /* Of clients that know no epochs. */
@@ -39,42 +39,43 @@ static bool make_room(struct map *all, int64_t now_ms)
     return all->count < KEPT_MAX;
 }
 
-void astray_note(struct node *node, const struct request *produce, const struct meta_partition *partition)
+void astray_note(struct astray_producers *producers, const struct request *produce,
+                 const struct meta_partition *partition)
 {
     if (produce->version > PRODUCE_VERSION_MAX || partition->leader < 0 ||
-        partition->leader == node->runtime.id)
+        partition->leader == producers->runtime->id)
         return;
-    int64_t now = env_now(node->runtime.env);
+    int64_t now = env_now(producers->runtime->env);
     struct astray_key key = key_of(produce->conn, partition);
-    struct astray *astray = map_get(&node->astray, &key, sizeof key);
+    struct astray *astray = map_get(&producers->all, &key, sizeof key);
     if (astray)
         astray->last_ms = now;
-    else if (make_room(&node->astray, now))
-        map_put(&node->astray, &key, sizeof key, mem_copy(&(struct astray){now, now}, sizeof *astray));
+    else if (make_room(&producers->all, now))
+        map_put(&producers->all, &key, sizeof key, mem_copy(&(struct astray){now, now}, sizeof *astray));
 }
 
-void astray_redirect(struct node *node, const struct request *metadata, const struct topic *topic,
-                     struct metadata_response_topic *out)
+void astray_redirect(struct astray_producers *producers, const struct request *metadata,
+                     const struct topic *topic, struct metadata_response_topic *out)
 {
     for (int32_t i = 0; metadata->version <= METADATA_VERSION_MAX && i < topic->partition_count; i++) {
         struct astray_key key = key_of(metadata->conn, &topic->partitions[i]);
-        const struct astray *astray = map_get(&node->astray, &key, sizeof key);
+        const struct astray *astray = map_get(&producers->all, &key, sizeof key);
         if (!astray || astray->last_ms - astray->first_ms < STUBBORN_MS)
             continue;
-        mem_free(map_remove(&node->astray, &key, sizeof key));
+        mem_free(map_remove(&producers->all, &key, sizeof key));
         out->partitions.items[i].leader_id = -1;
         out->partitions.items[i].error_code = KE_LEADER_NOT_AVAILABLE;
-        if (server_may_complain(&node->server))
-            log_event(&node->runtime.logger, LOG_INFO, "net",
+        if (server_may_complain(producers->server))
+            log_event(&producers->runtime->logger, LOG_INFO, "net",
                       "a producer stays with a former leader, and is told to look anew",
                       "peer=%s topic=%s partition=%d", metadata->conn->peer, topic->name, i);
     }
 }
 
-void astray_free(struct node *node)
+void astray_free(struct astray_producers *producers)
 {
     struct astray *astray;
-    for (size_t at = 0; map_next(&node->astray, &at, &astray);)
+    for (size_t at = 0; map_next(&producers->all, &at, &astray);)
         mem_free(astray);
-    map_free(&node->astray);
+    map_free(&producers->all);
 }

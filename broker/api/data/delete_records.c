@@ -2,7 +2,10 @@
  * delete_records.c - DeleteRecords: the leader moves the start of its log, and answers when the logs of all
  * living replicas begin there too. Otherwise the next leader could show again what was deleted (KIP-107).
  */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/common/leader_hint.h"
+#include "broker/api/data/fetch_api.h"
+#include "broker/replica/replicas.h"
 
 struct deleting;
 
@@ -51,14 +54,14 @@ static void on_timeout(struct timer *timer)
 }
 
 /* The start of the leader's own log. */
-static int16_t move_start(struct node *node, struct str topic, int32_t index, int64_t *offset,
+static int16_t move_start(struct fetch_api *api, struct str topic, int32_t index, int64_t *offset,
                           struct partition **found)
 {
-    struct partition *partition = *found = replicas_find_named(&node->replicas, topic, index);
+    struct partition *partition = *found = replicas_find_named(api->replicas, topic, index);
     if (topic_is_internal(topic))
         return KE_INVALID_TOPIC_EXCEPTION;
     if (!partition)
-        return absent_error(image_topic(node->view.image, topic), index);
+        return absent_error(image_topic(api->view->image, topic), index);
     int16_t error = partition_check_leader(partition, -1);
     if (error)
         return error;
@@ -73,7 +76,7 @@ static int16_t move_start(struct node *node, struct str topic, int32_t index, in
     return KE_NONE;
 }
 
-static void delete_one(struct node *node, struct deleting *deleting, struct str topic,
+static void delete_one(struct fetch_api *api, struct deleting *deleting, struct str topic,
                        const struct delete_records_request_partition *asked,
                        struct delete_records_response_partition *result)
 {
@@ -81,7 +84,7 @@ static void delete_one(struct node *node, struct deleting *deleting, struct str 
     int64_t offset = asked->offset;
     result->partition_index = asked->partition_index;
     result->low_watermark = -1;
-    result->error_code = move_start(node, topic, asked->partition_index, &offset, &partition);
+    result->error_code = move_start(api, topic, asked->partition_index, &offset, &partition);
     if (result->error_code)
         return;
     result->low_watermark = partition_low_watermark(partition);
@@ -97,10 +100,10 @@ static void delete_one(struct node *node, struct deleting *deleting, struct str 
 }
 
 /* What was deleted must not come back with a restart. Whole segments need no checkpoint for that. */
-static void write_down(struct node *node, struct deleting *deleting)
+static void write_down(struct fetch_api *api, struct deleting *deleting)
 {
     if (deleting->count)
-        replicas_checkpoint(&node->replicas, false);
+        replicas_checkpoint(api->replicas, false);
     for (int32_t i = 0; i < deleting->count; i++) {
         struct deleted *deleted = &deleting->list[i];
         const struct plog *log = deleted->partition->log;
@@ -114,7 +117,7 @@ static void write_down(struct node *node, struct deleting *deleting)
     }
 }
 
-void handle_delete_records(struct node *node, struct request *request)
+void handle_delete_records(struct fetch_api *api, struct request *request)
 {
     struct arena *arena = &request->arena;
     const struct delete_records_request *asked = request->body;
@@ -137,13 +140,13 @@ void handle_delete_records(struct node *node, struct request *request)
                 out->partitions.items[p] = (struct delete_records_response_partition){
                     topic->partitions.items[p].partition_index, -1, refused};
             else
-                delete_one(node, deleting, topic->name, &topic->partitions.items[p],
+                delete_one(api, deleting, topic->name, &topic->partitions.items[p],
                            &out->partitions.items[p]);
     }
-    write_down(node, deleting);
+    write_down(api, deleting);
     request->context = deleting;
     request->timer.fire = on_timeout;
     if (deleting->waiting > 1)
-        timer_set(&node->runtime.timers, &request->timer, env_now(node->runtime.env) + asked->timeout_ms);
+        timer_set(&api->runtime->timers, &request->timer, env_now(api->runtime->env) + asked->timeout_ms);
     end_one(deleting);
 }

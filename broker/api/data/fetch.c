@@ -2,8 +2,12 @@
  * fetch.c - Fetch: records for consumers and followers, by long poll and in sessions (fetch_sessions.h). A
  * request without a session gets one that ends with it: there is one way through here.
  */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/common/leader_hint.h"
+#include "broker/api/common/quotas.h"
 #include "broker/api/data/fetch_proofs.h"
+#include "broker/quorum/quorum.h"
+#include "broker/replica/replicas.h"
 
 #include <stdlib.h>
 
@@ -22,18 +26,18 @@ struct part {
 /* ---- putting an answer together ---- */
 
 /* KIP-392: a consumer in another rack than the leader is sent to a replica in his own. */
-static int32_t preferred_replica(const struct node *node, const struct request *request,
+static int32_t preferred_replica(const struct fetch_api *api, const struct request *request,
                                  const struct partition *partition, int64_t offset)
 {
     const struct fetch_request *asked = request->body;
-    const char *selector = config_given(node->runtime.config, "replica.selector.class");
-    const struct meta_broker *self = image_broker(node->view.image, node->runtime.id);
+    const char *selector = config_given(api->runtime->config, "replica.selector.class");
+    const struct meta_broker *self = image_broker(api->view->image, api->runtime->id);
     if (!selector || !strstr(selector, "RackAware") || str_empty(asked->rack_id) || request->version < 11 ||
         partition->role != PARTITION_LEADER || !self || str_eq(self->rack, asked->rack_id))
         return -1;
     for (int32_t i = 0; i < partition->isr.count; i++) {
         const struct follower *follower = &partition->isr.followers[i];
-        const struct meta_broker *broker = image_broker(node->view.image, follower->id);
+        const struct meta_broker *broker = image_broker(api->view->image, follower->id);
         if (follower->member && follower->start_offset <= offset && follower->end_offset >= offset &&
             broker && !broker->fenced && str_eq(broker->rack, asked->rack_id))
             return follower->id;
@@ -41,14 +45,15 @@ static int32_t preferred_replica(const struct node *node, const struct request *
     return -1;
 }
 
-static struct partition *partition_of(struct node *node, const struct slot *slot)
+static struct partition *partition_of(struct fetch_api *api, const struct slot *slot)
 {
-    return replicas_find(&node->replicas, slot->topic_id, slot->index);
+    return replicas_find(api->replicas, slot->topic_id, slot->index);
 }
 
-static int16_t missing_error(const struct node *node, const struct request *request, const struct slot *slot)
+static int16_t missing_error(const struct fetch_api *api, const struct request *request,
+                             const struct slot *slot)
 {
-    const struct topic *topic = image_topic_by_id(node->view.image, slot->topic_id);
+    const struct topic *topic = image_topic_by_id(api->view->image, slot->topic_id);
     return topic || request->version < 13 ? absent_error(topic, slot->index) : KE_UNKNOWN_TOPIC_ID;
 }
 
@@ -76,14 +81,14 @@ static int16_t check_right(const struct request *request, const struct slot *slo
 static void read_slot(struct fetch_session *session, struct slot *slot, int32_t room, bool first,
                       struct part *part)
 {
-    struct node *node = session->node;
+    struct fetch_api *api = session->api;
     struct request *request = session->request;
     const struct fetch_request *asked = request->body;
-    struct partition *partition = partition_of(node, slot);
+    struct partition *partition = partition_of(api, slot);
     *part = (struct part){.slot = slot, .preferred = -1};
     int16_t error = check_right(request, slot);
     if (error || !partition) {
-        part->read = no_records(error ? error : missing_error(node, request, slot));
+        part->read = no_records(error ? error : missing_error(api, request, slot));
         return;
     }
     part->traffic = partition->traffic;
@@ -104,7 +109,7 @@ static void read_slot(struct fetch_session *session, struct slot *slot, int32_t 
     want.whole_batch = first && !want.full;
     int64_t wait_ms = session->follower ? partition_copy_wait_ms(partition, COPY_OUT, want.replica_id) : 0;
     if (wait_ms > 0) { /* It says what it has, but gets nothing. */
-        int64_t again_ms = env_now(node->runtime.env) + wait_ms;
+        int64_t again_ms = env_now(api->runtime->env) + wait_ms;
         session->look_ms = again_ms < session->look_ms ? again_ms : session->look_ms;
         want.max_bytes = 0;
         want.whole_batch = false;
@@ -112,7 +117,7 @@ static void read_slot(struct fetch_session *session, struct slot *slot, int32_t 
     if (partition->codec == CODEC_ZSTD && request->version < 10)
         part->read = no_records(KE_UNSUPPORTED_COMPRESSION_TYPE);
     else
-        partition_read(partition, &want, env_now(node->runtime.env), &part->read);
+        partition_read(partition, &want, env_now(api->runtime->env), &part->read);
     /* A follower comes again at once. Who mends his log has no session, and would take no records for a no.
      */
     if (part->read.cold && (!session->follower || asked->session_epoch == -1))
@@ -120,7 +125,7 @@ static void read_slot(struct fetch_session *session, struct slot *slot, int32_t 
     if (session->follower && part->read.slice.size)
         partition_copied(partition, COPY_OUT, part->read.slice.size);
     if (!part->read.error && want.replica_id == -1)
-        part->preferred = preferred_replica(node, request, partition, slot->offset);
+        part->preferred = preferred_replica(api, request, partition, slot->offset);
     if (part->preferred >= 0) {
         file_unref(part->read.slice.file);
         part->read.slice = (struct plog_slice){0};
@@ -132,7 +137,7 @@ static void drop_parts(struct part *parts, int32_t count)
     for (int32_t i = 0; i < count; i++) {
         const struct slot *slot = parts[i].slot;
         if (parts[i].read.slice.file && slot->session->follower) /* It was not sent after all. */
-            partition_copied(partition_of(slot->session->node, slot), COPY_OUT, -parts[i].read.slice.size);
+            partition_copied(partition_of(slot->session->api, slot), COPY_OUT, -parts[i].read.slice.size);
         file_unref(parts[i].read.slice.file);
         vec_free(&parts[i].read.aborted);
     }
@@ -184,7 +189,7 @@ static bool same_topic(const struct part *a, const struct part *b)
 
 static void send(struct fetch_session *session, struct request *request, struct part *parts, int32_t count)
 {
-    struct node *node = session->node;
+    struct fetch_api *api = session->api;
     struct arena *arena = &request->arena;
     struct fetch_response *response = wire_new(arena, fetch_response);
     response->session_id = session->id;
@@ -212,10 +217,10 @@ static void send(struct fetch_session *session, struct request *request, struct 
         if (parts[i].read.unproved && parts[i].read.slice.size && request->conn)
             fetch_proofs_add(&proofs, slot, &parts[i].read.slice, out);
         const struct meta_partition *partition =
-            topic_partition(image_topic_by_id(node->view.image, slot->topic_id), slot->index);
+            topic_partition(image_topic_by_id(api->view->image, slot->topic_id), slot->index);
         if (partition && request->conn &&
             (out->error_code == KE_NOT_LEADER_OR_FOLLOWER || out->error_code == KE_FENCED_LEADER_EPOCH))
-            HINT_LEADER(node, request, partition, out, response);
+            HINT_LEADER(api->common, request, partition, out, response);
         parts[i].slot->told_watermark = parts[i].read.high_watermark;
         parts[i].slot->told_start = parts[i].read.start_offset;
         bytes += parts[i].read.slice.size;
@@ -225,8 +230,8 @@ static void send(struct fetch_session *session, struct request *request, struct 
     }
     response->topics.count = topics;
     if (!session->follower) /* He has it by then: the next time he pauses. */
-        throttle(node, request, QUOTA_FETCH, (double)bytes);
-    session->used_ms = env_now(node->runtime.env);
+        throttle(api->common, request, QUOTA_FETCH, (double)bytes);
+    session->used_ms = env_now(api->runtime->env);
     if (proofs)
         fetch_proofs_begin(proofs, request, response);
     else
@@ -246,10 +251,10 @@ static bool has_news(const struct part *part, bool full)
 
 static int32_t room_for(const struct fetch_session *session)
 {
-    struct node *node = session->node;
+    struct fetch_api *api = session->api;
     const struct fetch_request *asked = session->request->body;
-    int64_t room = session->follower ? config_int(node->runtime.config, "fetch.max.bytes")
-                                     : fetch_bytes_max(node, session->request);
+    int64_t room = session->follower ? config_int(api->runtime->config, "fetch.max.bytes")
+                                     : fetch_bytes_max(api->common, session->request);
     return asked->max_bytes < 0 ? 0 : asked->max_bytes < room ? asked->max_bytes : (int32_t)room;
 }
 
@@ -269,7 +274,7 @@ static void pass_turn(const struct part *part)
 static bool hold(struct fetch_session *session, int64_t until_ms)
 {
     until_ms = until_ms < session->used_ms + COLD_MS ? until_ms : session->used_ms + COLD_MS;
-    if (until_ms <= env_now(session->node->runtime.env))
+    if (until_ms <= env_now(session->api->runtime->env))
         return false;
     session->look_ms = until_ms;
     return true;
@@ -278,7 +283,7 @@ static bool hold(struct fetch_session *session, int64_t until_ms)
 /* Looks at what is ready, and answers if that is enough or if the client will wait no longer. */
 static void serve(struct fetch_session *session, bool expired)
 {
-    struct node *node = session->node;
+    struct fetch_api *api = session->api;
     struct request *request = session->request;
     const struct fetch_request *asked = request->body;
     int32_t room = room_for(session);
@@ -289,7 +294,7 @@ static void serve(struct fetch_session *session, bool expired)
     int64_t bytes = 0, awaited_ms = 0;
     int32_t count = 0;
     urgent |= session->look_ms > session->expires_ms &&
-              env_now(node->runtime.env) >= session->expires_ms; /* See hold(). */
+              env_now(api->runtime->env) >= session->expires_ms; /* See hold(). */
     size_t left = 0;
     session->look_ms = session->expires_ms;
     list_each(&session->ready, link)
@@ -320,7 +325,7 @@ static void serve(struct fetch_session *session, bool expired)
         /* Whatever was found waits with the request: look at all of it again next time. In this order, since
          * Sarama forgets the first part of a topic that stands twice in an answer. */
         drop_parts(parts, count);
-        timer_set(&node->runtime.timers, &request->timer, session->look_ms);
+        timer_set(&api->runtime->timers, &request->timer, session->look_ms);
     }
     mem_free(parts);
 }
@@ -328,13 +333,13 @@ static void serve(struct fetch_session *session, bool expired)
 static void on_expired(struct timer *timer)
 {
     struct fetch_session *session = container_of(timer, struct request, timer)->context;
-    serve(session, !session->request->conn || env_now(session->node->runtime.env) >= session->expires_ms);
+    serve(session, !session->request->conn || env_now(session->api->runtime->env) >= session->expires_ms);
 }
 
-void fetch_settle(struct node *node)
+void fetch_settle(struct fetch_api *api)
 {
-    while (!list_empty(&node->sessions->woken)) {
-        struct list *link = node->sessions->woken.next;
+    while (!list_empty(&api->sessions->woken)) {
+        struct list *link = api->sessions->woken.next;
         struct fetch_session *session = container_of(link, struct fetch_session, woken);
         list_unlink(link);
         session->is_woken = false;
@@ -353,7 +358,7 @@ static void refuse(struct request *request, int16_t error)
 /* A consumer that had more than he may gets nothing at all, at once, and pauses (KIP-219). */
 static bool is_held_back(struct fetch_session *session, struct request *request)
 {
-    int32_t ms = session->follower ? 0 : throttle(session->node, request, QUOTA_FETCH, 0);
+    int32_t ms = session->follower ? 0 : throttle(session->api->common, request, QUOTA_FETCH, 0);
     if (ms <= 0)
         return false;
     struct fetch_response *response = wire_new(&request->arena, fetch_response);
@@ -366,22 +371,22 @@ static bool is_held_back(struct fetch_session *session, struct request *request)
     return true;
 }
 
-static struct fetch_session *find_session(struct node *node, struct request *request, bool follower,
+static struct fetch_session *find_session(struct fetch_api *api, struct request *request, bool follower,
                                           int16_t *error)
 {
     const struct fetch_request *asked = request->body;
     *error = KE_NONE;
-    struct fetch_session *session = map_get_int(&node->sessions->by_id, asked->session_id);
+    struct fetch_session *session = map_get_int(&api->sessions->by_id, asked->session_id);
     bool anew = asked->session_epoch <= 0; /* 0 opens one, -1 wants none; both end an older one. */
     /* The client has something new to ask, or goes: its last question need not wait any longer. */
     if (session && session->request && (anew || session->epoch == asked->session_epoch)) {
         serve(session, true);
-        session = map_get_int(&node->sessions->by_id, asked->session_id); /* It may have ended with that. */
+        session = map_get_int(&api->sessions->by_id, asked->session_id); /* It may have ended with that. */
     }
     if (anew) {
         if (session)
             fetch_session_free(session);
-        return fetch_session_new(node, request, follower);
+        return fetch_session_new(api, request, follower);
     }
     if (!session)
         *error = KE_FETCH_SESSION_ID_NOT_FOUND;
@@ -394,7 +399,7 @@ static struct fetch_session *find_session(struct node *node, struct request *req
     return *error ? NULL : session;
 }
 
-void handle_fetch(struct node *node, struct request *request)
+void handle_fetch(struct fetch_api *api, struct request *request)
 {
     const struct fetch_request *asked = request->body;
     bool metadata = asked->topics.count == 1 && asked->topics.items[0].partitions.count == 1 &&
@@ -404,17 +409,17 @@ void handle_fetch(struct node *node, struct request *request)
         if (!may(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME))
             refuse(request, KE_CLUSTER_AUTHORIZATION_FAILED);
         else if (metadata)
-            quorum_on_fetch(&node->quorum, request);
+            quorum_on_fetch(api->quorum, request);
         else
             refuse(request, KE_INVALID_REQUEST);
         return;
     }
     if (metadata && request->of_broker) {
-        quorum_on_seek(&node->quorum, request);
+        quorum_on_seek(api->quorum, request);
         return;
     }
     int16_t error;
-    struct fetch_session *session = find_session(node, request, request->of_broker, &error);
+    struct fetch_session *session = find_session(api, request, request->of_broker, &error);
     if (error) {
         refuse(request, error);
         return;
@@ -438,7 +443,7 @@ void handle_fetch(struct node *node, struct request *request)
     session->request = request;
     if (!session->id)
         request->apart_bytes = session->slots.count * SLOT_BYTES;
-    session->used_ms = env_now(node->runtime.env);
+    session->used_ms = env_now(api->runtime->env);
     session->expires_ms = session->used_ms + asked->max_wait_ms;
     request->context = session;
     request->timer.fire = on_expired;

@@ -1,6 +1,7 @@
 /* fetch_proofs.c - see fetch_proofs.h. */
 #include "broker/api/data/fetch_proofs.h"
 
+#include "broker/replica/replicas.h"
 #include "storage/proof.h"
 
 enum { TURN_BYTES = 1024 * 1024 };
@@ -15,7 +16,7 @@ struct proved { /* One partition's records. */
 struct fetch_proofs {
     struct job job;   /* First. */
     struct list link; /* In sessions->proofs. */
-    struct node *node;
+    struct fetch_api *api;
     struct request *request; /* NULL: answered. */
     const struct fetch_response *response;
     VEC(struct proved) parts;
@@ -33,8 +34,8 @@ static void refuse(struct fetch_response_partition *out, int16_t error)
 void fetch_proofs_add(struct fetch_proofs **proofs, const struct slot *slot, const struct plog_slice *slice,
                       struct fetch_response_partition *out)
 {
-    struct node *node = slot->session->node;
-    const struct partition *partition = replicas_find(&node->replicas, slot->topic_id, slot->index);
+    struct fetch_api *api = slot->session->api;
+    const struct partition *partition = replicas_find(api->replicas, slot->topic_id, slot->index);
     if (!partition || !partition->log) { /* Its disk has failed while another one was read. */
         refuse(out, KE_KAFKA_STORAGE_ERROR);
         return;
@@ -43,7 +44,7 @@ void fetch_proofs_add(struct fetch_proofs **proofs, const struct slot *slot, con
         *proofs = mem_zalloc(sizeof **proofs);
     struct proved part = {.topic_id = slot->topic_id, .dir = partition->dir, .out = out};
     proof_begin(&part.proof, partition->log, slot->offset, slice);
-    (*proofs)->node = node;
+    (*proofs)->api = api;
     vec_push(&(*proofs)->parts, part);
 }
 
@@ -61,13 +62,13 @@ static void go_on(struct fetch_proofs *proofs)
 {
     /* One for each disk, and not that of its flushes: they take their time, and writers wait for them. */
     proofs->job.lane = proofs->parts.items[proofs->done].dir->path;
-    proofs->node->runtime.env->ops->submit(proofs->node->runtime.env, &proofs->job);
+    proofs->api->runtime->env->ops->submit(proofs->api->runtime->env, &proofs->job);
 }
 
-static void take_out_damage(struct node *node, const struct proved *part)
+static void take_out_damage(struct fetch_api *api, const struct proved *part)
 {
     const struct proof *proof = &part->proof;
-    struct partition *partition = replicas_find(&node->replicas, part->topic_id, part->out->partition_index);
+    struct partition *partition = replicas_find(api->replicas, part->topic_id, part->out->partition_index);
     bool is_there = partition && partition->log && partition->dir == part->dir;
     int16_t error = is_there ? partition_fail_proof(partition, proof) : KE_KAFKA_STORAGE_ERROR;
     if (proof->good > proof->first)
@@ -90,7 +91,7 @@ static void end_parts(struct fetch_proofs *proofs)
 {
     for (size_t i = 0; i < proofs->parts.count; i++) {
         if (proofs->request && proofs->parts.items[i].proof.err)
-            take_out_damage(proofs->node, &proofs->parts.items[i]);
+            take_out_damage(proofs->api, &proofs->parts.items[i]);
         proof_free(&proofs->parts.items[i].proof);
     }
     vec_free(&proofs->parts);
@@ -140,7 +141,7 @@ static bool is_light(const struct fetch_proofs *proofs)
 void fetch_proofs_begin(struct fetch_proofs *proofs, struct request *request,
                         const struct fetch_response *response)
 {
-    struct fetch_proofs *before = last_of(&proofs->node->sessions->proofs, request->conn);
+    struct fetch_proofs *before = last_of(&proofs->api->sessions->proofs, request->conn);
     proofs->job = (struct job){.work = work, .done = done};
     proofs->request = request;
     proofs->response = response;
@@ -152,8 +153,8 @@ void fetch_proofs_begin(struct fetch_proofs *proofs, struct request *request,
         request_reply(request, response);
         return;
     }
-    list_push(&proofs->node->sessions->proofs, &proofs->link);
-    timer_cancel(&proofs->node->runtime.timers, &request->timer);
+    list_push(&proofs->api->sessions->proofs, &proofs->link);
+    timer_cancel(&proofs->api->runtime->timers, &request->timer);
     request->apart_bytes = memory_of(proofs);
     request_count(request);
     conn_hold(request->conn);
@@ -164,8 +165,8 @@ void fetch_proofs_begin(struct fetch_proofs *proofs, struct request *request,
 }
 
 /* Each ends when its helper comes back, or that of the one before it. */
-void fetch_proofs_free(struct node *node)
+void fetch_proofs_free(struct fetch_api *api)
 {
-    list_each_safe(&node->sessions->proofs, link)
+    list_each_safe(&api->sessions->proofs, link)
         answer(container_of(link, struct fetch_proofs, link));
 }

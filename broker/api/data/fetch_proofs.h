@@ -12,6 +12,7 @@
 #define BROKER_API_DATA_FETCH_PROOFS_H
 
 #include "broker/api/data/fetch_sessions.h"
+#include "storage/plog.h"
 
 struct fetch_proofs;
 
@@ -22,6 +23,6 @@ void fetch_proofs_add(struct fetch_proofs **proofs, const struct slot *slot, con
  * request. */
 void fetch_proofs_begin(struct fetch_proofs *proofs, struct request *request,
                         const struct fetch_response *response);
-void fetch_proofs_free(struct node *node); /* When all connections are closed. */
+void fetch_proofs_free(struct fetch_api *api); /* When all connections are closed. */
 
 #endif

@@ -1,7 +1,6 @@
 /* fetch_sessions.c - see fetch_sessions.h. */
 #include "broker/api/data/fetch_sessions.h"
 
-#include "broker/api/api.h"
 #include "broker/api/data/fetch_proofs.h"
 
 enum { EVICT_AFTER_MS = 120000 };
@@ -21,13 +20,13 @@ static void on_moved(struct partition_watch *watch, bool urgent)
     fetch_slot_ready(slot);
     if (urgent && session->request && !session->is_woken) {
         session->is_woken = true;
-        list_push(&session->node->sessions->woken, &session->woken);
+        list_push(&session->api->sessions->woken, &session->woken);
     }
 }
 
 static void free_slot(struct slot *slot)
 {
-    slot->session->node->sessions->slot_count--;
+    slot->session->api->sessions->slot_count--;
     list_unlink(&slot->watch.link);
     list_unlink(&slot->ready);
     mem_free(slot);
@@ -36,7 +35,7 @@ static void free_slot(struct slot *slot)
 void fetch_session_unlist(struct fetch_session *session)
 {
     if (session->id)
-        map_remove_int(&session->node->sessions->by_id, session->id);
+        map_remove_int(&session->api->sessions->by_id, session->id);
     session->id = 0;
 }
 
@@ -52,36 +51,33 @@ void fetch_session_free(struct fetch_session *session)
     mem_free(session);
 }
 
-void fetch_init(struct node *node)
+void fetch_init(struct fetch_api *api)
 {
-    node->sessions = mem_zalloc(sizeof *node->sessions);
-    list_init(&node->sessions->all);
-    list_init(&node->sessions->woken);
-    list_init(&node->sessions->proofs);
-    list_init(&node->id_waits);
+    api->sessions = mem_zalloc(sizeof *api->sessions);
+    list_init(&api->sessions->all);
+    list_init(&api->sessions->woken);
+    list_init(&api->sessions->proofs);
 }
 
-void fetch_free(struct node *node)
+void fetch_free(struct fetch_api *api)
 {
-    fetch_proofs_free(node);
-    list_each_safe(&node->sessions->all, link) {
+    fetch_proofs_free(api);
+    list_each_safe(&api->sessions->all, link) {
         struct fetch_session *session = (struct fetch_session *)(void *)link;
         if (session->request)
             request_done(session->request);
         fetch_session_free(session);
     }
-    map_free(&node->sessions->by_id);
-    mem_free(node->sessions);
-    map_free(&node->fenced_since);
+    map_free(&api->sessions->by_id);
+    mem_free(api->sessions);
 }
 
 /* Nobody would come back to these, and they remember all partitions that the follower copies. */
-void fetch_conn_closed(const struct conn *conn)
+void fetch_conn_closed(struct fetch_api *api, const struct conn *conn)
 {
-    struct node *node = conn->server->owner;
     if (!conn->copies)
         return;
-    list_each_safe(&node->sessions->all, link) {
+    list_each_safe(&api->sessions->all, link) {
         struct fetch_session *session = (struct fetch_session *)(void *)link;
         if (session->conn != conn)
             continue;
@@ -110,8 +106,8 @@ static struct slot_key key_of(struct uuid topic_id, struct str name, int32_t ind
 void fetch_session_put(struct fetch_session *session, struct str name, struct uuid topic_id,
                        const struct fetch_request_partition *asked)
 {
-    struct node *node = session->node;
-    const struct topic *topic = name.size > 0 ? image_topic(node->view.image, name) : NULL;
+    struct fetch_api *api = session->api;
+    const struct topic *topic = name.size > 0 ? image_topic(api->view->image, name) : NULL;
     if (topic)
         topic_id = topic->id;
     struct slot_key key = key_of(topic_id, name, asked->partition);
@@ -124,7 +120,7 @@ void fetch_session_put(struct fetch_session *session, struct str name, struct uu
         slot->topic_id = topic_id;
         slot->topic = name;
         slot->index = asked->partition;
-        node->sessions->slot_count++;
+        api->sessions->slot_count++;
         slot->told_watermark = slot->told_start = -2;
         map_put(&session->slots, &key, sizeof key, slot);
     }
@@ -153,13 +149,13 @@ void fetch_session_forget(struct fetch_session *session, const struct fetch_requ
 /* Ends the one that was not used for the longest time, for the sake of `needy`. false: none has to go. */
 static bool evict(const struct fetch_session *needy, bool followers_too)
 {
-    struct node *node = needy->node;
+    struct fetch_api *api = needy->api;
     struct fetch_session *session, *oldest = NULL;
-    for (size_t at = 0; map_next(&node->sessions->by_id, &at, &session);)
+    for (size_t at = 0; map_next(&api->sessions->by_id, &at, &session);)
         if (session != needy && !session->request && (!session->follower || followers_too) &&
             (!oldest || session->used_ms < oldest->used_ms))
             oldest = session;
-    if (!oldest || (!needy->follower && env_now(node->runtime.env) - oldest->used_ms < EVICT_AFTER_MS))
+    if (!oldest || (!needy->follower && env_now(api->runtime->env) - oldest->used_ms < EVICT_AFTER_MS))
         return false;
     fetch_session_free(oldest);
     return true;
@@ -167,8 +163,8 @@ static bool evict(const struct fetch_session *needy, bool followers_too)
 
 bool fetch_session_fits(const struct fetch_session *session)
 {
-    const struct node *node = session->node;
-    while ((int64_t)(node->sessions->slot_count * SLOT_BYTES) > node->server.budget.most / 8)
+    const struct fetch_api *api = session->api;
+    while ((int64_t)(api->sessions->slot_count * SLOT_BYTES) > api->server->budget.most / 8)
         if (!session->id || !evict(session, false))
             return false;
     return true;
@@ -176,31 +172,31 @@ bool fetch_session_fits(const struct fetch_session *session)
 
 static bool make_room(const struct fetch_session *session)
 {
-    const struct node *node = session->node;
-    return (int64_t)node->sessions->by_id.count <
-               config_int(node->runtime.config, "max.incremental.fetch.session.cache.slots") ||
+    const struct fetch_api *api = session->api;
+    return (int64_t)api->sessions->by_id.count <
+               config_int(api->runtime->config, "max.incremental.fetch.session.cache.slots") ||
            evict(session, session->follower);
 }
 
-struct fetch_session *fetch_session_new(struct node *node, const struct request *request, bool follower)
+struct fetch_session *fetch_session_new(struct fetch_api *api, const struct request *request, bool follower)
 {
     const struct fetch_request *asked = request->body;
     struct fetch_session *session = mem_zalloc(sizeof *session);
-    session->node = node;
+    session->api = api;
     session->follower = follower;
     if (follower && request->conn) {
         session->conn = request->conn;
         request->conn->copies = true;
     }
     list_init(&session->ready);
-    list_push(&node->sessions->all, &session->link);
+    list_push(&api->sessions->all, &session->link);
     /* Only clients that go by topic ids get one to keep: names may change their meaning meanwhile. */
     if (request->version >= 13 && asked->session_epoch == 0 && make_room(session)) {
         do
-            session->id = (int32_t)(prng_next(&node->runtime.prng) & INT32_MAX);
-        while (session->id == 0 || map_get_int(&node->sessions->by_id, session->id));
+            session->id = (int32_t)(prng_next(&api->runtime->prng) & INT32_MAX);
+        while (session->id == 0 || map_get_int(&api->sessions->by_id, session->id));
         session->epoch = 1;
-        map_put_int(&node->sessions->by_id, session->id, session);
+        map_put_int(&api->sessions->by_id, session->id, session);
     }
     return session;
 }

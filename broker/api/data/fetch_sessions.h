@@ -5,12 +5,13 @@
  * ready slots are looked at. So a poll of ten thousand idle partitions costs nothing, and neither does a
  * follower's.
  *
- * OWNER: struct node. Nobody but fetch.c looks in here.
+ * OWNER: struct fetch_api. Nobody but fetch.c looks in here.
  */
 #ifndef BROKER_API_DATA_FETCH_SESSIONS_H
 #define BROKER_API_DATA_FETCH_SESSIONS_H
 
-#include "broker/node/node.h"
+#include "broker/api/data/fetch_api.h"
+#include "broker/replica/partition.h"
 #include "messages.h"
 
 struct slot {
@@ -28,7 +29,7 @@ struct slot {
 
 struct fetch_session {
     struct list link; /* First: in sessions->all. */
-    struct node *node;
+    struct fetch_api *api;
     int32_t id; /* 0: ends with its request. */
     int32_t epoch;
     struct map slots;
@@ -56,7 +57,7 @@ struct fetch_sessions {
 
 void fetch_slot_ready(struct slot *slot); /* It may have something. */
 
-struct fetch_session *fetch_session_new(struct node *node, const struct request *request, bool follower);
+struct fetch_session *fetch_session_new(struct fetch_api *api, const struct request *request, bool follower);
 /* From now on it ends with its request. */
 void fetch_session_unlist(struct fetch_session *session);
 void fetch_session_free(struct fetch_session *session);

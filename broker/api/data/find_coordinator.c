@@ -1,5 +1,11 @@
 /* find_coordinator.c - FindCoordinator: which broker looks after a group or a transactional id. */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/common/auto_topics.h"
+#include "broker/api/common/leader_hint.h"
+#include "broker/api/common/seekers.h"
+#include "broker/api/data/metadata_api.h"
+#include "broker/coordinator/coordinator.h"
+#include "broker/replication/replication.h"
 
 typedef struct find_coordinator_response_coordinator coordinator_out;
 
@@ -11,10 +17,10 @@ static void refuse(coordinator_out *out, int16_t error, const char *why)
 }
 
 /* true: the topic that they live in is missing. */
-static bool find(struct node *node, const struct request *request, int8_t type, coordinator_out *out)
+static bool find(struct metadata_api *api, const struct request *request, int8_t type, coordinator_out *out)
 {
     const struct coordinator_kind *kind =
-        type >= 0 && type < COORDINATOR_TYPES ? node->coordinators.kinds[type] : NULL;
+        type >= 0 && type < COORDINATOR_TYPES ? api->coordinators->kinds[type] : NULL;
     if (!kind) {
         refuse(out, KE_INVALID_REQUEST, "There is no coordinator of this type.");
         return false;
@@ -34,16 +40,16 @@ static bool find(struct node *node, const struct request *request, int8_t type, 
         refuse(out, refused, needed[type].why);
         return false;
     }
-    const struct topic *topic = image_topic(node->view.image, str_of(kind->topic));
+    const struct topic *topic = image_topic(api->view->image, str_of(kind->topic));
     if (!topic) {
         refuse(out, KE_COORDINATOR_NOT_AVAILABLE, "The coordinator is not available.");
         return true;
     }
     const struct meta_partition *partition =
         &topic->partitions[coordinator_partition(out->key, topic->partition_count)];
-    const struct meta_broker *broker = image_broker(node->view.image, partition->leader);
+    const struct meta_broker *broker = image_broker(api->view->image, partition->leader);
     struct endpoint endpoint;
-    if (!broker_endpoint(node, request->conn, broker, &endpoint)) {
+    if (!broker_endpoint(api->common, request->conn, broker, &endpoint)) {
         refuse(out, KE_COORDINATOR_NOT_AVAILABLE, "The coordinator is not available.");
         return false;
     }
@@ -53,36 +59,38 @@ static bool find(struct node *node, const struct request *request, int8_t type, 
     return false;
 }
 
-static struct str topic_of(const struct node *node, const struct request *request)
+static struct str topic_of(const struct metadata_api *api, const struct request *request)
 {
     const struct find_coordinator_request *asked = request->body;
-    return str_of(node->coordinators.kinds[asked->key_type]->topic);
+    return str_of(api->coordinators->kinds[asked->key_type]->topic);
 }
 
-static bool is_made(const struct node *node, const struct request *request)
+static bool is_made(const struct request *request)
 {
-    struct str name = topic_of(node, request);
+    const struct metadata_api *api = metadata_api_of(request);
+    struct str name = topic_of(api, request);
     const uint64_t *unheard = request->context;
-    return image_topic(node->view.image, name) || map_get_str(&node->unmade, name) ||
-           *unheard != node->unheard;
+    return image_topic(api->view->image, name) || map_get_str(&api->common->unmade, name) ||
+           *unheard != api->common->unheard;
 }
 
-static void answer(struct node *node, struct request *request);
+static void answer(struct request *request);
 
 /* The first one to ask brings it into being. He waits for it: some clients come back only after seconds. */
-static void make_first(struct node *node, struct request *request)
+static void make_first(struct metadata_api *api, struct request *request)
 {
     static const struct seeking made = {is_made, answer, TOPIC_MS, true};
-    struct str name = topic_of(node, request);
+    struct str name = topic_of(api, request);
     uint64_t *unheard = arena_alloc(&request->arena, sizeof *unheard);
-    *unheard = node->unheard;
+    *unheard = api->common->unheard;
     request->context = unheard; /* Once is enough. */
-    create_missing_topics(node, NULL, &name, 1);
-    seek(node, request, &made);
+    create_missing_topics(api->common, NULL, &name, 1);
+    seek(api->common, request, &made);
 }
 
-static void answer(struct node *node, struct request *request)
+static void answer(struct request *request)
 {
+    struct metadata_api *api = metadata_api_of(request);
     const struct find_coordinator_request *asked = request->body;
     struct find_coordinator_response *response = wire_new(&request->arena, find_coordinator_response);
     bool missing = false;
@@ -91,11 +99,11 @@ static void answer(struct node *node, struct request *request)
                    asked->coordinator_keys.count);
         for (int32_t i = 0; i < asked->coordinator_keys.count; i++) {
             response->coordinators.items[i].key = asked->coordinator_keys.items[i];
-            missing |= find(node, request, asked->key_type, &response->coordinators.items[i]);
+            missing |= find(api, request, asked->key_type, &response->coordinators.items[i]);
         }
     } else {
         coordinator_out one = {.key = asked->key, .error_message = STR_NULL};
-        missing = find(node, request, asked->key_type, &one);
+        missing = find(api, request, asked->key_type, &one);
         response->error_code = one.error_code;
         response->error_message = one.error_message;
         response->node_id = one.node_id;
@@ -103,37 +111,38 @@ static void answer(struct node *node, struct request *request)
         response->port = one.port;
     }
     if (missing && !request->context)
-        make_first(node, request);
+        make_first(api, request);
     else
         request_reply(request, response);
 }
 
 /* ---- is it about to change? ---- */
 
-static bool is_settled(const struct node *node, int8_t type, struct str key)
+static bool is_settled(const struct metadata_api *api, int8_t type, struct str key)
 {
     const struct coordinator_kind *kind =
-        type >= 0 && type < COORDINATOR_TYPES ? node->coordinators.kinds[type] : NULL;
-    const struct topic *topic = kind ? image_topic(node->view.image, str_of(kind->topic)) : NULL;
+        type >= 0 && type < COORDINATOR_TYPES ? api->coordinators->kinds[type] : NULL;
+    const struct topic *topic = kind ? image_topic(api->view->image, str_of(kind->topic)) : NULL;
     if (!topic)
         return true;
     int32_t leader = topic->partitions[coordinator_partition(key, topic->partition_count)].leader;
-    return leader >= 0 && !fetchers_miss(&node->replication, leader);
+    return leader >= 0 && !fetchers_miss(api->replication, leader);
 }
 
-static bool all_settled(const struct node *node, const struct request *request)
+static bool all_settled(const struct request *request)
 {
+    const struct metadata_api *api = metadata_api_of(request);
     const struct find_coordinator_request *asked = request->body;
     if (request->version < 4)
-        return is_settled(node, asked->key_type, asked->key);
+        return is_settled(api, asked->key_type, asked->key);
     for (int32_t i = 0; i < asked->coordinator_keys.count; i++)
-        if (!is_settled(node, asked->key_type, asked->coordinator_keys.items[i]))
+        if (!is_settled(api, asked->key_type, asked->coordinator_keys.items[i]))
             return false;
     return true;
 }
 
-void handle_find_coordinator(struct node *node, struct request *request)
+void handle_find_coordinator(struct metadata_api *api, struct request *request)
 {
     static const struct seeking coordinator = {all_settled, answer, SEEK_MS, false};
-    seek(node, request, &coordinator);
+    seek(api->common, request, &coordinator);
 }

@@ -1,35 +1,25 @@
 /* metadata.c - Metadata, DescribeCluster and DescribeTopicPartitions: where everything is. */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/common/auto_topics.h"
+#include "broker/api/common/leader_hint.h"
+#include "broker/api/common/seekers.h"
+#include "broker/api/data/metadata_api.h"
 #include "broker/cluster/identity.h"
-
 #include "broker/controller/roster.h"
+#include "broker/quorum/quorum.h"
+#include "broker/replication/replication.h"
 #include "common/bugs.h"
 
 #include <stdlib.h>
 
-bool broker_endpoint(const struct node *node, const struct conn *conn, const struct meta_broker *broker,
-                     struct endpoint *endpoint)
-{
-    const struct listener *listener = &node->view.listeners.list[conn->listener];
-    for (int32_t i = 0; broker && i < broker->endpoint_count; i++) {
-        if (!str_is(broker->endpoints[i].listener, listener->name))
-            continue;
-        *endpoint = broker->endpoints[i];
-        if (broker->id == node->runtime.id && !*listener->advertised && *conn->local)
-            endpoint->host = str_of(conn->local);
-        return true;
-    }
-    return false;
-}
-
-bool broker_is_listed(const struct node *node, const struct meta_broker *broker)
+bool broker_is_listed(const struct metadata_api *api, const struct meta_broker *broker)
 {
     if (!broker->fenced || has_bug(BUG_FENCED_LISTED))
         return true;
     /* librdkafka forgets a broker that is missing here, coordinator or not, and does not always find back. */
-    intptr_t since = (intptr_t)map_get_int(&node->fenced_since, broker->id);
-    return since && env_now(node->runtime.env) - (since - 1) <
-                        config_int(node->runtime.config, "broker.session.timeout.ms");
+    intptr_t since = (intptr_t)map_get_int(&api->fenced_since, broker->id);
+    return since && env_now(api->runtime->env) - (since - 1) <
+                        config_int(api->runtime->config, "broker.session.timeout.ms");
 }
 
 static void put_ids(struct arena *arena, const struct id_list *from, int32_t **items, int32_t *count)
@@ -39,17 +29,17 @@ static void put_ids(struct arena *arena, const struct id_list *from, int32_t **i
     memcpy(*items, from->ids, (size_t)from->count * sizeof(int32_t));
 }
 
-static struct id_list offline_replicas(const struct node *node, const struct meta_partition *partition)
+static struct id_list offline_replicas(const struct metadata_api *api, const struct meta_partition *partition)
 {
     struct id_list offline = {0};
     for (int32_t i = 0; i < partition->replicas.count; i++)
-        if (!image_broker_alive(node->view.image, partition->replicas.ids[i]) ||
+        if (!image_broker_alive(api->view->image, partition->replicas.ids[i]) ||
             ids_has(&partition->offline, partition->replicas.ids[i]))
             ids_add(&offline, partition->replicas.ids[i]);
     return offline;
 }
 
-static void describe_topic(struct node *node, const struct request *request, const struct topic *topic,
+static void describe_topic(struct metadata_api *api, const struct request *request, const struct topic *topic,
                            struct arena *arena, struct metadata_response_topic *out)
 {
     const struct metadata_request *asked = request->body;
@@ -62,7 +52,7 @@ static void describe_topic(struct node *node, const struct request *request, con
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct meta_partition *partition = &topic->partitions[i];
         struct metadata_response_partition *to = &out->partitions.items[i];
-        struct id_list offline = offline_replicas(node, partition);
+        struct id_list offline = offline_replicas(api, partition);
         to->partition_index = i;
         to->leader_id = partition->leader;
         to->leader_epoch = partition->leader_epoch;
@@ -71,20 +61,20 @@ static void describe_topic(struct node *node, const struct request *request, con
         put_ids(arena, &partition->isr, &to->isr_nodes.items, &to->isr_nodes.count);
         put_ids(arena, &offline, &to->offline_replicas.items, &to->offline_replicas.count);
     }
-    if (node->astray.count)
-        astray_redirect(node, request, topic, out);
+    if (api->astray.all.count)
+        astray_redirect(&api->astray, request, topic, out);
 }
 
-static void put_brokers(const struct node *node, const struct request *request, struct arena *arena,
+static void put_brokers(const struct metadata_api *api, const struct request *request, struct arena *arena,
                         struct metadata_response *response)
 {
     struct image_broker *broker;
     int32_t count = 0, alive = 0;
-    wire_array(arena, &response->brokers, metadata_response_broker, (int32_t)node->view.image->brokers.count);
-    for (size_t at = 0; map_next(&node->view.image->brokers, &at, &broker);) {
+    wire_array(arena, &response->brokers, metadata_response_broker, (int32_t)api->view->image->brokers.count);
+    for (size_t at = 0; map_next(&api->view->image->brokers, &at, &broker);) {
         struct endpoint endpoint;
-        if (!broker_is_listed(node, &broker->info) ||
-            !broker_endpoint(node, request->conn, &broker->info, &endpoint))
+        if (!broker_is_listed(api, &broker->info) ||
+            !broker_endpoint(api->common, request->conn, &broker->info, &endpoint))
             continue;
         response->brokers.items[count++] = (struct metadata_response_broker){
             broker->info.id, endpoint.host, endpoint.port, broker->info.rack};
@@ -92,9 +82,9 @@ static void put_brokers(const struct node *node, const struct request *request, 
     }
     response->brokers.count = count;
     /* In KRaft any living broker will do: it passes on what is for the controller. */
-    response->controller_id = image_broker_alive(node->view.image, node->runtime.id) ? node->runtime.id : -1;
+    response->controller_id = image_broker_alive(api->view->image, api->runtime->id) ? api->runtime->id : -1;
     for (int32_t i = 0; i < count && response->controller_id < 0 && alive; i++)
-        if (image_broker_alive(node->view.image, response->brokers.items[i].node_id))
+        if (image_broker_alive(api->view->image, response->brokers.items[i].node_id))
             response->controller_id = response->brokers.items[i].node_id;
 }
 
@@ -103,11 +93,11 @@ static void put_brokers(const struct node *node, const struct request *request, 
  * who hear from the controller can say that they do not exist: librdkafka drops what it has for a topic then,
  * and the broker may just have woken up.
  */
-static int16_t unknown_topic_error(const struct node *node, struct str name)
+static int16_t unknown_topic_error(const struct metadata_api *api, struct str name)
 {
-    return topic_name_fault(name)           ? KE_INVALID_TOPIC_EXCEPTION
-           : quorum_is_fresh(&node->quorum) ? KE_UNKNOWN_TOPIC_OR_PARTITION
-                                            : KE_LEADER_NOT_AVAILABLE;
+    return topic_name_fault(name)         ? KE_INVALID_TOPIC_EXCEPTION
+           : quorum_is_fresh(api->quorum) ? KE_UNKNOWN_TOPIC_OR_PARTITION
+                                          : KE_LEADER_NOT_AVAILABLE;
 }
 
 static int32_t cluster_operations(const struct request *request)
@@ -117,19 +107,20 @@ static int32_t cluster_operations(const struct request *request)
                : 0;
 }
 
-static const struct topic *asked_topic(const struct node *node, const struct metadata_request_topic *asked)
+static const struct topic *asked_topic(const struct metadata_api *api,
+                                       const struct metadata_request_topic *asked)
 {
-    return asked->name.size >= 0 ? image_topic(node->view.image, asked->name)
-                                 : image_topic_by_id(node->view.image, asked->topic_id);
+    return asked->name.size >= 0 ? image_topic(api->view->image, asked->name)
+                                 : image_topic_by_id(api->view->image, asked->topic_id);
 }
 
 /* true: there is no such topic, and it has to be created. */
-static bool describe_named(struct node *node, struct request *request,
+static bool describe_named(struct metadata_api *api, struct request *request,
                            const struct metadata_request_topic *asked, bool creates,
                            struct metadata_response_topic *out)
 {
     struct str name = asked->name;
-    const struct topic *topic = asked_topic(node, asked);
+    const struct topic *topic = asked_topic(api, asked);
     out->name = name;
     out->topic_id = asked->topic_id;
     if (topic)
@@ -139,10 +130,10 @@ static bool describe_named(struct node *node, struct request *request,
         return false;
     }
     if (topic) {
-        describe_topic(node, request, topic, &request->arena, out);
+        describe_topic(api, request, topic, &request->arena, out);
         return false;
     }
-    out->error_code = name.size >= 0 ? unknown_topic_error(node, name) : KE_UNKNOWN_TOPIC_ID;
+    out->error_code = name.size >= 0 ? unknown_topic_error(api, name) : KE_UNKNOWN_TOPIC_ID;
     if (out->error_code == KE_INVALID_TOPIC_EXCEPTION || out->error_code == KE_UNKNOWN_TOPIC_ID || !creates)
         return false;
     if (may_quietly(request, ACL_CREATE, ACL_CLUSTER, ACL_CLUSTER_NAME) ||
@@ -164,180 +155,183 @@ struct making { /* Topics that come into being because somebody asked for them. 
     uint64_t unheard;
 };
 
-static bool are_made(const struct node *node, const struct request *request)
+static bool are_made(const struct request *request)
 {
+    const struct metadata_api *api = metadata_api_of(request);
     const struct making *making = request->context;
-    for (int32_t i = 0; i < making->count && making->unheard == node->unheard; i++)
-        if (!image_topic(node->view.image, making->names[i]) && !map_get_str(&node->unmade, making->names[i]))
+    for (int32_t i = 0; i < making->count && making->unheard == api->common->unheard; i++)
+        if (!image_topic(api->view->image, making->names[i]) &&
+            !map_get_str(&api->common->unmade, making->names[i]))
             return false;
     return true;
 }
 
-static void answer(struct node *node, struct request *request);
+static void answer(struct request *request);
 
 /* Some clients hand it to their user that a topic is not there yet, and with it what he wanted to write. */
-static void make_first(struct node *node, struct request *request, struct str *names, int32_t count)
+static void make_first(struct metadata_api *api, struct request *request, struct str *names, int32_t count)
 {
     static const struct seeking made = {are_made, answer, TOPIC_MS, true};
     struct making *making = arena_alloc(&request->arena, sizeof *making);
-    *making = (struct making){names, count, node->unheard};
+    *making = (struct making){names, count, api->common->unheard};
     request->context = making;
-    create_missing_topics(node, request, names, count);
-    seek(node, request, &made);
+    create_missing_topics(api->common, request, names, count);
+    seek(api->common, request, &made);
 }
 
 /* While a listener is added, one broker after the other: a leader that lacks it is none for this client. */
-static void hide_leaders_out_of_reach(const struct node *node, const struct request *request,
+static void hide_leaders_out_of_reach(const struct metadata_api *api, const struct request *request,
                                       struct metadata_response_topic *topic)
 {
     for (int32_t i = 0; i < topic->partitions.count; i++) {
         struct metadata_response_partition *partition = &topic->partitions.items[i];
-        const struct meta_broker *leader = image_broker(node->view.image, partition->leader_id);
-        if (!leader || broker_endpoint(node, request->conn, leader, &(struct endpoint){0}))
+        const struct meta_broker *leader = image_broker(api->view->image, partition->leader_id);
+        if (!leader || broker_endpoint(api->common, request->conn, leader, &(struct endpoint){0}))
             continue;
         partition->leader_id = -1;
         partition->error_code = request->version >= 6 ? KE_LISTENER_NOT_FOUND : KE_LEADER_NOT_AVAILABLE;
     }
 }
 
-static void reply(const struct node *node, struct request *request, struct metadata_response *response)
+static void reply(const struct metadata_api *api, struct request *request, struct metadata_response *response)
 {
-    if ((size_t)response->brokers.count < node->view.image->brokers.count)
+    if ((size_t)response->brokers.count < api->view->image->brokers.count)
         for (int32_t i = 0; i < response->topics.count; i++)
-            hide_leaders_out_of_reach(node, request, &response->topics.items[i]);
+            hide_leaders_out_of_reach(api, request, &response->topics.items[i]);
     request_reply(request, response);
 }
 
-static void answer(struct node *node, struct request *request)
+static void answer(struct request *request)
 {
+    struct metadata_api *api = metadata_api_of(request);
     struct arena *arena = &request->arena;
     const struct metadata_request *asked = request->body;
     struct metadata_response *response = wire_new(arena, metadata_response);
-    put_brokers(node, request, arena, response);
-    response->cluster_id = str_of(node->view.image->cluster_id);
+    put_brokers(api, request, arena, response);
+    response->cluster_id = str_of(api->view->image->cluster_id);
     if (asked->include_cluster_authorized_operations)
         response->cluster_authorized_operations = cluster_operations(request);
     if (asks_for_all(request)) {
         struct topic *topic;
         int32_t count = 0;
         wire_array(arena, &response->topics, metadata_response_topic,
-                   (int32_t)node->view.image->topics.count);
-        for (size_t at = 0; map_next(&node->view.image->topics, &at, &topic);)
+                   (int32_t)api->view->image->topics.count);
+        for (size_t at = 0; map_next(&api->view->image->topics, &at, &topic);)
             if (may_describe(request, topic->name))
-                describe_topic(node, request, topic, arena, &response->topics.items[count++]);
+                describe_topic(api, request, topic, arena, &response->topics.items[count++]);
         response->topics.count = count;
-        reply(node, request, response);
+        reply(api, request, response);
         return;
     }
     int32_t missing = 0;
     struct map seen = {0};
     struct str *names = arena_alloc(arena, (size_t)asked->topics.count * sizeof *names);
     bool creates = (asked->allow_auto_topic_creation || request->version < 4) &&
-                   config_bool(node->runtime.config, "auto.create.topics.enable");
+                   config_bool(api->runtime->config, "auto.create.topics.enable");
     wire_array(arena, &response->topics, metadata_response_topic, asked->topics.count);
     response->topics.count = 0;
     for (int32_t i = 0; i < asked->topics.count; i++) {
         const struct metadata_request_topic *one = &asked->topics.items[i];
-        const struct topic *topic = asked_topic(node, one);
+        const struct topic *topic = asked_topic(api, one);
         struct str name = topic ? str_of(topic->name) : one->name;
         if (asked->topics.count > 1 && name.size >= 0 && map_put_str(&seen, name, &seen))
             continue; /* However often he names it: there can be much to say of a topic. */
-        if (describe_named(node, request, one, creates, &response->topics.items[response->topics.count++]))
+        if (describe_named(api, request, one, creates, &response->topics.items[response->topics.count++]))
             names[missing++] = name;
     }
     map_free(&seen);
     if (missing && !request->context)
-        make_first(node, request, names, missing);
+        make_first(api, request, names, missing);
     else
-        reply(node, request, response);
+        reply(api, request, response);
 }
 
 /* ---- is it about to change? ---- */
 
-static bool has_leaders(const struct node *node, const struct topic *topic)
+static bool has_leaders(const struct metadata_api *api, const struct topic *topic)
 {
     for (int32_t i = 0; topic && i < topic->partition_count; i++)
-        if (fetchers_miss(&node->replication, topic->partitions[i].leader))
+        if (fetchers_miss(api->replication, topic->partitions[i].leader))
             return false;
     return true;
 }
 
 /* Would the answer name a leader that seems to be gone, or miss a topic that has been made since? */
-static bool is_settled(const struct node *node, const struct request *request)
+static bool is_settled(const struct request *request)
 {
+    const struct metadata_api *api = metadata_api_of(request);
     const struct metadata_request *asked = request->body;
     struct topic *topic;
-    for (int32_t i = 0; i < asked->topics.count && !quorum_is_fresh(&node->quorum); i++)
-        if (!asked_topic(node, &asked->topics.items[i]))
+    for (int32_t i = 0; i < asked->topics.count && !quorum_is_fresh(api->quorum); i++)
+        if (!asked_topic(api, &asked->topics.items[i]))
             return false;
-    if (!fetchers_miss_any(&node->replication))
+    if (!fetchers_miss_any(api->replication))
         return true;
-    for (size_t at = 0; asks_for_all(request) && map_next(&node->view.image->topics, &at, &topic);)
-        if (!has_leaders(node, topic))
+    for (size_t at = 0; asks_for_all(request) && map_next(&api->view->image->topics, &at, &topic);)
+        if (!has_leaders(api, topic))
             return false;
     struct map seen = {0};
     bool led = true;
     for (int32_t i = 0; led && i < asked->topics.count; i++) {
-        const struct topic *named = asked_topic(node, &asked->topics.items[i]);
-        led = map_put_int(&seen, (intptr_t)named, &seen) || has_leaders(node, named);
+        const struct topic *named = asked_topic(api, &asked->topics.items[i]);
+        led = map_put_int(&seen, (intptr_t)named, &seen) || has_leaders(api, named);
     }
     map_free(&seen);
     return led;
 }
 
-void handle_metadata(struct node *node, struct request *request)
+void handle_metadata(struct metadata_api *api, struct request *request)
 {
     static const struct seeking leaders = {is_settled, answer, SEEK_MS, false};
     struct metadata_request *asked = request->body;
     for (int32_t i = 0; request->version >= 12 && i < asked->topics.count; i++)
         if (!uuid_is_zero(asked->topics.items[i].topic_id)) /* Java's client has an empty name beside it. */
             asked->topics.items[i].name = STR_NULL;
-    seek(node, request, &leaders);
+    seek(api->common, request, &leaders);
 }
 
 /* ---- DescribeCluster ---- */
 
 /* Where it listens for those who come like `conn`. false: nowhere that is known. */
-static bool find_controller(struct node *node, const struct conn *conn, int32_t id,
+static bool find_controller(struct metadata_api *api, const struct conn *conn, int32_t id,
                             struct describe_cluster_response_broker *out)
 {
-    const struct listener *listener = &node->view.listeners.list[conn->listener];
-    const struct quorum_server *place = quorum_server_of(&node->quorum, id);
-    struct raft *raft = &node->quorum.raft;
+    const struct listener *listener = &api->view->listeners.list[conn->listener];
+    const struct quorum_server *place = quorum_server_of(api->quorum, id);
+    struct raft *raft = &api->quorum->raft;
     *out = (struct describe_cluster_response_broker){.broker_id = id, .rack = STR_NULL};
-    if (conn->listener == node->view.listeners.controller && place &&
+    if (conn->listener == api->view->listeners.controller && place &&
         (raft_voter_of(raft, id) || id == raft->durable.leader_id)) {
         out->host = str_of(place->host);
         out->port = place->port;
         return true;
     }
-    if (id != node->runtime.id)
-        return roster_find(node->view.image, id, listener->name, &out->host, &out->port);
-    out->host =
-        str_of(!*listener->advertised && *conn->local ? conn->local : node_host(&node->view, listener));
+    if (id != api->runtime->id)
+        return roster_find(api->view->image, id, listener->name, &out->host, &out->port);
+    out->host = str_of(!*listener->advertised && *conn->local ? conn->local : node_host(api->view, listener));
     out->port = listener->advertised_port;
     return true;
 }
 
 /* Yields how many. The active one is named only if it is among them, or clients would look for it in vain. */
-static int32_t list_controllers(struct node *node, struct request *request,
+static int32_t list_controllers(struct metadata_api *api, struct request *request,
                                 struct describe_cluster_response *response)
 {
-    struct quorum *quorum = &node->quorum;
+    struct quorum *quorum = api->quorum;
     VEC(int32_t) ids = {0};
     int32_t id, count = 0;
     for (size_t i = 0; i < quorum->peers.count; i++)
         if (quorum->peers.items[i]->place.id >= 0)
             vec_push(&ids, quorum->peers.items[i]->place.id);
-    if (node->runtime.roles.controller && !quorum_server_of(quorum, node->runtime.id))
-        vec_push(&ids, node->runtime.id);
-    for (size_t at = 0; roster_next(node->view.image, &at, &id);)
-        if (id != node->runtime.id && !quorum_server_of(quorum, id))
+    if (api->runtime->roles.controller && !quorum_server_of(quorum, api->runtime->id))
+        vec_push(&ids, api->runtime->id);
+    for (size_t at = 0; roster_next(api->view->image, &at, &id);)
+        if (id != api->runtime->id && !quorum_server_of(quorum, id))
             vec_push(&ids, id);
     wire_array(&request->arena, &response->brokers, describe_cluster_response_broker, (int32_t)ids.count);
     response->controller_id = -1;
     for (size_t i = 0; i < ids.count; i++) {
-        if (!find_controller(node, request->conn, ids.items[i], &response->brokers.items[count]))
+        if (!find_controller(api, request->conn, ids.items[i], &response->brokers.items[count]))
             continue;
         count++;
         if (ids.items[i] == quorum->raft.durable.leader_id)
@@ -347,7 +341,7 @@ static int32_t list_controllers(struct node *node, struct request *request,
     return count;
 }
 
-void handle_describe_cluster(struct node *node, struct request *request)
+void handle_describe_cluster(struct metadata_api *api, struct request *request)
 {
     struct arena *arena = &request->arena;
     const struct describe_cluster_request *asked = request->body;
@@ -361,7 +355,7 @@ void handle_describe_cluster(struct node *node, struct request *request)
         return;
     }
     response->endpoint_type = asked->endpoint_type;
-    response->cluster_id = str_of(node_cluster_id(&node->log_dirs));
+    response->cluster_id = str_of(node_cluster_id(api->log_dirs));
     if (asked->include_cluster_authorized_operations)
         response->cluster_authorized_operations = cluster_operations(request);
     if (asked->endpoint_type != (controllers ? 2 : 1)) {
@@ -375,20 +369,20 @@ void handle_describe_cluster(struct node *node, struct request *request)
     }
     int32_t count = 0;
     if (controllers) {
-        count = list_controllers(node, request, response);
+        count = list_controllers(api, request, response);
     } else {
         struct image_broker *broker;
         wire_array(arena, &response->brokers, describe_cluster_response_broker,
-                   (int32_t)node->view.image->brokers.count);
-        for (size_t at = 0; map_next(&node->view.image->brokers, &at, &broker);) {
+                   (int32_t)api->view->image->brokers.count);
+        for (size_t at = 0; map_next(&api->view->image->brokers, &at, &broker);) {
             struct endpoint endpoint;
             if ((!broker->info.fenced || asked->include_fenced_brokers) &&
-                broker_endpoint(node, request->conn, &broker->info, &endpoint))
+                broker_endpoint(api->common, request->conn, &broker->info, &endpoint))
                 response->brokers.items[count++] = (struct describe_cluster_response_broker){
                     broker->info.id, endpoint.host, endpoint.port, broker->info.rack, broker->info.fenced};
         }
         response->controller_id =
-            image_broker_alive(node->view.image, node->runtime.id) ? node->runtime.id : -1;
+            image_broker_alive(api->view->image, api->runtime->id) ? api->runtime->id : -1;
     }
     response->brokers.count = count;
     request_reply(request, response);
@@ -405,16 +399,16 @@ static int by_name(const void *a, const void *b)
 }
 
 /* In order and each once, as a cursor needs them. */
-static struct str *wanted_names(const struct node *node,
+static struct str *wanted_names(const struct metadata_api *api,
                                 const struct describe_topic_partitions_request *asked, struct arena *arena,
                                 int32_t *count)
 {
     bool all = asked->topics.count == 0;
     struct str *names = arena_alloc(
-        arena, (all ? node->view.image->topics.count : (size_t)asked->topics.count) * sizeof *names);
+        arena, (all ? api->view->image->topics.count : (size_t)asked->topics.count) * sizeof *names);
     struct topic *topic;
     int32_t most = 0;
-    for (size_t at = 0; all && map_next(&node->view.image->topics, &at, &topic);)
+    for (size_t at = 0; all && map_next(&api->view->image->topics, &at, &topic);)
         names[most++] = str_of(topic->name);
     for (int32_t i = 0; i < asked->topics.count; i++)
         names[most++] = asked->topics.items[i].name;
@@ -427,10 +421,10 @@ static struct str *wanted_names(const struct node *node,
     return names;
 }
 
-static void describe_partition(const struct node *node, const struct meta_partition *partition,
+static void describe_partition(const struct metadata_api *api, const struct meta_partition *partition,
                                struct arena *arena, struct describe_topic_partitions_response_partition *to)
 {
-    struct id_list offline = offline_replicas(node, partition);
+    struct id_list offline = offline_replicas(api, partition);
     to->partition_index = partition->index;
     to->leader_id = partition->leader;
     to->leader_epoch = partition->leader_epoch;
@@ -446,14 +440,14 @@ static void describe_partition(const struct node *node, const struct meta_partit
 static int32_t describe_page(struct request *request, struct str name, int32_t from, int32_t room,
                              struct describe_topic_partitions_response_topic *out)
 {
-    const struct node *node = request->server->owner;
+    const struct metadata_api *api = metadata_api_of(request);
     struct arena *arena = &request->arena;
-    const struct topic *topic = image_topic(node->view.image, name);
+    const struct topic *topic = image_topic(api->view->image, name);
     out->name = name;
     out->is_internal = topic_is_internal(name);
     out->topic_authorized_operations = operations_on(request, ACL_TOPIC, name);
     if (!topic) {
-        out->error_code = unknown_topic_error(node, name);
+        out->error_code = unknown_topic_error(api, name);
         return 0;
     }
     int32_t left = from < topic->partition_count ? topic->partition_count - from : 0;
@@ -461,7 +455,7 @@ static int32_t describe_page(struct request *request, struct str name, int32_t f
     out->topic_id = topic->id;
     wire_array(arena, &out->partitions, describe_topic_partitions_response_partition, part);
     for (int32_t p = 0; p < part; p++)
-        describe_partition(node, &topic->partitions[from + p], arena, &out->partitions.items[p]);
+        describe_partition(api, &topic->partitions[from + p], arena, &out->partitions.items[p]);
     return left;
 }
 
@@ -490,16 +484,16 @@ static void refuse_cursor(const struct describe_topic_partitions_request *asked,
     }
 }
 
-void handle_describe_topic_partitions(struct node *node, struct request *request)
+void handle_describe_topic_partitions(struct metadata_api *api, struct request *request)
 {
     struct arena *arena = &request->arena;
     const struct describe_topic_partitions_request *asked = request->body;
     struct describe_topic_partitions_response *response = wire_new(arena, describe_topic_partitions_response);
     int32_t count, put = 0,
-                   room = (int32_t)config_int(node->runtime.config, "max.request.partition.size.limit");
+                   room = (int32_t)config_int(api->runtime->config, "max.request.partition.size.limit");
     if (room > asked->response_partition_limit)
         room = asked->response_partition_limit > 0 ? asked->response_partition_limit : 1;
-    struct str *names = wanted_names(node, asked, arena, &count);
+    struct str *names = wanted_names(api, asked, arena, &count);
     int32_t first = asked->cursor ? asked->cursor->partition_index : 0;
     bool begins = asked->cursor && count > 0 && str_eq(names[0], asked->cursor->topic_name);
     if (first < 0 || (asked->cursor && asked->topics.count > 0 && !begins)) {
@@ -524,4 +518,24 @@ void handle_describe_topic_partitions(struct node *node, struct request *request
     }
     response->topics.count = put;
     request_reply(request, response);
+}
+
+/* ---- the state ---- */
+
+void metadata_on_record(struct metadata_api *api, const struct meta_record *record)
+{
+    if (record->type != META_BROKER)
+        return;
+    intptr_t since = (intptr_t)map_get_int(&api->fenced_since, record->broker.id);
+    if (!record->broker.fenced)
+        map_remove_int(&api->fenced_since, record->broker.id);
+    else if (!since)
+        map_put_int(&api->fenced_since, record->broker.id,
+                    (void *)(intptr_t)(env_now(api->runtime->env) + 1));
+}
+
+void metadata_free(struct metadata_api *api)
+{
+    astray_free(&api->astray);
+    map_free(&api->fenced_since);
 }

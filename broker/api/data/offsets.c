@@ -1,5 +1,9 @@
 /* offsets.c - ListOffsets and OffsetForLeaderEpoch: finding places in a log. */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/common/leader_hint.h"
+#include "broker/api/common/seekers.h"
+#include "broker/api/data/fetch_api.h"
+#include "broker/replica/replicas.h"
 
 /* Special timestamps came with versions of their own. */
 static bool is_known_timestamp(int64_t timestamp, int16_t version)
@@ -8,16 +12,16 @@ static bool is_known_timestamp(int64_t timestamp, int16_t version)
     return timestamp >= 0 || (timestamp >= OFFSET_PENDING && version >= since[-timestamp]);
 }
 
-static int16_t find_offset(struct node *node, const struct request *request, struct str topic,
+static int16_t find_offset(struct fetch_api *api, const struct request *request, struct str topic,
                            const struct list_offsets_request_partition *asked, struct plog_time *found)
 {
     const struct list_offsets_request *body = request->body;
-    struct partition *partition = replicas_find_named(&node->replicas, topic, asked->partition_index);
+    struct partition *partition = replicas_find_named(api->replicas, topic, asked->partition_index);
     *found = (struct plog_time){-1, -1, -1};
     if (!is_known_timestamp(asked->timestamp, request->version))
         return KE_UNSUPPORTED_VERSION;
     if (!partition)
-        return absent_error(image_topic(node->view.image, topic), asked->partition_index);
+        return absent_error(image_topic(api->view->image, topic), asked->partition_index);
     struct offset_want want = {.timestamp = asked->timestamp,
                                .leader_epoch = asked->current_leader_epoch,
                                .replica_id = body->replica_id,
@@ -70,7 +74,7 @@ enum { TIMES_AT_ONCE = 4, LONG_NS = 1000000, SURE_MS = 1000 };
 enum { DISK_MS = 10000 }; /* A partition whose disk takes longer is left out, and the client asks again. */
 
 struct finding {      /* In the request's arena. */
-    struct list link; /* First: in node->findings. */
+    struct list link; /* First: in api->findings. */
     struct request *request;
     struct list_offsets_response *response;
     int32_t topic, partition;   /* It goes on there. */
@@ -81,18 +85,18 @@ struct finding {      /* In the request's arena. */
 
 enum progress { FOUND_ALL, FOUND_SOME, FOUND_COLD };
 
-static struct partition *in_hand(const struct node *node, const struct finding *finding)
+static struct partition *in_hand(const struct fetch_api *api, const struct finding *finding)
 {
     const struct list_offsets_request *asked = finding->request->body;
     const struct list_offsets_request_topic *topic = &asked->topics.items[finding->topic];
-    return replicas_find_named(&node->replicas, topic->name,
+    return replicas_find_named(api->replicas, topic->name,
                                topic->partitions.items[finding->partition].partition_index);
 }
 
-static enum progress find_some(struct node *node, struct finding *finding)
+static enum progress find_some(struct fetch_api *api, struct finding *finding)
 {
     const struct list_offsets_request *asked = finding->request->body;
-    int64_t begun_ns = env_now_ns(node->runtime.env);
+    int64_t begun_ns = env_now_ns(api->runtime->env);
     int times = 0;
     for (; finding->topic < asked->topics.count; finding->topic++, finding->partition = 0) {
         const struct list_offsets_request_topic *topic = &asked->topics.items[finding->topic];
@@ -105,19 +109,19 @@ static enum progress find_some(struct node *node, struct finding *finding)
                 continue;
             bool by_time = want->timestamp >= 0 || want->timestamp == OFFSET_MAX_TIMESTAMP;
             if (by_time && times > 0 &&
-                (times == TIMES_AT_ONCE || env_now_ns(node->runtime.env) - begun_ns > LONG_NS))
+                (times == TIMES_AT_ONCE || env_now_ns(api->runtime->env) - begun_ns > LONG_NS))
                 return FOUND_SOME;
             times += by_time;
-            struct partition *searched = by_time ? in_hand(node, finding) : NULL;
-            if (searched && partition_time_is_cold(searched, want->timestamp, env_now(node->runtime.env))) {
-                int64_t waited_ms = env_now(node->runtime.env) - searched->warmth[WARMTH_SEARCHES].begun_ms;
+            struct partition *searched = by_time ? in_hand(api, finding) : NULL;
+            if (searched && partition_time_is_cold(searched, want->timestamp, env_now(api->runtime->env))) {
+                int64_t waited_ms = env_now(api->runtime->env) - searched->warmth[WARMTH_SEARCHES].begun_ms;
                 if (waited_ms < DISK_MS && searched->dir != finding->hung)
                     return FOUND_COLD;
                 finding->hung = searched->dir;
                 result->error_code = KE_KAFKA_STORAGE_ERROR;
                 continue;
             }
-            result->error_code = find_offset(node, finding->request, topic->name, want, &found);
+            result->error_code = find_offset(api, finding->request, topic->name, want, &found);
             finding->unsure |= result->error_code == KE_OFFSET_NOT_AVAILABLE ||
                                result->error_code == KE_LEADER_NOT_AVAILABLE;
             result->offset = found.offset;
@@ -128,13 +132,14 @@ static enum progress find_some(struct node *node, struct finding *finding)
     return FOUND_ALL;
 }
 
-static bool are_sure(const struct node *node, const struct request *request)
+static bool are_sure(const struct request *request)
 {
+    const struct fetch_api *api = fetch_api_of(request);
     const struct list_offsets_request *asked = request->body;
     for (int32_t t = 0; t < asked->topics.count; t++)
         for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++) {
             const struct partition *partition =
-                replicas_find_named(&node->replicas, asked->topics.items[t].name,
+                replicas_find_named(api->replicas, asked->topics.items[t].name,
                                     asked->topics.items[t].partitions.items[p].partition_index);
             if (partition && partition_is_unsure(partition))
                 return false;
@@ -142,63 +147,70 @@ static bool are_sure(const struct node *node, const struct request *request)
     return true;
 }
 
-static bool is_warm(const struct node *node, const struct request *request)
+static bool is_warm(const struct request *request)
 {
-    const struct partition *partition = in_hand(node, request->context);
+    const struct fetch_api *api = fetch_api_of(request);
+    const struct partition *partition = in_hand(api, request->context);
     return !partition || !partition->warmth[WARMTH_SEARCHES].at_work;
 }
 
-static void await_turn(struct node *node, struct request *request)
+static void await_turn(struct request *request)
 {
-    list_push(&node->findings, &((struct finding *)request->context)->link);
-    timer_set(&node->runtime.timers, &node->finding_turn, env_now(node->runtime.env));
+    struct fetch_api *api = fetch_api_of(request);
+    list_push(&api->findings, &((struct finding *)request->context)->link);
+    timer_set(&api->runtime->timers, &api->finding_turn, env_now(api->runtime->env));
+}
+
+static void list_offsets_again(struct request *request)
+{
+    handle_list_offsets(fetch_api_of(request), request);
 }
 
 /* What new leaders do not know they hear from the others in a moment. Some clients do not ask again. */
-static void go_on(struct node *node, struct finding *finding)
+static void go_on(struct fetch_api *api, struct finding *finding)
 {
-    static const struct seeking ends = {are_sure, handle_list_offsets, SURE_MS, true};
+    static const struct seeking ends = {are_sure, list_offsets_again, SURE_MS, true};
     static const struct seeking disk = {is_warm, await_turn, DISK_MS / 20, true};
-    enum progress progress = find_some(node, finding);
+    enum progress progress = find_some(api, finding);
     if (progress == FOUND_SOME)
-        await_turn(node, finding->request);
+        await_turn(finding->request);
     else if (progress == FOUND_COLD)
-        seek(node, finding->request, &disk);
+        seek(api->common, finding->request, &disk);
     else if (finding->unsure && !finding->again)
-        seek(node, finding->request, &ends);
+        seek(api->common, finding->request, &ends);
     else
         request_reply(finding->request, finding->response);
 }
 
 static void take_turn(struct timer *timer)
 {
-    struct node *node = container_of(timer, struct node, finding_turn);
-    struct finding *finding = (struct finding *)(void *)node->findings.next;
+    struct fetch_api *api = container_of(timer, struct fetch_api, finding_turn);
+    struct finding *finding = (struct finding *)(void *)api->findings.next;
     list_unlink(&finding->link);
     if (!finding->request->conn)
         request_abort(finding->request);
     else
-        go_on(node, finding);
-    if (!list_empty(&node->findings))
-        timer_set(&node->runtime.timers, timer, env_now(node->runtime.env));
+        go_on(api, finding);
+    if (!list_empty(&api->findings))
+        timer_set(&api->runtime->timers, timer, env_now(api->runtime->env));
 }
 
-void offsets_init(struct node *node)
+void offsets_init(struct fetch_api *api)
 {
-    list_init(&node->findings);
-    node->finding_turn.fire = take_turn;
+    list_init(&api->findings);
+    api->finding_turn.fire = take_turn;
 }
 
-void offsets_free(struct node *node)
+void offsets_free(struct fetch_api *api)
 {
-    timer_cancel(&node->runtime.timers, &node->finding_turn);
-    list_each_safe(&node->findings, link) {
+    timer_cancel(&api->runtime->timers, &api->finding_turn);
+    list_each_safe(&api->findings, link) {
         list_unlink(link);
         request_abort(((struct finding *)(void *)link)->request);
     }
 }
 
-void handle_list_offsets(struct node *node, struct request *request)
+void handle_list_offsets(struct fetch_api *api, struct request *request)
 {
     struct arena *arena = &request->arena;
     const struct list_offsets_request *asked = request->body;
@@ -231,10 +243,10 @@ void handle_list_offsets(struct node *node, struct request *request)
     }
     map_free(&places.topics);
     map_free(&places.partitions);
-    go_on(node, finding);
+    go_on(api, finding);
 }
 
-void handle_offset_for_leader_epoch(struct node *node, struct request *request)
+void handle_offset_for_leader_epoch(struct fetch_api *api, struct request *request)
 {
     struct arena *arena = &request->arena;
     const struct offset_for_leader_epoch_request *asked = request->body;
@@ -251,14 +263,14 @@ void handle_offset_for_leader_epoch(struct node *node, struct request *request)
         for (int32_t p = 0; p < topic->partitions.count; p++) {
             const struct offset_for_leader_epoch_request_partition *want = &topic->partitions.items[p];
             struct offset_for_leader_epoch_response_partition *result = &out->partitions.items[p];
-            struct partition *partition = replicas_find_named(&node->replicas, topic->topic, want->partition);
+            struct partition *partition = replicas_find_named(api->replicas, topic->topic, want->partition);
             struct epoch_start end = {-1, -1};
             result->partition = want->partition;
             result->error_code =
                 refused ? refused
                 : partition
                     ? partition_end_of_epoch(partition, want->current_leader_epoch, want->leader_epoch, &end)
-                    : absent_error(image_topic(node->view.image, topic->topic), want->partition);
+                    : absent_error(image_topic(api->view->image, topic->topic), want->partition);
             result->leader_epoch = end.epoch;
             result->end_offset = end.offset;
         }

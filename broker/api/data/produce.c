@@ -1,143 +1,17 @@
 /* produce.c - Produce: append to each partition, then wait for as many replicas as the client wants. */
+#include "broker/api/common/access.h"
+#include "broker/api/common/leader_hint.h"
+#include "broker/api/common/quotas.h"
+#include "broker/api/data/produce_append.h"
+#include "broker/api/data/produce_line.h"
+#include "broker/api/data/produce_review.h"
 #include "broker/api/data/producing.h"
-
-enum { KEPT_MOST = 4096 }; /* Bytes of a request that are not worth dropping early. */
-
-static void on_timeout(struct timer *timer);
-
-/* KIP-951: who leads instead, so that the client needs not ask for metadata first. */
-static void hint_leaders(struct node *node, struct request *request, struct produce_response *response)
-{
-    for (int32_t t = 0; t < response->topics.count; t++) {
-        const struct produce_response_topic *topic = &response->topics.items[t];
-        for (int32_t p = 0; p < topic->partitions.count; p++) {
-            struct produce_response_partition *result = &topic->partitions.items[p];
-            if (result->error_code != KE_NOT_LEADER_OR_FOLLOWER)
-                continue;
-            const struct topic *known = topic->name.size > 0
-                                            ? image_topic(node->view.image, topic->name)
-                                            : image_topic_by_id(node->view.image, topic->topic_id);
-            const struct meta_partition *partition = topic_partition(known, result->index);
-            if (!partition)
-                continue;
-            HINT_LEADER(node, request, partition, result, response);
-            astray_note(node, request, partition);
-        }
-    }
-}
-
-static bool any_error(const struct produce_response *response)
-{
-    for (int32_t t = 0; t < response->topics.count; t++)
-        for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++)
-            if (response->topics.items[t].partitions.items[p].error_code)
-                return true;
-    return false;
-}
-
-static void finish(struct producing *producing)
-{
-    struct request *request = producing->request;
-    for (int32_t i = 0; i < producing->wait_count; i++)
-        if (producing->waits[i].reviewing)
-            review_end(&producing->waits[i].reviewing->review);
-    if (((const struct produce_request *)request->body)->acks == 0) {
-        /* Nobody listens for a reply, so a closed connection is the only way to say that it failed. */
-        if (any_error(producing->response))
-            request_abort(request);
-        else
-            request_done(request);
-        return;
-    }
-    if (request->conn)
-        hint_leaders(request->server->owner, request, producing->response);
-    request_reply(request, producing->response);
-}
-
-/* Followers copy from the log, and a client may be a hundred megabytes ahead of them. */
-static void drop_records(struct producing *producing)
-{
-    struct request *request = producing->request;
-    struct produce_response *response = producing->response;
-    if (!request->frame->data || request->frame->size <= KEPT_MOST || request->envelope)
-        return;
-    for (int32_t t = 0; t < response->topics.count; t++)
-        response->topics.items[t].name = arena_str(&request->arena, response->topics.items[t].name);
-    request_drop_bytes(request);
-}
-
-/* The time begins when all has been tried: what can be appended is, however little patience he has. */
-void producing_go_on(struct producing *producing)
-{
-    struct request *request = producing->request;
-    if (!producing->started && !producing->lined && producing->waiting) {
-        struct node *node = producing_node(producing);
-        int32_t patience_ms = request->conn ? ((const struct produce_request *)request->body)->timeout_ms : 0;
-        request->timer.fire = on_timeout;
-        request->impatient = true;
-        timer_set(&node->runtime.timers, &request->timer, env_now(node->runtime.env) + patience_ms);
-    }
-    producing->started |= !producing->lined;
-    if (!producing->waiting)
-        finish(producing);
-    else if (producing->waiting == producing->copied)
-        drop_records(producing);
-}
-
-struct partition *produced_partition(const struct produced *produced)
-{
-    return replicas_find(&producing_node(produced->producing)->replicas, produced->topic_id,
-                         produced->asked->index);
-}
-
-static void on_committed(struct commit_wait *wait, int16_t error)
-{
-    struct produced *produced = (struct produced *)(void *)wait;
-    if (error) {
-        produced->result->error_code = error;
-        produced->result->base_offset = -1;
-    }
-    produced->producing->waiting--;
-    produced->producing->copied--;
-    producing_go_on(produced->producing);
-}
-
-/* false: the batch is not numbered, or there is no log that could tell what its number means. */
-static bool view_offer(const struct produced *produced, const struct partition *partition,
-                       struct offer *offer)
-{
-    const struct records *records = &produced->asked->records;
-    const struct conn *conn = produced->producing->request->conn;
-    offer->partition = partition;
-    offer->conn = conn ? conn->number : 0;
-    return partition && partition->log && !batch_view(records->data, (size_t)records->size, &offer->batch) &&
-           offer->batch.producer_id >= 0;
-}
-
-/*
- * It was not appended. A producer takes a gap in its sequence for lost records and starts over, which makes
- * duplicates. But a leader that is cut off may only lack what its successor got: the producer shall look who
- * leads. And who has turned away the batch before knows where the gap comes from.
- */
-static void refuse(struct node *node, const struct produced *produced, int16_t error)
-{
-    struct offer offer;
-    produced->result->error_code = error;
-    if (!view_offer(produced, produced_partition(produced), &offer))
-        return;
-    if (error != KE_OUT_OF_ORDER_SEQUENCE_NUMBER)
-        refusals_note(&node->refusals, &offer, error);
-    else if (!quorum_is_fresh(&node->quorum))
-        produced->result->error_code = KE_NOT_LEADER_OR_FOLLOWER;
-    else
-        produced->result->error_code = refusals_explain(&node->refusals, &offer);
-}
 
 static void on_timeout(struct timer *timer)
 {
     struct request *request = container_of(timer, struct request, timer);
     struct producing *producing = request->context;
-    struct node *node = request->server->owner;
+    struct produce_api *api = produce_api_of(request);
     producing->expired = true;
     for (int32_t i = 0; i < producing->wait_count; i++) {
         struct produced *produced = &producing->waits[i];
@@ -148,225 +22,13 @@ static void on_timeout(struct timer *timer)
             produced->result->error_code = KE_REQUEST_TIMED_OUT;
             producing->copied--;
         } else {
-            refuse(node, produced, KE_REQUEST_TIMED_OUT);
+            produced_refuse(api, produced, KE_REQUEST_TIMED_OUT);
         }
         list_unlink(&produced->wait.link);
         list_unlink(&produced->guard.link);
         producing->waiting--;
     }
     producing_go_on(producing);
-}
-
-static void explain(struct arena *arena, const struct append_result *appended,
-                    struct produce_response_partition *result)
-{
-    result->error_message = str_of(appended->reason);
-    const struct bad_records *bad = &appended->bad;
-    enum { TOLD_BYTES_MAX = 16 * 1024 * 1024 }; /* After that one for each batch is enough. */
-    if (bad->count == 0)
-        return;
-    wire_array(arena, &result->record_errors, produce_response_record_error,
-               arena->total < TOLD_BYTES_MAX ? bad->count : 1);
-    for (int32_t i = 0, told = 0; told < result->record_errors.count; i++)
-        if (bad->marks[i / 8] >> i % 8 & 1)
-            result->record_errors.items[told++] =
-                (struct produce_response_record_error){bad->first + i, str_of(appended->reason)};
-}
-
-/* A client has one producer id, or a few in its life. Who brings ever new ones is not let fill the memory. */
-static void greet(struct node *node, struct conn *conn, int64_t newcomer)
-{
-    if (newcomer < 0 || !conn || conn->producer_id == (uint64_t)newcomer + 1)
-        return;
-    conn->producer_id = (uint64_t)newcomer + 1;
-    conn_throttle(conn, expiry_pause_ms(&node->replicas, env_now(node->runtime.env)));
-}
-
-static bool wants_all(const struct produced *produced)
-{
-    return ((const struct produce_request *)produced->producing->request->body)->acks == -1;
-}
-
-int16_t produced_write(const struct produced *produced, struct partition *partition,
-                       struct append_result *appended)
-{
-    const struct node *node = producing_node(produced->producing);
-    struct append_how how = {.all = wants_all(produced),
-                             .now_ms = env_now(node->runtime.env),
-                             .wall_ms = env_wall(node->runtime.env),
-                             .review = produced->reviewing ? &produced->reviewing->review : NULL};
-    const struct records *records = &produced->asked->records;
-    /* The frame is ours: the leader writes offset and epoch where the client left room for them. */
-    uint8_t *data = (uint8_t *)(uintptr_t)records->data;
-    struct offer offer;
-    bool numbered = view_offer(produced, partition, &offer);
-    /* To a partition that knows nothing of a producer any of his batches could be the first. */
-    if (numbered && refusals_await_another(&node->refusals, &offer)) {
-        *appended = (struct append_result){0};
-        return KE_OUT_OF_ORDER_SEQUENCE_NUMBER;
-    }
-    int16_t error = partition_write(partition, &how, data, (size_t)records->size, appended);
-    if (error != KE_OUT_OF_ORDER_SEQUENCE_NUMBER || !numbered || !refusals_is_back(&node->refusals, &offer))
-        return error;
-    how.in_turn = true; /* Nothing that he has to write before it is still to come. */
-    return partition_write(partition, &how, data, (size_t)records->size, appended);
-}
-
-void produced_conclude(struct produced *produced, struct partition *partition, int16_t error,
-                       const struct append_result *appended)
-{
-    struct producing *producing = produced->producing;
-    struct request *request = producing->request;
-    struct node *node = producing_node(producing);
-    struct produce_response_partition *result = produced->result;
-    partition_written(partition, appended);
-    partition->traffic->produces++;
-    if (error) {
-        partition->traffic->failed_produces += traffic_is_failure(error);
-        explain(&request->arena, appended, result);
-        refuse(node, produced, error);
-        return;
-    }
-    greet(node, request->conn, appended->newcomer);
-    result->base_offset = appended->base_offset;
-    result->log_append_time_ms = appended->append_time;
-    result->log_start_offset = appended->start_offset;
-    if (!wants_all(produced))
-        return;
-    produced->wait.offset = appended->wait_offset;
-    produced->wait.done = on_committed;
-    produced->wait.elsewhere = true;
-    producing->waiting++;
-    producing->copied++;
-    partition_wait(partition, &produced->wait);
-}
-
-static void append(struct produced *produced, struct partition *partition)
-{
-    struct append_result appended;
-    int16_t error = produced_write(produced, partition, &appended);
-    produced_conclude(produced, partition, error, &appended);
-}
-
-/* ---- transactions ---- */
-
-/* Errors that older clients do not know to be temporary become one that they do. */
-static int16_t guard_error(const struct request *request, int16_t error)
-{
-    switch (error) {
-    case KE_CONCURRENT_TRANSACTIONS:
-    case KE_NETWORK_EXCEPTION:
-    case KE_COORDINATOR_LOAD_IN_PROGRESS:
-    case KE_COORDINATOR_NOT_AVAILABLE:
-    case KE_NOT_COORDINATOR: return KE_NOT_ENOUGH_REPLICAS;
-    case KE_PRODUCER_FENCED: return KE_INVALID_PRODUCER_EPOCH;
-    case KE_TRANSACTION_ABORTABLE: return request->version >= 11 ? error : KE_INVALID_TXN_STATE;
-    default: return error;
-    }
-}
-
-static void on_guarded(struct txn_guard *guard, int16_t error)
-{
-    struct produced *produced = container_of(guard, struct produced, guard);
-    struct producing *producing = produced->producing;
-    struct node *node = producing->request->server->owner;
-    struct partition *partition = produced_partition(produced);
-    if (error) {
-        refuse(node, produced, guard_error(producing->request, error));
-        if (produced->result->error_code != KE_NOT_ENOUGH_REPLICAS && server_may_complain(&node->server))
-            log_event(&node->runtime.logger, LOG_INFO, "txn", "refused a first batch of a transaction",
-                      "id=\"%.*s\" partition=%d error=%s",
-                      STR_ARG(((const struct produce_request *)producing->request->body)->transactional_id),
-                      produced->asked->index, kafka_error_name(error));
-    } else if (!partition) {
-        produced->result->error_code = KE_NOT_LEADER_OR_FOLLOWER;
-    } else {
-        append(produced, partition);
-    }
-    producing->waiting--;
-    producing_go_on(producing);
-}
-
-/* false: it belongs to no transaction. What is wrong with it, if anything, the log finds out. */
-static bool view_writer(const struct produced *produced, struct txn_producer_id *producer)
-{
-    struct record_batch batch;
-    if (batch_view(produced->asked->records.data, (size_t)produced->asked->records.size, &batch))
-        return false;
-    *producer = (struct txn_producer_id){batch.producer_id, batch.producer_epoch};
-    return (batch.attributes & BATCH_TRANSACTIONAL) && batch.producer_id >= 0;
-}
-
-static int16_t check_for_txn(const struct produce_request *body)
-{
-    return body->acks != -1                    ? KE_INVALID_REQUIRED_ACKS
-           : str_empty(body->transactional_id) ? KE_INVALID_TXN_STATE
-                                               : KE_NONE;
-}
-
-/* Older clients add partitions to their transactions themselves. */
-static bool adds_to_txn(const struct request *request)
-{
-    return request->version >= 12;
-}
-
-bool produced_needs_guard(const struct produced *produced, const struct partition *partition)
-{
-    const struct request *request = produced->producing->request;
-    struct txn_producer_id producer;
-    return partition->log && view_writer(produced, &producer) &&
-           (check_for_txn(request->body) || txn_guard_needed(producing_node(produced->producing), partition,
-                                                             producer, !adds_to_txn(request)));
-}
-
-/* The transaction's coordinator is asked first. */
-static void guard(struct produced *produced, struct partition *partition)
-{
-    const struct request *request = produced->producing->request;
-    const struct produce_request *body = request->body;
-    struct txn_guard_how how = {.txn_id = body->transactional_id, .add = adds_to_txn(request)};
-    produced->result->error_code = check_for_txn(body);
-    if (produced->result->error_code)
-        return;
-    view_writer(produced, &how.producer);
-    const struct txn_guard *first = produced->producing->first_guard;
-    if (first && (first->producer.id != how.producer.id || first->producer.epoch != how.producer.epoch)) {
-        produced->result->error_code = KE_INVALID_PRODUCER_ID_MAPPING; /* A request is of one producer. */
-        return;
-    }
-    produced->producing->first_guard = &produced->guard;
-    produced->guard.go = on_guarded;
-    produced->producing->waiting++;
-    txn_guard(producing_node(produced->producing), partition, &how, &produced->guard);
-}
-
-/* ---- the request ---- */
-
-static void take(struct produced *produced, struct partition *partition)
-{
-    bool leads = partition->role == PARTITION_LEADER;
-    if (leads)
-        reviewing_begin(produced, partition);
-    bool quick = !leads || reviewing_is_quick(produced, 0);
-    if (!quick && !produced->producing->request->conn)
-        refuse(producing_node(produced->producing), produced, KE_REQUEST_TIMED_OUT);
-    else if (!quick)
-        reviewing_hand_over(produced);
-    else if (leads && produced_needs_guard(produced, partition))
-        guard(produced, partition);
-    else
-        append(produced, partition);
-}
-
-void produced_resume(struct produced *produced)
-{
-    struct partition *partition = produced_partition(produced);
-    if (produced->producing->expired)
-        refuse(producing_node(produced->producing), produced, KE_REQUEST_TIMED_OUT);
-    else if (!partition)
-        produced->result->error_code = KE_NOT_LEADER_OR_FOLLOWER;
-    else
-        take(produced, partition);
 }
 
 /* Consumers of that time cannot read it (KIP-110). */
@@ -377,18 +39,18 @@ static bool is_too_new(const struct request *request, const struct produce_reque
            batch_codec(&batch) == CODEC_ZSTD;
 }
 
-static void produce_one(struct node *node, struct producing *producing, struct str topic_name,
+static void produce_one(struct produce_api *api, struct producing *producing, struct str topic_name,
                         struct uuid topic_id, const struct produce_request_partition *asked,
                         struct produce_response_partition *result)
 {
     struct partition *partition = topic_name.size > 0
-                                      ? replicas_find_named(&node->replicas, topic_name, asked->index)
-                                      : replicas_find(&node->replicas, topic_id, asked->index);
+                                      ? replicas_find_named(api->replicas, topic_name, asked->index)
+                                      : replicas_find(api->replicas, topic_id, asked->index);
     result->index = asked->index;
     result->base_offset = -1;
     if (!partition) {
-        const struct topic *known = topic_name.size > 0 ? image_topic(node->view.image, topic_name)
-                                                        : image_topic_by_id(node->view.image, topic_id);
+        const struct topic *known = topic_name.size > 0 ? image_topic(api->view->image, topic_name)
+                                                        : image_topic_by_id(api->view->image, topic_id);
         result->error_code =
             known || topic_name.size > 0 ? absent_error(known, asked->index) : KE_UNKNOWN_TOPIC_ID;
         return;
@@ -412,17 +74,17 @@ static void produce_one(struct node *node, struct producing *producing, struct s
     if (producing->lines_up && asked->records.size >= BATCH_HEADER)
         line_join(produced);
     else
-        take(produced, partition);
+        produced_take(produced, partition);
 }
 
 /* An error that concerns all of it. */
-static int16_t check_request(const struct node *node, const struct request *request)
+static int16_t check_request(const struct produce_api *api, const struct request *request)
 {
     const struct produce_request *asked = request->body;
     struct record_batch batch;
     if (asked->acks < -1 || asked->acks > 1)
         return KE_INVALID_REQUIRED_ACKS;
-    for (int32_t t = 0; t < asked->topics.count && node->view.acl_rules.on; t++)
+    for (int32_t t = 0; t < asked->topics.count && api->view->acl_rules.on; t++)
         for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++) {
             const struct records *records = &asked->topics.items[t].partitions.items[p].records;
             if (records->size > 0 && !batch_view(records->data, (size_t)records->size, &batch) &&
@@ -432,7 +94,7 @@ static int16_t check_request(const struct node *node, const struct request *requ
     return KE_NONE;
 }
 
-void handle_produce(struct node *node, struct request *request)
+void handle_produce(struct produce_api *api, struct request *request)
 {
     struct arena *arena = &request->arena;
     const struct produce_request *asked = request->body;
@@ -447,8 +109,9 @@ void handle_produce(struct node *node, struct request *request)
     producing->waiting = producing->lined = 1; /* Until all has been handed in. */
     producing->waits = arena_zalloc(arena, (size_t)partitions * sizeof *producing->waits);
     request->context = producing;
+    request->timer.fire = on_timeout; /* producing_go_on() sets the timer. */
     wire_array(arena, &response->topics, produce_response_topic, asked->topics.count);
-    int16_t refused = check_request(node, request);
+    int16_t refused = check_request(api, request);
     for (int32_t t = 0; t < asked->topics.count; t++) {
         const struct produce_request_topic *topic = &asked->topics.items[t];
         struct produce_response_topic *out = &response->topics.items[t];
@@ -459,7 +122,7 @@ void handle_produce(struct node *node, struct request *request)
             refused ? refused : check_topic_access(request, ACL_WRITE, topic->name, topic->topic_id);
         for (int32_t p = 0; p < topic->partitions.count; p++) {
             if (!error) {
-                produce_one(node, producing, topic->name, topic->topic_id, &topic->partitions.items[p],
+                produce_one(api, producing, topic->name, topic->topic_id, &topic->partitions.items[p],
                             &out->partitions.items[p]);
                 continue;
             }
@@ -468,11 +131,24 @@ void handle_produce(struct node *node, struct request *request)
             out->partitions.items[p].error_code = error;
         }
     }
-    response->throttle_time_ms = throttle(node, request, QUOTA_PRODUCE, (double)request->frame->size);
+    response->throttle_time_ms = throttle(api->common, request, QUOTA_PRODUCE, (double)request->frame->size);
     if (asked->acks == 0)
         conn_throttle(request->conn, response->throttle_time_ms);
     producing->waiting--;
     producing->lined--;
     producing_go_on(producing);
-    line_keep_short(node);
+    line_keep_short(api);
+}
+
+void produce_init(struct produce_api *api)
+{
+    reviews_init(api);
+    line_init(api);
+}
+
+void produce_free(struct produce_api *api)
+{
+    refusals_free(&api->refusals);
+    for (int i = 0; i < SHARDS_MAX; i++)
+        codec_spare_free(&api->codec_spares[i]);
 }

@@ -9,8 +9,12 @@
  * enough to do, and a little later while large requests are pouring in, of which a turn seldom brings more
  * than one to its end.
  */
-#include "broker/api/data/producing.h"
+#include "broker/api/data/produce_line.h"
 
+#include "broker/api/common/quotas.h"
+#include "broker/api/data/produce_append.h"
+#include "broker/api/data/produce_review.h"
+#include "broker/api/data/producing.h"
 #include "common/bugs.h"
 
 enum { SHARD_BYTES = 1024 * 1024 }; /* For each shard in a round: a millisecond at worst. */
@@ -32,18 +36,20 @@ static struct lined *lined_of(struct list *link)
     return container_of(link, struct lined, link);
 }
 
-void line_init(struct node *node)
+void line_init(struct produce_api *api)
 {
-    list_init(&node->line.batches);
-    node->line.shard_bytes = SHARD_BYTES;
+    list_init(&api->line.batches);
+    api->line.shard_bytes = SHARD_BYTES;
+    api->line_join = line_join;
+    api->line_call_back = line_call_back;
 }
 
 /* Who pays for the time that his requests take has them done while it is measured. */
 bool line_is_for(const struct request *request)
 {
-    struct node *node = request->server->owner;
+    struct produce_api *api = produce_api_of(request);
     return request->conn->unwritten ||
-           (node->replicas.shards.count > 1 && !request_quota(node, request, QUOTA_REQUEST));
+           (api->replicas->shards.count > 1 && !request_quota(api->common, request, QUOTA_REQUEST));
 }
 
 /* ---- the line ---- */
@@ -52,11 +58,11 @@ static void enter(struct lined *lined)
 {
     const struct produced *produced = lined->produced;
     struct producing *producing = produced->producing;
-    struct node *node = producing_node(producing);
+    struct produce_api *api = producing_api(producing);
     const struct partition *partition = produced_partition(produced);
     bool plain = !partition || reviewing_is_needless(produced, partition);
-    list_push(&node->line.batches, &lined->link);
-    node->line.bytes += CHORE_BYTES + (size_t)produced->asked->records.size + (plain ? 0 : node->review_most);
+    list_push(&api->line.batches, &lined->link);
+    api->line.bytes += CHORE_BYTES + (size_t)produced->asked->records.size + (plain ? 0 : api->review_most);
     if (producing->request->conn)
         producing->request->conn->unwritten++;
 }
@@ -92,7 +98,7 @@ void line_call_back(struct producing *producing)
 
 /* ---- the round ---- */
 
-static void hand_in(struct node *node, struct lined *lined)
+static void hand_in(struct produce_api *api, struct lined *lined)
 {
     struct produced *produced = lined->produced;
     struct partition *partition = produced_partition(produced);
@@ -101,7 +107,7 @@ static void hand_in(struct node *node, struct lined *lined)
     reviewing_begin(produced, partition);
     bool unfolds = produced->reviewing && produced->reviewing->state == REVIEW_DUE;
     lined->chore.bytes = (size_t)produced->asked->records.size * (unfolds ? UNFOLDING : 1);
-    shards_add(&node->replicas.shards, partition, &lined->chore);
+    shards_add(&api->replicas->shards, partition, &lined->chore);
 }
 
 /* An earlier request of the same client, if helpers have some of it; otherwise NULL. */
@@ -138,38 +144,38 @@ static void take_back(struct lined *lined)
     producing_go_on(producing);
 }
 
-static void write_all(struct node *node)
+static void write_all(struct produce_api *api)
 {
-    struct list *batches = &node->line.batches;
+    struct list *batches = &api->line.batches;
     list_each(batches, link)
-        hand_in(node, lined_of(link));
-    shards_run(&node->replicas.shards, node->runtime.env);
+        hand_in(api, lined_of(link));
+    shards_run(&api->replicas->shards, api->runtime->env);
     while (!list_empty(batches))
         take_back(lined_of(batches->next));
-    node->line.bytes = 0;
+    api->line.bytes = 0;
 }
 
 /* The time goes to the account of who has filled it up: mostly, of those who ask for most (net/turns.h). */
-void line_keep_short(struct node *node)
+void line_keep_short(struct produce_api *api)
 {
-    int shards = node->replicas.shards.count;
-    if (node->line.bytes >= node->line.shard_bytes * (size_t)(shards < SHARES_MOST ? shards : SHARES_MOST))
-        write_all(node);
+    int shards = api->replicas->shards.count;
+    if (api->line.bytes >= api->line.shard_bytes * (size_t)(shards < SHARES_MOST ? shards : SHARES_MOST))
+        write_all(api);
 }
 
-void line_settle(struct node *node)
+void line_settle(struct produce_api *api)
 {
-    if (list_empty(&node->line.batches))
+    if (list_empty(&api->line.batches))
         return;
-    const struct request *first = lined_of(node->line.batches.next)->produced->producing->request;
-    if (!node->server.pouring || env_now_ns(node->runtime.env) - first->arrived_ns >= PATIENCE_NS)
-        write_all(node);
+    const struct request *first = lined_of(api->line.batches.next)->produced->producing->request;
+    if (!api->server->pouring || env_now_ns(api->runtime->env) - first->arrived_ns >= PATIENCE_NS)
+        write_all(api);
 }
 
-void line_free(struct node *node)
+void line_free(struct produce_api *api)
 {
-    while (!list_empty(&node->line.batches)) {
-        struct lined *lined = lined_of(node->line.batches.next);
+    while (!list_empty(&api->line.batches)) {
+        struct lined *lined = lined_of(api->line.batches.next);
         lined->produced->producing->expired = true;
         take_back(lined);
     }

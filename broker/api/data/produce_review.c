@@ -5,6 +5,10 @@
  * anything else is done with the batch, and the node serves everybody else meanwhile. Whoever sent it is not
  * heard until then, so that all he writes keeps its order.
  */
+#include "broker/api/data/produce_review.h"
+
+#include "broker/api/common/quotas.h"
+#include "broker/api/data/produce_append.h"
 #include "broker/api/data/producing.h"
 
 /* What is looked at here and now: of a batch, and of all in one request. */
@@ -12,10 +16,10 @@ enum { PACKED_MOST = 64 * 1024, UNPACKED_MOST = 256 * 1024, REQUEST_UNPACKED_MOS
 enum { OPENING_BYTES = 1024 }; /* To begin with a batch takes as long as to unpack so many. */
 enum { HELPERS_LEAST = 2 };
 
-void reviews_init(struct node *node)
+void reviews_init(struct produce_api *api)
 {
-    list_init(&node->reviews);
-    node->review_most = UNPACKED_MOST;
+    list_init(&api->reviews);
+    api->review_most = UNPACKED_MOST;
 }
 
 bool reviewing_is_needless(const struct produced *produced, const struct partition *partition)
@@ -40,40 +44,40 @@ void reviewing_begin(struct produced *produced, const struct partition *partitio
     reviewing->batch = batch;
     reviewing->state = batch.size <= PACKED_MOST ? REVIEW_DUE : REVIEW_TOO_LONG;
     review_begin(&reviewing->review, partition, &reviewing->batch,
-                 env_wall(producing_node(produced->producing)->runtime.env));
+                 env_wall(producing_api(produced->producing)->runtime->env));
     produced->reviewing = reviewing;
 }
 
 bool reviewing_is_quick(const struct produced *produced, int shard)
 {
     struct reviewing *reviewing = produced->reviewing;
-    struct node *node = producing_node(produced->producing);
+    struct produce_api *api = producing_api(produced->producing);
     int64_t *unpacked = &produced->producing->unpacked;
     if (!reviewing || reviewing->state != REVIEW_DUE)
         return !reviewing || reviewing->state == REVIEW_DONE;
     if (__atomic_load_n(unpacked, __ATOMIC_RELAXED) > REQUEST_UNPACKED_MOST)
         return false;
     struct review *review = &reviewing->review;
-    review->rules.spare = &node->codec_spares[shard];
-    bool done = review_work(review, node->review_most);
+    review->rules.spare = &api->codec_spares[shard];
+    bool done = review_work(review, api->review_most);
     review->rules.spare = NULL;
     reviewing->state = done ? REVIEW_DONE : REVIEW_TOO_LONG;
-    size_t bytes = done && !review->report.error ? review_cost(review) : node->review_most;
+    size_t bytes = done && !review->report.error ? review_cost(review) : api->review_most;
     __atomic_add_fetch(unpacked, (int64_t)bytes + OPENING_BYTES, __ATOMIC_RELAXED);
     return done;
 }
 
 /* ---- helpers ---- */
 
-static void start_reviews(struct node *node)
+static void start_reviews(struct produce_api *api)
 {
-    int shards = node->replicas.shards.count, most = shards > HELPERS_LEAST ? shards : HELPERS_LEAST;
-    while (node->reviewing < most && !list_empty(&node->reviews)) {
-        struct reviewing *next = container_of(node->reviews.next, struct reviewing, link);
+    int shards = api->replicas->shards.count, most = shards > HELPERS_LEAST ? shards : HELPERS_LEAST;
+    while (api->reviewing < most && !list_empty(&api->reviews)) {
+        struct reviewing *next = container_of(api->reviews.next, struct reviewing, link);
         list_unlink(&next->link);
-        node->reviewing++;
-        next->begin_ns = env_now_ns(node->runtime.env);
-        node->runtime.env->ops->submit(node->runtime.env, &next->job);
+        api->reviewing++;
+        next->begin_ns = env_now_ns(api->runtime->env);
+        api->runtime->env->ops->submit(api->runtime->env, &next->job);
     }
 }
 
@@ -87,23 +91,23 @@ static void let_others_on(struct producing *producing)
     if (producing->request->conn)
         conn_release(producing->request->conn);
     if (--producing->reviews == 0)
-        line_call_back(producing);
+        producing_api(producing)->line_call_back(producing);
 }
 
 static void on_reviewed(struct job *job)
 {
     struct reviewing *reviewing = (struct reviewing *)(void *)job;
     struct producing *producing = reviewing->produced->producing;
-    struct node *node = producing_node(producing);
-    struct rate *rate = request_quota_as(node, producing->request, producing->user, QUOTA_REQUEST);
+    struct produce_api *api = producing_api(producing);
+    struct rate *rate = request_quota_as(api->common, producing->request, producing->user, QUOTA_REQUEST);
     if (rate)
-        charge_time(node, rate, reviewing->begin_ns);
+        charge_time(api->common, rate, reviewing->begin_ns);
     reviewing->state = REVIEW_DONE;
     producing->expired |= !producing->request->conn; /* What came behind it has not waited. */
-    node->reviewing--;
-    start_reviews(node);
+    api->reviewing--;
+    start_reviews(api);
     if (producing->lines_up)
-        line_join(reviewing->produced);
+        api->line_join(reviewing->produced);
     else
         produced_resume(reviewing->produced);
     let_others_on(producing);
@@ -114,15 +118,15 @@ static void on_reviewed(struct job *job)
 void reviewing_hand_over(struct produced *produced)
 {
     struct producing *producing = produced->producing;
-    struct node *node = producing_node(producing);
-    produced->reviewing->job = (struct job){.work = work, .done = on_reviewed, .lane = &node->reviews};
+    struct produce_api *api = producing_api(producing);
+    produced->reviewing->job = (struct job){.work = work, .done = on_reviewed, .lane = &api->reviews};
     if (!producing->user.data)
         producing->user = arena_str(&producing->request->arena, request_user(producing->request));
     producing->waiting++;
     producing->reviews++;
     conn_hold(producing->request->conn);
-    list_push(&node->reviews, &produced->reviewing->link);
-    start_reviews(node);
+    list_push(&api->reviews, &produced->reviewing->link);
+    start_reviews(api);
 }
 
 bool reviewing_withdraw(struct produced *produced)
@@ -132,4 +136,33 @@ bool reviewing_withdraw(struct produced *produced)
     list_unlink(&produced->reviewing->link);
     let_others_on(produced->producing);
     return true;
+}
+
+/* ---- the way down ---- */
+
+void produced_take(struct produced *produced, struct partition *partition)
+{
+    bool leads = partition->role == PARTITION_LEADER;
+    if (leads)
+        reviewing_begin(produced, partition);
+    bool quick = !leads || reviewing_is_quick(produced, 0);
+    if (!quick && !produced->producing->request->conn)
+        produced_refuse(producing_api(produced->producing), produced, KE_REQUEST_TIMED_OUT);
+    else if (!quick)
+        reviewing_hand_over(produced);
+    else if (leads && produced_needs_guard(produced, partition))
+        produced_guard(produced, partition);
+    else
+        produced_append(produced, partition);
+}
+
+void produced_resume(struct produced *produced)
+{
+    struct partition *partition = produced_partition(produced);
+    if (produced->producing->expired)
+        produced_refuse(producing_api(produced->producing), produced, KE_REQUEST_TIMED_OUT);
+    else if (!partition)
+        produced->result->error_code = KE_NOT_LEADER_OR_FOLLOWER;
+    else
+        produced_take(produced, partition);
 }

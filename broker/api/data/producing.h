@@ -1,23 +1,25 @@
 /*
- * producing.h - what the three files of Produce share.
+ * producing.h - what the four files of Produce share.
  *
  * THE WAY OF A BATCH. It may have to wait at each of these places, in this order:
  *
  *     produce_line.c     for the next round of the shards, if there are several
  *     produce_review.c   for a helper, if its records take long to look at; then in line again
  *     txn_guard.c        for the coordinator, if it is the first of a transaction
- *     produce.c          appended, for the replicas
+ *     produce_append.c   appended, for the replicas
  *
  * Wherever it waits, what its client has sent later for that partition does not pass it.
  */
 #ifndef BROKER_API_DATA_PRODUCING_H
 #define BROKER_API_DATA_PRODUCING_H
 
-#include "broker/api/api.h"
+#include "broker/api/common/txn_guard.h"
+#include "broker/api/data/produce_api.h"
+#include "broker/replica/replicas.h"
 
 struct reviewing {    /* A batch whose records are looked at before it is appended. */
     struct job job;   /* First. */
-    struct list link; /* In node->reviews. */
+    struct list link; /* In api->reviews. */
     enum { REVIEW_DUE, REVIEW_TOO_LONG, REVIEW_DONE } state;
     struct produced *produced;
     struct record_batch batch;
@@ -53,38 +55,9 @@ struct producing {
     struct produced *waits;
 };
 
-static inline struct node *producing_node(const struct producing *producing)
+static inline struct produce_api *producing_api(const struct producing *producing)
 {
-    return producing->request->server->owner;
+    return produce_api_of(producing->request);
 }
-
-/* ---- produce.c ---- */
-
-struct partition *produced_partition(const struct produced *produced); /* NULL: it is not here any more. */
-void produced_resume(struct produced *produced);                       /* It has waited, and goes on. */
-/* These two are for any shard. The first says whether the second would come too early. */
-bool produced_needs_guard(const struct produced *produced, const struct partition *partition);
-int16_t produced_write(const struct produced *produced, struct partition *partition,
-                       struct append_result *appended);
-void produced_conclude(struct produced *produced, struct partition *partition, int16_t error,
-                       const struct append_result *appended); /* What the node has to do after that. */
-/* Something of it waits no more, or all has been handed in. It may be answered, and gone, afterwards. */
-void producing_go_on(struct producing *producing);
-
-/* ---- produce_review.c ---- */
-
-bool reviewing_is_needless(const struct produced *produced, const struct partition *partition);
-void reviewing_begin(struct produced *produced, const struct partition *partition); /* If it needs one. */
-/* On that shard. true: its records have been looked at, or need not be. */
-bool reviewing_is_quick(const struct produced *produced, int shard);
-void reviewing_hand_over(struct produced *produced);
-bool reviewing_withdraw(struct produced *produced); /* false: it does not wait for a helper to be free. */
-
-/* ---- produce_line.c ---- */
-
-bool line_is_for(const struct request *request);
-void line_join(struct produced *produced);
-void line_call_back(struct producing *producing); /* Those `behind` it. */
-void line_keep_short(struct node *node);
 
 #endif

@@ -16,7 +16,10 @@
  * Clients send again in the old order. So such a batch is sent back once, and if it comes again there is none
  * in front of it.
  */
-#include "broker/api/api.h"
+#include "broker/api/data/refusals.h"
+
+#include "broker/replica/partition.h"
+#include "protocol/kafka_error.h"
 
 enum { IN_FLIGHT_MAX = 5 }; /* Of an idempotent producer, for a partition. */
 enum { KEY_SIZE = 16 + 4 + 8 + 2 };

@@ -1,22 +1,25 @@
 /* consumer_groups.c - ConsumerGroupHeartbeat and ConsumerGroupDescribe (KIP-848). */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/common/group_lookup.h"
+#include "broker/api/group/group_api.h"
 #include "broker/group/group.h"
 
 /* Only once the whole cluster can do it. */
-static int16_t check_level(const struct node *node)
+static int16_t check_level(const struct group_api *api)
 {
-    return image_feature(node->view.image, "group.version") > 0 ? KE_NONE : KE_UNSUPPORTED_VERSION;
+    return image_feature(api->view->image, "group.version") > 0 ? KE_NONE : KE_UNSUPPORTED_VERSION;
 }
 
-void handle_consumer_group_heartbeat(struct node *node, struct request *request)
+void handle_consumer_group_heartbeat(struct group_api *api, struct request *request)
 {
     const struct consumer_group_heartbeat_request *body = request->body;
     struct groups *groups;
-    int16_t error = check_level(node);
+    int16_t error = check_level(api);
     for (int32_t i = 0; i < body->subscribed_topic_names.count && !error; i++)
         error = check_access(request, ACL_DESCRIBE, ACL_TOPIC, body->subscribed_topic_names.items[i]);
     if (!error)
-        error = str_empty(body->group_id) ? KE_INVALID_REQUEST : find_groups(node, body->group_id, &groups);
+        error = str_empty(body->group_id) ? KE_INVALID_REQUEST
+                                          : find_groups(api->common, body->group_id, &groups);
     if (!error) {
         consumer_heartbeat(groups, request);
         return;
@@ -29,28 +32,7 @@ void handle_consumer_group_heartbeat(struct node *node, struct request *request)
 
 typedef struct consumer_group_describe_response_member member_out;
 
-void *name_partitions(const struct node *node, const struct partition_set *set, struct arena *arena,
-                      int32_t *count)
-{
-    int32_t topics = 0;
-    const struct topic_partitions *from = pset_write(set, arena, &topics);
-    struct consumer_group_describe_response_topic_partition *named =
-        wire_make(arena, &consumer_group_describe_response_topic_partition_schema, topics);
-    *count = 0;
-    for (int32_t i = 0; i < topics; i++) {
-        const struct topic *topic = image_topic_by_id(node->view.image, from[i].topic_id);
-        if (!topic)
-            continue;
-        struct consumer_group_describe_response_topic_partition *to = &named[(*count)++];
-        to->topic_id = topic->id;
-        to->topic_name = str_of(topic->name);
-        to->partitions.items = from[i].partitions.items;
-        to->partitions.count = from[i].partitions.count;
-    }
-    return named;
-}
-
-static void describe_member(const struct node *node, const struct consumer_member *member,
+static void describe_member(const struct group_api *api, const struct consumer_member *member,
                             struct arena *arena, member_out *out)
 {
     out->member_id = str_of(member->id);
@@ -64,17 +46,17 @@ static void describe_member(const struct node *node, const struct consumer_membe
     out->subscribed_topic_regex = str_of(member->regex);
     out->member_type = member->classic_session_ms ? 0 : 1;
     out->assignment.topic_partitions.items =
-        name_partitions(node, &member->assigned, arena, &out->assignment.topic_partitions.count);
+        name_partitions(api->common, &member->assigned, arena, &out->assignment.topic_partitions.count);
     out->target_assignment.topic_partitions.items =
-        name_partitions(node, &member->target, arena, &out->target_assignment.topic_partitions.count);
+        name_partitions(api->common, &member->target, arena, &out->target_assignment.topic_partitions.count);
 }
 
 /* Kafka tells nothing about the members if one of them has a topic that the client may not see. */
 static bool shows_hidden(const struct request *request,
                          const struct consumer_group_describe_response_group *out)
 {
-    const struct node *node = request->server->owner;
-    for (int32_t m = 0; node->view.acl_rules.on && m < out->members.count; m++) {
+    const struct group_api *api = group_api_of(request);
+    for (int32_t m = 0; api->view->acl_rules.on && m < out->members.count; m++) {
         const member_out *member = &out->members.items[m];
         for (int32_t t = 0; t < member->assignment.topic_partitions.count; t++)
             if (!may_quietly(request, ACL_DESCRIBE, ACL_TOPIC,
@@ -88,7 +70,7 @@ static bool shows_hidden(const struct request *request,
     return false;
 }
 
-void handle_consumer_group_describe(struct node *node, struct request *request)
+void handle_consumer_group_describe(struct group_api *api, struct request *request)
 {
     const struct consumer_group_describe_request *body = request->body;
     struct arena *arena = &request->arena;
@@ -102,12 +84,12 @@ void handle_consumer_group_describe(struct node *node, struct request *request)
         struct consumer_group_describe_response_group *out = &response->groups.items[i];
         struct groups *groups;
         out->group_id = body->group_ids.items[i];
-        out->error_code = check_level(node);
+        out->error_code = check_level(api);
         if (!out->error_code)
             out->error_code = check_access(request, ACL_DESCRIBE, ACL_GROUP, out->group_id);
         if (!out->error_code)
-            out->error_code =
-                str_empty(out->group_id) ? KE_INVALID_GROUP_ID : find_groups(node, out->group_id, &groups);
+            out->error_code = str_empty(out->group_id) ? KE_INVALID_GROUP_ID
+                                                       : find_groups(api->common, out->group_id, &groups);
         const struct group *group = out->error_code ? NULL : group_find(groups, out->group_id);
         if (!out->error_code && (!group || !group->consumer)) {
             out->error_code = KE_GROUP_ID_NOT_FOUND;
@@ -129,7 +111,7 @@ void handle_consumer_group_describe(struct node *node, struct request *request)
         wire_array(arena, &out->members, consumer_group_describe_response_member,
                    (int32_t)group->consumer->members.count);
         for (size_t at = 0; map_next(&group->consumer->members, &at, &member);)
-            describe_member(node, member, arena, &out->members.items[count++]);
+            describe_member(api, member, arena, &out->members.items[count++]);
         if (shows_hidden(request, out)) {
             *out = *wire_new(arena, consumer_group_describe_response_group);
             out->group_id = body->group_ids.items[i];

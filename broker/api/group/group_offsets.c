@@ -1,5 +1,9 @@
 /* group_offsets.c - OffsetCommit, TxnOffsetCommit, OffsetFetch and OffsetDelete. */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/common/group_lookup.h"
+#include "broker/api/common/loading.h"
+#include "broker/api/common/txn_guard.h"
+#include "broker/api/group/group_api.h"
 #include "broker/group/group.h"
 
 static int16_t check_partition(const struct topic *topic, int32_t partition)
@@ -17,9 +21,9 @@ static int64_t length_of(struct str text)
     return length * 3 >= text.size ? length : text.size; /* No text has more bytes for each. */
 }
 
-static int16_t check_metadata(const struct node *node, struct str metadata)
+static int16_t check_metadata(const struct group_api *api, struct str metadata)
 {
-    return length_of(metadata) > config_int(node->runtime.config, "offset.metadata.max.bytes")
+    return length_of(metadata) > config_int(api->runtime->config, "offset.metadata.max.bytes")
                ? KE_OFFSET_METADATA_TOO_LARGE
                : KE_NONE;
 }
@@ -43,11 +47,11 @@ static int16_t check_room(const struct group *group, const struct topic *topic, 
 }
 
 /* The group, if this member may commit to it. One that keeps offsets without members needs no joining. */
-static int16_t open_group(struct node *node, struct str group_id, const struct commit_right *right,
+static int16_t open_group(struct group_api *api, struct str group_id, const struct commit_right *right,
                           struct group **group)
 {
     struct groups *groups;
-    int16_t error = find_groups(node, group_id, &groups);
+    int16_t error = find_groups(api->common, group_id, &groups);
     if (error)
         return error;
     if (!coordinator_writable(groups->shard))
@@ -66,15 +70,15 @@ static int16_t open_group(struct node *node, struct str group_id, const struct c
 /* ---- OffsetCommit ---- */
 
 /* Had it been given the partitions before the epoch that it names was over? */
-static bool is_late(const struct node *node, const struct request *request, const struct group *group)
+static bool is_late(const struct group_api *api, const struct request *request, const struct group *group)
 {
     const struct offset_commit_request *body = request->body;
     int32_t epoch = body->generation_id_or_member_epoch;
     bool had = true;
     for (int32_t t = 0; had && t < body->topics.count; t++) {
         const struct topic *topic = request->version >= 10
-                                        ? image_topic_by_id(node->view.image, body->topics.items[t].topic_id)
-                                        : image_topic(node->view.image, body->topics.items[t].name);
+                                        ? image_topic_by_id(api->view->image, body->topics.items[t].topic_id)
+                                        : image_topic(api->view->image, body->topics.items[t].name);
         had = topic != NULL;
         for (int32_t p = 0; had && p < body->topics.items[t].partitions.count; p++)
             had = group_had(group, body->member_id, epoch, topic,
@@ -83,7 +87,7 @@ static bool is_late(const struct node *node, const struct request *request, cons
     return had;
 }
 
-void handle_offset_commit(struct node *node, struct request *request)
+void handle_offset_commit(struct group_api *api, struct request *request)
 {
     const struct offset_commit_request *body = request->body;
     struct arena *arena = &request->arena;
@@ -92,16 +96,16 @@ void handle_offset_commit(struct node *node, struct request *request)
                                  body->generation_id_or_member_epoch, false, request->version < 9};
     struct group *group = NULL;
     int16_t denied = check_access(request, ACL_READ, ACL_GROUP, body->group_id);
-    int16_t refused = denied ? denied : open_group(node, body->group_id, &right, &group);
-    if (refused == KE_STALE_MEMBER_EPOCH && is_late(node, request, group))
+    int16_t refused = denied ? denied : open_group(api, body->group_id, &right, &group);
+    if (refused == KE_STALE_MEMBER_EPOCH && is_late(api, request, group))
         refused = KE_NONE;
     wire_array(arena, &response->topics, offset_commit_response_topic, body->topics.count);
     for (int32_t t = 0; t < body->topics.count; t++) {
         const struct offset_commit_request_topic *asked = &body->topics.items[t];
         struct offset_commit_response_topic *out = &response->topics.items[t];
         const struct topic *topic = request->version >= 10
-                                        ? image_topic_by_id(node->view.image, asked->topic_id)
-                                        : image_topic(node->view.image, asked->name);
+                                        ? image_topic_by_id(api->view->image, asked->topic_id)
+                                        : image_topic(api->view->image, asked->name);
         out->name = asked->name;
         out->topic_id = asked->topic_id;
         wire_array(arena, &out->partitions, offset_commit_response_partition, asked->partitions.count);
@@ -114,7 +118,7 @@ void handle_offset_commit(struct node *node, struct request *request)
                             : !topic && request->version >= 10
                                 ? KE_UNKNOWN_TOPIC_ID
                                 : check_partition(topic, from->partition_index);
-            error = error ? error : check_metadata(node, from->committed_metadata);
+            error = error ? error : check_metadata(api, from->committed_metadata);
             error = error ? error
                           : check_room(group, topic, from->partition_index, from->committed_metadata, false);
             out->partitions.items[p] =
@@ -128,7 +132,7 @@ void handle_offset_commit(struct node *node, struct request *request)
                                                  .leader_epoch = from->committed_leader_epoch,
                                                  .metadata = from->committed_metadata,
                                                  .expire_ms = body->retention_time_ms >= 0
-                                                                  ? env_wall(node->runtime.env) +
+                                                                  ? env_wall(api->runtime->env) +
                                                                         span_of(body->retention_time_ms)
                                                                   : -1,
                                                  .producer_id = -1});
@@ -145,12 +149,12 @@ void handle_offset_commit(struct node *node, struct request *request)
 
 /* ---- TxnOffsetCommit (KIP-98, KIP-447) ---- */
 
-static bool is_late_txn(const struct node *node, const struct txn_offset_commit_request *body,
+static bool is_late_txn(const struct group_api *api, const struct txn_offset_commit_request *body,
                         const struct group *group)
 {
     bool had = true;
     for (int32_t t = 0; had && t < body->topics.count; t++) {
-        const struct topic *topic = image_topic(node->view.image, body->topics.items[t].name);
+        const struct topic *topic = image_topic(api->view->image, body->topics.items[t].name);
         had = topic != NULL;
         for (int32_t p = 0; had && p < body->topics.items[t].partitions.count; p++)
             had = group_had(group, body->member_id, body->generation_id, topic,
@@ -160,7 +164,7 @@ static bool is_late_txn(const struct node *node, const struct txn_offset_commit_
 }
 
 /* `refused`: the transaction's coordinator said no. */
-static void commit_in_txn(struct node *node, struct request *request, int16_t refused)
+static void commit_in_txn(struct group_api *api, struct request *request, int16_t refused)
 {
     const struct txn_offset_commit_request *body = request->body;
     struct arena *arena = &request->arena;
@@ -168,15 +172,15 @@ static void commit_in_txn(struct node *node, struct request *request, int16_t re
     struct commit_right right = {body->member_id, body->group_instance_id, body->generation_id, true, true};
     struct group *group = NULL;
     bool denied = refused;
-    refused = refused ? refused : open_group(node, body->group_id, &right, &group);
+    refused = refused ? refused : open_group(api, body->group_id, &right, &group);
     if (refused == KE_STALE_MEMBER_EPOCH) /* Producers do not know this word. */
-        refused = is_late_txn(node, body, group) ? KE_NONE : KE_ILLEGAL_GENERATION;
+        refused = is_late_txn(api, body, group) ? KE_NONE : KE_ILLEGAL_GENERATION;
     bool written = false;
     wire_array(arena, &response->topics, txn_offset_commit_response_topic, body->topics.count);
     for (int32_t t = 0; t < body->topics.count; t++) {
         const struct txn_offset_commit_request_topic *asked = &body->topics.items[t];
         struct txn_offset_commit_response_topic *out = &response->topics.items[t];
-        const struct topic *topic = image_topic(node->view.image, asked->name);
+        const struct topic *topic = image_topic(api->view->image, asked->name);
         out->name = asked->name;
         wire_array(arena, &out->partitions, txn_offset_commit_response_partition, asked->partitions.count);
         int16_t hidden = denied ? KE_NONE : check_access(request, ACL_READ, ACL_TOPIC, asked->name);
@@ -185,7 +189,7 @@ static void commit_in_txn(struct node *node, struct request *request, int16_t re
             int16_t error = hidden    ? hidden
                             : refused ? refused
                                       : check_partition(topic, from->partition_index);
-            error = error ? error : check_metadata(node, from->committed_metadata);
+            error = error ? error : check_metadata(api, from->committed_metadata);
             error = error ? error
                           : check_room(group, topic, from->partition_index, from->committed_metadata, true);
             out->partitions.items[p] =
@@ -228,31 +232,37 @@ static void on_guarded(struct txn_guard *guard, int16_t error)
         error = KE_INVALID_TXN_STATE;
     if (error == KE_PRODUCER_FENCED)
         error = KE_INVALID_PRODUCER_EPOCH;
-    commit_in_txn(request->server->owner, request, later ? KE_COORDINATOR_LOAD_IN_PROGRESS : error);
+    commit_in_txn(group_api_of(request), request, later ? KE_COORDINATOR_LOAD_IN_PROGRESS : error);
 }
 
-void handle_txn_offset_commit(struct node *node, struct request *request)
+static void txn_offset_commit_again(struct request *request)
+{
+    handle_txn_offset_commit(group_api_of(request), request);
+}
+
+void handle_txn_offset_commit(struct group_api *api, struct request *request)
 {
     const struct txn_offset_commit_request *body = request->body;
     struct txn_guard_how how = {.txn_id = body->transactional_id,
                                 .producer = {body->producer_id, body->producer_epoch},
                                 .add = request->version >= 5};
     struct groups *groups;
-    if (loads_first(node, request, COORDINATOR_GROUP, body->group_id, handle_txn_offset_commit))
+    if (loads_first(api->common, request, COORDINATOR_GROUP, body->group_id, txn_offset_commit_again))
         return;
     int16_t error = check_access(request, ACL_WRITE, ACL_TXN_ID, how.txn_id);
     if (!error)
         error = check_access(request, ACL_READ, ACL_GROUP, body->group_id);
     if (!error)
-        error = str_empty(how.txn_id) || how.producer.id < 0 ? KE_INVALID_REQUEST
-                                                             : find_groups(node, body->group_id, &groups);
-    if (error || !txn_guard_needed(node, groups->shard->partition, how.producer, false)) {
-        commit_in_txn(node, request, error);
+        error = str_empty(how.txn_id) || how.producer.id < 0
+                    ? KE_INVALID_REQUEST
+                    : find_groups(api->common, body->group_id, &groups);
+    if (error || !txn_guard_needed(api->common, groups->shard->partition, how.producer, false)) {
+        commit_in_txn(api, request, error);
         return;
     }
     struct guarded_commit *guarded = arena_zalloc(&request->arena, sizeof *guarded);
     *guarded = (struct guarded_commit){{.go = on_guarded}, request};
-    txn_guard(node, groups->shard->partition, &how, &guarded->guard);
+    txn_guard(api->common, groups->shard->partition, &how, &guarded->guard);
 }
 
 /* ---- OffsetFetch: one group in older versions, a list of them in newer ones ---- */
@@ -280,7 +290,7 @@ static void put_offset(const struct group *group, struct str topic, int32_t part
 
 static void fetch_all(struct request *request, const struct group *group, group_out *out)
 {
-    const struct node *node = request->server->owner;
+    const struct group_api *api = group_api_of(request);
     struct arena *arena = &request->arena;
     bool stable = ((const struct offset_fetch_request *)request->body)->require_stable;
     struct map topics = {0}; /* Name -> its place in the answer. */
@@ -292,7 +302,7 @@ static void fetch_all(struct request *request, const struct group *group, group_
     for (size_t at = 0; group && map_next(&group->offsets, &at, &offset); topic->partitions.count++) {
         if ((topic = map_get_str(&topics, str_of(offset->topic))))
             continue;
-        const struct topic *known = image_topic(node->view.image, str_of(offset->topic));
+        const struct topic *known = image_topic(api->view->image, str_of(offset->topic));
         bool shown = known && may_describe(request, known->name);
         topic = shown ? &out->topics.items[out->topics.count++] : &hidden;
         topic->name = str_of(offset->topic);
@@ -316,7 +326,7 @@ static void fetch_all(struct request *request, const struct group *group, group_
 static void fetch_group(struct request *request, const struct offset_fetch_request_group *asked,
                         group_out *out, struct shard **shard)
 {
-    struct node *node = request->server->owner;
+    struct group_api *api = group_api_of(request);
     struct arena *arena = &request->arena;
     bool stable = ((const struct offset_fetch_request *)request->body)->require_stable;
     int16_t version = request->version;
@@ -324,7 +334,7 @@ static void fetch_group(struct request *request, const struct offset_fetch_reque
     out->group_id = asked->group_id;
     out->error_code = check_access(request, ACL_DESCRIBE, ACL_GROUP, asked->group_id);
     if (!out->error_code)
-        out->error_code = find_groups(node, asked->group_id, &groups);
+        out->error_code = find_groups(api->common, asked->group_id, &groups);
     *shard = out->error_code ? NULL : groups->shard;
     struct group *group = out->error_code ? NULL : group_find(groups, asked->group_id);
     if (group && (group->consumer || group->streams) &&
@@ -343,7 +353,7 @@ static void fetch_group(struct request *request, const struct offset_fetch_reque
         const struct offset_fetch_request_group_topic *from = &asked->topics.items[t];
         topic_out *to = &out->topics.items[t];
         const struct topic *topic =
-            version >= 10 ? image_topic_by_id(node->view.image, from->topic_id) : NULL;
+            version >= 10 ? image_topic_by_id(api->view->image, from->topic_id) : NULL;
         to->name = topic ? str_of(topic->name) : from->name;
         to->topic_id = from->topic_id;
         wire_array(arena, &to->partitions, offset_fetch_response_group_topic_partition,
@@ -410,7 +420,12 @@ static bool is_lost_on(const struct request *request, const group_out *group)
            (strstr(conn->software, "rdkafka") || strstr(conn->software_version, "rdkafka"));
 }
 
-void handle_offset_fetch(struct node *node, struct request *request)
+static void offset_fetch_again(struct request *request)
+{
+    handle_offset_fetch(group_api_of(request), request);
+}
+
+void handle_offset_fetch(struct group_api *api, struct request *request)
 {
     const struct offset_fetch_request *body = request->body;
     struct arena *arena = &request->arena;
@@ -419,7 +434,8 @@ void handle_offset_fetch(struct node *node, struct request *request)
     int32_t count = flat ? 1 : body->groups.count, shard_count = 0;
     const struct offset_fetch_request_group *asked = flat ? from_flat(body, arena) : body->groups.items;
     struct shard **shards = arena_alloc(arena, ((size_t)count + 1) * sizeof *shards);
-    if (count == 1 && loads_first(node, request, COORDINATOR_GROUP, asked->group_id, handle_offset_fetch))
+    if (count == 1 &&
+        loads_first(api->common, request, COORDINATOR_GROUP, asked->group_id, offset_fetch_again))
         return;
     wire_array(arena, &response->groups, offset_fetch_response_group, count);
     for (int32_t i = 0; i < count; i++) {
@@ -439,14 +455,14 @@ void handle_offset_fetch(struct node *node, struct request *request)
 
 /* ---- OffsetDelete (KIP-496) ---- */
 
-void handle_offset_delete(struct node *node, struct request *request)
+void handle_offset_delete(struct group_api *api, struct request *request)
 {
     const struct offset_delete_request *body = request->body;
     struct arena *arena = &request->arena;
     struct offset_delete_response *response = wire_new(arena, offset_delete_response);
     struct groups *groups = NULL;
     response->error_code =
-        str_empty(body->group_id) ? KE_INVALID_GROUP_ID : find_groups(node, body->group_id, &groups);
+        str_empty(body->group_id) ? KE_INVALID_GROUP_ID : find_groups(api->common, body->group_id, &groups);
     struct group *group = response->error_code ? NULL : group_find(groups, body->group_id);
     if (!response->error_code && (!group || group->share))
         response->error_code = KE_GROUP_ID_NOT_FOUND;
@@ -472,7 +488,7 @@ void handle_offset_delete(struct node *node, struct request *request)
         for (int32_t p = 0; p < asked->partitions.count; p++) {
             int32_t partition = asked->partitions.items[p].partition_index;
             int16_t error =
-                refused ? refused : check_partition(image_topic(node->view.image, asked->name), partition);
+                refused ? refused : check_partition(image_topic(api->view->image, asked->name), partition);
             if (!error && read)
                 error = KE_GROUP_SUBSCRIBED_TO_TOPIC;
             out->partitions.items[p] = (struct offset_delete_response_partition){partition, error};

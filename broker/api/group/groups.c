@@ -1,56 +1,25 @@
 /* groups.c - JoinGroup, SyncGroup, Heartbeat, LeaveGroup; DescribeGroups, ListGroups, DeleteGroups. */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/common/group_lookup.h"
+#include "broker/api/common/loading.h"
+#include "broker/api/group/group_api.h"
 #include "broker/group/group.h"
 
 #include <ctype.h>
 
-int16_t find_groups(struct node *node, struct str group_id, struct groups **groups)
+static void join_group_again(struct request *request)
 {
-    struct shard *shard;
-    int16_t error = group_id.size > GROUP_ID_MAX
-                        ? KE_INVALID_GROUP_ID
-                        : coordinator_find(&node->coordinators, COORDINATOR_GROUP, group_id, &shard);
-    *groups = error ? NULL : shard->state;
-    return error;
+    handle_join_group(group_api_of(request), request);
 }
 
-int16_t find_groups_of(struct node *node, const char *type, struct str group_id, struct groups **groups)
-{
-    char feature[32];
-    text_join(feature, sizeof feature, str_of(type), ".version");
-    return image_feature(node->view.image, feature) < 1 ? KE_UNSUPPORTED_VERSION
-           : str_empty(group_id)                        ? KE_INVALID_GROUP_ID
-                                                        : find_groups(node, group_id, groups);
-}
-
-struct found_group find_described(struct request *request, const char *type, struct str group_id)
-{
-    struct groups *groups;
-    struct found_group found = {.error = check_access(request, ACL_DESCRIBE, ACL_GROUP, group_id),
-                                .why = STR_NULL};
-    if (!found.error)
-        found.error = find_groups_of(request->server->owner, type, group_id, &groups);
-    if (found.error)
-        return found;
-    found.group = group_find(groups, group_id);
-    if (found.group && strcmp(group_type(found.group), type) == 0)
-        return found;
-    found.error = KE_GROUP_ID_NOT_FOUND;
-    found.why = found.group
-                    ? arena_printf(&request->arena, "Group %.*s is not a %s group.", STR_ARG(group_id), type)
-                    : arena_printf(&request->arena, "Group %.*s not found.", STR_ARG(group_id));
-    found.group = NULL;
-    return found;
-}
-
-void handle_join_group(struct node *node, struct request *request)
+void handle_join_group(struct group_api *api, struct request *request)
 {
     const struct join_group_request *body = request->body;
     struct groups *groups;
-    if (loads_first(node, request, COORDINATOR_GROUP, body->group_id, handle_join_group))
+    if (loads_first(api->common, request, COORDINATOR_GROUP, body->group_id, join_group_again))
         return;
     int16_t error =
-        str_empty(body->group_id) ? KE_INVALID_GROUP_ID : find_groups(node, body->group_id, &groups);
+        str_empty(body->group_id) ? KE_INVALID_GROUP_ID : find_groups(api->common, body->group_id, &groups);
     if (!error) {
         classic_join(groups, request);
         return;
@@ -62,11 +31,11 @@ void handle_join_group(struct node *node, struct request *request)
     request_reply(request, response);
 }
 
-void handle_sync_group(struct node *node, struct request *request)
+void handle_sync_group(struct group_api *api, struct request *request)
 {
     const struct sync_group_request *body = request->body;
     struct groups *groups;
-    int16_t error = find_groups(node, body->group_id, &groups);
+    int16_t error = find_groups(api->common, body->group_id, &groups);
     /* From version 5 on clients must name what they believe in (KIP-559). */
     if (!error && request->version >= 5 && (body->protocol_type.size < 0 || body->protocol_name.size < 0))
         error = KE_INCONSISTENT_GROUP_PROTOCOL;
@@ -81,12 +50,12 @@ void handle_sync_group(struct node *node, struct request *request)
     request_reply(request, response);
 }
 
-void handle_heartbeat(struct node *node, struct request *request)
+void handle_heartbeat(struct group_api *api, struct request *request)
 {
     const struct heartbeat_request *body = request->body;
     struct heartbeat_response *response = wire_new(&request->arena, heartbeat_response);
     struct groups *groups;
-    int16_t error = find_groups(node, body->group_id, &groups);
+    int16_t error = find_groups(api->common, body->group_id, &groups);
     /* While the shard loads nobody can be told anything about his membership, so he keeps it. */
     response->error_code = error == KE_COORDINATOR_LOAD_IN_PROGRESS ? KE_NONE
                            : error                                  ? error
@@ -94,13 +63,13 @@ void handle_heartbeat(struct node *node, struct request *request)
     request_reply(request, response);
 }
 
-void handle_leave_group(struct node *node, struct request *request)
+void handle_leave_group(struct group_api *api, struct request *request)
 {
     const struct leave_group_request *body = request->body;
     struct leave_group_response *response = wire_new(&request->arena, leave_group_response);
     struct groups *groups = NULL;
     response->error_code =
-        str_empty(body->group_id) ? KE_INVALID_GROUP_ID : find_groups(node, body->group_id, &groups);
+        str_empty(body->group_id) ? KE_INVALID_GROUP_ID : find_groups(api->common, body->group_id, &groups);
     struct group *group = response->error_code ? NULL : group_find(groups, body->group_id);
     if (!response->error_code && !coordinator_writable(groups->shard))
         response->error_code = KE_COORDINATOR_NOT_AVAILABLE;
@@ -132,24 +101,6 @@ void handle_leave_group(struct node *node, struct request *request)
 
 /* ---- administration ---- */
 
-/* Why members had to share anew, latest first. Kafka has no field for it; only our own command and the survey
- * of broker/admin/ ask. */
-struct str rebalance_history(const struct group *group, struct request *request)
-{
-    struct buf text = {0};
-    uint32_t count = group->rebalance_count < REASONS_KEPT ? group->rebalance_count : REASONS_KEPT;
-    bool is_own = str_is(request->client_id, "cairn-cli") || str_is(request->client_id, "cairn-admin");
-    if (!is_own || count == 0)
-        return STR_NULL;
-    for (uint32_t i = 1; i <= count; i++) {
-        const struct rebalance *note = &group->rebalances[(group->rebalance_count - i) % REASONS_KEPT];
-        buf_printf(&text, "%s%lld %s", i > 1 ? "\n" : "", (long long)note->wall_ms, note->reason);
-    }
-    struct str copy = arena_str(&request->arena, (struct str){(char *)text.data, (int32_t)text.size});
-    buf_free(&text);
-    return copy;
-}
-
 static void describe(const struct group *group, struct arena *arena,
                      struct describe_groups_response_group *out)
 {
@@ -172,7 +123,7 @@ static void describe(const struct group *group, struct arena *arena,
                 .member_assignment = {member->assignment.data, (int32_t)member->assignment.size}};
 }
 
-void handle_describe_groups(struct node *node, struct request *request)
+void handle_describe_groups(struct group_api *api, struct request *request)
 {
     const struct describe_groups_request *body = request->body;
     struct arena *arena = &request->arena;
@@ -188,7 +139,7 @@ void handle_describe_groups(struct node *node, struct request *request)
         out->group_id = body->groups.items[i];
         out->error_code = check_access(request, ACL_DESCRIBE, ACL_GROUP, out->group_id);
         if (!out->error_code)
-            out->error_code = find_groups(node, out->group_id, &groups);
+            out->error_code = find_groups(api->common, out->group_id, &groups);
         if (out->error_code)
             continue;
         const struct group *group = group_find(groups, out->group_id);
@@ -234,7 +185,7 @@ static bool is_wanted(const struct map *words, const char *text)
     return words->count == 0 || map_get_str(words, lower(str_of(text), word));
 }
 
-void handle_list_groups(struct node *node, struct request *request)
+void handle_list_groups(struct group_api *api, struct request *request)
 {
     const struct list_groups_request *body = request->body;
     struct list_groups_response *response = wire_new(&request->arena, list_groups_response);
@@ -244,7 +195,7 @@ void handle_list_groups(struct node *node, struct request *request)
     bool all = may_quietly(request, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME);
     note_words(&states, body->states_filter.items, body->states_filter.count);
     note_words(&types, body->types_filter.items, body->types_filter.count);
-    for (size_t at = 0; map_next(&node->coordinators.shards[COORDINATOR_GROUP], &at, &shard);) {
+    for (size_t at = 0; map_next(&api->coordinators->shards[COORDINATOR_GROUP], &at, &shard);) {
         const struct groups *groups = shard->state;
         struct group *group;
         if (shard->loading)
@@ -268,7 +219,7 @@ void handle_list_groups(struct node *node, struct request *request)
     map_free(&types);
 }
 
-static void delete_groups(struct node *node, struct request *request)
+static void delete_groups(struct group_api *api, struct request *request)
 {
     const struct delete_groups_request *body = request->body;
     struct arena *arena = &request->arena;
@@ -282,7 +233,7 @@ static void delete_groups(struct node *node, struct request *request)
         out->group_id = body->groups_names.items[i];
         out->error_code = check_access(request, ACL_DELETE, ACL_GROUP, out->group_id);
         if (!out->error_code)
-            out->error_code = find_groups(node, out->group_id, &groups);
+            out->error_code = find_groups(api->common, out->group_id, &groups);
         if (out->error_code)
             continue;
         out->error_code = coordinator_writable(groups->shard) ? group_delete(groups, out->group_id)
@@ -304,10 +255,10 @@ static void on_cleared(void *context, const struct share_stop *stops, int32_t co
     (void)stops;
     (void)count; /* What has not gone keeps its group. */
     if (--clearing->waiting == 0)
-        delete_groups(clearing->request->server->owner, clearing->request);
+        delete_groups(group_api_of(clearing->request), clearing->request);
 }
 
-void handle_delete_groups(struct node *node, struct request *request)
+void handle_delete_groups(struct group_api *api, struct request *request)
 {
     const struct delete_groups_request *body = request->body;
     struct clearing *clearing = arena_zalloc(&request->arena, sizeof *clearing);
@@ -317,7 +268,7 @@ void handle_delete_groups(struct node *node, struct request *request)
         struct str name = body->groups_names.items[i];
         struct groups *groups;
         struct group *group =
-            may_quietly(request, ACL_DELETE, ACL_GROUP, name) && !find_groups(node, name, &groups)
+            may_quietly(request, ACL_DELETE, ACL_GROUP, name) && !find_groups(api->common, name, &groups)
                 ? group_find(groups, name)
                 : NULL;
         clearing->waiting++;

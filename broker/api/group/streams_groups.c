@@ -1,5 +1,8 @@
 /* streams_groups.c - StreamsGroupHeartbeat and StreamsGroupDescribe (KIP-1071). */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/common/auto_topics.h"
+#include "broker/api/common/group_lookup.h"
+#include "broker/api/group/group_api.h"
 #include "broker/group/group.h"
 
 /* ---- the topics of an application ---- */
@@ -41,7 +44,7 @@ static void explain(struct streams_group_heartbeat_response *response, struct ar
 }
 
 /* Has them made in the name of the member, whose right it has to be. He hears why it failed the last time. */
-static void create_internal_topics(struct node *node, struct request *request, struct streams *streams,
+static void create_internal_topics(struct group_api *api, struct request *request, struct streams *streams,
                                    struct streams_group_heartbeat_response *response)
 {
     enum { AGAIN_MS = 100 }; /* A heartbeat of a few bytes may stand for a megabyte of settings. */
@@ -58,21 +61,21 @@ static void create_internal_topics(struct node *node, struct request *request, s
             return;
         }
         describe_missing(missing, plan->missing.items[i].partitions, arena, &create->topics.items[i]);
-        if (!why && (why = map_get_str(&node->unmade, missing->name)))
+        if (!why && (why = map_get_str(&api->common->unmade, missing->name)))
             explain(response, arena, missing->name, why);
     }
-    if (env_now(node->runtime.env) < streams->create_ms)
+    if (env_now(api->runtime->env) < streams->create_ms)
         return;
-    streams->create_ms = env_now(node->runtime.env) + AGAIN_MS;
-    create_topics_for(node, request, create);
+    streams->create_ms = env_now(api->runtime->env) + AGAIN_MS;
+    create_topics_for(api->common, request, create);
 }
 
-void handle_streams_group_heartbeat(struct node *node, struct request *request)
+void handle_streams_group_heartbeat(struct group_api *api, struct request *request)
 {
     const struct streams_group_heartbeat_request *body = request->body;
     struct groups *groups;
     struct group *group;
-    int16_t error = find_groups_of(node, "streams", body->group_id, &groups);
+    int16_t error = find_groups_of(api->common, "streams", body->group_id, &groups);
     if (!error)
         error = check_topics(request);
     if (error) {
@@ -88,7 +91,7 @@ void handle_streams_group_heartbeat(struct node *node, struct request *request)
         return;
     }
     if (body->member_epoch >= 0 && group->streams->plan.missing.count)
-        create_internal_topics(node, request, group->streams, response);
+        create_internal_topics(api, request, group->streams, response);
     coordinator_reply(groups->shard, request, response);
 }
 
@@ -167,7 +170,7 @@ static bool may_see_topics(const struct request *request, const topology_value *
 static void describe(const struct group *group, struct request *request, group_out *out)
 {
     const struct streams *streams = group->streams;
-    const struct node *node = request->server->owner;
+    const struct group_api *api = group_api_of(request);
     const topology_value *topology = streams_topology(streams);
     struct arena *arena = &request->arena;
     struct streams_member *member;
@@ -187,7 +190,7 @@ static void describe(const struct group *group, struct request *request, group_o
         wire_array(arena, &out->topology->subtopologies, streams_group_describe_response_subtopology,
                    topology->subtopologies.count);
         for (int32_t i = 0; i < topology->subtopologies.count; i++)
-            describe_part(&topology->subtopologies.items[i], node->view.image, arena,
+            describe_part(&topology->subtopologies.items[i], api->view->image, arena,
                           &out->topology->subtopologies.items[i]);
     }
     wire_array(arena, &out->members, streams_group_describe_response_member, (int32_t)streams->members.count);
@@ -196,12 +199,12 @@ static void describe(const struct group *group, struct request *request, group_o
         describe_member(member, arena, &out->members.items[out->members.count++]);
 }
 
-void handle_streams_group_describe(struct node *node, struct request *request)
+void handle_streams_group_describe(struct group_api *api, struct request *request)
 {
     const struct streams_group_describe_request *body = request->body;
     struct arena *arena = &request->arena;
     struct streams_group_describe_response *response = wire_new(arena, streams_group_describe_response);
-    (void)node;
+    (void)api;
     struct shard **shards = arena_alloc(arena, ((size_t)body->group_ids.count + 1) * sizeof *shards);
     int32_t shard_count = 0;
     wire_array(arena, &response->groups, streams_group_describe_response_group, body->group_ids.count);

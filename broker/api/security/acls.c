@@ -1,5 +1,5 @@
 /* acls.c - DescribeAcls: the bindings that say who may do what; see acl/acl.h. */
-#include "broker/api/api.h"
+#include "broker/api/security/security_api.h"
 
 typedef struct describe_acls_response_resource resource_out;
 typedef struct describe_acls_response_acl acl_out;
@@ -27,7 +27,7 @@ static void list_acl(void *context, const struct acl *acl)
     vec_push(&listing->acls, ((acl_out){acl->principal, acl->host, acl->operation, acl->permission}));
 }
 
-void handle_describe_acls(struct node *node, struct request *request)
+void handle_describe_acls(struct security_api *api, struct request *request)
 {
     const struct describe_acls_request *asked = request->body;
     struct describe_acls_response *response = wire_new(&request->arena, describe_acls_response);
@@ -39,13 +39,13 @@ void handle_describe_acls(struct node *node, struct request *request)
                                          .principal = asked->principal_filter,
                                          .host = asked->host_filter}};
     const char *fault = acl_filter_fault(&listing.filter);
-    if (!node->view.acl_rules.on || fault) {
+    if (!api->view->acl_rules.on || fault) {
         response->error_code = fault ? KE_INVALID_REQUEST : KE_SECURITY_DISABLED;
         response->error_message = fault ? str_of(fault) : STR("No Authorizer is configured on the broker");
         request_reply(request, response);
         return;
     }
-    acls_each(&node->view.image->acls, list_acl, &listing);
+    acls_each(&api->view->image->acls, list_acl, &listing);
     acl_out *next = listing.acls.items;
     for (size_t i = 0; i < listing.resources.count; i++) {
         listing.resources.items[i].acls.items = next;

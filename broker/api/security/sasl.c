@@ -4,21 +4,20 @@
  * That is: which requests there are, and nothing else. Whoever fails is answered late, since those who guess
  * passwords have time only, and has to go.
  */
-#include "broker/api/api.h"
-
 #include "broker/sasl/sasl.h"
+#include "broker/api/security/security_api.h"
+#include "broker/cluster/security.h"
 
 enum { NONCE_SIZE = 24, STEPS_MAX = 4 /* Before the last: ApiVersions twice, the handshake, a token. */ };
 
-void sasl_greet(struct conn *conn)
+void sasl_greet(const struct security_api *api, struct conn *conn)
 {
-    const struct node *node = conn->server->owner;
-    const struct sasl_door *door = node->auth.doors[conn->listener];
+    const struct sasl_door *door = api->auth->doors[conn->listener];
     if (!door)
         return;
     conn->sasl = mem_zalloc(sizeof *conn->sasl);
     conn->sasl->door = door;
-    conn->stream.frame_max = (size_t)config_int(node->runtime.config, "sasl.server.max.receive.size");
+    conn->stream.frame_max = (size_t)config_int(api->runtime->config, "sasl.server.max.receive.size");
 }
 
 /* ---- the end for those who fail ---- */
@@ -37,12 +36,12 @@ static void on_late_enough(struct timer *timer)
 
 static void complain(const struct request *request, const char *why)
 {
-    struct node *node = request->server->owner;
+    struct security_api *api = security_api_of(request);
     const struct conn *conn = request->conn;
-    if (server_drops(&node->server, DROPPED_UNPROVED))
-        log_event(&node->runtime.logger, LOG_WARN, "net", "turned away a client that did not prove who it is",
+    if (server_drops(api->server, DROPPED_UNPROVED))
+        log_event(&api->runtime->logger, LOG_WARN, "net", "turned away a client that did not prove who it is",
                   "peer=%s listener=%s user=\"%.*s\" reason=\"%s\"", conn->peer,
-                  node->view.listeners.list[conn->listener].name,
+                  api->view->listeners.list[conn->listener].name,
                   (int)(conn->sasl->user.size < 100 ? conn->sasl->user.size : 100),
                   conn->sasl->user.data ? (char *)conn->sasl->user.data : "", why);
 }
@@ -50,9 +49,9 @@ static void complain(const struct request *request, const char *why)
 /* `response` NULL: he hears nothing. */
 static void dismiss(struct request *request, const void *response, const char *why)
 {
-    struct node *node = request->server->owner;
+    struct security_api *api = security_api_of(request);
     struct conn *conn = request->conn;
-    int64_t delay = config_int(node->runtime.config, "connection.failed.authentication.delay.ms");
+    int64_t delay = config_int(api->runtime->config, "connection.failed.authentication.delay.ms");
     complain(request, why);
     if (response)
         request_prepare(request, response);
@@ -60,7 +59,7 @@ static void dismiss(struct request *request, const void *response, const char *w
     conn_update_pause(conn);
     request->impatient = true;
     request->timer.fire = on_late_enough;
-    timer_set(&node->runtime.timers, &request->timer, env_now(node->runtime.env) + delay);
+    timer_set(&api->runtime->timers, &request->timer, env_now(api->runtime->env) + delay);
 }
 
 /* ---- tokens ---- */
@@ -75,31 +74,31 @@ static bool is_same_user(const struct conn *conn)
 /* NULL: good. Otherwise what he is told about it. */
 static const char *hear(struct request *request, struct str token, struct buf *answer)
 {
-    struct node *node = request->server->owner;
+    struct security_api *api = security_api_of(request);
     struct conn *conn = request->conn;
     struct sasl *sasl = conn->sasl;
     struct buf nonce = {0};
     uint8_t random[NONCE_SIZE];
-    node->runtime.env->ops->random(node->runtime.env, random, sizeof random);
+    api->runtime->env->ops->random(api->runtime->env, random, sizeof random);
     buf_put_base64(&nonce, random, sizeof random);
-    sasl->begun_ms = sasl->scram ? sasl->begun_ms : env_now(node->runtime.env);
+    sasl->begun_ms = sasl->scram ? sasl->begun_ms : env_now(api->runtime->env);
     const char *fault = sasl_hear(sasl, token, (struct str){(char *)nonce.data, (int32_t)nonce.size}, answer);
     buf_free(&nonce);
     /* Be the password right or wrong: or who is in could try those of others, and without a limit. */
     if ((fault || sasl->state == SASL_KNOWN) && !is_same_user(conn))
         return "Cannot change principals during re-authentication";
     if (fault && !sasl->known_once)
-        guesses_note(&node->auth.doors[conn->listener]->guesses, str_of(conn->peer),
-                     (double)config_int(node->runtime.config, "connection.failed.authentication.max.rate"),
-                     env_now(node->runtime.env));
+        guesses_note(&api->auth->doors[conn->listener]->guesses, str_of(conn->peer),
+                     (double)config_int(api->runtime->config, "connection.failed.authentication.max.rate"),
+                     env_now(api->runtime->env));
     if (fault || sasl->state != SASL_KNOWN)
         return fault;
-    int64_t taken_ms = sasl->by_token ? env_now(node->runtime.env) - sasl->begun_ms : 0;
+    int64_t taken_ms = sasl->by_token ? env_now(api->runtime->env) - sasl->begun_ms : 0;
     if (sasl->session_ms > 0)
         sasl->session_ms = sasl->session_ms > taken_ms ? sasl->session_ms - taken_ms : 1;
-    sasl->end_ms = sasl->session_ms > 0 ? env_now(node->runtime.env) + sasl->session_ms : INT64_MAX;
+    sasl->end_ms = sasl->session_ms > 0 ? env_now(api->runtime->env) + sasl->session_ms : INT64_MAX;
     if (sasl->known_once)
-        log_event(&node->runtime.logger, LOG_DEBUG, "net", "a client has proved again who it is",
+        log_event(&api->runtime->logger, LOG_DEBUG, "net", "a client has proved again who it is",
                   "peer=%s user=\"%.*s\"", conn->peer, STR_ARG(conn_user(conn)));
     else
         conn_set_user(conn, (struct str){(char *)sasl->user.data, (int32_t)sasl->user.size});
@@ -125,23 +124,23 @@ static void hear_bare(struct request *request)
     buf_free(&answer);
 }
 
-static bool has_guessed_enough(struct node *node, const struct conn *conn)
+static bool has_guessed_enough(struct security_api *api, const struct conn *conn)
 {
     return conn->sasl->state == SASL_TALKING && !conn->sasl->known_once &&
-           !guesses_allow(&node->auth.doors[conn->listener]->guesses, str_of(conn->peer),
-                          env_now(node->runtime.env));
+           !guesses_allow(&api->auth->doors[conn->listener]->guesses, str_of(conn->peer),
+                          env_now(api->runtime->env));
 }
 
 bool sasl_admits(struct request *request)
 {
-    struct node *node = request->server->owner;
+    struct security_api *api = security_api_of(request);
     struct sasl *sasl = request->conn->sasl;
     bool handshake = request->key == API_SASL_HANDSHAKE;
     if (sasl->steps < STEPS_MAX) { /* Some clients take one only when they are polled. */
         sasl->steps++;
         deadline_for_login(request->conn);
     }
-    if (has_guessed_enough(node, request->conn)) {
+    if (has_guessed_enough(api, request->conn)) {
         /* Without an answer: clients give up for good on an error, and he may be the guesser's neighbour. */
         dismiss(request, NULL,
                 "too many have failed from his address: connection.failed.authentication.max.rate");
@@ -153,7 +152,7 @@ bool sasl_admits(struct request *request)
     }
     switch (sasl->state) {
     case SASL_KNOWN:
-        if (handshake || env_now(node->runtime.env) < sasl->end_ms)
+        if (handshake || env_now(api->runtime->env) < sasl->end_ms)
             return true;
         /* He guesses nothing: he may come again at once. Other nodes would wait for their answers meanwhile.
          */
@@ -173,13 +172,13 @@ bool sasl_admits(struct request *request)
     return false;
 }
 
-void handle_sasl_handshake(struct node *node, struct request *request)
+void handle_sasl_handshake(struct security_api *api, struct request *request)
 {
     const struct sasl_handshake_request *asked = request->body;
     struct sasl_handshake_response *response = wire_new(&request->arena, sasl_handshake_response);
     struct sasl *sasl = request->conn->sasl;
     int mechanism = sasl_find(asked->mechanism);
-    (void)node;
+    (void)api;
     if (!sasl) {
         response->error_code = KE_ILLEGAL_SASL_STATE;
         request_reply(request, response);
@@ -198,12 +197,12 @@ void handle_sasl_handshake(struct node *node, struct request *request)
     dismiss(request, response, "he wants a mechanism that this listener does not have");
 }
 
-void handle_sasl_authenticate(struct node *node, struct request *request)
+void handle_sasl_authenticate(struct security_api *api, struct request *request)
 {
     const struct sasl_authenticate_request *asked = request->body;
     struct sasl_authenticate_response *response = wire_new(&request->arena, sasl_authenticate_response);
     struct sasl *sasl = request->conn->sasl;
-    (void)node;
+    (void)api;
     response->auth_bytes = (struct bytes){(const uint8_t *)"", 0};
     if (!sasl || sasl->state != SASL_TALKING) {
         response->error_code = KE_ILLEGAL_SASL_STATE;

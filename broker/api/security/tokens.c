@@ -4,8 +4,8 @@
  * A token must not beget another one, or it would never end. So nobody gets any who has come by one, or who
  * has not proved who he is.
  */
-#include "broker/api/api.h"
-
+#include "broker/api/common/access.h"
+#include "broker/api/security/security_api.h"
 #include "broker/sasl/sasl.h"
 
 bool tokens_refuse(struct request *request)
@@ -63,12 +63,12 @@ static void describe(struct token *token, const char *key, struct arena *arena, 
             (struct describe_delegation_token_response_renewer){STR("User"), info->renewers[i]};
 }
 
-void handle_describe_delegation_token(struct node *node, struct request *request)
+void handle_describe_delegation_token(struct security_api *api, struct request *request)
 {
     const struct describe_delegation_token_request *asked = request->body;
     struct arena *arena = &request->arena;
     struct describe_delegation_token_response *response = wire_new(arena, describe_delegation_token_response);
-    const char *key = tokens_key(node->runtime.config);
+    const char *key = tokens_key(api->runtime->config);
     struct token *token;
     struct map owners = {0};
     int32_t count = 0;
@@ -77,8 +77,8 @@ void handle_describe_delegation_token(struct node *node, struct request *request
             map_put_str(&owners, asked->owners.items[i].principal_name, &owners);
     response->error_code = key ? KE_NONE : KE_DELEGATION_TOKEN_AUTH_DISABLED;
     wire_array(arena, &response->tokens, describe_delegation_token_response_token,
-               key ? (int32_t)node->view.image->tokens.count : 0);
-    for (size_t at = 0; key && map_next(&node->view.image->tokens, &at, &token);)
+               key ? (int32_t)api->view->image->tokens.count : 0);
+    for (size_t at = 0; key && map_next(&api->view->image->tokens, &at, &token);)
         if (is_wanted(asked->owners.count < 0 ? NULL : &owners, &token->info) &&
             may_see(request, &token->info))
             describe(token, key, arena, &response->tokens.items[count++]);

@@ -1,6 +1,5 @@
 /* users.c - DescribeUserScramCredentials: who has a password; see sasl/scram.h. */
-#include "broker/api/api.h"
-
+#include "broker/api/security/security_api.h"
 #include "broker/sasl/sasl.h"
 
 typedef struct describe_user_scram_credentials_response_result result_out;
@@ -37,7 +36,7 @@ static void describe_all(const struct image *image, struct arena *arena,
         }
 }
 
-void handle_describe_user_scram_credentials(struct node *node, struct request *request)
+void handle_describe_user_scram_credentials(struct security_api *api, struct request *request)
 {
     const struct describe_user_scram_credentials_request *asked = request->body;
     struct arena *arena = &request->arena;
@@ -45,7 +44,7 @@ void handle_describe_user_scram_credentials(struct node *node, struct request *r
         wire_new(arena, describe_user_scram_credentials_response);
     struct map named = {0}; /* User -> his place in the answer, plus one. */
     if (asked->users.count <= 0)
-        describe_all(node->view.image, arena, response);
+        describe_all(api->view->image, arena, response);
     else
         wire_array(arena, &response->results, describe_user_scram_credentials_response_result,
                    asked->users.count);
@@ -65,7 +64,7 @@ void handle_describe_user_scram_credentials(struct node *node, struct request *r
         out->user = name;
         map_put_str(&named, name, out);
         const struct config_set *set =
-            name.size <= SCRAM_USER_MAX ? image_config_set(node->view.image, RESOURCE_SCRAM, name) : NULL;
+            name.size <= SCRAM_USER_MAX ? image_config_set(api->view->image, RESOURCE_SCRAM, name) : NULL;
         if (set) {
             describe(set, arena, out);
         } else {

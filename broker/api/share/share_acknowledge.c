@@ -1,4 +1,6 @@
 /* share_acknowledge.c - ShareAcknowledge: what became of records that a member of a share group got. */
+#include "broker/api/common/access.h"
+#include "broker/api/common/leader_hint.h"
 #include "broker/api/share/share_sessions.h"
 
 /*
@@ -69,17 +71,17 @@ static void wait_for(struct share_leader *leader, struct share_part *part)
         return;
     task->waiting++;
     task->late.fire = on_late;
-    timer_set(&task->node->runtime.timers, &task->late, env_now(task->node->runtime.env) + SAFE_MS);
+    timer_set(&task->api->runtime->timers, &task->late, env_now(task->api->runtime->env) + SAFE_MS);
 }
 
 static int16_t acknowledge(struct share_part *part, const struct share_acker *who,
                            const struct share_acks *acks)
 {
-    struct node *node = part->task->node;
+    struct share_api *api = part->task->api;
     struct share_id id = {who->group, part->topic_id, part->index};
-    struct share_leader *leader = share_leader_find(&node->sharing->leaders, id);
-    const struct partition *partition = replicas_find(&node->replicas, part->topic_id, part->index);
-    const struct topic *topic = image_topic_by_id(node->view.image, part->topic_id);
+    struct share_leader *leader = share_leader_find(&api->sharing->leaders, id);
+    const struct partition *partition = replicas_find(api->replicas, part->topic_id, part->index);
+    const struct topic *topic = image_topic_by_id(api->view->image, part->topic_id);
     if (!topic)
         return KE_UNKNOWN_TOPIC_ID;
     if (!may(part->task->request, ACL_READ, ACL_TOPIC, str_of(topic->name)))
@@ -92,7 +94,7 @@ static int16_t acknowledge(struct share_part *part, const struct share_acker *wh
         return KE_NOT_LEADER_OR_FOLLOWER;
     if (!leader || leader->phase != LEADER_ACTIVE)
         return KE_INVALID_RECORD_STATE;
-    const char *renewal = group_setting(&node->view.settings, who->group, "share.renew.acknowledge.enable");
+    const char *renewal = group_setting(&api->view->settings, who->group, "share.renew.acknowledge.enable");
     if (has_any(acks, true) && strcmp(renewal, "true") != 0)
         return KE_INVALID_RECORD_STATE;
     struct share_ack *list = arena_alloc(&part->task->request->arena, (size_t)acks->count * sizeof *list);
@@ -101,7 +103,7 @@ static int16_t acknowledge(struct share_part *part, const struct share_acker *wh
                                      acks->items[i].acknowledge_types.items,
                                      acks->items[i].acknowledge_types.count};
     int16_t error =
-        share_acknowledge(&leader->share, who->member, list, acks->count, env_now(node->runtime.env));
+        share_acknowledge(&leader->share, who->member, list, acks->count, env_now(api->runtime->env));
     if (error)
         return error;
     share_leader_changed(leader);
@@ -131,7 +133,7 @@ static const void *answer(struct share_task *task)
     const struct share_acknowledge_request *asked = task->request->body;
     struct share_acknowledge_response *response = wire_new(arena, share_acknowledge_response);
     response->acquisition_lock_timeout_ms = (int32_t)group_setting_int(
-        &task->node->view.settings, asked->group_id, "share.record.lock.duration.ms");
+        &task->api->view->settings, asked->group_id, "share.record.lock.duration.ms");
     wire_array(arena, &response->responses, share_acknowledge_response_response, asked->topics.count);
     for (int32_t t = 0; t < asked->topics.count; t++) {
         const struct share_acknowledge_request_topic *topic = &asked->topics.items[t];
@@ -148,21 +150,21 @@ static const void *answer(struct share_task *task)
             /* Kafka leaves 0 there, and at any error franz-go before 1.22.3 turns to a broker 0 for good. */
             result->current_leader.leader_id = result->current_leader.leader_epoch = -1;
             if (part->ack_error == KE_NOT_LEADER_OR_FOLLOWER && partition && task->request->conn)
-                HINT_LEADER(task->node, task->request, partition, result, response);
+                HINT_LEADER(task->api->common, task->request, partition, result, response);
         }
     }
     return response;
 }
 
-void handle_share_acknowledge(struct node *node, struct request *request)
+void handle_share_acknowledge(struct share_api *api, struct request *request)
 {
     const struct share_acknowledge_request *asked = request->body;
     struct share_session *session = NULL;
-    int16_t error = share_check_member(node, asked->group_id, asked->member_id);
+    int16_t error = share_check_member(api, asked->group_id, asked->member_id);
     if (!error && asked->share_session_epoch == 0)
         error = KE_INVALID_SHARE_SESSION_EPOCH;
     if (!error) {
-        session = share_session_find(node, asked->group_id, asked->member_id);
+        session = share_session_find(api, asked->group_id, asked->member_id);
         error = share_session_next(session, asked->share_session_epoch);
     }
     if (error) {
@@ -171,7 +173,7 @@ void handle_share_acknowledge(struct node *node, struct request *request)
         request_reply(request, response);
         return;
     }
-    struct share_task *task = share_task_new(node, request, answer);
+    struct share_task *task = share_task_new(api, request, answer);
     struct share_acker who = {asked->group_id, session->member, request->version >= 2 && asked->is_renew_ack};
     for (int32_t t = 0; t < asked->topics.count; t++)
         for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++) {

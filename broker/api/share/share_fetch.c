@@ -4,6 +4,9 @@
  * One request does two things at once: it ends deliveries of before, and waits for new records. It is
  * answered when what it ended is safe and there is something to give, or nothing after all that time.
  */
+#include "broker/api/common/access.h"
+#include "broker/api/common/leader_hint.h"
+#include "broker/api/common/quotas.h"
 #include "broker/api/share/share_sessions.h"
 
 typedef struct share_fetch_request fetch;
@@ -30,7 +33,7 @@ static void fill(struct share_part *part, struct share_fetch_response *response,
     }
     if ((part->error == KE_NOT_LEADER_OR_FOLLOWER || part->ack_error == KE_NOT_LEADER_OR_FOLLOWER) &&
         partition && task->request->conn)
-        HINT_LEADER(task->node, task->request, partition, out, response);
+        HINT_LEADER(task->api->common, task->request, partition, out, response);
 }
 
 /* How many parts follow each other for one topic, from `at` on. */
@@ -52,7 +55,7 @@ static const void *answer(struct share_task *task)
     struct share_part *part;
     int64_t bytes = 0;
     response->acquisition_lock_timeout_ms = (int32_t)group_setting_int(
-        &task->node->view.settings, asked->group_id, "share.record.lock.duration.ms");
+        &task->api->view->settings, asked->group_id, "share.record.lock.duration.ms");
     wire_array(arena, &response->responses, share_fetch_response_response, (int32_t)task->parts.count);
     response->responses.count = 0;
     for (size_t at = 0; map_next(&task->parts, &at, &part);) {
@@ -67,7 +70,7 @@ static const void *answer(struct share_task *task)
         bytes += part->taken.slice.size;
     }
     /* He pauses the next time, when he has acknowledged these: their locks would run out meanwhile. */
-    int32_t pause_ms = throttle(task->node, task->request, QUOTA_FETCH, (double)bytes);
+    int32_t pause_ms = throttle(task->api->common, task->request, QUOTA_FETCH, (double)bytes);
     response->throttle_time_ms = bytes ? 0 : pause_ms;
     return response;
 }
@@ -76,14 +79,14 @@ static const void *answer(struct share_task *task)
 
 static struct share_leader *lead(const struct request *request, struct share_slot *slot, int16_t *error)
 {
-    struct node *node = slot->session->node;
+    struct share_api *api = slot->session->api;
     struct share_id id = {slot->session->group, slot->topic_id, slot->index};
     struct share_leader *leader = NULL;
-    struct partition *partition = replicas_find(&node->replicas, slot->topic_id, slot->index);
-    const struct topic *topic = image_topic_by_id(node->view.image, slot->topic_id);
+    struct partition *partition = replicas_find(api->replicas, slot->topic_id, slot->index);
+    const struct topic *topic = image_topic_by_id(api->view->image, slot->topic_id);
     *error = !topic                                                    ? KE_UNKNOWN_TOPIC_ID
              : !may(request, ACL_READ, ACL_TOPIC, str_of(topic->name)) ? KE_TOPIC_AUTHORIZATION_FAILED
-             : partition ? share_lead(&node->sharing->leaders, id, &leader)
+             : partition ? share_lead(&api->sharing->leaders, id, &leader)
                          : absent_error(topic, slot->index);
     if (partition && !slot->log.link.next)
         list_push(&partition->watches, &slot->log.link);
@@ -141,7 +144,7 @@ static void serve_slot(struct serving *serving, struct share_slot *slot)
                               .whole_batch = serving->served.count == 0,
                               .strict = serving->asked->share_acquire_mode == 1,
                               .batch_size = serving->asked->batch_size > 0 ? serving->asked->batch_size : 1,
-                              .looks = &serving->session->node->sharing->looks};
+                              .looks = &serving->session->api->sharing->looks};
     serving->looked = *take.looks > 0;
     share_leader_take(leader, &take, &taken);
     share_leader_changed(leader);
@@ -165,8 +168,8 @@ void share_fetch_serve(struct share_session *session, bool expired)
 {
     struct share_task *task = session->fetch;
     const fetch *asked = task->request->body;
-    int64_t most = fetch_bytes_max(task->node, task->request);
-    bool in_debt = throttle(task->node, task->request, QUOTA_FETCH, 0) > 0;
+    int64_t most = fetch_bytes_max(task->api->common, task->request);
+    bool in_debt = throttle(task->api->common, task->request, QUOTA_FETCH, 0) > 0;
     struct serving serving = {.session = session,
                               .task = task,
                               .asked = asked,
@@ -189,7 +192,7 @@ void share_fetch_serve(struct share_session *session, bool expired)
     if (serving.served.count > 0 || serving.urgent || expired) {
         session->fetch = NULL;
         task->session = NULL;
-        timer_cancel(&task->node->runtime.timers, &task->request->timer);
+        timer_cancel(&task->api->runtime->timers, &task->request->timer);
         share_task_done(task);
     } else if (serving.unfinished) {
         share_session_wake(session);
@@ -229,23 +232,23 @@ static bool asks_for_nothing(const fetch *asked)
            asked->max_wait_ms == 0;
 }
 
-static int16_t open_session(struct node *node, struct request *request, struct share_session **session)
+static int16_t open_session(struct share_api *api, struct request *request, struct share_session **session)
 {
     const fetch *asked = request->body;
-    int16_t error = share_check_member(node, asked->group_id, asked->member_id);
+    int16_t error = share_check_member(api, asked->group_id, asked->member_id);
     if (!error && request->version >= 2 && asked->is_renew_ack && !asks_for_nothing(asked))
         error = KE_INVALID_REQUEST;
     if (!error && asked->share_session_epoch == 0 && has_acks(asked))
         error = KE_INVALID_REQUEST;
     if (error)
         return error;
-    *session = share_session_find(node, asked->group_id, asked->member_id);
+    *session = share_session_find(api, asked->group_id, asked->member_id);
     if (asked->share_session_epoch != 0)
         return share_session_next(*session, asked->share_session_epoch);
-    if (!*session && (int64_t)node->sharing->sessions.count >=
-                         config_int(node->runtime.config, "group.share.max.share.sessions"))
+    if (!*session && (int64_t)api->sharing->sessions.count >=
+                         config_int(api->runtime->config, "group.share.max.share.sessions"))
         return KE_SHARE_SESSION_LIMIT_REACHED;
-    *session = share_session_new(node, request, asked->group_id, asked->member_id);
+    *session = share_session_new(api, request, asked->group_id, asked->member_id);
     return KE_NONE;
 }
 
@@ -281,18 +284,18 @@ static void take_acks(struct share_task *task, const struct share_session *sessi
         }
 }
 
-void handle_share_fetch(struct node *node, struct request *request)
+void handle_share_fetch(struct share_api *api, struct request *request)
 {
     const fetch *asked = request->body;
     struct share_session *session;
-    int16_t error = open_session(node, request, &session);
+    int16_t error = open_session(api, request, &session);
     if (error == KE_SHARE_SESSION_LIMIT_REACHED) /* He will ask again and again: not too often. */
         conn_throttle(request->conn, asked->max_wait_ms < 500 ? asked->max_wait_ms : 500);
     if (error) {
         refuse(request, error);
         return;
     }
-    struct share_task *task = share_task_new(node, request, answer);
+    struct share_task *task = share_task_new(api, request, answer);
     take_acks(task, session);
     if (asked->share_session_epoch == -1) {
         share_session_end(session);
@@ -305,8 +308,8 @@ void handle_share_fetch(struct node *node, struct request *request)
             request->context = task;
             request->impatient = true;
             request->timer.fire = on_expired;
-            timer_set(&node->runtime.timers, &request->timer,
-                      env_now(node->runtime.env) + asked->max_wait_ms);
+            timer_set(&api->runtime->timers, &request->timer,
+                      env_now(api->runtime->env) + asked->max_wait_ms);
             share_fetch_serve(session, asked->max_wait_ms <= 0);
         }
     }

@@ -1,5 +1,8 @@
 /* share_groups.c - ShareGroupHeartbeat and ShareGroupDescribe (KIP-932). */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/common/auto_topics.h"
+#include "broker/api/common/group_lookup.h"
+#include "broker/api/share/share_api.h"
 #include "broker/group/group.h"
 
 static int16_t check_heartbeat(struct request *request)
@@ -11,22 +14,22 @@ static int16_t check_heartbeat(struct request *request)
     return body->member_id.size > SHARE_MEMBER_MAX ? KE_INVALID_REQUEST : KE_NONE;
 }
 
-void create_ledger_topic(struct node *node)
+void create_ledger_topic(struct share_api *api)
 {
     struct str name = str_of(share_kind.topic);
-    if (!image_topic(node->view.image, name))
-        create_missing_topics(node, NULL, &name, 1);
+    if (!image_topic(api->view->image, name))
+        create_missing_topics(api->common, NULL, &name, 1);
 }
 
-void handle_share_group_heartbeat(struct node *node, struct request *request)
+void handle_share_group_heartbeat(struct share_api *api, struct request *request)
 {
     const struct share_group_heartbeat_request *body = request->body;
     struct groups *groups;
-    int16_t error = find_groups_of(node, "share", body->group_id, &groups);
+    int16_t error = find_groups_of(api->common, "share", body->group_id, &groups);
     if (!error)
         error = check_heartbeat(request);
     if (!error) {
-        create_ledger_topic(node);
+        create_ledger_topic(api);
         share_heartbeat(groups, request);
         return;
     }
@@ -36,8 +39,8 @@ void handle_share_group_heartbeat(struct node *node, struct request *request)
     request_reply(request, response);
 }
 
-static void describe_member(const struct node *node, const struct share_member *member, struct arena *arena,
-                            struct share_group_describe_response_member *out)
+static void describe_member(const struct share_api *api, const struct share_member *member,
+                            struct arena *arena, struct share_group_describe_response_member *out)
 {
     _Static_assert(sizeof *out->assignment.topic_partitions.items ==
                        sizeof(struct consumer_group_describe_response_topic_partition),
@@ -50,7 +53,7 @@ static void describe_member(const struct node *node, const struct share_member *
     out->subscribed_topic_names.items = names_write(&member->names, arena);
     out->subscribed_topic_names.count = (int32_t)member->names.count;
     out->assignment.topic_partitions.items =
-        name_partitions(node, &member->assigned, arena, &out->assignment.topic_partitions.count);
+        name_partitions(api->common, &member->assigned, arena, &out->assignment.topic_partitions.count);
 }
 
 static bool may_see_topics(const struct request *request,
@@ -64,7 +67,7 @@ static bool may_see_topics(const struct request *request,
     return true;
 }
 
-void handle_share_group_describe(struct node *node, struct request *request)
+void handle_share_group_describe(struct share_api *api, struct request *request)
 {
     const struct share_group_describe_request *body = request->body;
     struct arena *arena = &request->arena;
@@ -96,7 +99,7 @@ void handle_share_group_describe(struct node *node, struct request *request)
         wire_array(arena, &out->members, share_group_describe_response_member,
                    (int32_t)group->share->members.count);
         for (size_t at = 0; map_next(&group->share->members, &at, &member);)
-            describe_member(node, member, arena, &out->members.items[count++]);
+            describe_member(api, member, arena, &out->members.items[count++]);
         if (!may_see_topics(request, out)) {
             out->error_code = KE_TOPIC_AUTHORIZATION_FAILED;
             out->error_message =

@@ -5,18 +5,20 @@
  * The group's coordinator answers. What it tells stands in ledgers that others may keep, and the ends of the
  * partitions are known to their leaders: it asks both.
  */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/common/group_lookup.h"
 #include "broker/api/share/share_sessions.h"
+#include "broker/cluster/peers.h"
 #include "broker/group/group.h"
 
 enum { ENDS_MS = 5000 };
 enum { LETTERS_MOST = 10000 }; /* Under way for all who ask, unless it is for a single group. */
 
 /* The group, if there is one here. */
-static int16_t find_group(struct node *node, struct str group_id, struct groups **groups,
+static int16_t find_group(struct share_api *api, struct str group_id, struct groups **groups,
                           struct group **group)
 {
-    int16_t error = find_groups_of(node, "share", group_id, groups);
+    int16_t error = find_groups_of(api->common, "share", group_id, groups);
     *group = error ? NULL : group_find(*groups, group_id);
     return error ? error : *group && !(*group)->share ? KE_GROUP_ID_NOT_FOUND : KE_NONE;
 }
@@ -25,7 +27,7 @@ static int16_t find_group(struct node *node, struct str group_id, struct groups 
 static void reply_for_group(struct request *request, struct str group_id, const void *response)
 {
     struct groups *groups;
-    if (find_groups_of(request->server->owner, "share", group_id, &groups))
+    if (find_groups_of(api_common_of(request), "share", group_id, &groups))
         request_abort(request);
     else
         coordinator_reply(groups->shard, request, response);
@@ -70,7 +72,7 @@ static void on_end(void *context, enum err err, void *body, struct arena *arena)
 static void ask_for_end(struct describing *describing, const struct topic *topic, partition_out *out,
                         int32_t done)
 {
-    struct node *node = describing->request->server->owner;
+    struct share_api *api = share_api_of(describing->request);
     const struct meta_partition *partition = topic_partition(topic, out->partition_index);
     if (!partition || partition->leader < 0 || done < 0)
         return;
@@ -81,7 +83,7 @@ static void ask_for_end(struct describing *describing, const struct topic *topic
     struct list_offsets_request_topic place_topic = {.name = str_of(topic->name), .partitions = {&place, 1}};
     struct list_offsets_request request = {.replica_id = -1, .topics = {&place_topic, 1}};
     describing->waiting++;
-    ask_broker(&node->peers, partition->leader, &(struct call){on_end, asked, API_LIST_OFFSETS, 7, ENDS_MS},
+    ask_broker(api->peers, partition->leader, &(struct call){on_end, asked, API_LIST_OFFSETS, 7, ENDS_MS},
                &request);
 }
 
@@ -98,7 +100,7 @@ static bool is_asked(const partition_out *out)
 static void on_ledgers(struct share_round *round)
 {
     const struct group_asked *asked = round->context;
-    const struct node *node = asked->describing->request->server->owner;
+    const struct share_api *api = share_api_of(asked->describing->request);
     int32_t stop = 0;
     for (int32_t t = 0; t < asked->out->topics.count; t++)
         for (int32_t p = 0; p < asked->out->topics.items[t].partitions.count; p++) {
@@ -110,7 +112,7 @@ static void on_ledgers(struct share_round *round)
             out->start_offset = found->start;
             out->leader_epoch = found->leader_epoch;
             if (!found->error && found->start >= 0)
-                ask_for_end(asked->describing, image_topic_by_id(node->view.image, found->topic_id), out,
+                ask_for_end(asked->describing, image_topic_by_id(api->view->image, found->topic_id), out,
                             found->done);
         }
     end_one(asked->describing);
@@ -125,13 +127,14 @@ static void on_lost(struct share_round *round)
 }
 
 /* All partitions that the group has anything to do with. */
-static void list_all(const struct node *node, const struct group *group, struct arena *arena, group_out *out)
+static void list_all(const struct share_api *api, const struct group *group, struct arena *arena,
+                     group_out *out)
 {
     int32_t count = 0, kept = 0;
     const struct topic_partitions *topics = group ? pset_write(&group->share->ready, arena, &count) : NULL;
     wire_array(arena, &out->topics, describe_share_group_offsets_response_topic, count);
     for (int32_t t = 0; t < count; t++) {
-        const struct topic *topic = image_topic_by_id(node->view.image, topics[t].topic_id);
+        const struct topic *topic = image_topic_by_id(api->view->image, topics[t].topic_id);
         if (!topic)
             continue;
         struct describe_share_group_offsets_response_topic *to = &out->topics.items[kept++];
@@ -145,13 +148,13 @@ static void list_all(const struct node *node, const struct group *group, struct 
     out->topics.count = kept;
 }
 
-static void list_asked(const struct node *node,
+static void list_asked(const struct share_api *api,
                        const struct describe_share_group_offsets_request_group *asked, struct arena *arena,
                        group_out *out)
 {
     wire_array(arena, &out->topics, describe_share_group_offsets_response_topic, asked->topics.count);
     for (int32_t t = 0; t < asked->topics.count; t++) {
-        const struct topic *topic = image_topic(node->view.image, asked->topics.items[t].topic_name);
+        const struct topic *topic = image_topic(api->view->image, asked->topics.items[t].topic_name);
         struct describe_share_group_offsets_response_topic *to = &out->topics.items[t];
         to->topic_name = asked->topics.items[t].topic_name;
         to->topic_id = topic ? topic->id : UUID_ZERO;
@@ -187,7 +190,7 @@ static void refuse_hidden_topics(const struct request *request, group_out *out, 
     out->topics.count = kept;
 }
 
-static void list_partitions(struct node *node, struct request *request,
+static void list_partitions(struct share_api *api, struct request *request,
                             const struct describe_share_group_offsets_request_group *asked, group_out *out)
 {
     struct groups *groups;
@@ -195,21 +198,21 @@ static void list_partitions(struct node *node, struct request *request,
     bool named = asked->topics.count >= 0;
     out->group_id = asked->group_id;
     out->error_code = may(request, ACL_DESCRIBE, ACL_GROUP, out->group_id)
-                          ? find_group(node, out->group_id, &groups, &group)
+                          ? find_group(api, out->group_id, &groups, &group)
                           : KE_GROUP_AUTHORIZATION_FAILED;
     if (out->error_code)
         return;
     if (named)
-        list_asked(node, asked, &request->arena, out);
+        list_asked(api, asked, &request->arena, out);
     else
-        list_all(node, group, &request->arena, out);
+        list_all(api, group, &request->arena, out);
     refuse_hidden_topics(request, out, named);
 }
 
 /* Each partition costs a letter. Who names more than there are repeats himself; others may ask again. */
-static int16_t check_letters(const struct node *node, int32_t count, int64_t under_way)
+static int16_t check_letters(const struct share_api *api, int32_t count, int64_t under_way)
 {
-    return count > node->view.image->partition_count           ? KE_INVALID_REQUEST
+    return count > api->view->image->partition_count           ? KE_INVALID_REQUEST
            : under_way > 0 && under_way + count > LETTERS_MOST ? KE_COORDINATOR_LOAD_IN_PROGRESS
                                                                : KE_NONE;
 }
@@ -217,9 +220,9 @@ static int16_t check_letters(const struct node *node, int32_t count, int64_t und
 static void ask_ledgers(struct describing *describing, struct str group_id, group_out *out,
                         int64_t *under_way)
 {
-    struct node *node = describing->request->server->owner;
+    struct share_api *api = share_api_of(describing->request);
     bool any =
-        image_topic(node->view.image, str_of(share_kind.topic)); /* Or nobody has ever read anything. */
+        image_topic(api->view->image, str_of(share_kind.topic)); /* Or nobody has ever read anything. */
     int32_t count = 0;
     for (int32_t t = 0; t < out->topics.count; t++)
         for (int32_t p = 0; p < out->topics.items[t].partitions.count; p++) {
@@ -229,14 +232,13 @@ static void ask_ledgers(struct describing *describing, struct str group_id, grou
         }
     if (count == 0)
         return;
-    out->error_code = check_letters(node, count, *under_way);
+    out->error_code = check_letters(api, count, *under_way);
     if (out->error_code) {
         out->topics.count = 0;
         return;
     }
     *under_way += count;
-    struct share_round *round =
-        share_round_new(&node->coordinators, API_READ_SHARE_GROUP_STATE_SUMMARY, count);
+    struct share_round *round = share_round_new(api->coordinators, API_READ_SHARE_GROUP_STATE_SUMMARY, count);
     struct group_asked *asked = arena_zalloc(&describing->request->arena, sizeof *asked);
     *asked = (struct group_asked){describing, out};
     count = 0;
@@ -250,11 +252,11 @@ static void ask_ledgers(struct describing *describing, struct str group_id, grou
     round->done = on_ledgers;
     round->lost = on_lost;
     describing->waiting++;
-    list_push(&node->sharing->rounds, &round->link);
+    list_push(&api->sharing->rounds, &round->link);
     share_round_send(round, group_id, -1);
 }
 
-void handle_describe_share_group_offsets(struct node *node, struct request *request)
+void handle_describe_share_group_offsets(struct share_api *api, struct request *request)
 {
     const struct describe_share_group_offsets_request *body = request->body;
     struct arena *arena = &request->arena;
@@ -266,10 +268,10 @@ void handle_describe_share_group_offsets(struct node *node, struct request *requ
     for (int32_t i = 0; i < body->groups.count; i++) {
         if (request_outgrows(request)) /* Nobody is asked for anything yet. */
             return;
-        list_partitions(node, request, &body->groups.items[i], &groups[i]);
+        list_partitions(api, request, &body->groups.items[i], &groups[i]);
     }
     int64_t under_way = 0;
-    list_each(&node->sharing->rounds, link)
+    list_each(&api->sharing->rounds, link)
         under_way += container_of(link, struct share_round, link)->count;
     for (int32_t i = 0; i < body->groups.count; i++)
         if (!groups[i].error_code)
@@ -300,7 +302,7 @@ static int16_t check_place(const struct request *request, const struct topic *to
 static void on_altered(void *context, const struct share_stop *stops, int32_t count)
 {
     struct request *request = context;
-    struct node *node = request->server->owner;
+    struct share_api *api = share_api_of(request);
     struct arena *arena = &request->arena;
     const struct alter_share_group_offsets_request *body = request->body;
     struct alter_share_group_offsets_response *response = wire_new(arena, alter_share_group_offsets_response);
@@ -312,7 +314,7 @@ static void on_altered(void *context, const struct share_stop *stops, int32_t co
     wire_array(arena, &response->responses, alter_share_group_offsets_response_response, body->topics.count);
     for (int32_t t = 0; t < body->topics.count; t++) {
         const struct alter_share_group_offsets_request_topic *asked = &body->topics.items[t];
-        const struct topic *topic = image_topic(node->view.image, asked->topic_name);
+        const struct topic *topic = image_topic(api->view->image, asked->topic_name);
         struct alter_share_group_offsets_response_response *out = &response->responses.items[t];
         out->topic_name = asked->topic_name;
         out->topic_id = topic && may_describe(request, topic->name) ? topic->id : UUID_ZERO;
@@ -331,15 +333,15 @@ static void on_altered(void *context, const struct share_stop *stops, int32_t co
     reply_for_group(request, body->group_id, response);
 }
 
-void handle_alter_share_group_offsets(struct node *node, struct request *request)
+void handle_alter_share_group_offsets(struct share_api *api, struct request *request)
 {
     const struct alter_share_group_offsets_request *body = request->body;
     struct groups *groups;
     struct group *group;
     VEC(struct share_stop) stops = {0};
-    int16_t error = find_group(node, body->group_id, &groups, &group);
+    int16_t error = find_group(api, body->group_id, &groups, &group);
     for (int32_t t = 0; !error && t < body->topics.count; t++) {
-        const struct topic *topic = image_topic(node->view.image, body->topics.items[t].topic_name);
+        const struct topic *topic = image_topic(api->view->image, body->topics.items[t].topic_name);
         for (int32_t p = 0; p < body->topics.items[t].partitions.count; p++) {
             int32_t index = body->topics.items[t].partitions.items[p].partition_index;
             if (!check_place(request, topic, body->topics.items[t].topic_name, index))
@@ -350,7 +352,7 @@ void handle_alter_share_group_offsets(struct node *node, struct request *request
         }
     }
     if (!error)
-        error = check_letters(node, (int32_t)stops.count, 0);
+        error = check_letters(api, (int32_t)stops.count, 0);
     if (!error && !group && !group_has_room(groups, body->group_id))
         error = KE_COORDINATOR_NOT_AVAILABLE;
     if (!error && stops.count == 0) {
@@ -360,7 +362,7 @@ void handle_alter_share_group_offsets(struct node *node, struct request *request
             group = group_make(groups, body->group_id);
             share_group_make(group);
         }
-        create_ledger_topic(node);
+        create_ledger_topic(api);
         error = share_group_move(group, stops.items, (int32_t)stops.count,
                                  (struct share_change){on_altered, request});
     }
@@ -418,13 +420,13 @@ static void on_forgotten(void *context, const struct share_stop *stops, int32_t 
 static void list_forgotten(struct forgetting *forgetting)
 {
     struct request *request = forgetting->request;
-    const struct node *node = request->server->owner;
+    const struct share_api *api = share_api_of(request);
     const struct delete_share_group_offsets_request *body = request->body;
     wire_array(&request->arena, &forgetting->response->responses,
                delete_share_group_offsets_response_response, body->topics.count);
     for (int32_t t = 0; t < body->topics.count; t++) {
         struct str name = body->topics.items[t].topic_name;
-        const struct topic *topic = image_topic(node->view.image, name);
+        const struct topic *topic = image_topic(api->view->image, name);
         forgotten *out = &forgetting->response->responses.items[t];
         bool allowed = may(request, ACL_READ, ACL_TOPIC, name);
         out->topic_name = name;
@@ -435,7 +437,7 @@ static void list_forgotten(struct forgetting *forgetting)
     }
 }
 
-void handle_delete_share_group_offsets(struct node *node, struct request *request)
+void handle_delete_share_group_offsets(struct share_api *api, struct request *request)
 {
     const struct delete_share_group_offsets_request *body = request->body;
     struct forgetting *forgetting = arena_zalloc(&request->arena, sizeof *forgetting);
@@ -443,7 +445,7 @@ void handle_delete_share_group_offsets(struct node *node, struct request *reques
     struct group *group;
     forgetting->request = request;
     forgetting->response = wire_new(&request->arena, delete_share_group_offsets_response);
-    int16_t error = find_group(node, body->group_id, &groups, &group);
+    int16_t error = find_group(api, body->group_id, &groups, &group);
     error = error                             ? error
             : !group                          ? KE_GROUP_ID_NOT_FOUND
             : group->share->members.count > 0 ? KE_NON_EMPTY_GROUP

@@ -1,15 +1,16 @@
 /* share_sessions.c - see share_sessions.h. */
 #include "broker/api/share/share_sessions.h"
 
+#include "broker/api/common/group_lookup.h"
 #include "broker/share/round.h"
 
 /* ---- requests that wait ---- */
 
-struct share_task *share_task_new(struct node *node, struct request *request,
+struct share_task *share_task_new(struct share_api *api, struct request *request,
                                   const void *(*answer)(struct share_task *task))
 {
     struct share_task *task = arena_zalloc(&request->arena, sizeof *task);
-    task->node = node;
+    task->api = api;
     task->request = request;
     task->waiting = 1;
     task->answer = answer;
@@ -37,7 +38,7 @@ struct share_part *share_task_part(struct share_task *task, struct uuid topic_id
 
 const struct meta_partition *share_part_state(const struct share_part *part)
 {
-    return topic_partition(image_topic_by_id(part->task->node->view.image, part->topic_id), part->index);
+    return topic_partition(image_topic_by_id(part->task->api->view->image, part->topic_id), part->index);
 }
 
 void share_task_done(struct share_task *task)
@@ -46,7 +47,7 @@ void share_task_done(struct share_task *task)
     struct share_part *part;
     if (--task->waiting > 0)
         return;
-    timer_cancel(&task->node->runtime.timers, &task->late);
+    timer_cancel(&task->api->runtime->timers, &task->late);
     const void *response = task->uncertain ? NULL : task->answer(task);
     for (size_t at = 0; map_next(&task->parts, &at, &part);) {
         vec_free(&part->taken.records);
@@ -65,7 +66,7 @@ void share_task_done(struct share_task *task)
 void share_session_wake(struct share_session *session)
 {
     if (session->fetch && !session->woken.next)
-        list_push(&session->node->sharing->woken, &session->woken);
+        list_push(&session->api->sharing->woken, &session->woken);
 }
 
 static void on_log(struct partition_watch *watch, bool urgent)
@@ -86,7 +87,7 @@ static struct share_id id_of(const struct share_slot *slot)
 
 static void free_slot(struct share_slot *slot)
 {
-    struct share_leader *leader = share_leader_find(&slot->session->node->sharing->leaders, id_of(slot));
+    struct share_leader *leader = share_leader_find(&slot->session->api->sharing->leaders, id_of(slot));
     list_unlink(&slot->log.link);
     list_unlink(&slot->share.link);
     if (leader)
@@ -100,7 +101,7 @@ void share_session_add(struct share_session *session, struct uuid topic_id, int3
     struct place place = {topic_id, index};
     /* Whoever wants more partitions than there are only wants our memory. */
     if (map_get(&session->slots, &place, sizeof place) ||
-        (int64_t)session->slots.count >= session->node->view.image->partition_count + SPARE)
+        (int64_t)session->slots.count >= session->api->view->image->partition_count + SPARE)
         return;
     struct share_slot *slot = mem_zalloc(sizeof *slot);
     slot->log.moved = on_log;
@@ -128,9 +129,9 @@ void share_slot_to_end(struct share_slot *slot)
 
 /* ---- sessions ---- */
 
-int16_t share_check_member(const struct node *node, struct str group, struct str member)
+int16_t share_check_member(const struct share_api *api, struct str group, struct str member)
 {
-    if (image_feature(node->view.image, "share.version") < 1)
+    if (image_feature(api->view->image, "share.version") < 1)
         return KE_UNSUPPORTED_VERSION;
     return str_empty(group) || group.size > GROUP_ID_MAX || str_empty(member) ||
                    member.size > SHARE_MEMBER_MAX || memchr(member.data, '\0', (size_t)member.size)
@@ -149,10 +150,10 @@ static size_t session_key(struct str group, struct str member, uint8_t key[SESSI
     return SHARE_MEMBER_MAX + 1 + size;
 }
 
-struct share_session *share_session_find(struct node *node, struct str group, struct str member)
+struct share_session *share_session_find(struct share_api *api, struct str group, struct str member)
 {
     uint8_t key[SESSION_KEY_MAX];
-    return map_get(&node->sharing->sessions, key, session_key(group, member, key));
+    return map_get(&api->sharing->sessions, key, session_key(group, member, key));
 }
 
 int16_t share_session_next(struct share_session *session, int32_t epoch)
@@ -177,7 +178,7 @@ static void forget(struct share_session *session)
     struct share_slot *slot;
     if (session->fetch)
         share_fetch_serve(session, true);
-    map_remove(&session->node->sharing->sessions, key,
+    map_remove(&session->api->sharing->sessions, key,
                session_key(session->group, str_of(session->member), key));
     for (size_t at = 0; map_next(&session->slots, &at, &slot);)
         free_slot(slot);
@@ -188,20 +189,20 @@ static void forget(struct share_session *session)
     mem_free(session);
 }
 
-struct share_session *share_session_new(struct node *node, struct request *request, struct str group,
+struct share_session *share_session_new(struct share_api *api, struct request *request, struct str group,
                                         struct str member)
 {
     uint8_t key[SESSION_KEY_MAX];
-    struct share_session *session = share_session_find(node, group, member);
+    struct share_session *session = share_session_find(api, group, member);
     if (session)
         forget(session);
     session = mem_zalloc(sizeof *session);
-    session->node = node;
+    session->api = api;
     session->group = str_of(mem_copy_str(group));
     memcpy(session->member, member.data, (size_t)member.size);
     session->conn = request->conn;
     session->epoch = 1;
-    map_put(&node->sharing->sessions, key, session_key(group, member, key), session);
+    map_put(&api->sharing->sessions, key, session_key(group, member, key), session);
     return session;
 }
 
@@ -209,7 +210,7 @@ void share_session_end(struct share_session *session)
 {
     struct share_slot *slot;
     for (size_t at = 0; map_next(&session->slots, &at, &slot);) {
-        struct share_leader *leader = share_leader_find(&session->node->sharing->leaders, id_of(slot));
+        struct share_leader *leader = share_leader_find(&session->api->sharing->leaders, id_of(slot));
         if (leader)
             share_release(&leader->share, session->member);
     }
@@ -229,51 +230,50 @@ static void on_rested(struct timer *timer)
     container_of(timer, struct sharing, rest)->looks = LOOKS;
 }
 
-void sharing_init(struct node *node)
+void sharing_init(struct share_api *api)
 {
-    node->sharing = mem_zalloc(sizeof *node->sharing);
-    node->sharing->looks = LOOKS;
-    node->sharing->rest.fire = on_rested;
-    share_leaders_init(&node->sharing->leaders, &node->coordinators);
-    list_init(&node->sharing->woken);
-    list_init(&node->sharing->orphans);
-    list_init(&node->sharing->rounds);
+    api->sharing = mem_zalloc(sizeof *api->sharing);
+    api->sharing->looks = LOOKS;
+    api->sharing->rest.fire = on_rested;
+    share_leaders_init(&api->sharing->leaders, api->coordinators);
+    list_init(&api->sharing->woken);
+    list_init(&api->sharing->orphans);
+    list_init(&api->sharing->rounds);
 }
 
-void sharing_conn_closed(struct conn *conn)
+void sharing_conn_closed(struct share_api *api, struct conn *conn)
 {
-    struct node *node = conn->server->owner;
     struct share_session *session;
-    for (size_t at = 0; map_next(&node->sharing->sessions, &at, &session);)
+    for (size_t at = 0; map_next(&api->sharing->sessions, &at, &session);)
         if (session->conn == conn) { /* What others get by its end may close their connections as well. */
             session->conn = NULL;
-            list_push(&node->sharing->orphans, &session->orphan);
+            list_push(&api->sharing->orphans, &session->orphan);
         }
 }
 
-void sharing_settle(struct node *node)
+void sharing_settle(struct share_api *api)
 {
-    while (!list_empty(&node->sharing->orphans))
-        share_session_end(container_of(node->sharing->orphans.next, struct share_session, orphan));
-    while (!list_empty(&node->sharing->woken) && node->sharing->looks > 0) {
-        struct share_session *session = container_of(node->sharing->woken.next, struct share_session, woken);
+    while (!list_empty(&api->sharing->orphans))
+        share_session_end(container_of(api->sharing->orphans.next, struct share_session, orphan));
+    while (!list_empty(&api->sharing->woken) && api->sharing->looks > 0) {
+        struct share_session *session = container_of(api->sharing->woken.next, struct share_session, woken);
         list_unlink(&session->woken);
         if (session->fetch)
             share_fetch_serve(session, false);
     }
-    if (node->sharing->looks <= 0 && !timer_is_set(&node->sharing->rest))
-        timer_set(&node->runtime.timers, &node->sharing->rest, env_now(node->runtime.env));
+    if (api->sharing->looks <= 0 && !timer_is_set(&api->sharing->rest))
+        timer_set(&api->runtime->timers, &api->sharing->rest, env_now(api->runtime->env));
 }
 
-void sharing_free(struct node *node)
+void sharing_free(struct share_api *api)
 {
     struct share_session *session;
-    for (size_t at = 0; map_next(&node->sharing->sessions, &at, &session);)
+    for (size_t at = 0; map_next(&api->sharing->sessions, &at, &session);)
         forget(session);
-    list_each_safe(&node->sharing->rounds, link)
+    list_each_safe(&api->sharing->rounds, link)
         share_round_drop((struct share_round *)(void *)link);
-    share_leaders_free(&node->sharing->leaders);
-    map_free(&node->sharing->sessions);
-    timer_cancel(&node->runtime.timers, &node->sharing->rest);
-    mem_free(node->sharing);
+    share_leaders_free(&api->sharing->leaders);
+    map_free(&api->sharing->sessions);
+    timer_cancel(&api->runtime->timers, &api->sharing->rest);
+    mem_free(api->sharing);
 }

@@ -8,7 +8,7 @@
 #ifndef BROKER_API_SHARE_SHARE_SESSIONS_H
 #define BROKER_API_SHARE_SHARE_SESSIONS_H
 
-#include "broker/api/api.h"
+#include "broker/api/share/share_api.h"
 #include "broker/share/leader.h"
 
 struct sharing {
@@ -29,7 +29,7 @@ struct share_slot {
 };
 
 struct share_session {
-    struct node *node;
+    struct share_api *api;
     struct str group;
     char member[SHARE_MEMBER_MAX + 1];
     struct conn *conn;  /* It ends with it, when the turn is over. */
@@ -43,7 +43,7 @@ struct share_session {
 
 /* A request until everything it asked for is there. In its arena. */
 struct share_task {
-    struct node *node;
+    struct share_api *api;
     struct request *request;
     struct share_session *session; /* Of a fetch, as long as that waits for records. */
     struct map parts;              /* struct share_part, as they stand in the answer. */
@@ -63,7 +63,7 @@ struct share_part {
     struct share_taken taken;
 };
 
-struct share_task *share_task_new(struct node *node, struct request *request,
+struct share_task *share_task_new(struct share_api *api, struct request *request,
                                   const void *(*answer)(struct share_task *task));
 struct share_part *share_task_part(struct share_task *task, struct uuid topic_id, int32_t index);
 void share_task_done(struct share_task *task); /* One thing less to wait for. */
@@ -71,11 +71,11 @@ const struct meta_partition *
 share_part_state(const struct share_part *part); /* NULL: there is no such one. */
 
 /* Is this somebody who may ask? `epoch` is that of the session. */
-int16_t share_check_member(const struct node *node, struct str group, struct str member);
-struct share_session *share_session_find(struct node *node, struct str group, struct str member);
+int16_t share_check_member(const struct share_api *api, struct str group, struct str member);
+struct share_session *share_session_find(struct share_api *api, struct str group, struct str member);
 /* The next request of a session, if `epoch` says so; -1 is its last. */
 int16_t share_session_next(struct share_session *session, int32_t epoch);
-struct share_session *share_session_new(struct node *node, struct request *request, struct str group,
+struct share_session *share_session_new(struct share_api *api, struct request *request, struct str group,
                                         struct str member);
 /* What the member holds goes back. */
 void share_session_end(struct share_session *session);

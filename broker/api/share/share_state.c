@@ -5,7 +5,8 @@
  * Brokers ask this of the share coordinator (share/ledger.h). One request may be about partitions that hash
  * to several of its shards; it is answered when all of them have written what it changed.
  */
-#include "broker/api/api.h"
+#include "broker/api/common/group_lookup.h"
+#include "broker/api/share/share_api.h"
 #include "broker/share/letter.h"
 
 struct answer {
@@ -14,15 +15,14 @@ struct answer {
 };
 
 /* The ledgers that this partition belongs to, or why they cannot be asked. */
-static int16_t find_ledgers(struct node *node, struct answer *answer, struct share_id id,
+static int16_t find_ledgers(struct share_api *api, struct answer *answer, struct share_id id,
                             struct ledgers **ledgers)
 {
     struct shard *shard;
     struct arena arena = {0};
     if (id.group.size > GROUP_ID_MAX)
         return KE_INVALID_REQUEST;
-    int16_t error =
-        coordinator_find(&node->coordinators, COORDINATOR_SHARE, share_id_key(id, &arena), &shard);
+    int16_t error = coordinator_find(api->coordinators, COORDINATOR_SHARE, share_id_key(id, &arena), &shard);
     arena_free(&arena);
     if (!error && (!coordinator_writable(shard) || coordinator_batch_is_full(shard)))
         error = KE_COORDINATOR_NOT_AVAILABLE;
@@ -57,12 +57,12 @@ struct errand {
             &api##_response_partition_schema, run                                               \
     }
 
-static void run(struct node *node, struct request *request, const struct errand *errand)
+static void run(struct share_api *api, struct request *request, const struct errand *errand)
 {
     const struct share_question *body = request->body;
     struct arena *arena = &request->arena;
     struct share_answer *response = wire_make(arena, errand->response, 1);
-    size_t most = node->coordinators.shards[COORDINATOR_SHARE].count + 1;
+    size_t most = api->coordinators->shards[COORDINATOR_SHARE].count + 1;
     struct answer answer = {arena_alloc(arena, most * sizeof(struct shard *)), 0};
     response->results.items = wire_make(arena, errand->topic, body->topics.count);
     response->results.count = body->topics.count;
@@ -79,7 +79,7 @@ static void run(struct node *node, struct request *request, const struct errand 
             struct share_id id = {body->group_id, topic->topic_id, *(const int32_t *)asked};
             struct ledgers *ledgers;
             result->partition = id.partition;
-            result->error_code = find_ledgers(node, &answer, id, &ledgers);
+            result->error_code = find_ledgers(api, &answer, id, &ledgers);
             if (!result->error_code)
                 result->error_code = errand->run(ledgers, id, asked, result);
         }
@@ -149,32 +149,32 @@ static int16_t sum_up(struct ledgers *ledgers, struct share_id id, const void *a
     return KE_NONE;
 }
 
-void handle_initialize_share_group_state(struct node *node, struct request *request)
+void handle_initialize_share_group_state(struct share_api *api, struct request *request)
 {
     static const struct errand errand = ERRAND(initialize_share_group_state, begin);
-    run(node, request, &errand);
+    run(api, request, &errand);
 }
 
-void handle_read_share_group_state(struct node *node, struct request *request)
+void handle_read_share_group_state(struct share_api *api, struct request *request)
 {
     static const struct errand errand = ERRAND(read_share_group_state, read_state);
-    run(node, request, &errand);
+    run(api, request, &errand);
 }
 
-void handle_write_share_group_state(struct node *node, struct request *request)
+void handle_write_share_group_state(struct share_api *api, struct request *request)
 {
     static const struct errand errand = ERRAND(write_share_group_state, write_state);
-    run(node, request, &errand);
+    run(api, request, &errand);
 }
 
-void handle_delete_share_group_state(struct node *node, struct request *request)
+void handle_delete_share_group_state(struct share_api *api, struct request *request)
 {
     static const struct errand errand = ERRAND(delete_share_group_state, end);
-    run(node, request, &errand);
+    run(api, request, &errand);
 }
 
-void handle_read_share_group_state_summary(struct node *node, struct request *request)
+void handle_read_share_group_state_summary(struct share_api *api, struct request *request)
 {
     static const struct errand errand = ERRAND(read_share_group_state_summary, sum_up);
-    run(node, request, &errand);
+    run(api, request, &errand);
 }

@@ -5,14 +5,15 @@
  * the list is made at once, and names are matched in as many turns as that takes, a little in each. Who asks
  * with a pattern waits in line with his like.
  */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/txn/txn_api.h"
 #include "broker/txn/txn.h"
 #include "common/pattern.h"
 
 enum { TURN_STEPS = 50000 }; /* As pattern.h counts them. */
 
 struct listing {
-    struct list link; /* First: in node->listings. */
+    struct list link; /* First: in api->listings. */
     struct request *request;
     const struct list_transactions_request *asked;
     struct list_transactions_response *response;
@@ -35,12 +36,12 @@ static bool is_wanted(const struct txn *txn, const struct listing *listing, int6
            long_enough;
 }
 
-static void collect(struct node *node, struct listing *listing)
+static void collect(struct txn_api *api, struct listing *listing)
 {
     struct request *request = listing->request;
-    int64_t wall_ms = env_wall(node->runtime.env);
+    int64_t wall_ms = env_wall(api->runtime->env);
     struct shard *shard;
-    for (size_t at = 0; map_next(&node->coordinators.shards[COORDINATOR_TXN], &at, &shard);) {
+    for (size_t at = 0; map_next(&api->coordinators->shards[COORDINATOR_TXN], &at, &shard);) {
         const struct txns *txns = shard->state;
         struct txn *txn;
         if (shard->loading)
@@ -116,11 +117,16 @@ static void on_turn(struct timer *timer)
     (void)timer; /* That there is a turn is enough. */
 }
 
-void listings_settle(struct node *node)
+void listings_init(struct txn_api *api)
 {
-    if (list_empty(&node->listings))
+    list_init(&api->listings);
+}
+
+void listings_settle(struct txn_api *api)
+{
+    if (list_empty(&api->listings))
         return;
-    struct listing *listing = (struct listing *)(void *)node->listings.next;
+    struct listing *listing = (struct listing *)(void *)api->listings.next;
     struct request *request = listing->request;
     if (!request->conn) {
         let_go(listing);
@@ -129,26 +135,26 @@ void listings_settle(struct node *node)
         answer(listing);
     } else {
         list_unlink(&listing->link);
-        list_push(&node->listings, &listing->link);
+        list_push(&api->listings, &listing->link);
     }
-    if (list_empty(&node->listings))
+    if (list_empty(&api->listings))
         return;
-    request = ((struct listing *)(void *)node->listings.next)->request;
+    request = ((struct listing *)(void *)api->listings.next)->request;
     request->timer.fire = on_turn;
-    timer_set(&node->runtime.timers, &request->timer, env_now(node->runtime.env));
+    timer_set(&api->runtime->timers, &request->timer, env_now(api->runtime->env));
 }
 
-void listings_free(struct node *node)
+void listings_free(struct txn_api *api)
 {
-    while (!list_empty(&node->listings)) {
-        struct listing *listing = (struct listing *)(void *)node->listings.next;
+    while (!list_empty(&api->listings)) {
+        struct listing *listing = (struct listing *)(void *)api->listings.next;
         struct request *request = listing->request;
         let_go(listing);
         request_abort(request);
     }
 }
 
-void handle_list_transactions(struct node *node, struct request *request)
+void handle_list_transactions(struct txn_api *api, struct request *request)
 {
     const struct list_transactions_request *asked = request->body;
     struct list_transactions_response *response = wire_new(&request->arena, list_transactions_response);
@@ -165,8 +171,8 @@ void handle_list_transactions(struct node *node, struct request *request)
     struct listing *listing = mem_zalloc(sizeof *listing);
     *listing = (struct listing){.request = request, .asked = asked, .response = response, .pattern = pattern};
     read_filters(listing);
-    collect(node, listing);
-    list_push(&node->listings, &listing->link);
+    collect(api, listing);
+    list_push(&api->listings, &listing->link);
     if (!pattern)
         answer(listing);
 }

@@ -6,17 +6,21 @@
  * Requests that come while the last transaction is still ending wait for that, which takes a moment, instead
  * of being sent away to come back. They must find everything anew then, so each begins again from the start.
  */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/common/auto_topics.h"
+#include "broker/api/common/loading.h"
+#include "broker/api/common/seekers.h"
+#include "broker/api/txn/txn_api.h"
 #include "broker/coordinator/partition_key.h"
 #include "broker/txn/txn.h"
 
-static int16_t find_txns(struct node *node, struct str id, struct txns **txns)
+static int16_t find_txns(struct txn_api *api, struct str id, struct txns **txns)
 {
     struct shard *shard;
     *txns = NULL;
     if (str_empty(id))
         return KE_INVALID_REQUEST;
-    int16_t error = coordinator_find(&node->coordinators, COORDINATOR_TXN, id, &shard);
+    int16_t error = coordinator_find(api->coordinators, COORDINATOR_TXN, id, &shard);
     if (!error && (!coordinator_writable(shard) || coordinator_batch_is_full(shard)))
         error = KE_COORDINATOR_NOT_AVAILABLE;
     if (!error)
@@ -71,7 +75,7 @@ static void on_fresh_id(void *context, int64_t id)
 
 static void init_txn(struct request *request, int64_t fresh_id)
 {
-    struct node *node = request->server->owner;
+    struct txn_api *api = txn_api_of(request);
     const struct init_producer_id_request *body = request->body;
     struct txns *txns;
     struct txn *txn;
@@ -80,21 +84,21 @@ static void init_txn(struct request *request, int64_t fresh_id)
                             .producer_id = body->producer_id,
                             .epoch = body->producer_epoch,
                             .fresh_id = fresh_id};
-    int16_t error = find_txns(node, body->transactional_id, &txns);
+    int16_t error = find_txns(api, body->transactional_id, &txns);
     if (!error && (init.timeout_ms <= 0 ||
-                   init.timeout_ms > config_int(node->runtime.config, "transaction.max.timeout.ms")))
+                   init.timeout_ms > config_int(api->runtime->config, "transaction.max.timeout.ms")))
         error = KE_INVALID_TRANSACTION_TIMEOUT;
     if (!error && (init.producer_id >= 0) != (init.epoch >= 0))
         error = KE_INVALID_REQUEST;
     if (!error && !txn_find(txns, init.id) &&
-        !coordinators_may_keep(&node->coordinators, LASTING_TXNS, init.id.size > 256 ? 1 : 2))
+        !coordinators_may_keep(api->coordinators, LASTING_TXNS, init.id.size > 256 ? 1 : 2))
         error = KE_COORDINATOR_NOT_AVAILABLE;
     if (error) {
         refuse_init(request, error);
         return;
     }
     if (fresh_id < 0 && txn_wants_id(txns, &init)) {
-        take_producer_id(node, on_fresh_id, request);
+        take_producer_id(api, on_fresh_id, request);
         return;
     }
     error = txn_init(txns, &init, &txn);
@@ -146,7 +150,7 @@ static int16_t not_added(int16_t error_of_others)
 }
 
 /* An error that concerns all of them; KE_NONE: each partition has its own. */
-static int16_t add_or_verify(struct node *node, const struct request *request, const added *asked,
+static int16_t add_or_verify(struct txn_api *api, const struct request *request, const added *asked,
                              struct txns *txns, struct arena *arena, added_out *out)
 {
     struct txn *txn = txns ? txn_find(txns, asked->transactional_id) : NULL;
@@ -163,7 +167,7 @@ static int16_t add_or_verify(struct node *node, const struct request *request, c
     wire_array(arena, &out->topic_results, add_partitions_to_txn_response_topic_result, asked->topics.count);
     for (int pass = 0; pass < 2; pass++) /* First look whether all are known: then all are added, or none. */
         for (int32_t t = 0; t < asked->topics.count; t++) {
-            const struct topic *topic = image_topic(node->view.image, asked->topics.items[t].name);
+            const struct topic *topic = image_topic(api->view->image, asked->topics.items[t].name);
             int32_t count = asked->topics.items[t].partitions.count;
             struct add_partitions_to_txn_response_topic_result *result = &out->topic_results.items[t];
             result->name = asked->topics.items[t].name;
@@ -257,7 +261,7 @@ static void refuse_add(struct request *request, int16_t error)
 
 static void add_partitions(struct request *request, bool last_try)
 {
-    struct node *node = request->server->owner;
+    struct txn_api *api = txn_api_of(request);
     const struct add_partitions_to_txn_request *body = request->body;
     struct arena *arena = &request->arena;
     struct add_partitions_to_txn_response *response = wire_new(arena, add_partitions_to_txn_response);
@@ -270,8 +274,8 @@ static void add_partitions(struct request *request, bool last_try)
     for (int32_t i = 0; i < count; i++) {
         added_out *out = &response->results_by_transaction.items[i];
         struct txns *txns;
-        int16_t error = find_txns(node, asked[i].transactional_id, &txns);
-        int16_t refused = add_or_verify(node, request, &asked[i], txns, arena, out);
+        int16_t error = find_txns(api, asked[i].transactional_id, &txns);
+        int16_t refused = add_or_verify(api, request, &asked[i], txns, arena, out);
         if (refused == KE_CONCURRENT_TRANSACTIONS && count == 1 && !asked[i].verify_only && !last_try) {
             txn_wait_for_end(txn_find(txns, asked[i].transactional_id), request, add_again, refuse_add);
             return;
@@ -284,9 +288,9 @@ static void add_partitions(struct request *request, bool last_try)
     answer_add(request, response, shards, shard_count);
 }
 
-void handle_add_partitions_to_txn(struct node *node, struct request *request)
+void handle_add_partitions_to_txn(struct txn_api *api, struct request *request)
 {
-    (void)node;
+    (void)api;
     if (request->version >= 4 && !may(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME))
         request_refuse(request, KE_CLUSTER_AUTHORIZATION_FAILED, STR_NULL);
     else
@@ -302,19 +306,19 @@ static void refuse_offsets(struct request *request, int16_t error)
     request_reply(request, response);
 }
 
-static struct str offsets_topic(const struct node *node)
+static struct str offsets_topic(const struct txn_api *api)
 {
-    return str_of(node->coordinators.kinds[COORDINATOR_GROUP]->topic);
+    return str_of(api->coordinators->kinds[COORDINATOR_GROUP]->topic);
 }
 
 static void add_offsets(struct request *request)
 {
-    struct node *node = request->server->owner;
+    struct txn_api *api = txn_api_of(request);
     const struct add_offsets_to_txn_request *body = request->body;
-    const struct topic *offsets = image_topic(node->view.image, offsets_topic(node));
+    const struct topic *offsets = image_topic(api->view->image, offsets_topic(api));
     struct txn_producer producer = {body->producer_id, body->producer_epoch};
     struct txns *txns;
-    int16_t error = find_txns(node, body->transactional_id, &txns);
+    int16_t error = find_txns(api, body->transactional_id, &txns);
     struct txn *txn = error ? NULL : txn_find(txns, body->transactional_id);
     if (!error)
         error = txn_check_producer(txn, &producer);
@@ -343,30 +347,24 @@ static void add_offsets(struct request *request)
     coordinator_reply(txns->shard, request, wire_new(&request->arena, add_offsets_to_txn_response));
 }
 
-static bool has_offsets_topic(const struct node *node, const struct request *request)
+static bool has_offsets_topic(const struct request *request)
 {
-    (void)request;
-    return image_topic(node->view.image, offsets_topic(node)) != NULL;
-}
-
-static void add_offsets_now(struct node *node, struct request *request)
-{
-    (void)node;
-    add_offsets(request);
+    const struct txn_api *api = txn_api_of(request);
+    return image_topic(api->view->image, offsets_topic(api)) != NULL;
 }
 
 /* A producer looks for the group's coordinator only after this. In a new cluster that would be the first to
  * make the topic, so he would come back here in vain for ever. Some, like KafkaJS, do not even come back. */
-void handle_add_offsets_to_txn(struct node *node, struct request *request)
+void handle_add_offsets_to_txn(struct txn_api *api, struct request *request)
 {
-    static const struct seeking topic = {has_offsets_topic, add_offsets_now, TOPIC_MS, false};
-    struct str name = offsets_topic(node);
-    if (has_offsets_topic(node, request)) {
+    static const struct seeking topic = {has_offsets_topic, add_offsets, TOPIC_MS, false};
+    struct str name = offsets_topic(api);
+    if (has_offsets_topic(request)) {
         add_offsets(request);
         return;
     }
-    create_missing_topics(node, NULL, &name, 1);
-    seek(node, request, &topic);
+    create_missing_topics(api->common, NULL, &name, 1);
+    seek(api->common, request, &topic);
 }
 
 /* ---- EndTxn ---- */
@@ -399,14 +397,14 @@ static int16_t spare(const struct request *request, const struct txn *txn, const
 
 static void end_txn(struct request *request, int64_t fresh_id)
 {
-    struct node *node = request->server->owner;
+    struct txn_api *api = txn_api_of(request);
     const struct end_txn_request *body = request->body;
     struct txn_end end = {.producer = {body->producer_id, body->producer_epoch},
                           .commit = body->committed,
                           .raises_epoch = request->version >= 5,
                           .fresh_id = fresh_id};
     struct txns *txns;
-    int16_t error = find_txns(node, body->transactional_id, &txns);
+    int16_t error = find_txns(api, body->transactional_id, &txns);
     struct txn *txn = error ? NULL : txn_find(txns, body->transactional_id);
     if (!error && !txn)
         error = KE_INVALID_PRODUCER_ID_MAPPING;
@@ -434,18 +432,23 @@ static void on_id_for_end(void *context, int64_t id)
         end_txn(context, id);
 }
 
-void handle_end_txn(struct node *node, struct request *request)
+static void end_txn_again(struct request *request)
+{
+    handle_end_txn(txn_api_of(request), request);
+}
+
+void handle_end_txn(struct txn_api *api, struct request *request)
 {
     const struct end_txn_request *body = request->body;
     struct txn_end end = {.producer = {body->producer_id, body->producer_epoch},
                           .raises_epoch = request->version >= 5};
     struct txns *txns;
-    if (loads_first(node, request, COORDINATOR_TXN, body->transactional_id, handle_end_txn))
+    if (loads_first(api->common, request, COORDINATOR_TXN, body->transactional_id, end_txn_again))
         return;
     const struct txn *txn =
-        find_txns(node, body->transactional_id, &txns) ? NULL : txn_find(txns, body->transactional_id);
+        find_txns(api, body->transactional_id, &txns) ? NULL : txn_find(txns, body->transactional_id);
     if (txn && txn_end_wants_id(txn, &end))
-        take_producer_id(node, on_id_for_end, request);
+        take_producer_id(api, on_id_for_end, request);
     else
         end_txn(request, -1);
 }
@@ -486,7 +489,7 @@ static void describe(const struct txn *txn, struct request *request,
     map_free(&topics);
 }
 
-void handle_describe_transactions(struct node *node, struct request *request)
+void handle_describe_transactions(struct txn_api *api, struct request *request)
 {
     const struct describe_transactions_request *body = request->body;
     struct arena *arena = &request->arena;
@@ -503,7 +506,7 @@ void handle_describe_transactions(struct node *node, struct request *request)
         out->transactional_id = body->transactional_ids.items[i];
         out->error_code = check_access(request, ACL_DESCRIBE, ACL_TXN_ID, out->transactional_id);
         if (!out->error_code)
-            out->error_code = find_txns(node, out->transactional_id, &txns);
+            out->error_code = find_txns(api, out->transactional_id, &txns);
         const struct txn *txn = out->error_code ? NULL : txn_find(txns, out->transactional_id);
         if (!out->error_code && !txn)
             out->error_code = KE_TRANSACTIONAL_ID_NOT_FOUND;

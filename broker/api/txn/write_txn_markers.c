@@ -1,6 +1,9 @@
 /* write_txn_markers.c - WriteTxnMarkers: a coordinator says how a transaction ended; the partitions write it
  * down. */
-#include "broker/api/api.h"
+#include "broker/api/common/access.h"
+#include "broker/api/common/txn_guard.h"
+#include "broker/api/txn/txn_api.h"
+#include "broker/coordinator/coordinator.h"
 
 enum { MARKERS_MOST = 100000 }; /* That one request writes. The others have to come again. */
 
@@ -31,7 +34,7 @@ static void on_committed(struct commit_wait *wait, int16_t error)
     finish_one(marked->marking);
 }
 
-static int16_t write_marker(struct node *node, struct partition *partition,
+static int16_t write_marker(struct txn_api *api, struct partition *partition,
                             const struct write_txn_markers_request_marker *marker, int64_t *end)
 {
     int16_t error = partition_check_leader(partition, -1);
@@ -44,8 +47,8 @@ static int16_t write_marker(struct node *node, struct partition *partition,
     struct buf batch = {0};
     struct append_how how = {.all = true,
                              .internal = true,
-                             .now_ms = env_now(node->runtime.env),
-                             .wall_ms = env_wall(node->runtime.env)};
+                             .now_ms = env_now(api->runtime->env),
+                             .wall_ms = env_wall(api->runtime->env)};
     struct append_result result;
     txn_marker_write(marker->producer_id, marker->producer_epoch,
                      (struct txn_marker){marker->transaction_result, marker->coordinator_epoch}, how.wall_ms,
@@ -55,13 +58,13 @@ static int16_t write_marker(struct node *node, struct partition *partition,
     if (error)
         return error;
     *end = result.wait_offset;
-    txn_guard_on_marker(node, partition, marker->producer_id);
-    coordinators_on_marker(&node->coordinators, partition, marker->producer_id, marker->producer_epoch,
+    txn_guard_on_marker(api->common, partition, marker->producer_id);
+    coordinators_on_marker(api->coordinators, partition, marker->producer_id, marker->producer_epoch,
                            marker->transaction_result);
     return KE_NONE;
 }
 
-void handle_write_txn_markers(struct node *node, struct request *request)
+void handle_write_txn_markers(struct txn_api *api, struct request *request)
 {
     const struct write_txn_markers_request *body = request->body;
     struct arena *arena = &request->arena;
@@ -84,12 +87,12 @@ void handle_write_txn_markers(struct node *node, struct request *request)
                 struct write_txn_markers_response_partition *result =
                     &out->topics.items[t].partitions.items[p];
                 struct partition *partition =
-                    replicas_find_named(&node->replicas, topic->name, topic->partition_indexes.items[p]);
+                    replicas_find_named(api->replicas, topic->name, topic->partition_indexes.items[p]);
                 int64_t end;
                 result->partition_index = topic->partition_indexes.items[p];
                 result->error_code = refused                           ? KE_CLUSTER_AUTHORIZATION_FAILED
                                      : marking->waiting > MARKERS_MOST ? KE_REQUEST_TIMED_OUT
-                                     : partition ? write_marker(node, partition, marker, &end)
+                                     : partition ? write_marker(api, partition, marker, &end)
                                                  : KE_UNKNOWN_TOPIC_OR_PARTITION;
                 if (result->error_code)
                     continue;

@@ -1,0 +1,154 @@
+/* apis.c - the families of handlers are wired, settled and freed; see api.h. */
+#include "broker/api/apis.h"
+
+#include "broker/api/common/auto_topics.h"
+#include "broker/api/common/envelope.h"
+#include "broker/api/common/first_topics.h"
+#include "broker/api/common/quotas.h"
+#include "broker/api/common/seekers.h"
+#include "broker/quorum/quorum.h"
+
+static void on_open(struct conn *conn)
+{
+    struct apis *all = container_of(conn->server->owner, struct apis, common);
+    sasl_greet(&all->security, conn);
+    throttle_connection(&all->common, conn);
+}
+
+static void wire_families(struct apis *all, const struct api_parts *parts)
+{
+    all->common = (struct api_common){.runtime = parts->runtime,
+                                      .view = parts->view,
+                                      .server = parts->server,
+                                      .peers = parts->peers,
+                                      .quorum = parts->quorum,
+                                      .replicas = parts->replicas,
+                                      .replication = parts->replication,
+                                      .coordinators = parts->coordinators,
+                                      .join_configs = local_configs_join};
+    all->common.families =
+        (struct api_families){&all->produce, &all->fetch,      &all->metadata, &all->txn,     &all->share,
+                              &all->group,   &all->controller, &all->admin,    &all->security};
+    all->produce = (struct produce_api){.runtime = parts->runtime,
+                                        .view = parts->view,
+                                        .common = &all->common,
+                                        .server = parts->server,
+                                        .quorum = parts->quorum,
+                                        .replicas = parts->replicas,
+                                        .astray = &all->metadata.astray};
+    all->fetch = (struct fetch_api){.runtime = parts->runtime,
+                                    .view = parts->view,
+                                    .common = &all->common,
+                                    .server = parts->server,
+                                    .quorum = parts->quorum,
+                                    .replicas = parts->replicas};
+    all->metadata = (struct metadata_api){.runtime = parts->runtime,
+                                          .view = parts->view,
+                                          .common = &all->common,
+                                          .log_dirs = parts->log_dirs,
+                                          .quorum = parts->quorum,
+                                          .replication = parts->replication,
+                                          .coordinators = parts->coordinators};
+    all->txn = (struct txn_api){.runtime = parts->runtime,
+                                .view = parts->view,
+                                .common = &all->common,
+                                .quorum = parts->quorum,
+                                .replicas = parts->replicas,
+                                .coordinators = parts->coordinators};
+    all->share = (struct share_api){.runtime = parts->runtime,
+                                    .view = parts->view,
+                                    .common = &all->common,
+                                    .peers = parts->peers,
+                                    .replicas = parts->replicas,
+                                    .coordinators = parts->coordinators};
+    all->group = (struct group_api){.runtime = parts->runtime,
+                                    .view = parts->view,
+                                    .common = &all->common,
+                                    .coordinators = parts->coordinators};
+    all->controller = (struct controller_api){
+        .runtime = parts->runtime, .view = parts->view, .common = &all->common, .quorum = parts->quorum};
+    all->admin = (struct admin_api){.runtime = parts->runtime,
+                                    .view = parts->view,
+                                    .server = parts->server,
+                                    .log_dirs = parts->log_dirs,
+                                    .auth = parts->auth,
+                                    .replicas = parts->replicas,
+                                    .telemetry = parts->telemetry};
+    all->security = (struct security_api){
+        .runtime = parts->runtime, .view = parts->view, .server = parts->server, .auth = parts->auth};
+    all->metadata.astray = (struct astray_producers){.runtime = parts->runtime, .server = parts->server};
+}
+
+struct apis *api_new(const struct api_parts *parts)
+{
+    struct apis *all = mem_zalloc(sizeof *all);
+    wire_families(all, parts);
+    list_init(&all->common.seekers);
+    list_init(&all->common.retries);
+    quotas_init(&all->common.quotas, parts->runtime->config);
+    parts->server->owner = &all->common;
+    parts->server->must_wait = api_must_wait;
+    parts->server->on_request = api_on_request;
+    parts->server->on_reply = throttle_reply;
+    parts->server->on_open = on_open;
+    parts->quorum->channel.peer.is_wanted = forward_is_wanted;
+    produce_init(&all->produce);
+    fetch_init(&all->fetch);
+    offsets_init(&all->fetch);
+    producer_ids_init(&all->txn);
+    listings_init(&all->txn);
+    sharing_init(&all->share);
+    return all;
+}
+
+void api_close(struct apis *all)
+{
+    line_free(&all->produce);
+    fetch_free(&all->fetch);
+    offsets_free(&all->fetch);
+    metadata_free(&all->metadata);
+    produce_free(&all->produce);
+    unmade_free(&all->common);
+    seekers_free(&all->common);
+    retries_free(&all->common);
+    listings_free(&all->txn);
+    sharing_free(&all->share);
+    quotas_free(&all->common.quotas);
+}
+
+void api_free(struct apis *all)
+{
+    map_free(&all->common.txn_questions); /* Each has had its answer now, if only that there is none. */
+    first_topics_free(&all->common);
+    mem_free(all);
+}
+
+void api_on_closed(struct apis *all, struct conn *conn)
+{
+    fetch_conn_closed(&all->fetch, conn);
+    sharing_conn_closed(&all->share, conn);
+}
+
+void api_on_metadata(struct apis *all, const struct meta_record *record)
+{
+    metadata_on_record(&all->metadata, record);
+}
+
+void api_on_running(struct apis *all)
+{
+    first_topics_begin(&all->common);
+}
+
+void api_settle(struct apis *all)
+{
+    line_settle(&all->produce);
+    fetch_settle(&all->fetch);
+    seekers_settle(&all->common);
+    listings_settle(&all->txn);
+    sharing_settle(&all->share);
+}
+
+bool api_has_work(const struct apis *all)
+{
+    return !list_empty(&all->produce.line.batches);
+}

@@ -1,0 +1,33 @@
+/*
+ * apis.h - the families of handlers, side by side. For this folder and for tests.
+ *
+ * OWNER: the node. THREAD: the node's.
+ */
+#ifndef BROKER_API_APIS_H
+#define BROKER_API_APIS_H
+
+#include "broker/api/admin/admin_api.h"
+#include "broker/api/admin/controller_api.h"
+#include "broker/api/api.h"
+#include "broker/api/data/fetch_api.h"
+#include "broker/api/data/metadata_api.h"
+#include "broker/api/data/produce_api.h"
+#include "broker/api/group/group_api.h"
+#include "broker/api/security/security_api.h"
+#include "broker/api/share/share_api.h"
+#include "broker/api/txn/txn_api.h"
+
+struct apis {
+    struct api_common common;
+    struct produce_api produce;
+    struct fetch_api fetch;
+    struct metadata_api metadata;
+    struct txn_api txn;
+    struct share_api share;
+    struct group_api group;
+    struct controller_api controller;
+    struct admin_api admin;
+    struct security_api security;
+};
+
+#endif

@@ -1,0 +1,121 @@
+/* auto_topics.c - see auto_topics.h. */
+#include "broker/api/common/auto_topics.h"
+
+#include "broker/api/common/envelope.h"
+#include "broker/api/common/first_topics.h"
+#include "broker/lifecycle/internal_topics.h"
+#include "broker/quorum/channel.h"
+
+enum { CREATE_MS = 30000 };
+
+void unmade_free(struct api_common *common)
+{
+    char *why;
+    for (size_t at = 0; map_next(&common->unmade, &at, &why);)
+        mem_free(why);
+    map_free(&common->unmade);
+}
+
+static void on_created(void *context, enum err err, void *body, struct arena *arena)
+{
+    enum { UNMADE_MAX = 1000 };
+    struct api_common *common = context;
+    const struct create_topics_response *response = body;
+    (void)arena;
+    common->unheard += err != OK;
+    for (int32_t i = 0; !err && i < response->topics.count; i++) {
+        const struct create_topics_response_topic *topic = &response->topics.items[i];
+        mem_free(map_remove_str(&common->unmade, topic->name));
+        if (!topic->error_code || topic->error_code == KE_TOPIC_ALREADY_EXISTS)
+            continue;
+        if (common->unmade.count >= UNMADE_MAX)
+            unmade_free(common);
+        map_put_str(&common->unmade, topic->name, mem_copy_str(topic->error_message));
+        if (server_may_complain(common->server))
+            log_event(&common->runtime->logger, LOG_WARN, "api",
+                      "cannot create a topic that a client asked for", "topic=%.*s error=%s reason=\"%.*s\"",
+                      STR_ARG(topic->name), kafka_error_name(topic->error_code),
+                      STR_ARG(topic->error_message));
+    }
+}
+
+static int32_t count_open_brokers(const struct image *image)
+{
+    struct image_broker *broker;
+    int32_t count = 0;
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
+        count += !broker->info.cordoned;
+    return count;
+}
+
+static void describe_internal(const struct api_common *common, const struct internal_topic *own,
+                              struct arena *arena, struct create_topics_request_topic *topic)
+{
+    int32_t open = count_open_brokers(common->view->image);
+    int64_t replicas = config_int(common->runtime->config, own->replicas);
+    /* Whoever asks for a number gets that or, until enough brokers are there, nothing. */
+    bool adapts = !config_given(common->runtime->config, own->replicas) && replicas > open;
+    topic->replication_factor = (int16_t)(adapts ? open : replicas);
+    topic->num_partitions = (int32_t)config_int(common->runtime->config, own->partitions);
+    wire_array(arena, &topic->configs, create_topics_request_config, 5);
+    struct create_topics_request_config *configs = topic->configs.items;
+    int32_t count = 0;
+    configs[count++] = (struct create_topics_request_config){STR("cleanup.policy"), str_of(own->cleanup)};
+    configs[count++] = (struct create_topics_request_config){
+        STR("segment.bytes"), str_of(config_text(common->runtime->config, own->segment))};
+    if (own->min_isr) /* As a setting of the topic, so that leaders and controller go by the same number. */
+        configs[count++] = (struct create_topics_request_config){
+            STR("min.insync.replicas"), str_of(config_text(common->runtime->config, own->min_isr))};
+    if (strcmp(own->cleanup, "delete") == 0) { /* Its coordinator alone knows what may go. */
+        configs[count++] = (struct create_topics_request_config){STR("retention.ms"), STR("-1")};
+        configs[count++] = (struct create_topics_request_config){STR("retention.bytes"), STR("-1")};
+    }
+    /* A replica that lacks a decision would abort what some partitions have committed. */
+    if (strcmp(own->name, "__transaction_state") == 0)
+        configs[count++] =
+            (struct create_topics_request_config){STR("unclean.leader.election.enable"), STR("false")};
+    topic->configs.count = count;
+}
+
+void create_topics_for(struct api_common *common, const struct request *client,
+                       struct create_topics_request *request)
+{
+    const struct call call = {on_created, common, API_CREATE_TOPICS, 7, CREATE_MS};
+    request->timeout_ms = CREATE_MS;
+    if (request->topics.count > 0 && client)
+        call_controller_for(client, &call, request);
+    else if (request->topics.count > 0)
+        channel_call(common->quorum, &call, request);
+}
+
+/* What this broker was told, and the controller may not have been; -1: it is left to the controller. */
+static int64_t own_default(const struct api_common *common, const char *name, int64_t most)
+{
+    for (enum setting_source source = SETTING_BROKER; source <= SETTING_STATIC; source++)
+        if (broker_setting_from(&common->view->settings, source, name)) {
+            int64_t number = broker_setting_int(&common->view->settings, name);
+            return number < most ? number : most;
+        }
+    return -1;
+}
+
+void create_missing_topics(struct api_common *common, const struct request *client, const struct str *names,
+                           int32_t count)
+{
+    struct arena arena = {0};
+    struct create_topics_request *request = wire_new(&arena, create_topics_request);
+    wire_array(&arena, &request->topics, create_topics_request_topic, count);
+    for (int32_t i = 0; i < count; i++) {
+        struct create_topics_request_topic *topic = &request->topics.items[i];
+        mem_free(map_remove_str(&common->unmade, names[i])); /* It may be possible by now. */
+        topic->name = names[i];
+        topic->num_partitions = (int32_t)own_default(common, "num.partitions", INT32_MAX);
+        topic->replication_factor = (int16_t)own_default(common, "default.replication.factor", INT16_MAX);
+        first_topics_shape(common->runtime->config, &arena, topic);
+        for (int t = 0; t < INTERNAL_TOPICS; t++)
+            if (str_is(names[i], internal_topic_at(t)->name))
+                describe_internal(common, internal_topic_at(t), &arena, topic);
+    }
+    create_topics_for(common, client, request);
+    arena_free(&arena);
+}

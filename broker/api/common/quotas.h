@@ -1,0 +1,21 @@
+/* quotas.h - client quotas, applied to requests and connections. */
+#ifndef BROKER_API_COMMON_QUOTAS_H
+#define BROKER_API_COMMON_QUOTAS_H
+
+#include "broker/api/common/api_common.h"
+
+struct rate *request_quota(struct api_common *common, const struct request *request, enum quota_kind kind);
+/* For one that may have lost its connection, and with it the name of its user. */
+struct rate *request_quota_as(struct api_common *common, const struct request *request, struct str user,
+                              enum quota_kind kind);
+/* Counts what a client used. Yields for how many milliseconds he has to pause: the answer has to say it. */
+int32_t throttle(struct api_common *common, const struct request *request, enum quota_kind kind,
+                 double amount);
+/* Of QUOTA_REQUEST: the time since `begin_ns`, by env_now_ns(). */
+void charge_time(struct api_common *common, struct rate *rate, int64_t begin_ns);
+/* For one answer to a consumer. More than his quota saves up would only make the pause longer. */
+int64_t fetch_bytes_max(struct api_common *common, const struct request *request);
+void throttle_reply(struct request *request, void *response); /* The server's callback. */
+void throttle_connection(struct api_common *common, struct conn *conn);
+
+#endif

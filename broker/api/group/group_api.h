@@ -1,0 +1,35 @@
+/* group_api.h - classic, consumer and streams groups, and their committed offsets. */
+#ifndef BROKER_API_GROUP_GROUP_API_H
+#define BROKER_API_GROUP_GROUP_API_H
+
+#include "broker/api/common/api_common.h"
+
+struct group_api {
+    struct runtime *runtime;
+    struct cluster_view *view;
+    struct api_common *common;
+    struct coordinators *coordinators;
+};
+
+static inline struct group_api *group_api_of(const struct request *request)
+{
+    return api_common_of(request)->families.group;
+}
+
+void handle_offset_commit(struct group_api *api, struct request *request);
+void handle_offset_fetch(struct group_api *api, struct request *request);
+void handle_join_group(struct group_api *api, struct request *request);
+void handle_heartbeat(struct group_api *api, struct request *request);
+void handle_leave_group(struct group_api *api, struct request *request);
+void handle_sync_group(struct group_api *api, struct request *request);
+void handle_describe_groups(struct group_api *api, struct request *request);
+void handle_list_groups(struct group_api *api, struct request *request);
+void handle_txn_offset_commit(struct group_api *api, struct request *request);
+void handle_delete_groups(struct group_api *api, struct request *request);
+void handle_offset_delete(struct group_api *api, struct request *request);
+void handle_consumer_group_heartbeat(struct group_api *api, struct request *request);
+void handle_consumer_group_describe(struct group_api *api, struct request *request);
+void handle_streams_group_heartbeat(struct group_api *api, struct request *request);
+void handle_streams_group_describe(struct group_api *api, struct request *request);
+
+#endif
