@@ -40,6 +40,7 @@ void api_on_closed(struct apis *all, struct conn *conn);
 void api_on_metadata(struct apis *all, const struct meta_record *record);
 void api_on_running(struct apis *all); /* The broker is unfenced. */
 void api_settle(struct apis *all);
+void api_check(const struct apis *all);    /* The invariants of each family; see node_check(). */
 bool api_has_work(const struct apis *all); /* The next turn must not wait for an event. */
 
 struct api {

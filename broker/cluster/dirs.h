@@ -30,4 +30,6 @@ void dirs_metadata_failed(struct log_dirs *log_dirs, const char *path,
 void dirs_on_failure(struct log_dirs *log_dirs, struct log_dir *dir, enum err err);
 struct log_dir *dirs_named(const struct log_dirs *log_dirs, struct str path); /* NULL: none. */
 
+void dirs_check(const struct log_dirs *log_dirs); /* Its invariants; see node_check(). */
+
 #endif

@@ -33,4 +33,6 @@ void peer_to_broker(struct peers *peers, struct peer *peer, int32_t id); /* Wher
 void ask_broker(void *peers, int32_t id, const struct call *call, const void *request); /* Or this one. */
 void colleagues_free(struct peers *peers);
 
+void peers_check(const struct peers *peers); /* Its invariants; see node_check(). */
+
 #endif

@@ -42,4 +42,6 @@ struct runtime {
 uint64_t runtime_init(struct runtime *runtime, struct env *env, const struct config *config);
 void runtime_free(struct runtime *runtime);
 
+void runtime_check(const struct runtime *runtime); /* Its invariants; see node_check(). */
+
 #endif

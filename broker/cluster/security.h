@@ -28,4 +28,6 @@ struct listener_auth {
 NODISCARD enum err security_open(struct listener_auth *auth, struct buf *why);
 void security_close(struct listener_auth *auth);
 
+void security_check(const struct listener_auth *auth); /* Its invariants; see node_check(). */
+
 #endif

@@ -40,4 +40,6 @@ static inline const char *node_host(const struct cluster_view *view, const struc
     return *listener->advertised ? listener->advertised : view->host_name;
 }
 
+void view_check(const struct cluster_view *view); /* Its invariants; see node_check(). */
+
 #endif

@@ -95,4 +95,6 @@ void metrics_of_node(struct admin *admin, struct buf *out);
 /* Does this broker tell what nobody is in charge of? Who adds up what all tell must find it once. */
 bool metrics_for_all(const struct admin *admin);
 
+void admin_check(const struct admin *admin); /* Its invariants; see node_check(). */
+
 #endif

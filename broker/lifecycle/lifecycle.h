@@ -44,4 +44,6 @@ void dirs_note_cordons(struct registration *registration);
 void dirs_report(
     struct registration *registration); /* Which replicas have lost their disk, or got it back. */
 
+void lifecycle_check(const struct registration *registration); /* Its invariants; see node_check(). */
+
 #endif

@@ -57,6 +57,11 @@ void node_destroy(struct node *node); /* At once, as a crash would. No job may b
 void node_settle(struct node *node); /* After each event or bunch of events. */
 void node_tick(struct node *node);   /* When node_next_ms() has come. */
 int64_t node_next_ms(const struct node *node);
+/*
+ * Verifies the invariants of every component, and aborts if one is broken. They hold after node_settle() on a
+ * node that has not failed. It visits every partition and session, so only the simulator and tests call it.
+ */
+void node_check(const struct node *node);
 
 /* May clients connect? Until the replicas know their roles a refusal is the best answer. */
 static inline bool node_serves_clients(const struct node *node)

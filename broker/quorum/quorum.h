@@ -261,4 +261,6 @@ void quorum_last_look(struct quorum *quorum);
 void quorum_scrub_given(struct quorum *quorum, int32_t id, int64_t offset); /* Another node gets records. */
 bool quorum_wants_snapshot(const struct quorum *quorum); /* In the place of what is damaged, and now. */
 
+void quorum_check(const struct quorum *quorum); /* Its invariants; see node_check(). */
+
 #endif

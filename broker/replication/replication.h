@@ -54,4 +54,6 @@ void mender_init(struct replication *replication);
 void mender_on_rot(struct replication *replication);
 void mender_free(struct replication *replication);
 
+void replication_check(const struct replication *replication); /* Its invariants; see node_check(). */
+
 #endif

@@ -2,39 +2,12 @@
 #include "tests/bench/lab.h"
 
 #include "broker/http/admin.h"
-#include "broker/node/node.h"
-#include "tests/sim/world.h"
+#include "tests/bench/lab_parts.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { NODES_MAX = 3, CLIENT = 0, PORT = 9092, CONTROLLER_PORT = 9093, DEADLINE_MS = 60000, START_MS = 3000 };
-
-struct tube {             /* One end of a connection. */
-    struct socket socket; /* First. */
-    struct tube *far;     /* NULL: closed. */
-    struct list link;     /* In place->tubes. */
-    struct buf in;
-    size_t taken; /* Bytes of `in` that have been read. */
-    int wanted;
-    bool fresh;  /* Connected, and its owner does not know yet. */
-    bool asks;   /* It is the client's end. */
-    bool closed; /* Freed when the turn is over. */
-};
-
-struct place {              /* Where a node runs; the first one is the client's. */
-    struct env env;         /* First. */
-    struct process process; /* All that the simulator's disk wants of its world. */
-    struct machine machine;
-    struct prng prng;
-    struct list tubes;
-    struct job *jobs;
-    struct config config;
-    struct node *node;
-    bool hangs;
-    int64_t started_ms;
-    int64_t most_reads; /* In one turn. */
-};
 
 static struct {
     struct place places[1 + NODES_MAX];
@@ -363,6 +336,11 @@ void lab_cut_power(int node, uint64_t seed)
 struct buf *lab_file(int node, const char *path)
 {
     return (struct buf *)(uintptr_t)sim_disk_peek(&lab.places[node].machine.disk, path);
+}
+
+struct node *lab_node(int node)
+{
+    return lab.places[node].node;
 }
 
 struct env *lab_env(int node)

@@ -38,6 +38,7 @@ void lab_cut_power(int node,
 void lab_start(int node);          /* Another process finds what the last one left, and serves. */
 /* What programs find in a file of its disk, to be looked at or damaged; NULL: there is none. */
 struct buf *lab_file(int node, const char *path);
+struct node *lab_node(int node); /* NULL: it is not running. */
 /* For who wants some of their operations to fail, or to take long. */
 struct env *lab_env(int node);
 static inline struct disk *lab_disk(int node)

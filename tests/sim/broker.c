@@ -215,6 +215,7 @@ static void turn(struct process *process)
         return;
     }
     truth_watch(process->world, process->machine);
+    node_check(node);
     faults_watch(process->world, process->machine);
     if (node_serves_clients(node))
         open_doors(broker, false);

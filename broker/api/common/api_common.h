@@ -57,4 +57,6 @@ static inline struct api_common *api_common_of(const struct request *request)
     return request->server->owner;
 }
 
+void api_common_check(const struct api_common *common); /* Its invariants; see node_check(). */
+
 #endif

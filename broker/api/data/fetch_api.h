@@ -35,4 +35,6 @@ void fetch_settle(struct fetch_api *api);
 void offsets_init(struct fetch_api *api);
 void offsets_free(struct fetch_api *api);
 
+void fetch_api_check(const struct fetch_api *api); /* Its invariants; see node_check(). */
+
 #endif

@@ -33,4 +33,6 @@ bool broker_is_listed(const struct metadata_api *api, const struct meta_broker *
 void metadata_on_record(struct metadata_api *api, const struct meta_record *record);
 void metadata_free(struct metadata_api *api);
 
+void metadata_api_check(const struct metadata_api *api); /* Its invariants; see node_check(). */
+
 #endif

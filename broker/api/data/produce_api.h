@@ -48,4 +48,6 @@ void line_settle(struct produce_api *api);
 void line_free(struct produce_api *api);    /* When there are no connections any more. */
 void produce_free(struct produce_api *api); /* After line_free(). */
 
+void produce_api_check(const struct produce_api *api); /* Its invariants; see node_check(). */
+
 #endif

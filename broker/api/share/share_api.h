@@ -40,4 +40,6 @@ void sharing_free(struct share_api *api);
 void sharing_settle(struct share_api *api);
 void sharing_conn_closed(struct share_api *api, struct conn *conn);
 
+void share_api_check(const struct share_api *api); /* Its invariants; see node_check(). */
+
 #endif

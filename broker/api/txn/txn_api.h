@@ -41,4 +41,6 @@ void listings_init(struct txn_api *api);
 void listings_settle(struct txn_api *api);
 void listings_free(struct txn_api *api);
 
+void txn_api_check(const struct txn_api *api); /* Its invariants; see node_check(). */
+
 #endif

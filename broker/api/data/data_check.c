@@ -1,0 +1,43 @@
+/* data_check.c - the invariants of Produce, Fetch and Metadata. */
+#include "broker/api/data/fetch_sessions.h"
+#include "broker/api/data/metadata_api.h"
+#include "broker/api/data/producing.h"
+
+void produce_api_check(const struct produce_api *api)
+{
+    verify(list_empty(&api->line.batches) == (api->line.bytes == 0));
+    verify(api->reviewing >= 0 && api->reviewing <= SHARDS_MAX);
+    /* A batch waits for a background thread only while others are busy, whose end starts it. */
+    verify(implies(!list_empty(&api->reviews), api->reviewing > 0));
+    list_each(&api->reviews, link) {
+        const struct producing *producing = container_of(link, struct reviewing, link)->produced->producing;
+        verify(producing->reviews > 0);
+        verify(producing->waiting >= producing->reviews + producing->copied);
+    }
+    verify(api->refusals.all.count <= REFUSALS);
+}
+
+void fetch_api_check(const struct fetch_api *api)
+{
+    const struct fetch_sessions *sessions = api->sessions;
+    size_t slot_count = 0, cached_count = 0;
+    list_each(&sessions->all, link) {
+        const struct fetch_session *session = container_of(link, struct fetch_session, link);
+        /* A session that is not cached ends with its request, and a request that waits has a timeout. */
+        verify(session->id != 0 || session->request != NULL);
+        verify(!session->request || timer_is_set(&session->request->timer));
+        verify(session->is_woken == (session->woken.next != NULL));
+        slot_count += session->slots.count;
+        cached_count += session->id != 0;
+    }
+    verify(slot_count == sessions->slot_count);
+    verify(cached_count == sessions->by_id.count);
+    verify(list_empty(&api->findings) != timer_is_set(&api->finding_turn));
+}
+
+void metadata_api_check(const struct metadata_api *api)
+{
+    const struct image_broker *broker;
+    for (size_t at = 0; map_next(&api->view->image->brokers, &at, (void *)&broker);)
+        verify(broker->info.fenced || !map_get_int(&api->fenced_since, broker->info.id));
+}

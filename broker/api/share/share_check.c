@@ -1,0 +1,15 @@
+/* share_check.c - the invariants of struct share_api. */
+#include "broker/api/share/share_sessions.h"
+
+void share_api_check(const struct share_api *api)
+{
+    const struct sharing *sharing = api->sharing;
+    const struct share_session *session;
+    verify(sharing->looks > 0 || timer_is_set(&sharing->rest));
+    for (size_t at = 0; map_next(&sharing->sessions, &at, (void *)&session);) {
+        verify(session->epoch > 0);
+        /* A session whose connection has closed is queued to end. */
+        verify(session->conn != NULL || session->orphan.next != NULL);
+        verify(!session->fetch || session->fetch->session == session);
+    }
+}

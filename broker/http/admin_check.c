@@ -1,0 +1,17 @@
+/* admin_check.c - the invariants of struct admin. */
+#include "broker/http/admin.h"
+
+static void check_survey(const struct survey *survey)
+{
+    /* A collection of group lag runs exactly while it has requests in flight, and only then is waited for. */
+    verify(survey->running == (survey->open > 0));
+    verify(implies(!list_empty(&survey->waits), survey->running));
+}
+
+void admin_check(const struct admin *admin)
+{
+    verify(admin->http.owner == admin);
+    verify(admin->summary_offset <= admin->view->image->next_offset);
+    check_survey(&admin->own_groups);
+    check_survey(&admin->all_groups);
+}

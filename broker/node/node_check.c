@@ -1,0 +1,20 @@
+/* node_check.c - the invariants of a whole node; see node.h. */
+#include "broker/api/api.h"
+#include "broker/http/admin.h"
+#include "broker/node/node.h"
+
+void node_check(const struct node *node)
+{
+    verify(!node->runtime.failed);
+    verify(!node->settings_due);
+    runtime_check(&node->runtime);
+    view_check(&node->view);
+    dirs_check(&node->log_dirs);
+    peers_check(&node->peers);
+    security_check(&node->auth);
+    quorum_check(&node->quorum);
+    replication_check(&node->replication);
+    lifecycle_check(&node->registration);
+    api_check(node->apis);
+    admin_check(node->admin);
+}
