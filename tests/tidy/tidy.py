@@ -3,7 +3,7 @@
 
     tests/tidy/tidy.py [ROOT]
 
-Who may include whom, how long files and functions may get, which functions are not used here, and what a
+Who may include whom (structure.py has more on that), how long files and functions may get, which functions are not used here, and what a
 file begins with. Prints one line for each breach and ends with status 1 when there is one.
 """
 
@@ -12,22 +12,30 @@ import re
 import subprocess
 import sys
 
+sys.dont_write_bytecode = True
+import structure
+
 TOP = {"LICENSE", "Makefile", "README.md", "broker", "common", "deploy", "docs", "proto", "protocol", "raft",
        "storage", "tests"}
 
 # A folder sees itself and what stands here; "" is the generated messages.h.
 CORE = {"common", "protocol", ""}
 DATA = CORE | {"storage", "broker/metadata", "broker/acl"}
-NODE = DATA | {"raft", "broker/api", "broker/controller", "broker/coordinator", "broker/group", "broker/net",
-               "broker/node", "broker/quota", "broker/replica", "broker/sasl", "broker/share",
-               "broker/telemetry", "broker/txn"}
-MOVED = {"broker/" + name for name in ("config", "cluster", "quorum", "replication", "lifecycle", "http", "api/common",
-         "api/data", "api/txn", "api/group", "api/share", "api/admin", "api/security")}
-NODE |= MOVED
+
+
+def broker(*names):
+    return {"broker/" + name for name in names}
+
+
+# Each of these sees the one before it. broker/README.md draws the levels.
+CLUSTER = DATA | broker("cluster", "net", "replica", "sasl")
+QUORUM = CLUSTER | {"raft"} | broker("controller", "quorum")
+PARTS = QUORUM | broker("coordinator", "group", "lifecycle", "quota", "replication", "share", "telemetry", "txn")
+FAMILIES = broker("api/admin", "api/data", "api/group", "api/security", "api/share", "api/txn")
+# The commands see the formats and the pure algorithms of the broker, and no component of a node.
+CLIENT = DATA | broker("client", "config", "group", "net", "sasl", "shell")
+CLI = CLIENT | broker("cli", "cluster", "controller", "server")
 MAY_SEE = {
-    **{folder: NODE for folder in MOVED},
-    "broker/client": NODE | {"broker/shell", "broker/cli"},
-    "broker/server": NODE | {"broker/shell", "broker/cli"},
     "common": set(),
     "protocol": {"common"},
     "raft": {"common"},
@@ -44,16 +52,26 @@ MAY_SEE = {
     "broker/group": DATA | {"broker/coordinator", "broker/net", "broker/replica", "broker/share"},
     "broker/share": DATA | {"broker/coordinator", "broker/net", "broker/replica"},
     "broker/txn": DATA | {"broker/coordinator", "broker/net", "broker/replica"},
-    "broker/node": NODE,
-    "broker/api": NODE,
-    "broker/shell": NODE | {"broker/cli"},
-    "broker/cli": NODE | {"broker/shell", "broker/client", "broker/server"},
-    "broker/cli/kafka": NODE | {"broker/shell", "broker/client", "broker/server", "broker/cli"},
-    "broker": {"broker/client", "broker/server", "broker/cli", "broker/cli/kafka"},
+    "broker/config": {"common"} | broker("net", "sasl"),
+    "broker/shell": DATA,
+    "broker/cluster": CLUSTER,
+    "broker/quorum": QUORUM,
+    "broker/replication": QUORUM,
+    "broker/lifecycle": QUORUM,
+    "broker/http": PARTS,
+    "broker/api/common": PARTS,
+    **{family: PARTS | broker("api/common") for family in FAMILIES},
+    "broker/api": PARTS | broker("api/common") | FAMILIES,
+    "broker/node": PARTS | broker("api", "api/common", "http"),
+    "broker/server": CLUSTER | broker("config", "http", "node", "shell"),
+    "broker/client": CLIENT,
+    "broker/cli": CLI,
+    "broker/cli/kafka": CLI,
+    "broker": broker("cli", "cli/kafka", "client", "server"),
 }
 FREE = ("tests/", "protocol/gen/")           # Tests see everything; the schema compiler runs at build time.
 PROTOBUF = {"broker/metadata/meta_codec.c", "broker/telemetry/figures.c"}
-OUTER = ("broker/shell", "broker/client", "broker/server", "broker/cli", "broker/cli/kafka")       # May know the operating system.
+OUTER = broker("shell", "client", "server", "cli", "cli/kafka")       # May know the operating system.
 SYSTEM = re.compile(r"event2/|pthread|threads\.h|openssl/|unistd|fcntl|dirent|signal\.h|sys/(?!uio)|netdb|"
                     r"netinet|arpa|poll\.h")
 
@@ -147,6 +165,7 @@ def check_source(report, path, text):
 def main():
     root = sys.argv[1] if len(sys.argv) > 1 else "."
     report = Report()
+    sources = {}
     for path in sorted(files_of(root)):
         top = path.split("/")[0]
         if top not in TOP and not top.startswith("."):
@@ -165,6 +184,10 @@ def main():
                 report.say(path, number, "blanks at the end of the line")
         if path.endswith((".c", ".h")):
             check_source(report, path, text)
+            if not path.startswith(FREE):
+                sources[path] = structure.Source(text, without_comments(text))
+    for breach in structure.breaches(sources):
+        report.say(*breach)
     print(f"tidy: {report.breaches} breach{'es' if report.breaches != 1 else ''}")
     return 1 if report.breaches else 0
 
