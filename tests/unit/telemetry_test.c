@@ -110,10 +110,11 @@ static struct buf payload(const struct sample *samples, size_t count)
         point->value_case = OTLP__NUMBER_DATA_POINT__VALUE_AS_DOUBLE;
         point->as_double = samples[i].value;
         point->n_attributes = samples[i].label ? 1 : 0;
-        point->attributes = mem_copy(&label, sizeof label);
+        point->attributes = memcpy(arena_alloc(&arena, sizeof label), &label, sizeof label);
         metrics[i]->name = (char *)(uintptr_t)samples[i].name;
         gauge->n_data_points = sum->n_data_points = 1;
-        gauge->data_points = sum->data_points = mem_copy(&point, sizeof point);
+        gauge->data_points = sum->data_points =
+            memcpy(arena_alloc(&arena, sizeof point), &point, sizeof point);
         sum->is_monotonic = true;
         sum->aggregation_temporality = samples[i].temporality;
         metrics[i]->data_case = samples[i].temporality ? OTLP__METRIC__DATA_SUM : OTLP__METRIC__DATA_GAUGE;

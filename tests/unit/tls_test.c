@@ -389,9 +389,9 @@ static void on_turned_away(void *context, struct socket *socket, const char *hos
 
 Test(tls, who_is_nobody_is_not_heard)
 {
-    struct shell shell;
-    struct relay relay;
-    struct tls *tls;
+    static struct shell shell; /* A relay and its threads last as long as the process. */
+    static struct relay relay;
+    static struct tls *tls;
     struct buf why = {0};
     struct talker talker = {.piece = KB};
     int fds[2];

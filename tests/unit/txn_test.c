@@ -38,6 +38,8 @@ static void take_markers(void *node, int32_t id, const struct call *call, const 
     const struct write_txn_markers_request *request = body;
     (void)node;
     cr_assert(id == 1 && call->key == API_WRITE_TXN_MARKERS && request->markers.count == 1);
+    if (world.asked) /* Those of the coordinator before the failover. */
+        world.call.on_reply(world.call.context, ERR_CLOSED, NULL, NULL);
     world.asked = true;
     world.call = *call;
     world.marked = (struct txn_producer){request->markers.items[0].producer_id,
