@@ -5,11 +5,12 @@ CC := gcc
 
 CFLAGS_release := -O2 -g -D_FORTIFY_SOURCE=2
 CFLAGS_debug := -O0 -g -DCHECK_SLOW
-CFLAGS_asan := -O1 -g -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
-CFLAGS_tsan := -O1 -g -fsanitize=thread
+CFLAGS_asan := -Og -g -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
+CFLAGS_tsan := -Og -g -fsanitize=thread
 CFLAGS_cov := -O0 -g --coverage
 CFLAGS_fuzz := -O1 -g -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all
-LDFLAGS_asan := -fsanitize=address,undefined
+# Without PIE, a process does not have to relocate the sanitizers' tables each time it starts.
+LDFLAGS_asan := -fsanitize=address,undefined -no-pie
 LDFLAGS_tsan := -fsanitize=thread
 LDFLAGS_cov := --coverage
 LDFLAGS_fuzz := -fsanitize=address,undefined,fuzzer
@@ -37,6 +38,11 @@ OUTER_O := $(OUTER:%.c=$(B)/%.o)
 ifeq ($(MODE),cov)
 OUTER_O += $(B)/tests/integration/cov_end.o
 $(B)/cairn: LDFLAGS += -Wl,--wrap=_exit
+endif
+
+# Under a sanitizer -O1 compiles half as fast as -Og. It pays only in the code where tests spend their time.
+ifneq ($(filter asan tsan,$(MODE)),)
+$(foreach dir,common protocol storage tests/sim,$(B)/$(dir)/%.o): CFLAGS += -O1
 endif
 
 .DELETE_ON_ERROR:
@@ -162,6 +168,9 @@ faults: ## Let the disk fail in short scenarios, at so many of its operations ea
 # Of the commands, this one can be tested alone.
 UNIT_O := $(patsubst %.c,$(B)/%.o,$(wildcard tests/unit/*.c broker/shell/*.c broker/server/*.c) tests/sim/disk.c tests/bench/lab.c \
 	broker/cli/kafka/json.c broker/cli/kafka/text_file.c)
+
+# The code of a test runs once, so optimising it takes longer than it saves.
+build/release/tests/unit/%_test.o: CFLAGS += -Og
 
 # Functions of the core that tests/unit/group_world.c plays itself, or listens to.
 PLAYED := coordinator_writable coordinator_write coordinator_reply coordinator_reply_all coordinator_wait \
