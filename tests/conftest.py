@@ -9,6 +9,14 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "int
 from cluster import Cluster  # noqa: E402
 
 
+def pytest_collection_modifyitems(items):
+    """Keeps one test in SLICE, as tests/slice.sh does. The tests of an interop file share a cluster and stay together."""
+    every, offset = int(os.environ.get("SLICE", 1)), int(os.environ.get("OFFSET", 0))
+    groups = [item.path if item.path.parent.name == "interop" else item for item in items]
+    kept = set(list(dict.fromkeys(groups))[offset % every::every])
+    items[:] = [item for item, group in zip(items, groups) if group in kept]
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item, call):
     outcome = yield

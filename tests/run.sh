@@ -1,12 +1,14 @@
 #!/bin/bash
 # Runs suites and adds up what they report: tests/run.sh MODE SUITE...
-#   unit         tests of single modules (Criterion)
+#   unit         tests of single modules (Criterion); with MODE=asan each test that leaks counts as a failure
 #   fuzz         decoders and loaders with the inputs in tests/fuzz/corpus
 #   sim          whole clusters from the seeds in tests/sim/seeds, or in the file SEEDS
 #   faults       short scenarios in which a disk operation fails (tests/sim/scenario.h)
 #   gates        what no test sees: layers, purity, headers, shape (tests/tidy)
 #   integration  three real processes and stock clients (pytest, four tests at a time: they mostly wait); FILES="..." picks some
 #   interop      the same with official clients and Kafka's own tools, which are downloaded
+# SLICE=N runs every Nth test of sim, faults, the pytest suites and tests/unit/slow (see tests/slice.sh).
+# DAMAGES=N mutates each fuzz input N times (default 200).
 # The output of each stands in build/MODE/tests/SUITE.log and is shown when something failed.
 set -u
 cd "$(dirname "$0")/.."
@@ -25,14 +27,32 @@ count() {
 # For what can be replayed. To note who allocated each block is a tenth of ASan's time; a run by hand tells it.
 terse() { ASAN_OPTIONS=malloc_context_size=2:${ASAN_OPTIONS:-} "$@"; }
 
+# Criterion ignores how a test's process exits once the test has passed, and that is when LeakSanitizer reports.
+# So each report goes to a file of its own, and the files are counted.
+unit() {
+    local omitted
+    omitted=$(grep -v '^#' tests/unit/slow | grep -vxFf <(grep -v '^#' tests/unit/slow | tests/slice.sh) | xargs)
+    rm -rf "$logs/reports" && mkdir "$logs/reports" &&
+        ASAN_OPTIONS=${ASAN_OPTIONS:-}:log_path=$PWD/$logs/reports/asan \
+            OMIT=" $omitted " "build/$mode/unit" --color=never
+}
+
+# The simulator picks the failing operations only when it runs all scenarios. A slice names its own.
+faults() {
+    [ "${SLICE:-1}" -gt 1 ] || { "build/$mode/sim" --scenarios 1; return; }
+    sed -nE '/ scenarios\[\] = /,/^};/ s/^ *\{"([a-z-]+)".*/\1/p' tests/sim/scenario.c |
+        while read -r name; do printf '%s\n' "$name":{device,full,scarce}{,+}:30; done |
+        tests/slice.sh | "build/$mode/sim" --list /dev/stdin
+}
+
 for suite; do
     log=$logs/$suite.log
     start=$SECONDS
     case $suite in
-    unit) "build/$mode/unit" --color=never >"$log" 2>&1 ;;
+    unit) unit >"$log" 2>&1 ;;
     fuzz) terse "build/$mode/fuzz" tests/fuzz/corpus >"$log" 2>&1 ;;
-    sim) terse "build/$mode/sim" --list "${SEEDS:-tests/sim/seeds}" >"$log" 2>&1 ;;
-    faults) "build/$mode/sim" --scenarios 1 >"$log" 2>&1 ;;
+    sim) grep -v '^#' "${SEEDS:-tests/sim/seeds}" | tests/slice.sh | terse "build/$mode/sim" --list /dev/stdin >"$log" 2>&1 ;;
+    faults) faults >"$log" 2>&1 ;;
     gates) /usr/bin/python3 -m pytest -p no:cacheprovider -q --tb=short tests/tidy >"$log" 2>&1 ;;
     integration | interop)
         # Those of one file of interop share a JVM and a cluster.
@@ -44,7 +64,11 @@ for suite; do
     esac
     status=$?
     case $suite in
-    unit) good=$(count "$log" Passing) bad=$(($(count "$log" Failing) + $(count "$log" Crashing))) ;;
+    unit)
+        leaks=$(grep -rl LeakSanitizer "$logs/reports" | wc -l)
+        good=$(count "$log" Passing) bad=$(($(count "$log" Failing) + $(count "$log" Crashing) + leaks))
+        find "$logs/reports" -type f -exec cat {} + >>"$log"
+        ;;
     *) good=$(count "$log" passed) bad=$(($(count "$log" failed) + $(count "$log" errors*))) ;;
     esac
     # A suite that broke off, or ran nothing, has failed whatever it printed.

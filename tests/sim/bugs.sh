@@ -3,11 +3,12 @@
 # Builds the core with each mistake of common/bugs.h and runs seeds until one breaks the invariant that stands
 # beside it. Only the files that know the mistake are compiled anew. CC, LINK and LIBS come from the Makefile.
 # A seed that fails without the mistake as well proves nothing: it is a bug of its own, and counts as a failure.
+# SLICE=N plants every Nth mistake (tests/slice.sh).
 set -u
 build=$1
 shift
 most=2000 passed=0 failed=0
-[ $# -gt 0 ] || set -- $(grep -oE '^    BUG_[A-Z_]+' common/bugs.h | grep -v BUG_NONE)
+[ $# -gt 0 ] || set -- $(grep -oE '^    BUG_[A-Z_]+' common/bugs.h | grep -v BUG_NONE | tests/slice.sh)
 
 # BUG DIRECTORY
 plant() {
