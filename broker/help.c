@@ -1,6 +1,7 @@
 /* help.c - `cairn help`, -h and --help, and `cairn version`. All help is printed from the command table. */
 #include "broker/cli/cli.h"
 #include "broker/cli/kafka/tools.h"
+#include "broker/man.h"
 
 #include <stdio.h>
 
@@ -63,6 +64,8 @@ int cli_help(const struct args *args)
     const char *words[2];
     for (count = 0; count < 2 && (words[count] = arg_operand(args, &at));)
         count++;
+    if (arg_flag(args, "--man"))
+        return man_print(args);
     if (count == 0) {
         cli_print_commands(stdout);
         return 0;
@@ -81,8 +84,12 @@ int cli_help(const struct args *args)
 int cli_version(const struct args *args)
 {
     if (arg_json(args))
-        printf("{\"version\":\"" CAIRN_VERSION "\",\"kafka_version\":\"" KAFKA_RELEASE "\"}\n");
+        printf("{\"version\":\"" CAIRN_VERSION "\",\"kafka_version\":\"" KAFKA_RELEASE
+               "\",\"commit\":\"%s\",\"data_format\":%d}\n",
+               cairn_commit(), CAIRN_DATA_FORMAT);
     else
-        printf("cairn " CAIRN_VERSION " (compatible with Apache Kafka " KAFKA_RELEASE ")\n");
+        printf("cairn " CAIRN_VERSION " (compatible with Apache Kafka " KAFKA_RELEASE
+               ") commit %s, data format %d\n",
+               cairn_commit(), CAIRN_DATA_FORMAT);
     return fflush(stdout) != 0;
 }

@@ -85,7 +85,7 @@ const struct command commands[] = {
     {"rebalance", cli_rebalance, "[--dry-run|--execute|--cancel] [--exclude-broker ID]... [--throttle BYTES]",
      "Plan how brokers come to carry about the same, and which bytes move for it; --execute does it;\n"
      "      --exclude-broker: empty this one; --throttle: copy no more in a second; --cancel: take it back"},
-    {"cluster describe", cli_cluster_describe, "", "Show the brokers"},
+    {"cluster describe", cli_cluster_describe, "", "Show the brokers and the version that each one runs"},
     {"quorum describe", cli_quorum_describe, "", "Show the controllers and how far each one is"},
     {"quorum add", cli_quorum_add, "ID@HOST:PORT",
      "Give a vote to a controller that follows the quorum and listens there"},
@@ -95,9 +95,11 @@ const struct command commands[] = {
     {"certs dev", cli_certs_dev, "[--dir DIR] [--host HOST]... [--user NAME]...",
      "Make keys, certificates and settings for trying TLS and passwords out"},
     {"completion", cli_completion, "SHELL",
-     "Print what completes commands in bash: source <(cairn completion bash)"},
-    {"version", cli_version, "", "Print Cairn's version, and the Kafka release that it is compatible with"},
-    {"help", cli_help, "[COMMAND...]", "Print the help of a command or a group of commands, or list all"},
+     "Print the completion script for bash, zsh or fish, as in: source <(cairn completion bash)"},
+    {"version", cli_version, "",
+     "Print the version, the compatible Kafka release, the commit and the data format version"},
+    {"help", cli_help, "[COMMAND...] [--man]",
+     "List all commands, or show the help of a command or command group; --man prints the man page"},
 };
 const size_t command_count = sizeof commands / sizeof commands[0];
 

@@ -9,3 +9,21 @@ CORE := $(wildcard common/*.c protocol/*.c storage/*.c raft/*.c) \
 CLIENT := $(wildcard broker/client/*.c broker/shell/*.c) broker/cli/args.c broker/cli/connect.c
 
 $(B)/broker/http/page.o: broker/http/console.html
+
+# The commit that `cairn version` prints; `make COMMIT=...` sets it for a tree without git. A new commit
+# recompiles only version.o, because the stamp file is rewritten only when its content differs.
+ifndef COMMIT
+COMMIT := $(or $(if $(wildcard .git),$(shell git rev-parse -q --verify --short=12 HEAD 2>/dev/null)),unknown)
+endif
+COMMIT_STAMP := $(B)/gen/commit
+ifneq ($(COMMIT),$(file <$(COMMIT_STAMP)))
+.PHONY: $(COMMIT_STAMP)
+endif
+$(COMMIT_STAMP): export CAIRN_COMMIT := $(COMMIT)
+$(COMMIT_STAMP):
+	@case "$$CAIRN_COMMIT" in '' | *[!A-Za-z0-9.+_-]*) \
+		echo "COMMIT must consist of letters, digits and .+_- only" >&2; exit 1 ;; esac
+	@mkdir -p $(@D)
+	@echo "$$CAIRN_COMMIT" >$@
+$(B)/common/version.o: $(COMMIT_STAMP)
+$(B)/common/version.o: private override CPPFLAGS += -DCAIRN_COMMIT='"$(COMMIT)"'

@@ -6,7 +6,14 @@
 
 #include <stddef.h> /* ISO C wants a declaration in a header that is compiled alone. */
 
-#define CAIRN_VERSION "0.9.0"
+#define CAIRN_VERSION "1.0.0"
 #define KAFKA_RELEASE "4.3.0" /* Whose behavior Cairn follows. */
+#define CAIRN_DATA_FORMAT 1   /* The version of the files in log.dirs that this release reads and writes. */
+
+/*
+ * The commit that this binary was built from, or "unknown": letters, digits and ".+_-" only. It differs
+ * between builds of the same sources, so keep it out of everything that the simulator hashes.
+ */
+const char *cairn_commit(void);
 
 #endif

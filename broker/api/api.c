@@ -9,6 +9,7 @@
 #include "broker/controller/controller.h"
 #include "broker/net/forwarded.h"
 #include "broker/quorum/quorum.h"
+#include "common/version.h"
 
 enum { ON_BOTH = ON_BROKER | ON_CONTROLLER };
 
@@ -230,6 +231,8 @@ static void handle_api_versions(struct apis *all, struct request *request)
                     (struct api_versions_response_api_key){apis[i].key, apis[i].advertised, apis[i].max};
         response->api_keys.count = count;
         put_features(all, request->version, arena, response);
+        if (str_is(request->client_id, "cairn-cli")) /* A private tag, which other clients never get. */
+            response->cairn_version = STR(CAIRN_VERSION);
     }
     request_reply(request, response);
 }

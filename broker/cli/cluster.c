@@ -1,5 +1,6 @@
 /* cluster.c - `cairn cluster describe`. */
 #include "broker/client/cluster.h"
+#include "broker/cli/broker_versions.h"
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
 #include "broker/cli/table.h"
@@ -9,7 +10,8 @@ int cli_cluster_describe(const struct args *args)
     struct arena arena = {0};
     struct client *client = client_open(args);
     const struct describe_cluster_response *cluster = cluster_brokers(client, true, &arena);
-    struct table table = table_of(args, "cluster broker host port rack fenced");
+    struct table table = table_of(args, "cluster broker host port rack fenced version");
+    const struct str *versions = broker_versions(client, cluster, &arena);
     for (int32_t i = 0; i < cluster->brokers.count; i++) {
         const struct describe_cluster_response_broker *broker = &cluster->brokers.items[i];
         table_text(&table, cluster->cluster_id);
@@ -18,6 +20,7 @@ int cli_cluster_describe(const struct args *args)
         table_int(&table, broker->port);
         table_text(&table, broker->rack);
         table_bool(&table, broker->is_fenced);
+        table_text(&table, versions[i]);
     }
     table_print(&table);
     client_close(client);

@@ -1,11 +1,11 @@
 /*
- * completion.c - `cairn completion bash`: completes commands, their options, settings, and names of topics,
+ * completion.c - `cairn completion SHELL`: completes commands, their options, settings, and names of topics,
  * groups and tokens.
  *
  * It is made from the table of commands, whose usage texts say what may follow.
  */
 #include "broker/cli/cli.h"
-#include "common/config.h"
+#include "broker/cli/completion_shells.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -32,55 +32,47 @@ static const char tail[] =
     "    case ${COMP_WORDS[COMP_CWORD-1]} in\n"
     "    --topic) wants=TOPIC options= ;;\n"
     "    --group) wants=GROUP options= ;;\n"
+    "    --command-config | --server-config | --dir) wants=FILE options= ;;\n"
     "    -o) wants= options='text json' ;;\n"
     "    esac\n"
     "    case $wants in\n"
     "    TOPIC | GROUP | TOKEN) [[ $word == -* ]] || words+=\" $(_cairn_names ${wants,,})\" ;;\n"
     "    SETTING) words+=\" ${_cairn_settings[*]}\" ;;\n"
-    "    FILE) COMPREPLY=($(compgen -f -- \"$word\")) && return ;;\n"
+    "    SHELL) words+=' bash zsh fish' ;;\n"
+    "    FILE) [[ $word == -* ]] || { mapfile -t COMPREPLY < <(compgen -f -- \"$word\"); return; } ;;\n"
     "    esac\n"
     "    COMPREPLY=($(compgen -W \"$words $options\" -- \"$word\"))\n"
     "}\n"
     "complete -F _cairn cairn\n";
 
-/* The words of a usage text that are options. */
-static void print_options(const char *usage)
+static void print_bash(void)
 {
-    for (const char *at = usage; *at; at += strcspn(at, " ") + (at[strcspn(at, " ")] == ' ')) {
-        const char *word = at + (*at == '[');
-        if (*word == '-')
-            printf("%.*s ", (int)strcspn(word, " ]"), word);
+    printf("_cairn_commands=(");
+    for (size_t i = 0; i < command_count; i++)
+        printf("%s'%s'", i ? " " : "", commands[i].name);
+    printf(")\n_cairn_settings=(");
+    completion_print_configs();
+    printf(")\n%s", head);
+    for (size_t i = 0; i < command_count; i++) {
+        printf("    '%s '*) options='", commands[i].name);
+        completion_print_options(&commands[i]);
+        printf("' wants=%.*s ;;\n", STR_ARG(completion_operand(&commands[i])));
     }
+    printf("%s", tail);
 }
 
 int cli_completion(const struct args *args)
 {
     const char *shell = arg_operand(args, &(int){0});
-    if (strcmp(shell, "bash") != 0) {
-        fprintf(stderr, "cairn: there is a completion for bash, not for %s\n", shell);
+    if (strcmp(shell, "bash") == 0) {
+        print_bash();
+    } else if (strcmp(shell, "zsh") == 0) {
+        completion_print_zsh();
+    } else if (strcmp(shell, "fish") == 0) {
+        completion_print_fish();
+    } else {
+        fprintf(stderr, "cairn: no completion for the shell %s; use bash, zsh or fish\n", shell);
         return 2;
     }
-    printf("_cairn_commands=(");
-    for (size_t i = 0; i < command_count; i++)
-        printf("%s'%s'", i ? " " : "", commands[i].name);
-    printf(")\n_cairn_settings=(");
-    for (size_t i = 0; i < topic_option_count; i++)
-        printf("%s ", topic_options[i].name);
-    for (size_t i = 0; i < group_option_count; i++)
-        printf("%s ", group_options[i].name);
-    const struct option *option;
-    for (size_t i = 0; (option = broker_option_at(i)); i++)
-        printf("%s%s", i ? " " : "", option->name);
-    printf(")\n%s", head);
-    for (size_t i = 0; i < command_count; i++) {
-        const char *operand = commands[i].usage + (commands[i].usage[0] == '[');
-        printf("    '%s '*) options='", commands[i].name);
-        print_options(commands[i].usage);
-        if (commands[i].run && !cli_refusal(&commands[i], "--bootstrap-server"))
-            printf("--bootstrap-server ");
-        printf("%s' wants=%.*s ;;\n", commands[i].run && !cli_refusal(&commands[i], "-o") ? "-o" : "",
-               *operand == '-' ? 0 : (int)strspn(operand, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"), operand);
-    }
-    printf("%s", tail);
-    return 0;
+    return fflush(stdout) != 0;
 }

@@ -37,9 +37,9 @@ void config_report_log(const struct config *config, const struct logger *logger)
     const char *dirs = config_given(config, "log.dirs");
     struct config_review review;
     log_event(logger, LOG_INFO, "config", "starting",
-              "roles=%s listeners=%s log.dirs=%s version=" CAIRN_VERSION,
+              "roles=%s listeners=%s log.dirs=%s version=" CAIRN_VERSION " commit=%s data_format=%d",
               config_text(config, "process.roles"), config_text(config, "listeners"),
-              dirs ? dirs : config_text(config, "log.dir"));
+              dirs ? dirs : config_text(config, "log.dir"), cairn_commit(), CAIRN_DATA_FORMAT);
     config_review_init(&review, config);
     for (size_t i = 0; i < review.findings.count; i++) {
         const struct config_finding *finding = &review.findings.items[i];

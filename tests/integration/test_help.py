@@ -67,8 +67,10 @@ def test_help_as_a_value_or_an_operand_is_no_option(clusters):
 def test_one_version_is_shown_everywhere(clusters):
     with open(ROOT + "/common/version.h") as header:
         version = re.search(r'CAIRN_VERSION "(\d+\.\d+\.\d+)"', header.read()).group(1)
-    assert run("--version").stdout == run("version").stdout == f"cairn {version} (compatible with Apache Kafka 4.3.0)\n"
-    assert json.loads(run("version", "-o", "json").stdout) == {"version": version, "kafka_version": "4.3.0"}
+    shown = json.loads(run("version", "-o", "json").stdout)
+    assert shown == {"version": version, "kafka_version": "4.3.0", "commit": shown["commit"], "data_format": 1}
+    line = f"cairn {version} (compatible with Apache Kafka 4.3.0) commit {shown['commit']}, data format 1\n"
+    assert run("--version").stdout == run("version").stdout == line
     node = clusters(nodes=1).nodes[1]
     assert re.search(f'msg="starting" .*version={version}', node.log())
     assert f'cairn_build_info{{version="{version}"}} 1\n' in node.get("/metrics")

@@ -48,3 +48,8 @@ void kafka_tools_print(FILE *to, const char *between)
         fprintf(to, "%s%s", i ? between : "", tools[i]->name);
     fputc('\n', to);
 }
+
+const struct tool *kafka_tool_at(size_t index)
+{
+    return index < countof(tools) ? tools[index] : NULL;
+}

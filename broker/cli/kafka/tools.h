@@ -20,5 +20,6 @@ extern const struct tool kafka_topics, kafka_console_producer, kafka_console_con
 const struct tool *kafka_tool(const char *name);
 int kafka_tool_run(const struct tool *tool, int argc, char **argv);
 void kafka_tools_print(FILE *to, const char *between); /* All the names, for help. */
+const struct tool *kafka_tool_at(size_t index);        /* NULL after the last one. */
 
 #endif
