@@ -171,10 +171,11 @@ class Operator:
 
     def run_on(self, hosts, line):
         if line == "systemctl stop cairn":
-            for node in hosts:
+            running = [node for node in hosts if node.process.returncode is None]
+            for node in running:
                 node.process.terminate()
-            for node in hosts:
-                assert node.process.wait(GUARD_S) in (0, -9), node.log()  # -9: the test has killed it before.
+            for node in running:
+                assert node.process.wait(GUARD_S) == 0, node.log()
         elif line == "systemctl start cairn":
             for node in hosts:
                 self.cluster.nodes[node.id] = node.launch(node.command(node.directory + "/server.properties"))
