@@ -14,8 +14,8 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/pidfd.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -160,7 +160,8 @@ static void end_processes(pid_t pids[LOCAL_NODES_MAX + 1], int signal)
     int left = 0;
     int64_t end_ms = now_ms() + STOP_MS, wait;
     for (int id = 0; id <= LOCAL_NODES_MAX; id++) {
-        ends[id] = (struct pollfd){pids[id] > 0 ? pidfd_open(pids[id], 0) : -1, POLLIN, 0};
+        /* glibc has pidfd_open() from 2.36 on, and musl not at all. */
+        ends[id] = (struct pollfd){pids[id] > 0 ? (int)syscall(SYS_pidfd_open, pids[id], 0) : -1, POLLIN, 0};
         if (pids[id] > 0 && kill(pids[id], signal) == 0 && ends[id].fd < 0)
             pids[id] = 0; /* This kernel cannot tell more. */
         left += ends[id].fd >= 0;

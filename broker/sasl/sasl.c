@@ -68,12 +68,13 @@ static const char *hear_plain(struct sasl *sasl, struct str token)
 }
 
 /* Kafka's tools make salts of small letters and digits, mostly 25 of them and often 26; ours of any bytes. */
-static const char letters[36] = "0123456789abcdefghijklmnopqrstuvwxyz";
+static const char letters[] = "0123456789abcdefghijklmnopqrstuvwxyz";
+enum { LETTER_COUNT = sizeof letters - 1 };
 
 static bool is_text(const struct scram_credential *credential)
 {
     size_t i = 0;
-    while (i < credential->salt_size && memchr(letters, credential->salt[i], sizeof letters))
+    while (i < credential->salt_size && memchr(letters, credential->salt[i], LETTER_COUNT))
         i++;
     return credential->salt_size > 0 && i == credential->salt_size;
 }
@@ -95,7 +96,7 @@ void sasl_make_up(struct str secret, struct str user, enum sasl_mechanism mechan
         credential->salt_size = 25 + (bytes[1][DIGEST_MAX - 1] > 148);
     for (size_t i = 0; i < credential->salt_size; i++) {
         uint8_t byte = bytes[1][i % DIGEST_MAX];
-        credential->salt[i] = text ? (uint8_t)letters[byte % sizeof letters] : byte;
+        credential->salt[i] = text ? (uint8_t)letters[byte % LETTER_COUNT] : byte;
     }
     memcpy(credential->stored_key, bytes[0], sizeof bytes[0]); /* Nobody can give a proof for it. */
 }
