@@ -1,7 +1,9 @@
-# Cairn: `make help` lists what there is.
+# Cairn: `make help` lists the targets.
 MODE ?= release
 B := build/$(MODE)
 CC := gcc
+# Compiles the schema compiler, which runs during the build. Set it when CC is a cross compiler.
+BUILD_CC = $(CC)
 
 CFLAGS_release := -O2 -g -D_FORTIFY_SOURCE=2
 CFLAGS_debug := -O0 -g -DCHECK_SLOW
@@ -18,19 +20,29 @@ ifeq ($(MODE),fuzz)
 CC := clang
 endif
 
-WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion -Wstrict-prototypes -Werror
-CFLAGS := -std=gnu11 -fno-strict-aliasing -fstack-protector-strong -pthread $(WARNINGS) $(CFLAGS_$(MODE)) $(EXTRA)
+# WERROR=1 makes warnings errors. It is off by default, so that a newer compiler's warnings stop no user's build.
+WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion -Wstrict-prototypes \
+	$(if $(filter 1,$(WERROR)),-Werror)
+# char is unsigned on arm64 by default; the tests run with a signed one.
+CFLAGS := -std=gnu11 -fsigned-char -fno-strict-aliasing -fstack-protector-strong -pthread $(WARNINGS) $(CFLAGS_$(MODE)) $(EXTRA)
 CPPFLAGS := -I. -I$(B)/gen -MMD -MP
 LDFLAGS := -pthread -Wl,-z,relro,-z,now $(LDFLAGS_$(MODE))
 comma := ,
+# Not every distribution has the two static libraries below; without them the shared ones are linked.
+has_static = $(filter /%,$(shell $(CC) -print-file-name=lib$(1).a 2>/dev/null))
 # Snappy is C++, whose run-time library would take more of a node's memory than all topics of a small cluster.
-SNAPPY := $(if $(filter release debug,$(MODE)),-Wl$(comma)-Bstatic -lsnappy -lstdc++ -Wl$(comma)-Bdynamic -static-libgcc,-lsnappy)
+SNAPPY := $(if $(and $(filter release debug,$(MODE)),$(call has_static,snappy),$(call has_static,stdc++)),\
+	-Wl$(comma)-Bstatic -lsnappy -lstdc++ -Wl$(comma)-Bdynamic -static-libgcc,-lsnappy)
 # Only commands parse JSON. Linked statically, its pages stay on disk in a node.
-JANSSON := -l:libjansson.a
+JANSSON := $(if $(call has_static,jansson),-l:libjansson.a,-ljansson)
 LIBS := -levent_core -lssl -lcrypto -lprotobuf-c -llz4 -lzstd -lz $(SNAPPY) -lisal -lpcre2-8 $(JANSSON)
 
 .DEFAULT_GOAL := all
 include broker/sources.mk
+# Linked only into the self-contained binary of `make dist`.
+STATIC_ONLY := $(wildcard broker/shell/static_*.c)
+OUTER := $(filter-out $(STATIC_ONLY),$(OUTER))
+CLIENT := $(filter-out $(STATIC_ONLY),$(CLIENT))
 GENERATED := $(B)/gen/messages.c $(patsubst proto/%.proto,$(B)/gen/%.pb-c.c,$(wildcard proto/*.proto))
 CORE_O := $(CORE:%.c=$(B)/%.o) $(GENERATED:%.c=%.o)
 OUTER_O := $(OUTER:%.c=$(B)/%.o)
@@ -47,7 +59,7 @@ endif
 
 .DELETE_ON_ERROR:
 .PHONY: all
-all: build/cairn ## Build build/MODE/cairn (MODE=release, debug, asan, tsan, cov or fuzz)
+all: build/cairn ## Build build/MODE/cairn (MODE=release, debug, asan, tsan, cov or fuzz; CC=gcc; WERROR=1 makes warnings errors)
 
 build/cairn: $(B)/cairn
 	@ln -sfn $(MODE)/cairn $@
@@ -57,17 +69,24 @@ $(B)/cairn: $(OUTER_O) $(B)/libcairn.a
 
 $(B)/libcairn.a: $(CORE_O)
 	@rm -f $@
-	@ar rcs $@ $^
+	@$(AR) rcs $@ $^
 
-$(B)/schemac: protocol/gen/schemac.c
-	@mkdir -p $(@D)
-	gcc -O1 -Wall -Wextra -Wno-format-truncation -o $@ $<
+# Runs before anything is compiled, once for each build directory.
+$(B)/checked:
+	@CC="$(CC)" AR="$(AR)" deploy/check-deps.sh
+	@mkdir -p $(@D) && touch $@
+
+$(B)/schemac: protocol/gen/schemac.c | $(B)/checked
+	$(BUILD_CC) -O1 -Wall -Wextra $(if $(findstring clang,$(BUILD_CC)),,-Wno-format-truncation) -o $@ $<
 
 $(B)/gen/messages.c: $(B)/schemac $(wildcard protocol/schema/*.schema)
 	@mkdir -p $(@D)
 	$(B)/schemac $(@D) protocol/schema/*.schema
 
-$(B)/gen/%.pb-c.c: proto/%.proto
+# Without this rule, make reads the header's time before it is generated again, and keeps stale objects.
+$(B)/gen/messages.h: $(B)/gen/messages.c ;
+
+$(B)/gen/%.pb-c.c: proto/%.proto | $(B)/checked
 	@mkdir -p $(@D)
 	protoc-c --c_out=$(@D) --proto_path=proto $<
 
@@ -83,20 +102,20 @@ $(B)/%.o: %.c | $(GENERATED)
 PORT ?= 9092
 
 .PHONY: deps cluster stop
-deps: ## Install the Debian packages that are missing
+deps: ## Install the missing Debian packages for building and testing
 	@deploy/deps.sh
 
-cluster: ## Start three brokers on this machine (PORT=9092) and say how to use them
+cluster: ## Start a three-broker cluster on this machine (PORT=9092) and print how to connect
 	@deploy/deps.sh build
 	@$(MAKE) --no-print-directory -s -j$$(nproc) all
 	@build/cairn dev --detach --dir build/cluster --port $(PORT)
 	@echo "Stop it:         make stop"
 
-stop: ## Stop what `make cluster` started
+stop: ## Stop the cluster that `make cluster` started
 	@build/cairn dev --stop --dir build/cluster
 
 .PHONY: drill
-drill: ## Break clusters in every way under load, and count what is lost (TIMES=3 W=kill,cut; W=help names the faults; W=attack: hostile clients; W=soak SECONDS=3600: a full life; W=line: plain TCP under loss)
+drill: ## Inject faults into clusters under load and count lost records (TIMES=3 W=kill,cut; W=help lists the faults; W=attack: hostile clients; W=soak SECONDS=3600: soak test; W=line: plain TCP with packet loss)
 	@deploy/deps.sh drill
 	@$(MAKE) --no-print-directory -s -j$$(nproc) all
 	@/usr/bin/python3 tests/drill/$(or $(filter attack soak line,$(W)),drill).py
@@ -104,26 +123,28 @@ drill: ## Break clusters in every way under load, and count what is lost (TIMES=
 # ---- running it for real ----
 
 PREFIX ?= /usr/local
+SYSCONFDIR ?= /etc
+INSTALL_SH = DESTDIR="$(DESTDIR)" PREFIX="$(PREFIX)" SYSCONFDIR="$(SYSCONFDIR)" deploy/install.sh
 
-.PHONY: install
-install: ## Install the binary, Kafka's command names, a systemd service and its settings (PREFIX=/usr/local DESTDIR=)
+.PHONY: install uninstall
+install: ## Install the binary, the kafka-* commands, the man page, completions, a systemd unit and a config (PREFIX=/usr/local SYSCONFDIR=/etc DESTDIR=)
 	@$(MAKE) --no-print-directory -s -j$$(nproc) all
-	install -D -s $(B)/cairn $(DESTDIR)$(PREFIX)/bin/cairn
-	cd $(DESTDIR)$(PREFIX)/bin && for name in $$(./cairn help | grep -o '^  kafka-.*'); do \
-		for link in $$name $$name.sh; do [ -e $$link ] || ln -s cairn $$link; done; done
-	install -d $(DESTDIR)$(PREFIX)/lib/systemd/system
-	sed 's|/usr/local|$(PREFIX)|' deploy/cairn.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/cairn.service
-	test -e $(DESTDIR)/etc/cairn/server.properties || \
-		install -D -m 644 deploy/server.properties $(DESTDIR)/etc/cairn/server.properties
+	@mkdir -p $(B)/stripped && install -s $(B)/cairn $(B)/stripped/cairn
+	@BINARY=$(B)/stripped/cairn $(INSTALL_SH)
+
+uninstall: ## Remove what `make install` installed; keeps the data and an edited config
+	@$(INSTALL_SH) --uninstall
+
+include deploy/dist/dist.mk
 
 .PHONY: image compose-test fresh
 image: ## Build the Docker image `cairn`
 	@deploy/image.sh
 
-compose-test: ## Run the compose file, kill a container under load, and count what is lost
+compose-test: ## Start the compose file, kill a container under load and count lost records
 	@deploy/compose-test.sh
 
-fresh: ## Follow the README on a bare Debian 12 of its own (needs root)
+fresh: ## Run the README's first commands in a bare Debian 12 root (needs root)
 	@PORT=$(PORT) deploy/fresh.sh
 
 # ---- tests ----
@@ -141,33 +162,33 @@ $(B)/sim: $(SIM_O) $(B)/libcairn.a
 	$(SIM_LINK) -o $@ $^ $(LIBS)
 
 .PHONY: sim swarm faults bugs hashes
-sim: ## Simulate a whole cluster from a seed (SEED=1); V=-v prints all that happens in it
+sim: ## Simulate a cluster from a seed (SEED=1); V=-v prints every event
 	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
 	@$(B)/sim $(SEED) $(V)
 
-bugs: ## Plant one mistake after the other in the core; the seeds have to find each (BUGS="BUG_ACK_TOO_EARLY")
+bugs: ## Inject known bugs one at a time and check that the simulator finds each (BUGS="BUG_ACK_TOO_EARLY")
 	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
 	@CC="$(CC) $(CPPFLAGS) $(CFLAGS)" LINK="$(SIM_LINK)" LIBS="$(LIBS)" tests/sim/bugs.sh $(B) $(BUGS)
 
 COMPILERS := clang-O2 clang-O0 gcc-O0
-hashes: ## The first seeds have the same hashes by gcc and clang, with and without optimisation (COUNT=50)
+hashes: ## Check that simulations are identical with gcc and clang, with and without optimization (COUNT=50)
 	@deploy/deps.sh gates
 	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
 	@for one in $(COMPILERS); do $(MAKE) --no-print-directory -s -j$$(nproc) B=build/$$one CC=$${one%-*} \
 		CFLAGS_$(MODE)=-$${one#*-} build/$$one/sim || exit; done
 	@tests/sim/hashes.sh $(or $(COUNT),50) $(B)/sim $(COMPILERS:%=build/%/sim)
 
-swarm: ## Simulate clusters from new seeds on every core (SECONDS=60), or the first ones (COUNT=500)
+swarm: ## Simulate clusters from random seeds on every core (SECONDS=60), or from the first seeds (COUNT=500)
 	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
 	@$(B)/sim $(if $(COUNT),--first $(COUNT),--swarm $(SECONDS))
 
-faults: ## Let the disk fail in short scenarios, at so many of its operations each (COUNT=20; 0: at every one)
+faults: ## Inject disk errors into short scenarios, at COUNT=20 operations of each (0: at every operation)
 	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
 	@$(B)/sim --scenarios $(or $(COUNT),20)
 
 # Of the commands, this one can be tested alone.
-UNIT_O := $(patsubst %.c,$(B)/%.o,$(wildcard tests/unit/*.c broker/shell/*.c broker/server/*.c) tests/sim/disk.c tests/bench/lab.c \
-	broker/cli/kafka/json.c broker/cli/kafka/text_file.c)
+UNIT_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(STATIC_ONLY),$(wildcard tests/unit/*.c broker/shell/*.c broker/server/*.c)) \
+	tests/sim/disk.c tests/bench/lab.c broker/cli/kafka/json.c broker/cli/kafka/text_file.c)
 
 # The code of a test runs once, so optimising it takes longer than it saves.
 build/release/tests/unit/%_test.o: CFLAGS += -Og
@@ -193,19 +214,19 @@ $(B)/fuzz: $(FUZZ_O) $(B)/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
 
 .PHONY: fuzz
-fuzz: ## Look for bytes that break a reader (T=message SECONDS=60 KEEP=1; T=all: each in turn); without T it names them
+fuzz: ## Fuzz a parser (T=message SECONDS=60 KEEP=1; T=all: each in turn); without T, list the targets
 	@deploy/deps.sh fuzz
 	@$(MAKE) --no-print-directory -s -j$$(nproc) MODE=fuzz build/fuzz/fuzz
 	@KEEP=$(KEEP) tests/fuzz/run.sh build/fuzz $(SECONDS) $(T)
 
 .PHONY: test tests-built
-test: ## Install what is missing, build, and run all quick tests (SUITES="unit fuzz sim faults integration")
+test: ## Install missing packages, build, and run the quick tests (SUITES="unit fuzz sim faults integration")
 	@deploy/deps.sh
 	@$(MAKE) --no-print-directory -s -j$$(nproc) tests-built
 	@tests/run.sh $(MODE) $(or $(SUITES),unit fuzz sim faults integration)
 
 .PHONY: test-long
-test-long: ## All checks of .ci/run, each in its full amount
+test-long: ## Run all checks of .ci/run in full
 	@LONG=1 .ci/run
 
 tests-built: $(B)/cairn $(B)/unit $(B)/fuzz $(B)/sim
@@ -223,13 +244,13 @@ build/release/instructions: $(INSTRUCTIONS_O) build/release/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
 
 .PHONY: instructions
-instructions: ## Count what each kind of request costs, and compare with the last time (KEEP=1 keeps the counts)
+instructions: ## Count CPU instructions per request type and compare with the baseline (KEEP=1 updates the baseline)
 	@deploy/deps.sh gates
 	@$(MAKE) --no-print-directory -s -j$$(nproc) build/release/instructions
 	@/usr/bin/python3 tests/bench/instructions.py build/release/instructions
 
 .PHONY: bench
-bench: ## Measure Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none)
+bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none)
 	@deploy/deps.sh bench
 	@$(MAKE) --no-print-directory -s -j$$(nproc) build/release/cairn build/release/load build/release/crowd \
 		$(if $(filter none,$(PEER)),,build/interop/jars/done)
@@ -238,7 +259,7 @@ bench: ## Measure Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none
 include tests/interop/build.mk
 
 .PHONY: cov
-cov: ## Which lines the tests run, and whether they are enough of those that read (SUITES="unit integration")
+cov: ## Measure line coverage and check the minimum for parsers (SUITES="unit integration")
 	@find build/cov -name '*.gcda' -delete 2>/dev/null || true
 	@$(MAKE) --no-print-directory -s -j$$(nproc) MODE=cov tests-built
 	@tests/run.sh cov $(or $(SUITES),unit integration)
@@ -253,46 +274,46 @@ HEADERS ?= $(filter %.h,$(SOURCES))
 FORMAT = $(or $(shell command -v clang-format-14),clang-format)
 
 .PHONY: gates tidy purity headers clang format format-check
-gates: ## All five, and the proof that each stops what it is there for
+gates: ## Run tidy, purity, headers, clang and format-check, and the tests of those checks
 	@deploy/deps.sh gates
-	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/libcairn.a
-	@tests/run.sh $(MODE) gates
+	@$(MAKE) --no-print-directory -s -j$$(nproc) WERROR=1 $(B)/libcairn.a
+	@WERROR=1 tests/run.sh $(MODE) gates
 
-tidy: ## Who includes whom, lengths, banned functions, loose ends
+tidy: ## Check include layers, file and function lengths, banned functions and unfinished code
 	@tests/tidy/tidy.py $(ROOT)
 
-purity: $(B)/libcairn.a ## The core has no globals and reaches the world only through common/env.h
+purity: $(B)/libcairn.a ## Check that the core has no globals and does I/O only through common/env.h
 	@tests/tidy/purity.py $<
 
-headers: | $(GENERATED) ## Each header compiles alone
-	@printf '%s\n' $(HEADERS) | xargs -P $$(nproc) -I@ $(CC) -I. -I$(B)/gen $(CFLAGS) -fsyntax-only -include @ -x c /dev/null
+headers: | $(GENERATED) ## Check that each header compiles alone
+	@printf '%s\n' $(HEADERS) | xargs -P $$(nproc) -I@ $(CC) -I. -I$(B)/gen $(CFLAGS) -Werror -fsyntax-only -include @ -x c /dev/null
 	@echo "headers: $(words $(HEADERS)) compile alone"
 
 CLANG_C ?= $(patsubst $(B)/%.o,%.c,$(filter-out $(GENERATED:%.c=%.o),$(FUZZ_O) $(CORE_O)))
-clang: | $(GENERATED) ## The compiler of the fuzz targets has no objections either
-	@printf '%s\n' $(CLANG_C) | xargs -P $$(nproc) -n 8 clang -I. -I$(B)/gen $(CFLAGS) -fsyntax-only
-	@echo "clang: $(words $(CLANG_C)) files are fine"
+clang: | $(GENERATED) ## Check that the core and the fuzz targets compile with clang without warnings
+	@printf '%s\n' $(CLANG_C) | xargs -P $$(nproc) -n 8 clang -I. -I$(B)/gen $(CFLAGS) -Werror -fsyntax-only
+	@echo "clang: $(words $(CLANG_C)) files compile without warnings"
 
 RUFF := build/lint/bin/ruff
 $(RUFF):
 	/usr/bin/python3 -m pip install -q --root-user-action=ignore --target build/lint ruff==0.17.8
 
 .PHONY: lint
-lint: ## clang-tidy, ruff, shellcheck and mypy on all files that tests/tidy/exempt does not list (FILES="..." picks some)
+lint: ## Run clang-tidy, ruff, shellcheck and mypy on all files not listed in tests/tidy/exempt (FILES="..." selects files)
 	@deploy/deps.sh lint
 	@$(MAKE) --no-print-directory -s $(GENERATED) $(RUFF)
 	@/usr/bin/python3 -B tests/tidy/lint.py $(B)/gen $(RUFF) $(FILES)
 
-format-check: ## Nothing would change in `make format`
+format-check: ## Check that the sources are formatted
 	@! $(FORMAT) --dry-run -Werror $(SOURCES) 2>&1 | sed -n 's/\(.*\):[0-9]*:[0-9]*: error:.*/\1: run make format/p' | sort -u | grep .
-	@echo "format: $(words $(SOURCES)) files are in shape"
+	@echo "format: $(words $(SOURCES)) files are formatted"
 
-format: ## Bring the sources into shape (clang-format 14)
+format: ## Format the sources (clang-format 14)
 	@deploy/deps.sh gates
 	@$(FORMAT) -i $(SOURCES)
 
 .PHONY: clean help
-clean: ## Remove everything that was built
+clean: ## Remove the build directory
 	rm -rf build
 
 help: ## List these targets

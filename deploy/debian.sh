@@ -4,7 +4,7 @@ set -eu
 root=$1
 
 if [ "$(id -u)" != 0 ]; then
-    echo "Only root can make a Debian of its own." >&2
+    echo "Creating a Debian root with debootstrap needs root. Run this command as root." >&2
     exit 1
 fi
 "$(dirname "$0")/deps.sh" debian
@@ -17,7 +17,7 @@ log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 if ! debootstrap --variant=minbase bookworm "$root" $mirror >"$log" 2>&1; then
     tail -n 5 "$log" >&2
-    echo "A bare Debian could not be made (is there a network?)" >&2
+    echo "debootstrap could not create a Debian root in $root; check the network and the package sources." >&2
     exit 1
 fi
 chmod 755 "$root" # Programs that are not root live in it too.

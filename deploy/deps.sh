@@ -9,6 +9,7 @@ tests='libcriterion-dev librdkafka-dev kcat openssl python3-pytest-xdist python3
 gates='clang clang-format docker-compose valgrind'
 engine='docker.io docker-compose iptables'
 debian='debootstrap'
+dist='dpkg-dev rpm xz-utils'
 
 case ${1:-all} in
 build) wanted=$build ;;
@@ -19,18 +20,28 @@ bench) wanted="$build $tests linux-perf" ;; # It tells where the time goes when 
 drill) wanted="$build $tests iproute2 iptables" ;;
 engine) wanted=$engine ;; # To run the image.
 debian) wanted=$debian ;; # To make a bare Debian.
+dist) wanted="$build $dist nasm" ;;
+dist-arm64) wanted="$build $dist gcc-aarch64-linux-gnu libc6-dev-arm64-cross libstdc++-12-dev-arm64-cross" ;;
+release) wanted="$build $tests $debian clang fish git iproute2 lintian man-db musl-tools qemu-user zsh" ;; # tests/release/
 interop)
     wanted="$build $tests python3-pip"
     command -v javac >/dev/null || wanted="$wanted openjdk-17-jdk-headless"
     command -v mvn >/dev/null || wanted="$wanted maven"
     command -v npm >/dev/null || wanted="$wanted nodejs npm"
     if ! command -v go >/dev/null; then
-        echo "The tests of other clients need Go 1.21 or newer, which Debian 12 lacks: https://go.dev/dl" >&2
+        echo "The client tests need Go 1.21 or later, which Debian 12 does not have. Install it from https://go.dev/dl" >&2
         exit 1
     fi
     ;;
 *) wanted="$build $tests" ;;
 esac
+
+if ! command -v dpkg-query >/dev/null; then
+    # Another distribution: a build needs only the libraries, whatever their packages are called.
+    [ "${1:-all}" != build ] || exec "$(dirname "$0")/check-deps.sh"
+    echo "This target installs Debian packages and needs Debian or Ubuntu. 'make' and 'make install' work without them." >&2
+    exit 1
+fi
 
 missing=
 for package in $wanted; do
@@ -43,7 +54,7 @@ if [ "$(id -u)" = 0 ]; then
 elif command -v sudo >/dev/null && sudo -n true 2>/dev/null; then
     sudo=sudo
 else
-    echo "Cairn needs these Debian packages. Please install them as root:" >&2
+    echo "Required Debian packages are missing. Install them as root:" >&2
     echo "    apt-get install$missing" >&2
     exit 1
 fi
@@ -54,6 +65,6 @@ log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 if ! { $sudo apt-get update && $sudo apt-get install -y --no-install-recommends $missing; } >"$log" 2>&1; then
     tail -n 5 "$log" >&2
-    echo "These packages could not be installed (is there a network?):$missing" >&2
+    echo "apt-get could not install these packages; check the network and the package sources:$missing" >&2
     exit 1
 fi

@@ -44,6 +44,6 @@ inside PORT="${PORT:-9092}" /bin/bash -c '
         begin=$SECONDS
         timeout $limit $command </dev/null
         status=$?
-        echo "== $command: status $status after $((SECONDS - begin)) s, of $limit"
+        echo "== $command: exit status $status after $((SECONDS - begin)) s (limit $limit s)"
         [ $status -eq 0 ] || exit 1
     done 3</root/commands'

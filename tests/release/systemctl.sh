@@ -1,0 +1,26 @@
+#!/bin/bash
+# Takes the place of systemctl in a root without a running systemd. It starts and stops the installed unit's
+# ExecStart as its User, with its StateDirectory. The unit's sandbox is not applied.
+set -eu
+unit=/usr/local/lib/systemd/system/cairn.service
+[ -e $unit ] || unit=/usr/lib/systemd/system/cairn.service
+value() { sed -n "s/^$1=//p" $unit; }
+
+case $* in
+'enable --now cairn')
+    if [ "$(value DynamicUser)" = yes ]; then uid=61184; else uid=$(id -u "$(value User)"); fi
+    install -d -m "$(value StateDirectoryMode)" -o "$uid" "/var/lib/$(value StateDirectory)"
+    read -ra command < <(value ExecStart)
+    cd /
+    setpriv --reuid "$uid" --regid "$uid" --clear-groups "${command[@]}" >>/var/log/cairn.log 2>&1 &
+    echo $! >/run/cairn.pid
+    ;;
+'disable --now cairn')
+    kill "$(cat /run/cairn.pid)"
+    timeout "$(value TimeoutStopSec)" tail --pid "$(cat /run/cairn.pid)" -f /dev/null
+    ;;
+*)
+    echo "systemctl $*: not available in this test" >&2
+    exit 1
+    ;;
+esac

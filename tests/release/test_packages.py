@@ -1,0 +1,126 @@
+"""The commands of docs/install.md install, run and remove Cairn in a bare Debian 12 root."""
+import re
+import shlex
+import shutil
+import subprocess
+
+import pytest
+
+from builds import OPT, ROOT, make, one, run
+from roots import Debian, in_namespaces, needs_root
+
+pytestmark = needs_root
+PAGE = (ROOT / "docs/install.md").read_text()
+BLOCKS = {section.partition("\n")[0]: "".join(re.findall(r"```sh\n(.*?)```", section, re.S))
+          for section in PAGE.split("\n## ")[1:] if "```" in section}
+REMOVE = dict(re.findall(r"^\| The (\S+) \| `(.*?)` \|", PAGE.partition("\n## Uninstall")[2], re.M))
+START, STOP, KAFKA_NAMES = BLOCKS["Start the service"], BLOCKS["Uninstall"], BLOCKS["Kafka's command names"]
+EDIT = "echo num.partitions=2 >>/etc/cairn/server.properties"
+
+
+@pytest.fixture(scope="module", autouse=True)
+def built():
+    run("deploy/deps.sh", "release")
+    make("dist")
+
+
+@pytest.fixture
+def debian(tmp_path):
+    root = Debian(tmp_path / "root")
+    for path in one("*.deb"), one("*.rpm"), one("*-amd64.tar.gz"), one("SHA256SUMS"):
+        shutil.copy(path, root / "root")
+    yield root
+    run("rm", "-rf", "--one-file-system", root.path)
+
+
+def check_served(output):
+    assert "hello" in output.splitlines(), output
+
+
+def check_data_kept(debian):
+    assert any(b"hello" in path.read_bytes() for path in (debian / "var/lib/cairn").glob("greetings-*/*.log"))
+
+
+def cairn_files(debian):
+    return run("find", debian / "usr", "(", "-name", "*cairn*", "-o", "-lname", "*cairn", ")", "-printf", "%P\n").split()
+
+
+def test_every_block_of_the_page_has_a_test():
+    assert set(BLOCKS) == {"Debian package", "RPM package", "Tarball", "From source", "Start the service",
+                           "Kafka's command names", "Uninstall", "Build the release files"}
+    assert BLOCKS["Build the release files"] == "make dist\nmake dist ARCH=arm64\n"  # Here and in test_arm64.py.
+
+
+def test_the_checksums_cover_every_file():
+    directory = ROOT / "build/dist"
+    checked = re.findall(r"(.*): OK", run("sha256sum", "--check", "SHA256SUMS", cwd=directory))
+    assert sorted([*checked, "SHA256SUMS"]) == sorted(path.name for path in directory.iterdir())
+
+
+def test_lintian_finds_no_error():
+    assert not re.search("^E:", run("lintian", "--no-override", "--fail-on", "error", one("*.deb")), re.M)
+
+
+def test_the_man_page_and_the_completions_are_where_the_tools_look(tmp_path):
+    run("dpkg-deb", "--extract", one("*.deb"), tmp_path)
+    share = tmp_path / "usr/share"
+    assert "topic create" in run("man", "-M", share / "man", "cairn")
+    assert "cairn" in run("bash", "-c", f". {share}/bash-completion/completions/cairn && complete -p cairn")
+    assert run("zsh", "-fc", f"fpath=({share}/zsh/vendor-completions $fpath); autoload compinit; compinit -uD; "
+                             "print $_comps[cairn]") == "_cairn\n"
+    assert "topic" in run("fish", "--no-config", "-c", f"set PATH {tmp_path}/usr/bin $PATH; "
+                          f"set fish_complete_path {share}/fish/vendor_completions.d; complete -C 'cairn top'")
+
+
+def test_the_deb_serves_and_a_purge_keeps_the_data(debian):
+    (debian / "usr/bin/kafka-topics").write_text("another Kafka")
+    debian.shell("apt-get update", "apt-get install -y --download-only ./cairn_*.deb", network=True)
+    output = debian.shell(BLOCKS["Debian package"], START, "echo listed:", KAFKA_NAMES, STOP)
+    check_served(output)
+    assert "greetings" in output.partition("listed:")[2]
+    assert debian.shell("stat -c '%U %a' /var/lib/cairn") == "cairn 700\n"
+
+    output = debian.shell(EDIT, "dpkg --install cairn_*.deb", "systemctl enable --now cairn", "cairn ready --wait 30",
+                          "cairn consume greetings --until-end", STOP)
+    check_served(output)
+    assert "num.partitions=2" in (debian / "etc/cairn/server.properties").read_text()
+
+    debian.shell(REMOVE[".deb"], "id cairn")
+    check_data_kept(debian)
+    assert cairn_files(debian) == [] and not (debian / "etc/cairn").exists()
+    assert (debian / "usr/bin/kafka-topics").read_text() == "another Kafka"
+
+
+def test_the_rpm_serves_and_removing_it_keeps_the_data(debian):
+    """Debian's rpm knows of no installed package, so what this one requires is checked by name."""
+    assert (BLOCKS["RPM package"], REMOVE[".rpm"]) == ("dnf install -y ./cairn-*.rpm\n", "dnf remove -y cairn")
+    for required in run("rpm", "-qp", "--requires", one("*.rpm")).splitlines():
+        assert re.match(r"/bin/sh|/usr/sbin/(user|group)add|config\(cairn\)|rpmlib|rtld|ld-linux|lib[cm]\.so", required)
+    rpm = 'rpm --root "$0" --dbpath /var/lib/rpm --nodeps'
+    in_namespaces(debian.path, f"{rpm} --install {one('*.rpm')}")
+    output = debian.shell(START, "echo listed:", KAFKA_NAMES, STOP, EDIT)
+    check_served(output)
+    assert "greetings" in output.partition("listed:")[2]
+
+    in_namespaces(debian.path, f"{rpm} --erase cairn")
+    check_data_kept(debian)
+    assert cairn_files(debian) == []
+    assert "num.partitions=2" in (debian / "etc/cairn/server.properties.rpmsave").read_text()
+
+
+def test_the_tarball_installs_serves_and_uninstalls(debian):
+    check_served(debian.shell(BLOCKS["Tarball"], START, STOP, REMOVE["tarball"]))
+    check_data_kept(debian)
+    assert cairn_files(debian) == [] and not (debian / "etc/cairn").exists()
+
+
+def test_a_clone_installs_and_serves_without_the_checkout(debian):
+    """It clones the last commit, not the working tree."""
+    subprocess.run(["git", "clone", "-q", "--bare", "--depth=1", ROOT.as_uri(), debian / "srv/cairn.git"], check=True)
+    debian.shell("apt-get update", "export REPOSITORY=file:///srv/cairn.git",
+                 "export MAKEFLAGS=" + shlex.quote("".join(OPT)), BLOCKS["From source"], network=True)
+    check_served(debian.shell("mv cairn moved", "cd /", START, STOP, EDIT))
+    debian.shell("cd moved", REMOVE["source"])
+    check_data_kept(debian)
+    assert cairn_files(debian) == []
+    assert "num.partitions=2" in (debian / "etc/cairn/server.properties").read_text()
