@@ -16,10 +16,11 @@ static void on_alive(struct http_conn *conn, const struct http_request *request)
 
 static void on_ready(struct http_conn *conn, const struct http_request *request)
 {
-    const struct admin *admin = conn->http->owner;
+    struct admin *admin = conn->http->owner;
     struct buf body = {0};
     bool verbose = http_value(request, "verbose").size >= 0;
-    bool ready = health_report(admin, verbose, &body);
+    bool isr = http_value(request, "isr").size >= 0;
+    bool ready = health_report(admin, (struct health_query){.json = verbose, .isr = isr}, &body);
     http_reply(conn, ready ? 200 : 503, verbose ? JSON : TEXT, &body);
 }
 
@@ -54,7 +55,7 @@ static void on_topic(struct http_conn *conn, const struct http_request *request)
         http_reply(conn, 200, JSON, &body);
         return;
     }
-    buf_printf(&body, "There is no such topic.\n");
+    buf_printf(&body, "Unknown topic. Use /v1/topic?name=NAME; /v1/cluster lists the topics.\n");
     http_reply(conn, 404, TEXT, &body);
 }
 
@@ -88,7 +89,7 @@ static void on_groups(struct http_conn *conn, const struct http_request *request
     (void)request;
     if (admin->view->listeners.inter_broker < 0) {
         struct buf body = {0};
-        buf_printf(&body, "This node is only a controller: ask a broker about groups.\n");
+        buf_printf(&body, "This node has only the controller role: ask a broker for /v1/groups.\n");
         http_reply(conn, 404, TEXT, &body);
         return;
     }
@@ -126,7 +127,7 @@ static void on_request(struct http_conn *conn, const struct http_request *reques
             return;
         }
     struct buf body = {0};
-    buf_printf(&body, "There is nothing here. Try");
+    buf_printf(&body, "Unknown path. The paths are:");
     for (size_t i = 0; i < countof(routes); i++)
         buf_printf(&body, " %s", routes[i].path);
     buf_printf(&body, "\n");

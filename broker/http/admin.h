@@ -3,7 +3,8 @@
  *
  *   /livez                         the process turns
  *   /readyz, /v1/ready, /v1/status/ready
- *                                  clients can be sent here; ?verbose says what is missing, as JSON
+ *                                  clients can be sent here; ?verbose says what is missing, as JSON;
+ *                                  ?isr also waits until the broker has rejoined its ISRs after a start
  *   /                              the console, a page that reads the next three
  *   /v1/cluster                    brokers, topics, events, and what this node is doing
  *   /v1/topic?name=NAME            its partitions
@@ -48,6 +49,7 @@ struct admin {
     struct list reporting; /* Answers to Prometheus: the first one is being made, the others wait for that. */
     struct buf summary;    /* Of brokers and topics, for status.c... */
     int64_t summary_offset; /* ...as of so much metadata. */
+    bool rejoined_isr;      /* /readyz?isr has succeeded once in this process. */
 };
 
 struct admin *admin_new(const struct admin *wired); /* `wired` has the pointers to components, and no more. */
@@ -68,7 +70,11 @@ static inline int32_t effective_min_isr(const struct partition *partition)
 /* ---- health.c ---- */
 /* Can clients be sent to this node? Appends a line for each thing that is missing or not as it should be, or
  * all of it as JSON. */
-bool health_report(const struct admin *admin, bool json, struct buf *out);
+struct health_query {
+    bool json;
+    bool isr;
+};
+bool health_report(struct admin *admin, struct health_query query, struct buf *out);
 
 /* ---- status.c: all of it as JSON ---- */
 void status_print_cluster(struct admin *admin, struct buf *out);
@@ -88,6 +94,10 @@ void metrics_of_groups(const struct survey *survey, bool by_partition, struct bu
 /* ---- metrics_clients.c ---- */
 /* What clients have sent of themselves; see telemetry/telemetry.h. */
 void metrics_of_clients(struct admin *admin, struct buf *out);
+
+/* ---- metrics_quorum.c, metrics_dirs.c ---- */
+void metrics_of_quorum(const struct admin *admin, struct buf *out);
+void metrics_of_dirs(const struct admin *admin, struct buf *out);
 
 /* ---- metrics_node.c ---- */
 /* What is told of the node as a whole, and by one broker for all of them. */

@@ -30,18 +30,18 @@ static void check(struct report *report, const char *name, bool needed, const ch
         printable_put_json(report->out, good ? STR_NULL : str_of(problem));
         buf_printf(report->out, "}");
     } else if (!good) {
-        buf_printf(report->out, "%s: %s%s\n", name, problem, needed ? "" : " (clients are served)");
+        buf_printf(report->out, "%s: %s%s\n", name, problem, needed ? "" : " (does not affect readiness)");
     }
 }
 
 static const char *service_problem(const struct admin *admin)
 {
     if (admin->runtime->state == NODE_LEAVING || admin->runtime->state == NODE_STOPPED)
-        return "this node is leaving";
+        return "this node is shutting down";
     if (!admin->runtime->roles.broker)
         return "";
     if (admin->runtime->state == NODE_STARTING)
-        return "the broker is not registered yet";
+        return "the broker has not registered with the controller yet";
     if (admin->runtime->state == NODE_FENCED || !image_broker_alive(admin->view->image, admin->runtime->id))
         return "the controller has fenced this broker";
     return "";
@@ -52,8 +52,8 @@ static void check_dirs(struct report *report, const struct admin *admin)
     struct buf problem = {0};
     for (size_t i = 0; i < admin->log_dirs->dirs.count; i++)
         if (admin->log_dirs->dirs.items[i]->failed)
-            buf_printf(&problem, "%s%s",
-                       problem.size ? ", " : "offline: ", admin->log_dirs->dirs.items[i]->path);
+            buf_printf(&problem, "%s%s", problem.size ? ", " : "log directories offline: ",
+                       admin->log_dirs->dirs.items[i]->path);
     buf_put_u8(&problem, 0);
     check(report, "directories", false, (char *)problem.data);
     buf_free(&problem);
@@ -65,11 +65,11 @@ static void check_records(struct report *report, const struct admin *admin)
     const struct partition *partition;
     int64_t count = admin->quorum->scrubber.damaged > 0;
     if (count)
-        buf_printf(&problem, "damaged on disk: %s-0", METADATA_TOPIC);
+        buf_printf(&problem, "corrupt records on disk: %s-0", METADATA_TOPIC);
     for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);)
         if ((partition->log ? partition->log->rotten.count > 0 : partition->damaged) && count++ < NAMED_MOST)
-            buf_printf(&problem, "%s%s-%d", problem.size ? ", " : "damaged on disk: ", partition->topic,
-                       partition->index);
+            buf_printf(&problem, "%s%s-%d",
+                       problem.size ? ", " : "corrupt records on disk: ", partition->topic, partition->index);
     if (count > NAMED_MOST)
         buf_printf(&problem, " and %lld more", (long long)(count - NAMED_MOST));
     buf_put_u8(&problem, 0);
@@ -79,14 +79,15 @@ static void check_records(struct report *report, const struct admin *admin)
 
 static void check_coordinators(struct report *report, const struct admin *admin)
 {
-    char problem[64] = "";
+    char problem[96] = "";
     const struct shard *shard;
     int loading = 0;
     for (int type = 0; type < COORDINATOR_TYPES; type++)
         for (size_t at = 0; map_next(&admin->coordinators->shards[type], &at, &shard);)
             loading += shard->loading;
     if (loading)
-        snprintf(problem, sizeof problem, "%d still load their groups or transactions", loading);
+        snprintf(problem, sizeof problem, "coordinator partitions still loading groups or transactions: %d",
+                 loading);
     check(report, "coordinators", false, problem);
 }
 
@@ -97,10 +98,11 @@ static void check_certificates(struct report *report, const struct admin *admin)
         const struct certificate *one = &admin->auth->certificates[i];
         double days = certificate_days(one, admin->runtime->env);
         if (days <= 0)
-            buf_printf(&problem, "%sthat of %s has ended", problem.size ? ", " : "", one->listener);
+            buf_printf(&problem, "%sTLS certificate of listener %s has expired", problem.size ? ", " : "",
+                       one->listener);
         else if (certificate_is_due(one, admin->runtime->env))
-            buf_printf(&problem, "%sthat of %s ends in %.1f days", problem.size ? ", " : "", one->listener,
-                       days);
+            buf_printf(&problem, "%sTLS certificate of listener %s expires in %.1f days",
+                       problem.size ? ", " : "", one->listener, days);
     }
     buf_put_u8(&problem, 0);
     check(report, "certificates", false, (char *)problem.data);
@@ -115,8 +117,31 @@ static void list_certificates(const struct admin *admin, struct buf *out)
                    certificate_days(&admin->auth->certificates[i], admin->runtime->env));
 }
 
-bool health_report(const struct admin *admin, bool json, struct buf *out)
+/*
+ * Paces a rolling restart: the next broker may stop once this one is back in its ISRs. After that the check
+ * always passes, or followers that lag under load could take all brokers out of a load balancer at once.
+ */
+static void check_isr(struct report *report, struct admin *admin)
 {
+    enum { PROBLEM_SIZE = 96 };
+    char problem[PROBLEM_SIZE] = "";
+    const struct partition *partition;
+    int32_t id = admin->runtime->id;
+    int behind = 0;
+    for (size_t at = 0; !admin->rejoined_isr && map_next(&admin->replicas->partitions, &at, &partition);) {
+        const struct meta_partition *state = &partition->state;
+        behind += state->leader >= 0 && !ids_has(&state->isr, id) && !ids_has(&state->adding, id);
+    }
+    if (behind)
+        snprintf(problem, sizeof problem, "replicas that have not rejoined the ISR since the start: %d",
+                 behind);
+    check(report, "isr", true, problem);
+    admin->rejoined_isr |= report->ready;
+}
+
+bool health_report(struct admin *admin, struct health_query query, struct buf *out)
+{
+    bool json = query.json;
     static const char *const states[] = {"starting", "fenced", "running", "leaving", "stopped"};
     struct report report = {.out = out, .json = json, .ready = true};
     if (json)
@@ -126,13 +151,15 @@ bool health_report(const struct admin *admin, bool json, struct buf *out)
           raft_known_leader(&admin->quorum->raft) < 0 ? "no leader of the metadata quorum is known" : "");
     check(&report, "metadata", true,
           admin->runtime->roles.broker && !admin->runtime->published
-              ? "the metadata of the cluster is being read"
+              ? "the broker is still catching up with the cluster metadata"
               : "");
     check(&report, "service", true, service_problem(admin));
     check_dirs(&report, admin);
     check_records(&report, admin);
     check_coordinators(&report, admin);
     check_certificates(&report, admin);
+    if (query.isr)
+        check_isr(&report, admin);
     if (json) {
         buf_printf(out, "],\"certificates\":[");
         list_certificates(admin, out);

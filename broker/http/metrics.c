@@ -86,35 +86,38 @@ static const struct column {
     int64_t (*of_partition)(const struct partition *partition);
     size_t of_traffic; /* Place in struct topic_traffic. */
 } columns[] = {
-    {"kafka_topic_partition_current_offset", "End of the committed records", LED, current_offset, 0},
-    {"kafka_topic_partition_oldest_offset", "First record that is there", LED, oldest_offset, 0},
-    {"kafka_topic_partition_leader", "Id of the leader", LED, leader, 0},
-    {"kafka_topic_partition_leader_is_preferred", "1: the first replica leads", LED, is_preferred, 0},
-    {"kafka_topic_partition_replicas", "Number of replicas", LED, replicas, 0},
-    {"kafka_topic_partition_in_sync_replica", "Number of replicas in sync", LED, in_sync, 0},
-    {"kafka_topic_partition_under_replicated_partition", "1: a replica is not in sync", LED, under_replicated,
+    {"kafka_topic_partition_current_offset", "High watermark of the partition", LED, current_offset, 0},
+    {"kafka_topic_partition_oldest_offset", "Log start offset of the partition", LED, oldest_offset, 0},
+    {"kafka_topic_partition_leader", "Broker id of the partition leader; -1 if there is none", LED, leader,
      0},
-    {"kafka_cluster_partition_replicascount", "Number of replicas", LED, replicas, 0},
-    {"kafka_cluster_partition_underminisr", "1: fewer in sync than min.insync.replicas", LED, under_min, 0},
-    {"kafka_cluster_partition_atminisr", "1: one less in sync and acks=all fails", LED, at_min, 0},
-    {"kafka_log_log_size", "Bytes on disk", HERE, log_size, 0},
-    {"kafka_log_log_logendoffset", "End of this replica's log", HERE, end_offset, 0},
-    {"kafka_log_log_logstartoffset", "Start of this replica's log", HERE, oldest_offset, 0},
-    {"kafka_log_log_numlogsegments", "Number of segments", HERE, segments, 0},
+    {"kafka_topic_partition_leader_is_preferred", "1 if the preferred replica is the leader", LED,
+     is_preferred, 0},
+    {"kafka_topic_partition_replicas", "Number of replicas of the partition", LED, replicas, 0},
+    {"kafka_topic_partition_in_sync_replica", "Number of in-sync replicas (ISR size)", LED, in_sync, 0},
+    {"kafka_topic_partition_under_replicated_partition", "1 if the partition is under-replicated", LED,
+     under_replicated, 0},
+    {"kafka_cluster_partition_replicascount", "Number of replicas of the partition", LED, replicas, 0},
+    {"kafka_cluster_partition_underminisr", "1 if the ISR is smaller than min.insync.replicas", LED,
+     under_min, 0},
+    {"kafka_cluster_partition_atminisr", "1 if the ISR size equals min.insync.replicas", LED, at_min, 0},
+    {"kafka_log_log_size", "Size of this replica's log in bytes", HERE, log_size, 0},
+    {"kafka_log_log_logendoffset", "Log end offset of this replica", HERE, end_offset, 0},
+    {"kafka_log_log_logstartoffset", "Log start offset of this replica", HERE, oldest_offset, 0},
+    {"kafka_log_log_numlogsegments", "Number of log segments of this replica", HERE, segments, 0},
 #define TRAFFIC(name, help, field)                                           \
     {                                                                        \
         "kafka_server_brokertopicmetrics_" name "_total", help, TOPIC, NULL, \
             offsetof(struct topic_traffic, field)                            \
     }
-    TRAFFIC("messagesin", "Records that were written", records_in),
-    TRAFFIC("bytesin", "Bytes that were written", bytes_in),
-    TRAFFIC("bytesout", "Bytes that consumers have read", bytes_out),
-    TRAFFIC("totalproducerequests", "Times that a partition was written to", produces),
-    TRAFFIC("totalfetchrequests", "Times that a partition was read", fetches),
-    TRAFFIC("failedproducerequests", "Writes that failed", failed_produces),
-    TRAFFIC("failedfetchrequests", "Reads that failed", failed_fetches),
-    TRAFFIC("replicationbytesin", "Bytes that came from leaders", replica_bytes_in),
-    TRAFFIC("replicationbytesout", "Bytes that went to followers", replica_bytes_out),
+    TRAFFIC("messagesin", "Records appended by producers", records_in),
+    TRAFFIC("bytesin", "Bytes appended by producers", bytes_in),
+    TRAFFIC("bytesout", "Bytes fetched by consumers", bytes_out),
+    TRAFFIC("totalproducerequests", "Produce requests, counted once per partition", produces),
+    TRAFFIC("totalfetchrequests", "Fetch requests, counted once per partition", fetches),
+    TRAFFIC("failedproducerequests", "Failed Produce requests, counted once per partition", failed_produces),
+    TRAFFIC("failedfetchrequests", "Failed Fetch requests, counted once per partition", failed_fetches),
+    TRAFFIC("replicationbytesin", "Bytes replicated from leaders", replica_bytes_in),
+    TRAFFIC("replicationbytesout", "Bytes replicated to followers", replica_bytes_out),
 };
 
 /* ---- the report ---- */

@@ -15,7 +15,8 @@ static struct family *family_of(struct map *families, const struct client_figure
         return family;
     family = mem_zalloc(sizeof *family);
     family->name = mem_copy_str(str_of(figure->name));
-    metric_begin(&family->lines, family->name, figure->counter ? "counter" : "gauge", "As clients tell it");
+    metric_begin(&family->lines, family->name, figure->counter ? "counter" : "gauge",
+                 "Client metric, as pushed by the client (KIP-714)");
     map_put_str(families, str_of(figure->name), family);
     return family;
 }
@@ -69,12 +70,14 @@ void metrics_of_clients(struct admin *admin, struct buf *out)
     }
     map_free(&families);
 #define NAME(what) "kafka_server_client_metrics_" what
-    metric_gauge(out, NAME("instance_count"), "Clients that are asked for metrics",
+    metric_gauge(out, NAME("instance_count"), "Client instances registered for client metrics (KIP-714)",
                  (int64_t)telemetry->by_id.count);
-    metric_gauge(out, NAME("left_out"), "Metrics of clients for which there is no room", left_out);
+    metric_gauge(out, NAME("left_out"), "Client metrics omitted because of size limits", left_out);
     metric_counter(out, NAME("unknown_subscription_request_total"),
-                   "Times that a client had to ask anew what is wanted", telemetry->unknown_subscriptions);
-    metric_counter(out, NAME("throttle_total"), "Times that a client came before its time",
+                   "PushTelemetry requests rejected with UNKNOWN_SUBSCRIPTION_ID",
+                   telemetry->unknown_subscriptions);
+    metric_counter(out, NAME("throttle_total"),
+                   "Telemetry requests throttled for arriving before the push interval",
                    telemetry->throttled);
 #undef NAME
 }

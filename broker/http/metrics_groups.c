@@ -5,11 +5,11 @@
 enum figure { OFFSET, LAG, OFFSET_SUM, LAG_SUM, MEMBERS, FIGURES };
 
 static const char *const names[FIGURES][2] = {
-    {"kafka_consumergroup_current_offset", "Where a group goes on reading a partition"},
-    {"kafka_consumergroup_lag", "Records of a partition that a group has not read"},
-    {"kafka_consumergroup_current_offset_sum", "The same as the offset, of a whole topic"},
-    {"kafka_consumergroup_lag_sum", "The same as the lag, of a whole topic"},
-    {"kafka_consumergroup_members", "Members of a group"},
+    {"kafka_consumergroup_current_offset", "Committed offset of a consumer group in a partition"},
+    {"kafka_consumergroup_lag", "Lag of a consumer group in a partition, in offsets"},
+    {"kafka_consumergroup_current_offset_sum", "Sum of a consumer group's committed offsets in a topic"},
+    {"kafka_consumergroup_lag_sum", "Lag of a consumer group in a topic, in offsets"},
+    {"kafka_consumergroup_members", "Number of members of a consumer group"},
 };
 
 struct telling {
@@ -78,7 +78,7 @@ void metrics_of_groups(const struct survey *survey, bool by_partition, struct bu
         }
         buf_free(&telling.out[i]);
     }
-    metric_gauge(out, "kafka_consumergroup_left_out", "Figures of groups for which there is no room",
-                 telling.left_out);
+    metric_gauge(out, "kafka_consumergroup_left_out",
+                 "Consumer group series omitted because of the response size limit", telling.left_out);
     buf_free(&telling.labels);
 }

@@ -34,24 +34,28 @@ static void tell_process(struct admin *admin, struct buf *out)
         admin->seen = usage;
         admin->seen_ns = now_ns;
     }
-    metric_begin(out, "process_cpu_seconds_total", "counter", "Time on processors");
+    metric_begin(out, "process_cpu_seconds_total", "counter", "User and system CPU time in seconds");
     metric_put_real(out, "process_cpu_seconds_total", &none, (double)usage.cpu_ns / 1e9);
-    metric_begin(out, "process_start_time_seconds", "gauge", "Start of the process since 1970");
+    metric_begin(out, "process_start_time_seconds", "gauge",
+                 "Start time of the process in seconds since the Unix epoch");
     metric_put_real(out, "process_start_time_seconds", &none, (double)usage.start_ms / 1e3);
-    metric_begin(out, "cairn_build_info", "gauge", "Always 1; the label has the version of this node");
-    buf_printf(out, "cairn_build_info{version=\"" CAIRN_VERSION "\"} 1\n");
-    metric_gauge(out, "process_resident_memory_bytes", "Memory in use", usage.resident_bytes);
-    metric_gauge(out, "process_open_fds", "Open files and connections", usage.open_files);
-    metric_gauge(out, "process_max_fds", "How many there may be", usage.open_files_max);
-    metric_gauge(out, "kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes that came from disks",
-                 usage.read_bytes);
-    metric_gauge(out, "kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes that went to disks",
-                 usage.written_bytes);
+    metric_begin(out, "cairn_build_info", "gauge",
+                 "Always 1; the labels have the versions and commit of this node");
+    buf_printf(out,
+               "cairn_build_info{version=\"%s\",commit=\"%s\",data_format=\"%d\",kafka_version=\"%s\"} 1\n",
+               CAIRN_VERSION, cairn_commit(), CAIRN_DATA_FORMAT, KAFKA_RELEASE);
+    metric_gauge(out, "process_resident_memory_bytes", "Resident memory in bytes", usage.resident_bytes);
+    metric_gauge(out, "process_open_fds", "Open file descriptors", usage.open_files);
+    metric_gauge(out, "process_max_fds", "Limit on open file descriptors", usage.open_files_max);
+    metric_gauge(out, "kafka_server_kafkaserver_linux_disk_read_bytes",
+                 "Bytes that the process has read from disk", usage.read_bytes);
+    metric_gauge(out, "kafka_server_kafkaserver_linux_disk_write_bytes",
+                 "Bytes that the process has written to disk", usage.written_bytes);
     /* One thread does both: the names are those that boards know. */
     static const char *const idle[] = {"kafka_network_socketserver_networkprocessoravgidle_percent",
                                        "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent"};
     for (size_t i = 0; i < countof(idle); i++) {
-        metric_begin(out, idle[i], "gauge", "Part of the time in which the node had nothing to do, 0 to 1");
+        metric_begin(out, idle[i], "gauge", "Fraction of time that the event loop was idle, 0 to 1");
         metric_put_real(out, idle[i], &none, admin->idle);
     }
 }
@@ -77,10 +81,10 @@ static void tell_requests(const struct admin *admin, struct buf *out)
     static const char *const requests = "kafka_network_requestmetrics_requests_total";
     static const double parts[] = {0.5, 0.75, 0.95, 0.99, 0.999};
     struct buf labels = {0}, times = {0};
-    metric_begin(out, requests, "counter", "Requests that were answered");
+    metric_begin(out, requests, "counter", "Completed requests, by API");
     metric_begin(
         &times, "kafka_network_requestmetrics_totaltimems", "summary",
-        "Milliseconds from a request to its answer, with all waiting; quantiles of the last minutes");
+        "Total request time in milliseconds, including waits; quantiles cover the last 1 to 2 minutes");
     for (int kind = 0; kind < REQUEST_KINDS; kind++) {
         struct quantiles *taken = admin->server->times[kind];
         if (!taken)
@@ -110,7 +114,7 @@ static void tell_connections(const struct admin *admin, struct buf *out)
     int64_t counts[LISTENERS_MAX] = {0};
     list_each(&admin->server->conns, link)
         counts[((const struct conn *)(void *)link)->listener]++;
-    metric_begin(out, name, "gauge", "Open connections");
+    metric_begin(out, name, "gauge", "Open connections, by listener");
     for (int i = 0; i < admin->view->listeners.count; i++) {
         struct buf labels = {0};
         label_put(&labels, "listener", str_of(admin->view->listeners.list[i].name));
@@ -125,7 +129,7 @@ static void tell_dropped(const struct admin *admin, struct buf *out)
     static const char *const name = "kafka_server_socket_server_metrics_connection_dropped_total";
     static const char *const reasons[DROPPED_KINDS] = {"garbage", "crowd", "memory",
                                                        "idle",    "slow",  "authentication"};
-    metric_begin(out, name, "counter", "Connections that this node has ended or turned away");
+    metric_begin(out, name, "counter", "Connections that this node closed or rejected, by reason");
     for (int i = 0; i < DROPPED_KINDS; i++) {
         struct buf labels = {0};
         label_put(&labels, "reason", str_of(reasons[i]));
@@ -139,7 +143,7 @@ static void tell_certificates(const struct admin *admin, struct buf *out)
     static const char *const name = "kafka_server_certificate_days";
     struct buf labels = {0};
     if (admin->auth->certificate_count)
-        metric_begin(out, name, "gauge", "Days until a certificate ends that this node shows");
+        metric_begin(out, name, "gauge", "Days until the TLS certificate of a listener expires");
     for (int i = 0; i < admin->auth->certificate_count; i++) {
         labels.size = 0;
         label_put(&labels, "listener", str_of(admin->auth->certificates[i].listener));
@@ -174,36 +178,37 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
 #define TELL(name, help, value) metric_gauge(out, "kafka_server_replicamanager_" name, help, value)
     TELL("leadercount", "Partitions that this broker leads", leads);
     TELL("partitioncount", "Replicas on this broker", (int64_t)admin->replicas->partitions.count);
-    TELL("underreplicatedpartitions", "Led here, and not all replicas are in sync", under);
-    TELL("underminisrpartitioncount", "Led here, and fewer are in sync than min.insync.replicas", under_min);
-    TELL("atminisrpartitioncount", "Led here, and one less in sync would stop acks=all", at_min);
-    TELL("offlinereplicacount", "Replicas whose log cannot be used", offline);
+    TELL("underreplicatedpartitions", "Under-replicated partitions that this broker leads", under);
+    TELL("underminisrpartitioncount",
+         "Partitions that this broker leads whose ISR is smaller than min.insync.replicas", under_min);
+    TELL("atminisrpartitioncount",
+         "Partitions that this broker leads whose ISR size equals min.insync.replicas", at_min);
+    TELL("offlinereplicacount", "Offline replicas on this broker", offline);
 #undef TELL
     metric_counter(out, "kafka_server_replicamanager_isrshrinks_total",
-                   "Times that a replica fell out of sync", admin->events.isr_shrinks);
-    metric_counter(out, "kafka_server_replicamanager_isrexpands_total", "Times that a replica came into sync",
-                   admin->events.isr_expands);
-    metric_gauge(out, "kafka_log_logmanager_offlinelogdirectorycount", "Data directories that have failed",
-                 dirs);
-    metric_gauge(out, "cairn_log_full_directories", "Data directories without room for records", full);
-    metric_gauge(out, "cairn_clock_doubted", "1 while nothing is deleted by a clock that has leapt ahead",
+                   "ISR shrinks of partitions that this broker leads", admin->events.isr_shrinks);
+    metric_counter(out, "kafka_server_replicamanager_isrexpands_total",
+                   "ISR expansions of partitions that this broker leads", admin->events.isr_expands);
+    metric_gauge(out, "kafka_log_logmanager_offlinelogdirectorycount", "Offline log directories", dirs);
+    metric_gauge(out, "cairn_log_full_directories", "Log directories whose disk is full", full);
+    metric_gauge(out, "cairn_clock_doubted",
+                 "1 while time-based deletion ignores a forward jump of the system clock",
                  replicas_doubt_wall(replicas));
-    metric_gauge(out, "cairn_log_damaged", "Places on disk where records are damaged", rotten);
-    metric_counter(out, "cairn_log_damage_found_total", "Such places that were found", replicas->rot_found);
-    metric_counter(out, "cairn_log_damage_repaired_total", "Such places that were repaired",
+    metric_gauge(out, "cairn_log_damaged", "Corrupt log ranges that are not repaired yet", rotten);
+    metric_counter(out, "cairn_log_damage_found_total", "Corrupt log ranges found", replicas->rot_found);
+    metric_counter(out, "cairn_log_damage_repaired_total", "Corrupt log ranges repaired",
                    replicas->rot_mended);
-    metric_counter(out, "cairn_log_scrubbed_bytes_total", "Bytes that were read in search of damage",
+    metric_counter(out, "cairn_log_scrubbed_bytes_total", "Bytes read by the background check for corruption",
                    replicas->scrubbed_bytes);
-    metric_counter(
-        out, "cairn_log_truncated_records_total",
-        "Records that were cut as a new leader lacked them; with acks=1 they may have been acknowledged",
-        replicas->records_cut);
-    metric_counter(out, "cairn_log_slow_flushes_total", "Flushes that took a second or more",
+    metric_counter(out, "cairn_log_truncated_records_total",
+                   "Records truncated to match a new leader; with acks=1 they may have been acknowledged",
+                   replicas->records_cut);
+    metric_counter(out, "cairn_log_slow_flushes_total", "Log flushes that took a second or more",
                    replicas->slow_flushes);
-    metric_gauge(out, "cairn_shards", "Threads that may append at a time", replicas->shards.count);
-    metric_counter(out, "cairn_shard_rounds_total", "Times that they were given work",
+    metric_gauge(out, "cairn_shards", "Number of append worker threads", replicas->shards.count);
+    metric_counter(out, "cairn_shard_rounds_total", "Passes in which the append workers were given batches",
                    replicas->shards.rounds);
-    metric_counter(out, "cairn_shard_calls_total", "Times that one was woken for it", replicas->shards.calls);
+    metric_counter(out, "cairn_shard_calls_total", "Wake-ups of append workers", replicas->shards.calls);
 }
 
 /* ---- the cluster ---- */
@@ -226,17 +231,20 @@ static void tell_controller(const struct admin *admin, struct buf *out)
             imbalance += partition->leader != partition->replicas.ids[0];
         }
 #define TELL(name, help, value) metric_gauge(out, "kafka_controller_kafkacontroller_" name, help, value)
-    TELL("activecontrollercount", "1: this node decides for the cluster", active);
-    TELL("activebrokercount", "Brokers in service, told by the active controller", alive);
-    TELL("fencedbrokercount", "Registered brokers out of service", fenced);
-    TELL("globaltopiccount", "Topics of the cluster", active ? (int64_t)image->topics.count : 0);
-    TELL("globalpartitioncount", "Partitions of the cluster", active ? image->partition_count : 0);
-    TELL("offlinepartitionscount", "Partitions without a leader", offline);
-    TELL("preferredreplicaimbalancecount", "Partitions that another than their first replica leads",
-         imbalance);
+    TELL("activecontrollercount", "1 if this node is the active controller", active);
+    TELL("activebrokercount", "Unfenced brokers; 0 on a standby controller", alive);
+    TELL("fencedbrokercount", "Fenced brokers; 0 on a standby controller", fenced);
+    TELL("globaltopiccount", "Topics in the cluster; 0 on a standby controller",
+         active ? (int64_t)image->topics.count : 0);
+    TELL("globalpartitioncount", "Partitions in the cluster; 0 on a standby controller",
+         active ? image->partition_count : 0);
+    TELL("offlinepartitionscount", "Offline partitions, which have no leader; 0 on a standby controller",
+         offline);
+    TELL("preferredreplicaimbalancecount",
+         "Partitions whose leader is not the preferred replica; 0 on a standby controller", imbalance);
 #undef TELL
     metric_counter(out, "kafka_controller_controllerstats_uncleanleaderelections_total",
-                   "Leaders that may lack acknowledged records",
+                   "Unclean leader elections, which may lose acknowledged records; 0 on a standby controller",
                    active ? admin->events.unclean_elections : 0);
 }
 
@@ -246,15 +254,17 @@ static void tell_raft(const struct admin *admin, struct buf *out)
     struct buf labels = {0};
     bool observes = raft->role == RAFT_FOLLOWER && !raft_is_voter(raft);
     label_put(&labels, "current_state", str_of(observes ? "observer" : raft_role_name(raft->role)));
-    metric_begin(out, "kafka_server_raftmetrics_current_state", "untyped", "Part in the metadata quorum");
+    metric_begin(out, "kafka_server_raftmetrics_current_state", "untyped",
+                 "Always 1; the label has this node's state in the metadata quorum");
     metric_put(out, "kafka_server_raftmetrics_current_state", &labels, 1);
     buf_free(&labels);
 #define TELL(name, help, value) metric_gauge(out, "kafka_server_raftmetrics_" name, help, value)
-    TELL("current_leader", "Id of the active controller; -1: not known", raft_known_leader(raft));
-    TELL("current_epoch", "Epoch of the quorum", raft->durable.epoch);
-    TELL("current_vote", "Id of whom this node voted for in this epoch; -1: nobody", raft->durable.voted_id);
-    TELL("high_watermark", "End of the committed metadata", raft->high_watermark);
-    TELL("log_end_offset", "End of this node's metadata log", raft_last_offset(raft));
+    TELL("current_leader", "Node id of the quorum leader; -1 if unknown", raft_known_leader(raft));
+    TELL("current_epoch", "Current epoch of the metadata quorum", raft->durable.epoch);
+    TELL("current_vote", "Node id that this node voted for in this epoch; -1 if it has not voted",
+         raft->durable.voted_id);
+    TELL("high_watermark", "High watermark of the metadata log", raft->high_watermark);
+    TELL("log_end_offset", "Log end offset of this node's metadata log", raft_last_offset(raft));
 #undef TELL
 }
 
@@ -264,7 +274,8 @@ static void tell_for_all(const struct admin *admin, struct buf *out)
     const struct topic *topic;
     struct buf labels = {0};
     int64_t alive = 0;
-    metric_begin(out, "kafka_broker_info", "gauge", "Brokers in service and where they listen");
+    metric_begin(out, "kafka_broker_info", "gauge",
+                 "Always 1; the labels have the id and address of an unfenced broker");
     for (size_t at = 0; map_next(&admin->view->image->brokers, &at, &broker);) {
         const struct meta_broker *info = &broker->info;
         struct buf text = {0};
@@ -279,9 +290,9 @@ static void tell_for_all(const struct admin *admin, struct buf *out)
         metric_put(out, "kafka_broker_info", &labels, 1);
         buf_free(&text);
     }
-    metric_gauge(out, "kafka_brokers", "Brokers in service", alive);
+    metric_gauge(out, "kafka_brokers", "Number of unfenced brokers", alive);
     if (admin->view->image->topics.count)
-        metric_begin(out, "kafka_topic_partitions", "gauge", "Partitions of a topic");
+        metric_begin(out, "kafka_topic_partitions", "gauge", "Number of partitions of a topic");
     for (size_t at = 0; map_next(&admin->view->image->topics, &at, &topic);) {
         labels.size = 0;
         label_put(&labels, "topic", str_of(topic->name));
@@ -294,6 +305,8 @@ void metrics_of_node(struct admin *admin, struct buf *out)
 {
     tell_process(admin, out);
     tell_raft(admin, out);
+    metrics_of_quorum(admin, out);
+    metrics_of_dirs(admin, out);
     tell_requests(admin, out);
     tell_connections(admin, out);
     tell_dropped(admin, out);

@@ -188,6 +188,10 @@ static void on_frame(struct stream *stream, struct frame *frame)
         lost(peer, ERR_CORRUPT);
         return;
     }
+    if (peer->traffic) {
+        peer->traffic->responses++;
+        peer->traffic->bytes_in += sizeof(int32_t) + frame->size;
+    }
     const struct wire_message *message = wire_apis[pending->call.key].response;
     struct arena arena = {.limit = 64 * 1024 + frame->size * 16};
     void *response = NULL;
@@ -209,12 +213,21 @@ static void drop_unwanted(struct peer *peer)
     }
 }
 
+static void send_pending(struct peer *peer, struct pending *pending)
+{
+    if (peer->traffic) {
+        peer->traffic->requests++;
+        peer->traffic->bytes_out += pending->bytes.size;
+    }
+    stream_send(&peer->stream, &pending->bytes, NULL);
+}
+
 static void send_waiting(struct peer *peer)
 {
     list_each(&peer->waiting, link) {
         struct pending *pending = (struct pending *)(void *)link;
         if (pending->bytes.size)
-            stream_send(&peer->stream, &pending->bytes, NULL);
+            send_pending(peer, pending);
         if (!peer->stream.socket)
             return;
     }
@@ -367,7 +380,7 @@ static struct pending *new_pending(struct peer *peer, const struct call *call, c
 static void send_now(struct peer *peer, struct pending *pending)
 {
     peer->sending = true;
-    stream_send(&peer->stream, &pending->bytes, NULL);
+    send_pending(peer, pending);
     peer->sending = false;
 }
 

@@ -41,6 +41,12 @@ struct call {
     int64_t timeout_ms;
 };
 
+/* Calls and their responses, with the size prefix. Keep-alive requests and TLS overhead are not counted. */
+struct peer_traffic {
+    uint64_t requests, responses;
+    uint64_t bytes_out, bytes_in;
+};
+
 struct peer {
     struct env *env;
     struct timers *timers;
@@ -72,6 +78,7 @@ struct peer {
     /* Asked about calls that had to wait for a connection. false: it ends with ERR_CLOSED. May be NULL. */
     bool (*is_wanted)(const struct call *call);
     void *owner;
+    struct peer_traffic *traffic; /* Borrowed, and may be shared. NULL: nothing is counted. */
 };
 
 void peer_init(struct peer *peer, struct env *env, struct timers *timers, struct scratch *scratch,

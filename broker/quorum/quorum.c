@@ -77,6 +77,7 @@ bool quorum_still_leads(const struct quorum *quorum)
 static void append(struct quorum *quorum, struct batch_writer *writer, int16_t attributes)
 {
     struct buf batch = {0};
+    int64_t start = quorum->log->end_offset, start_ns = env_now_ns(quorum->runtime->env);
     batch_finish(writer,
                  &(struct batch_meta){.base_offset = quorum->log->end_offset,
                                       .leader_epoch = quorum->raft.durable.epoch,
@@ -93,6 +94,10 @@ static void append(struct quorum *quorum, struct batch_writer *writer, int16_t a
     if (!err && (attributes & BATCH_CONTROL) && !batch_view(batch.data, batch.size, &written))
         voters_note(quorum, &written, written.base_offset);
     buf_free(&batch);
+    windowed_sum_add(&quorum->stats.appended, quorum->log->end_offset - start, env_now(quorum->runtime->env));
+    if (!err)
+        quorum_stats_time_batch(&quorum->stats, quorum->raft.durable.epoch, quorum->log->end_offset,
+                                start_ns);
     if (err == ERR_IO) {
         dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     } else if (err) {
@@ -462,6 +467,8 @@ void quorum_settle(struct quorum *quorum)
     while (quorum->seen_end != quorum->log->end_offset || quorum->seen_watermark != raft->high_watermark) {
         quorum->seen_end = quorum->log->end_offset;
         quorum->seen_watermark = raft->high_watermark;
+        quorum_stats_on_commit(&quorum->stats, raft->durable.epoch, raft->high_watermark,
+                               env_now_ns(quorum->runtime->env));
         quorum_answer_fetches(quorum);
         apply_committed(quorum);
     }

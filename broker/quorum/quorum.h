@@ -20,6 +20,7 @@
 #include "broker/net/conn.h"
 #include "broker/net/peer.h"
 #include "broker/quorum/channel.h"
+#include "broker/quorum/quorum_stats.h"
 #include "raft/raft.h"
 #include "storage/plog.h"
 
@@ -132,6 +133,7 @@ struct quorum {
     VEC(struct quorum_server) brokers;
     struct peer guide; /* One of them. */
     struct quorum_scrubber scrubber;
+    struct quorum_stats stats;
     struct controller *controller; /* NULL: this node is not the active one. */
     struct timer controller_timer;
     struct channel channel;

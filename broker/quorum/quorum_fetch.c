@@ -217,7 +217,7 @@ static void take_records(struct quorum *quorum, const struct fetch_response_part
     const struct records *records = &partition->records;
     struct record_batch batch;
     size_t whole = 0, size = records->size > 0 ? (size_t)records->size : 0;
-    int64_t next = quorum->log->end_offset;
+    int64_t start = quorum->log->end_offset, next = start;
     enum err err = OK;
     while (!err && whole < size && !(err = batch_view(records->data + whole, size - whole, &batch))) {
         if (!batch_crc_ok(&batch) || batch.base_offset != next)
@@ -230,6 +230,7 @@ static void take_records(struct quorum *quorum, const struct fetch_response_part
     }
     if (whole && (!err || err == ERR_RANGE))
         err = plog_append(quorum->log, records->data, whole, env_now(quorum->runtime->env));
+    windowed_sum_add(&quorum->stats.fetched, quorum->log->end_offset - start, env_now(quorum->runtime->env));
     for (size_t at = 0; !err && at < whole && !batch_view(records->data + at, whole - at, &batch);
          at += (size_t)batch.size)
         voters_note(quorum, &batch, batch.base_offset);

@@ -69,6 +69,7 @@ static void add_peer(struct quorum *quorum, const struct quorum_server *server)
     peer_move(&peer->peer, server->host, server->port);
     peer->peer.owner = peer;
     peer->peer.on_lost = on_peer_lost;
+    peer->peer.traffic = &quorum->stats.traffic;
     vec_push(&quorum->peers, peer);
     env_meet(quorum->runtime->env, server->host);
 }

@@ -73,5 +73,6 @@ def test_one_version_is_shown_everywhere(clusters):
     assert run("--version").stdout == run("version").stdout == line
     node = clusters(nodes=1).nodes[1]
     assert re.search(f'msg="starting" .*version={version}', node.log())
-    assert f'cairn_build_info{{version="{version}"}} 1\n' in node.get("/metrics")
+    labels = f'version="{version}",commit="{shown["commit"]}",data_format="1",kafka_version="4.3.0"'
+    assert f"cairn_build_info{{{labels}}} 1\n" in node.get("/metrics")
     assert json.loads(node.get("/v1/cluster"))["self"]["version"] == version

@@ -109,7 +109,7 @@ def test_nobody_gets_damaged_records_when_there_is_no_other_replica(clusters):
     size = len(read(path))
     damage(path, size // 2)
     wait_for(lambda: "damaged records cannot be repaired: there is no other replica" in node.log(), "it to give up")
-    assert "damaged on disk: t-0" in node.get("/readyz?verbose")
+    assert "corrupt records on disk: t-0" in node.get("/readyz?verbose")
     assert len(read(path)) == size
 
     consumer = confluent_kafka.Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "g"})
