@@ -1,0 +1,109 @@
+# Alert rules for nodes that are scraped as job "kafka", as deploy/prometheus.yml and the Helm chart do.
+# docs/monitoring.md lists them. Test: promtool test rules tests/release/alerts_test.yml
+groups:
+  - name: cairn
+    rules:
+      - alert: CairnNodeDown
+        expr: up{job="kafka"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped. Check its process and its log."
+
+      - alert: CairnNoActiveController
+        # By the known leader, not by activecontrollercount, so that it also works when only brokers are left.
+        expr: max by (namespace, strimzi_io_cluster) (kafka_server_raftmetrics_current_leader{job="kafka"}) < 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The metadata quorum has no leader. Start a majority of the controllers.
+
+      - alert: CairnOfflinePartitions
+        expr: sum by (namespace, strimzi_io_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount{job="kafka"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Partitions without a leader: {{ $value }}. Run cairn doctor."
+
+      - alert: CairnUnderMinIsr
+        expr: sum by (namespace, strimzi_io_cluster) (kafka_server_replicamanager_underminisrpartitioncount{job="kafka"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Partitions below min.insync.replicas, which reject acks=all: {{ $value }}. Run cairn doctor."
+
+      - alert: CairnUnderReplicatedPartitions
+        expr: sum by (namespace, strimzi_io_cluster) (kafka_server_replicamanager_underreplicatedpartitions{job="kafka"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Under-replicated partitions: {{ $value }}. Run cairn doctor."
+
+      - alert: CairnUncleanLeaderElection
+        # A node's counter jumps from 0 to all earlier elections when it becomes the active controller.
+        expr: |
+          max by (namespace, strimzi_io_cluster) (kafka_controller_controllerstats_uncleanleaderelections_total{job="kafka"})
+          > max by (namespace, strimzi_io_cluster) (max_over_time(
+            kafka_controller_controllerstats_uncleanleaderelections_total{job="kafka"}[1h] offset 15m))
+        labels: {severity: critical}
+        annotations:
+          summary: A replica outside the ISR became leader, so acknowledged records may be lost. See the console's events.
+
+      - alert: CairnLogDirectoryOffline
+        expr: kafka_log_logmanager_offlinelogdirectorycount{job="kafka"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A log directory of {{ $labels.instance }} is offline. /readyz names it; replace the disk and restart."
+
+      - alert: CairnDiskAlmostFull
+        expr: cairn_log_directory_available_bytes{job="kafka"} / cairn_log_directory_size_bytes{job="kafka"} < 0.15
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.path }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free. Add space or lower retention."
+
+      - alert: CairnDiskFull
+        expr: cairn_log_full_directories{job="kafka"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A log directory of {{ $labels.instance }} is full. Add space or lower retention."
+
+      - alert: CairnCorruptRecords
+        expr: cairn_log_damaged{job="kafka"} > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has corrupt records that no other replica has repaired. /readyz names the partitions."
+
+      - alert: CairnCertificateExpiresSoon
+        expr: kafka_server_certificate_days{job="kafka"} < 14
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The TLS certificate of listener {{ $labels.listener }} on {{ $labels.instance }} has under 14 days left. Renew it."
+
+      - alert: CairnFileDescriptorsLow
+        expr: process_open_fds{job="kafka"} / process_max_fds{job="kafka"} > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses over 90% of its file descriptors. Raise the limit or set max.connections."
+
+      - alert: CairnClockJumped
+        expr: cairn_clock_doubted{job="kafka"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The system clock of {{ $labels.instance }} jumped forward, and retention ignores the jump. Check NTP."
+
+      - alert: CairnConsumerGroupStalled
+        # The series move between nodes with the group's coordinator, hence the subqueries.
+        expr: |
+          min_over_time(sum by (namespace, strimzi_io_cluster, consumergroup, topic) (kafka_consumergroup_lag_sum{job="kafka"})[5m:1m]) > 0
+          and changes(sum by (namespace, strimzi_io_cluster, consumergroup, topic) (kafka_consumergroup_current_offset_sum{job="kafka"})[5m:1m]) == 0
+          and on (namespace, strimzi_io_cluster, consumergroup) kafka_consumergroup_members{job="kafka"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} has members and lag in {{ $labels.topic }}, but commits no progress. Run cairn group describe."

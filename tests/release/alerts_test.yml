@@ -1,0 +1,267 @@
+# promtool test rules tests/release/alerts_test.yml
+# Each alert fires for a series that is bad for long enough, and not for a good one or a short blip.
+rule_files: [../../deploy/alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: CairnNodeDown
+    interval: 1m
+    input_series:
+      - series: up{job="kafka", instance="a"}
+        values: 1+0x1 0+0x30
+      - series: up{job="kafka", instance="b"}
+        values: 1+0x32
+    alert_rule_test:
+      - {alertname: CairnNodeDown, eval_time: 3m, exp_alerts: []}
+      - alertname: CairnNodeDown
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kafka, instance: a}
+            exp_annotations:
+              summary: "a cannot be scraped. Check its process and its log."
+
+  - name: CairnNoActiveController, where node 0 is a valid leader
+    interval: 1m
+    input_series:
+      - series: kafka_server_raftmetrics_current_leader{job="kafka", instance="a", strimzi_io_cluster="one"}
+        values: 1 1 -1+0x9
+      - series: kafka_server_raftmetrics_current_leader{job="kafka", instance="b", strimzi_io_cluster="one"}
+        values: 1 1 -1+0x9
+      - series: kafka_server_raftmetrics_current_leader{job="kafka", instance="c", strimzi_io_cluster="two"}
+        values: 0+0x11
+      - series: kafka_server_raftmetrics_current_leader{job="kafka", instance="d", strimzi_io_cluster="two"}
+        values: -1+0x11
+    alert_rule_test:
+      - {alertname: CairnNoActiveController, eval_time: 2m, exp_alerts: []}
+      - alertname: CairnNoActiveController
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, strimzi_io_cluster: one}
+            exp_annotations:
+              summary: "The metadata quorum has no leader. Start a majority of the controllers."
+
+  - name: CairnOfflinePartitions
+    interval: 1m
+    input_series:
+      - series: kafka_controller_kafkacontroller_offlinepartitionscount{job="kafka", instance="a", strimzi_io_cluster="one"}
+        values: 0 0 2+0x30
+      - series: kafka_controller_kafkacontroller_offlinepartitionscount{job="kafka", instance="b", strimzi_io_cluster="one"}
+        values: 0 0 1+0x30
+      - series: kafka_controller_kafkacontroller_offlinepartitionscount{job="kafka", instance="c", strimzi_io_cluster="two"}
+        values: 0+0x32
+    alert_rule_test:
+      - {alertname: CairnOfflinePartitions, eval_time: 2m, exp_alerts: []}
+      - alertname: CairnOfflinePartitions
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, strimzi_io_cluster: one}
+            exp_annotations:
+              summary: "Partitions without a leader: 3. Run cairn doctor."
+
+  - name: CairnUnderMinIsr
+    interval: 1m
+    input_series:
+      - series: kafka_server_replicamanager_underminisrpartitioncount{job="kafka", instance="a", strimzi_io_cluster="one"}
+        values: 0 0 2+0x30
+      - series: kafka_server_replicamanager_underminisrpartitioncount{job="kafka", instance="b", strimzi_io_cluster="one"}
+        values: 0 0 1+0x30
+      - series: kafka_server_replicamanager_underminisrpartitioncount{job="kafka", instance="c", strimzi_io_cluster="two"}
+        values: 0+0x32
+    alert_rule_test:
+      - {alertname: CairnUnderMinIsr, eval_time: 2m, exp_alerts: []}
+      - alertname: CairnUnderMinIsr
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, strimzi_io_cluster: one}
+            exp_annotations:
+              summary: "Partitions below min.insync.replicas, which reject acks=all: 3. Run cairn doctor."
+
+  - name: CairnUnderReplicatedPartitions
+    interval: 1m
+    input_series:
+      - series: kafka_server_replicamanager_underreplicatedpartitions{job="kafka", instance="a", strimzi_io_cluster="one"}
+        values: 0 0 2+0x30
+      - series: kafka_server_replicamanager_underreplicatedpartitions{job="kafka", instance="b", strimzi_io_cluster="one"}
+        values: 0 0 1+0x30
+      - series: kafka_server_replicamanager_underreplicatedpartitions{job="kafka", instance="c", strimzi_io_cluster="two"}
+        values: 0+0x32
+    alert_rule_test:
+      - {alertname: CairnUnderReplicatedPartitions, eval_time: 11m, exp_alerts: []}
+      - alertname: CairnUnderReplicatedPartitions
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, strimzi_io_cluster: one}
+            exp_annotations:
+              summary: "Under-replicated partitions: 3. Run cairn doctor."
+
+  - name: CairnUncleanLeaderElection, but not for a failover of the controller at 20m
+    interval: 1m
+    input_series:
+      - series: kafka_controller_controllerstats_uncleanleaderelections_total{job="kafka", instance="a", strimzi_io_cluster="one"}
+        values: 2+0x19 0+0x40
+      - series: kafka_controller_controllerstats_uncleanleaderelections_total{job="kafka", instance="b", strimzi_io_cluster="one"}
+        values: 0+0x19 2+0x9 3+0x30
+    alert_rule_test:
+      - {alertname: CairnUncleanLeaderElection, eval_time: 25m, exp_alerts: []}
+      - alertname: CairnUncleanLeaderElection
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {severity: critical, strimzi_io_cluster: one}
+            exp_annotations:
+              summary: "A replica outside the ISR became leader, so acknowledged records may be lost. See the console's events."
+      - {alertname: CairnUncleanLeaderElection, eval_time: 50m, exp_alerts: []}
+
+  - name: CairnLogDirectoryOffline
+    interval: 1m
+    input_series:
+      - series: kafka_log_logmanager_offlinelogdirectorycount{job="kafka", instance="a"}
+        values: 0+0x1 1+0x30
+      - series: kafka_log_logmanager_offlinelogdirectorycount{job="kafka", instance="b"}
+        values: 0+0x32
+    alert_rule_test:
+      - {alertname: CairnLogDirectoryOffline, eval_time: 1m, exp_alerts: []}
+      - alertname: CairnLogDirectoryOffline
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kafka, instance: a}
+            exp_annotations:
+              summary: "A log directory of a is offline. /readyz names it; replace the disk and restart."
+
+  - name: CairnDiskAlmostFull
+    interval: 1m
+    input_series:
+      - series: cairn_log_directory_available_bytes{job="kafka", instance="a", path="/data"}
+        values: 16+0x1 10+0x30
+      - series: cairn_log_directory_available_bytes{job="kafka", instance="b", path="/data"}
+        values: 16+0x32
+      - series: cairn_log_directory_size_bytes{job="kafka", instance="a", path="/data"}
+        values: 100+0x32
+      - series: cairn_log_directory_size_bytes{job="kafka", instance="b", path="/data"}
+        values: 100+0x32
+    alert_rule_test:
+      - {alertname: CairnDiskAlmostFull, eval_time: 6m, exp_alerts: []}
+      - alertname: CairnDiskAlmostFull
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kafka, instance: a, path: /data}
+            exp_annotations:
+              summary: "/data on a has 10% free. Add space or lower retention."
+
+  - name: CairnDiskFull
+    interval: 1m
+    input_series:
+      - series: cairn_log_full_directories{job="kafka", instance="a"}
+        values: 0+0x1 1+0x30
+      - series: cairn_log_full_directories{job="kafka", instance="b"}
+        values: 0+0x32
+    alert_rule_test:
+      - {alertname: CairnDiskFull, eval_time: 2m, exp_alerts: []}
+      - alertname: CairnDiskFull
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kafka, instance: a}
+            exp_annotations:
+              summary: "A log directory of a is full. Add space or lower retention."
+
+  - name: CairnCorruptRecords
+    interval: 1m
+    input_series:
+      - series: cairn_log_damaged{job="kafka", instance="a"}
+        values: 0+0x1 1+0x30
+      - series: cairn_log_damaged{job="kafka", instance="b"}
+        values: 0+0x32
+    alert_rule_test:
+      - {alertname: CairnCorruptRecords, eval_time: 16m, exp_alerts: []}
+      - alertname: CairnCorruptRecords
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kafka, instance: a}
+            exp_annotations:
+              summary: "a has corrupt records that no other replica has repaired. /readyz names the partitions."
+
+  - name: CairnCertificateExpiresSoon
+    interval: 1m
+    input_series:
+      - series: kafka_server_certificate_days{job="kafka", instance="a", listener="SSL"}
+        values: 15+0x1 13+0x30
+      - series: kafka_server_certificate_days{job="kafka", instance="b", listener="SSL"}
+        values: 15+0x32
+    alert_rule_test:
+      - {alertname: CairnCertificateExpiresSoon, eval_time: 11m, exp_alerts: []}
+      - alertname: CairnCertificateExpiresSoon
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kafka, instance: a, listener: SSL}
+            exp_annotations:
+              summary: "The TLS certificate of listener SSL on a has under 14 days left. Renew it."
+
+  - name: CairnFileDescriptorsLow
+    interval: 1m
+    input_series:
+      - series: process_open_fds{job="kafka", instance="a"}
+        values: 89+0x1 91+0x30
+      - series: process_open_fds{job="kafka", instance="b"}
+        values: 89+0x32
+      - series: process_max_fds{job="kafka", instance="a"}
+        values: 100+0x32
+      - series: process_max_fds{job="kafka", instance="b"}
+        values: 100+0x32
+    alert_rule_test:
+      - {alertname: CairnFileDescriptorsLow, eval_time: 6m, exp_alerts: []}
+      - alertname: CairnFileDescriptorsLow
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kafka, instance: a}
+            exp_annotations:
+              summary: "a uses over 90% of its file descriptors. Raise the limit or set max.connections."
+
+  - name: CairnClockJumped
+    interval: 1m
+    input_series:
+      - series: cairn_clock_doubted{job="kafka", instance="a"}
+        values: 0+0x1 1+0x30
+      - series: cairn_clock_doubted{job="kafka", instance="b"}
+        values: 0+0x32
+    alert_rule_test:
+      - {alertname: CairnClockJumped, eval_time: 6m, exp_alerts: []}
+      - alertname: CairnClockJumped
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kafka, instance: a}
+            exp_annotations:
+              summary: "The system clock of a jumped forward, and retention ignores the jump. Check NTP."
+
+  - name: CairnConsumerGroupStalled
+    interval: 1m
+    input_series:
+      - series: kafka_consumergroup_lag_sum{job="kafka", consumergroup="stuck", topic="t"}
+        values: 5+0x20
+      - series: kafka_consumergroup_current_offset_sum{job="kafka", consumergroup="stuck", topic="t"}
+        values: 9+0x20
+      - series: kafka_consumergroup_members{job="kafka", consumergroup="stuck"}
+        values: 1+0x20
+      - series: kafka_consumergroup_lag_sum{job="kafka", consumergroup="busy", topic="t"}
+        values: 5+0x20
+      - series: kafka_consumergroup_current_offset_sum{job="kafka", consumergroup="busy", topic="t"}
+        values: 9+1x20
+      - series: kafka_consumergroup_members{job="kafka", consumergroup="busy"}
+        values: 1+0x20
+      - series: kafka_consumergroup_lag_sum{job="kafka", consumergroup="idle", topic="t"}
+        values: 0+0x20
+      - series: kafka_consumergroup_current_offset_sum{job="kafka", consumergroup="idle", topic="t"}
+        values: 9+0x20
+      - series: kafka_consumergroup_members{job="kafka", consumergroup="idle"}
+        values: 1+0x20
+      - series: kafka_consumergroup_lag_sum{job="kafka", consumergroup="empty", topic="t"}
+        values: 5+0x20
+      - series: kafka_consumergroup_current_offset_sum{job="kafka", consumergroup="empty", topic="t"}
+        values: 9+0x20
+      - series: kafka_consumergroup_members{job="kafka", consumergroup="empty"}
+        values: 0+0x20
+    alert_rule_test:
+      - {alertname: CairnConsumerGroupStalled, eval_time: 9m, exp_alerts: []}
+      - alertname: CairnConsumerGroupStalled
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, consumergroup: stuck, topic: t}
+            exp_annotations:
+              summary: "Group stuck has members and lag in t, but commits no progress. Run cairn group describe."
