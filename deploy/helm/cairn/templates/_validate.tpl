@@ -1,0 +1,54 @@
+{{/* The checks that values.schema.json cannot express, or cannot explain. */}}
+{{- define "cairn.validate" -}}
+{{- $name := include "cairn.name" . -}}
+{{- if not (regexMatch "^[a-z]([-a-z0-9]{0,42}[a-z0-9])?$" $name) -}}
+  {{- fail (printf "%q cannot name the Services: it must start with a letter and have at most 44 lowercase letters, digits and dashes. Set fullnameOverride" $name) -}}
+{{- end -}}
+{{- if lt (int .Values.replicas) (int .Values.controllers) -}}
+  {{- fail (printf "replicas (%v) is less than controllers (%v). Raise replicas, or set controllers=1 for a new cluster of one or two pods" .Values.replicas .Values.controllers) -}}
+{{- end -}}
+{{- if and (not .Values.tls.secretName) (or .Values.tls.combinedKey (ne .Values.tls.clientAuth "none")) -}}
+  {{- fail "tls.clientAuth and tls.combinedKey need TLS. Set tls.secretName" -}}
+{{- end -}}
+{{- if and .Values.sasl.acls (not .Values.sasl.secretName) -}}
+  {{- fail "sasl.acls needs SASL. Set sasl.secretName" -}}
+{{- end -}}
+{{- with .Values.external -}}
+  {{- if and .enabled (eq .type "LoadBalancer") (not (contains "{id}" .host)) -}}
+    {{- fail "external.host must contain {id}, as in kafka-{id}.example.com: each broker has a load balancer of its own" -}}
+  {{- end -}}
+  {{- if and .loadBalancerSourceRanges (ne .type "LoadBalancer") -}}
+    {{- fail "external.loadBalancerSourceRanges does not restrict a NodePort. Remove it, or set external.type=LoadBalancer" -}}
+  {{- end -}}
+{{- end -}}
+{{- include "cairn.validateConfig" . -}}
+{{- include "cairn.validateUpgrade" . -}}
+{{- end -}}
+
+{{- define "cairn.validateConfig" -}}
+{{- $managed := list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners" "log.dir" "metadata.log.dir" "cluster.id" "controller.quorum.bootstrap.servers" -}}
+{{- range splitList "\n" (include "cairn.commonProperties" .) -}}
+  {{- $managed = append $managed (splitList "=" . | first) -}}
+{{- end -}}
+{{- range $key, $value := .Values.config -}}
+  {{- if has $key $managed -}}
+    {{- fail (printf "config.%s cannot be set: the chart derives it from its other values. Remove it" $key) -}}
+  {{- end -}}
+  {{- if and (regexMatch "(password|secret|secret\\.key|master\\.key|keystore\\.key|jaas\\.config)$" $key) (not (contains "${" (toString $value))) -}}
+    {{- fail (printf "config.%s would put a secret into a ConfigMap. Pass it in extraEnv from a Secret, and write ${env:NAME} here" $key) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* `lookup` finds nothing under `helm template`. */}}
+{{- define "cairn.validateUpgrade" -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "cairn.name" .) -}}
+{{- $controllers := dig "metadata" "annotations" "cairn/controllers" "" $installed -}}
+{{- if and $controllers (ne $controllers (toString .Values.controllers)) -}}
+  {{- fail (printf "controllers cannot change from %s to %v: the voters are stored in the metadata log. Keep controllers=%s; replicas adds brokers" $controllers .Values.controllers $controllers) -}}
+{{- end -}}
+{{- $protocol := dig "metadata" "annotations" "cairn/security-protocol" "" $installed -}}
+{{- if and $protocol (ne $protocol (include "cairn.protocol" .)) (gt (int (dig "spec" "replicas" 0 $installed)) 0) -}}
+  {{- fail (printf "the security protocol cannot change from %s to %s in a rolling update: old and new pods could not connect to each other. Stop the cluster first: kubectl -n %s scale statefulset %s --replicas=0" $protocol (include "cairn.protocol" .) .Release.Namespace (include "cairn.name" .)) -}}
+{{- end -}}
+{{- end -}}

@@ -1,0 +1,143 @@
+{{- include "cairn.validate" . -}}
+{{- $name := include "cairn.name" . -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "cairn.labels" . | nindent 4 }}
+  annotations:
+    cairn/controllers: {{ .Values.controllers | quote }}
+    cairn/security-protocol: {{ include "cairn.protocol" . }}
+spec:
+  serviceName: {{ $name }}-headless
+  replicas: {{ .Values.replicas }}
+  # No pod is ready before there is a quorum, so all must start together. Updates still go one pod at a time.
+  podManagementPolicy: Parallel
+  minReadySeconds: {{ .Values.minReadySeconds }}
+  selector:
+    matchLabels: {{- include "cairn.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- merge (include "cairn.selector" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
+      annotations:
+        checksum/config: {{ include "cairn.nodeProperties" (dict "root" . "id" 0) | sha256sum | quote }}
+        {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      # SIGTERM starts a controlled shutdown, which moves leadership to other brokers.
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ . | quote }}
+        {{- end }}
+      {{- end }}
+      {{- range $key := list "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" "affinity" }}
+      {{- with get $.Values $key }}
+      {{ $key }}: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- end }}
+      {{- if not .Values.affinity }}
+      {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "cairn.selector" . | fromYaml)) }}
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution: {{- list $term | toYaml | nindent 12 }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm: {{- toYaml $term | nindent 16 }}
+          {{- end }}
+      {{- end }}
+      containers:
+        # Strimzi's boards find the kubelet's metrics by the container name "kafka" and the claim name "data".
+        - name: kafka
+          image: {{ printf "%s:%s" .Values.image.repository .Values.image.tag | quote }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [cairn]
+          args: [server, /etc/cairn/config/$(POD_NAME).properties]
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: HOST_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            - name: CAIRN_BOOTSTRAP
+              value: $(POD_NAME).{{ include "cairn.domain" . }}:9092
+            - name: CAIRN_CONFIG
+              value: /etc/cairn/config/client.properties
+            {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
+          ports:
+            - {name: kafka, containerPort: 9092}
+            - {name: controller, containerPort: 9093}
+            {{- if .Values.external.enabled }}
+            - {name: external, containerPort: 9094}
+            {{- end }}
+            - {name: admin, containerPort: 9644}
+          # The admin listener is plain HTTP, so the probes need neither a certificate nor a password.
+          startupProbe:
+            httpGet: {path: /livez, port: admin}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: {{ div .Values.startupTimeoutSeconds 2 }}
+          livenessProbe:
+            httpGet: {path: /livez, port: admin}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: "/readyz{{ if .Values.waitForIsr }}?isr{{ end }}", port: admin}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 3
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/cairn}
+            - {name: config, mountPath: /etc/cairn/config, readOnly: true}
+            {{- if .Values.tls.secretName }}
+            - {name: tls, mountPath: /etc/cairn/tls, readOnly: true}
+            {{- end }}
+            {{- if .Values.sasl.secretName }}
+            - {name: sasl, mountPath: /etc/cairn/sasl, readOnly: true}
+            {{- end }}
+      volumes:
+        - name: config
+          configMap: {name: {{ $name }}}
+        {{- with .Values.tls.secretName }}
+        - name: tls
+          secret:
+            secretName: {{ . | quote }}
+            defaultMode: 288 # 0440
+            items:
+              {{- range ternary (list "ca.crt" "tls.crt" "tls.key") (list "ca.crt" $.Values.tls.combinedKey) (empty $.Values.tls.combinedKey) }}
+              - {key: {{ quote . }}, path: {{ quote . }}}
+              {{- end }}
+        {{- end }}
+        {{- with .Values.sasl.secretName }}
+        - name: sasl
+          secret:
+            secretName: {{ . | quote }}
+            defaultMode: 288 # 0440
+            items:
+              {{- range $.Values.sasl.admins }}
+              - {key: {{ quote . }}, path: {{ quote . }}}
+              {{- end }}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+        labels: {{- include "cairn.selector" . | nindent 10 }}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.size }}

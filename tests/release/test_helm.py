@@ -1,0 +1,204 @@
+"""The Helm chart: its checks, its objects in a real kube-apiserver, and its pods as local processes. Needs root."""
+import json
+import os
+import subprocess
+
+import pytest
+import yaml
+from cluster import CAIRN, ROOT, wait_for
+from kube_api import CHART, ControlPlane
+from kube_pods import HOST_IP, Machine
+
+PASSWORD = "s3cret-Of/the+admin="
+SECURE = {"tls": {"secretName": "tls"}, "sasl": {"secretName": "sasl", "admins": ["admin", "second"], "acls": True},
+          "external": {"enabled": True, "host": "kafka-{id}.outside.test"}}
+
+
+@pytest.fixture(scope="module")
+def plane(tmp_path_factory):
+    subprocess.run([os.path.join(ROOT, "deploy/deps.sh"), "drill"], check=True)
+    control_plane = ControlPlane(tmp_path_factory.mktemp("kubernetes"))
+    try:
+        control_plane.start()
+        yield control_plane
+    finally:
+        control_plane.close()
+
+
+@pytest.fixture
+def namespace(plane):
+    return plane.namespace("test-" + os.urandom(4).hex())
+
+
+@pytest.fixture
+def machine(tmp_path, namespace):
+    made = Machine(tmp_path, namespace)
+    yield made
+    made.close()
+
+
+def create_secrets(namespace, directory):
+    subprocess.run([CAIRN, "certs", "dev", "--dir", directory, "--host", f"*.cairn-headless.{namespace.name}.svc.cluster.local",
+                    "--host", "*.outside.test"], check=True, capture_output=True)
+    combined = directory / "server.pem"
+    key, chain = (subprocess.run(["openssl", part, "-in", combined], check=True, capture_output=True, text=True).stdout
+                  for part in ("pkey", "x509"))
+    namespace.secret("tls", {"tls.key": key, "tls.crt": chain, "ca.crt": (directory / "ca.crt").read_text(),
+                             "tls-combined.pem": combined.read_text()})
+    namespace.secret("sasl", {"admin": PASSWORD, "second": "another"})
+
+
+def start_all(machine, manifests):
+    pods = [machine.start(manifest, f"kafka-{index}.outside.test") for index, manifest in enumerate(manifests)]
+    for pod in pods:
+        pod.wait_ready()
+    return pods
+
+
+def roles(pod):
+    return {row["node"]: row["role"] for row in json.loads(pod.exec("cairn", "quorum", "describe", "-o", "json"))}
+
+
+def test_lint(plane):
+    for values in ({}, SECURE):
+        done = plane.run("helm", "lint", "--strict", CHART, "-f", "-", text=json.dumps(values))
+        assert done.returncode == 0, done.stdout
+
+
+@pytest.mark.parametrize("values, error", [
+    ({"replica": 3}, "replica"),
+    ({"controllers": 2}, "controllers"),
+    ({"storage": {"size": "10GB"}}, "size"),
+    ({"replicas": 1}, "replicas (1) is less than controllers (3)"),
+    ({"fullnameOverride": "x" * 45}, "Set fullnameOverride"),
+    ({"tls": {"clientAuth": "required"}}, "Set tls.secretName"),
+    ({"sasl": {"acls": True}}, "Set sasl.secretName"),
+    ({"external": {"enabled": True, "host": "kafka.outside.test"}}, "must contain {id}"),
+    ({"external": {"type": "NodePort", "loadBalancerSourceRanges": ["10.0.0.0/8"]}}, "does not restrict a NodePort"),
+    ({"config": {"log.dirs": "/data"}}, "config.log.dirs cannot be set"),
+    ({"config": {"a\nnode.id": 1}}, "pattern"),
+    ({"config": {"delegation.token.secret.key": PASSWORD}}, "would put a secret into a ConfigMap"),
+    ({"metrics": {"rules": "deploy/alerts.yml"}}, "--set-file"),
+])
+def test_wrong_values_are_explained(plane, values, error):
+    done = plane.run("helm", "template", CHART, "-f", "-", text=json.dumps(values))
+    assert done.returncode == 1 and error in done.stderr and PASSWORD not in done.stderr, done.stderr
+
+
+def test_the_namespace_does_reject_a_pod_that_may_run_as_root(namespace):
+    assert namespace.try_install({"podSecurityContext": {"runAsNonRoot": False}}).returncode == 0
+    wait_for(lambda: 'violates PodSecurity \\"restricted' in json.dumps(namespace.get("events")), "the rejection")
+    assert not namespace.get("pods")["items"]
+
+
+def test_services_and_monitoring_select_the_pods(namespace):
+    values = {**SECURE, "metrics": {"serviceMonitor": {"enabled": True}, "labels": {"release": "prometheus"}},
+              "antiAffinity": "required", "priorityClassName": "system-cluster-critical", "nodeSelector": {"disk": "ssd"},
+              "tolerations": [{"key": "kafka", "operator": "Exists"}], "podLabels": {"team": "a"}, "podAnnotations": {"a": "b"},
+              "image": {"pullSecrets": ["registry"]}, "storage": {"className": "fast"},
+              "extraEnv": [{"name": "KEY", "valueFrom": {"secretKeyRef": {"name": "tokens", "key": "key"}}}],
+              "config": {"delegation.token.secret.key": "${env:KEY}"}}
+    pods = namespace.install(values, "--set-file", f"metrics.rules={ROOT}/deploy/alerts.yml")
+
+    def selected(selector, objects):
+        return [one["metadata"]["name"] for one in objects if selector.items() <= one["metadata"]["labels"].items()]
+
+    services, everything = namespace.get("services")["items"], ["cairn-0", "cairn-1", "cairn-2"]
+    assert {one["metadata"]["name"]: (selected(one["spec"]["selector"], pods), one["spec"].get("publishNotReadyAddresses", False))
+            for one in services} == {
+        "cairn": (everything, False), "cairn-headless": (everything, True), "cairn-external-bootstrap": (everything, False),
+        **{f"cairn-external-{index}": ([name], True) for index, name in enumerate(everything)}}
+    ports = {port["name"] for port in pods[0]["spec"]["containers"][0]["ports"]}
+    assert {port["targetPort"] for one in services for port in one["spec"]["ports"]} == ports
+    assert selected(namespace.get("pdb", "cairn")["spec"]["selector"]["matchLabels"], pods) == everything
+    assert selected(namespace.get("servicemonitor", "cairn")["spec"]["selector"]["matchLabels"], services) == ["cairn-headless"]
+    with open(os.path.join(ROOT, "deploy/alerts.yml")) as file:
+        assert namespace.get("prometheusrule", "cairn")["spec"] == yaml.safe_load(file)
+
+
+def test_upgrades_that_would_break_the_quorum_are_rejected(plane, namespace):
+    namespace.install({})
+    assert "controllers cannot change from 3 to 1" in namespace.try_install({"controllers": 1}).stderr
+    assert "from PLAINTEXT to SASL_SSL" in namespace.try_install(SECURE).stderr
+    plane.kubectl("scale", "-n", namespace.name, "statefulset", "cairn", "--replicas=0")
+    namespace.install(SECURE, "--force-conflicts")
+
+
+def test_plain_cluster_starts_rolls_grows_and_replaces_a_volume(namespace, machine):
+    values = {"external": {"enabled": True, "type": "NodePort"}, "config": {"num.partitions": 6, "log.retention.bytes": 10 ** 12}}
+    first, *rest = namespace.install(values)
+    alone = machine.start(first)
+    wait_for(lambda: alone.probe("startup"), "the first pod to be live without a quorum")
+    assert not alone.probe("readiness")
+    pods = [alone, *start_all(machine, rest)]
+    alone.wait_ready()
+    alone.exec("cairn", "topic", "create", "t")
+    alone.exec("cairn", "produce", "t", text="first\n")
+
+    for pod in reversed(pods):
+        pod.stop()
+        pods[pod.id - 1].exec("cairn", "produce", "t", text=f"without {pod.id}\n")
+        pod.start()
+        pod.wait_ready()
+        partitions = json.loads(pod.exec("cairn", "topic", "describe", "t", "-o", "json"))
+        assert [len(partition["isr"]) for partition in partitions] == [3] * 6
+
+    revision = namespace.get("statefulset", "cairn")["spec"]["template"]
+    fourth = machine.start(namespace.install({**values, "replicas": 4})[3])
+    assert namespace.get("statefulset", "cairn")["spec"]["template"] == revision, "scaling would restart the pods"
+    fourth.wait_ready()
+    assert roles(fourth)[3] == "observer"
+    listed = subprocess.run([*machine.network.enter, "kcat", "-L", "-b", f"{fourth.ip}:9094"], capture_output=True, text=True, check=True)
+    for index in range(4):
+        port = namespace.get("service", f"cairn-external-{index}")["spec"]["ports"][0]["nodePort"]
+        assert f"broker {index} at {HOST_IP}:{port}" in listed.stdout
+
+    pods[1].stop()
+    pods[1].new_volume()
+    pods[1].start()
+    pods[1].wait_ready()
+    wait_for(lambda: [row["role"] for row in json.loads(alone.exec("cairn", "quorum", "describe", "-o", "json"))
+                      if row["node"] == 1] == ["voter"], "the new volume to become a voter")
+    pods[0].stop()
+    fourth.exec("cairn", "topic", "create", "needs-the-new-voter")
+    assert sorted(fourth.exec("cairn", "consume", "t", "--until-end").splitlines()) == ["first", "without 0", "without 1", "without 2"]
+
+    namespace.install({**values, "replicas": 4, "config": {"num.partitions": 2}})
+    assert namespace.get("statefulset", "cairn")["spec"]["template"] != revision, "a new config would not restart the pods"
+
+
+def test_tls_and_sasl_come_from_secrets(namespace, machine, tmp_path):
+    create_secrets(namespace, tmp_path / "certs")
+    pods = start_all(machine, namespace.install(SECURE))
+    pod = pods[0]
+    pod.exec("cairn", "topic", "create", "t")
+    pod.exec("cairn", "produce", "t", text="inside\n")
+    pod.exec("cairn", "user", "add", "alice", text="wonderland\n")
+    for password, file in (("wonderland", "alice"), ("wrong", "intruder")):
+        pod.write(f"/{file}", ("security.protocol=SASL_SSL\nssl.ca.location=/etc/cairn/tls/ca.crt\nsasl.mechanism=SCRAM-SHA-512\n"
+                               f"sasl.username=alice\nsasl.password={password}\n").encode())
+    outside = ("--bootstrap-server", "kafka-1.outside.test:9094", "--command-config")
+    assert "authoriz" in pod.exec("cairn", "produce", "t", *outside, "/alice", text="denied\n", status=1).lower()
+    pod.write("/second", b"security.protocol=SASL_SSL\nssl.ca.location=/etc/cairn/tls/ca.crt\nsasl.mechanism=PLAIN\n"
+                         b"sasl.username=second\nsasl.password=another\n")
+    pod.exec("cairn", "acl", "add", "alice", "read", "write", "--topic", "t", *outside, "/second")
+    pod.exec("cairn", "produce", "t", *outside, "/alice", text="outside\n")
+    assert pod.exec("cairn", "consume", "t", "--until-end", *outside, "/alice") == "inside\noutside\n"
+    pod.exec("cairn", "topic", "list", *outside, "/intruder", status=1)
+
+    public = json.dumps(namespace.get("configmaps,statefulsets,pods,services")) + "".join(one.log.read_text() for one in pods)
+    public += pod.exec("cairn", "config", "list", "--broker", "0", "--defaults")
+    assert PASSWORD not in public and "PRIVATE KEY" not in public
+
+
+def test_one_pod_with_client_certificates_and_a_cluster_id(namespace, machine, tmp_path):
+    create_secrets(namespace, tmp_path / "certs")
+    (pod,) = start_all(machine, namespace.install({
+        "replicas": 1, "controllers": 1, "clusterId": "MkU3OEVBNTcwNTJENDM2Qk",
+        "tls": {"secretName": "tls", "combinedKey": "tls-combined.pem", "clientAuth": "required"}}))
+    pod.exec("cairn", "topic", "create", "t")
+    pod.exec("cairn", "produce", "t", text="one\n")
+    assert pod.exec("cairn", "consume", "t", "--until-end") == "one\n"
+    assert "cluster.id=MkU3OEVBNTcwNTJENDM2Qk" in (pod.claim / "data/meta.properties").read_text()
+    pod.write("/anonymous", b"security.protocol=SSL\nssl.ca.location=/etc/cairn/tls/ca.crt\n")
+    pod.exec("cairn", "topic", "list", "--command-config", "/anonymous", status=1)
