@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/client/terminal.h"
 
+#include "broker/client/streams.h"
 #include "common/arena.h"
 #include "common/printable.h"
 
@@ -70,9 +71,9 @@ void terminal_protect(enum terminal_mode mode)
     verify(!out_filter.active && !err_filter.active);
     bool tty = isatty(STDOUT_FILENO);
     if (mode == TERMINAL_ALWAYS || tty)
-        stdout = filter_open(&out_filter, tty ? _IOLBF : _IOFBF);
+        streams_set_stdout(filter_open(&out_filter, tty ? _IOLBF : _IOFBF));
     if (mode == TERMINAL_ALWAYS || isatty(STDERR_FILENO))
-        stderr = filter_open(&err_filter, _IONBF);
+        streams_set_stderr(filter_open(&err_filter, _IONBF));
 }
 
 struct str terminal_field(struct str text)

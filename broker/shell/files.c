@@ -15,7 +15,15 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
+
+#ifndef RWF_NOWAIT /* musl before 1.2.5. The kernel takes the position as a low and a high word. */
+#define RWF_NOWAIT 8
+#define preadv2(fd, parts, count, pos, flags) \
+    syscall(SYS_preadv2, fd, parts, count, (long)(pos), (long)((pos) >> 32), flags)
+#endif
 
 struct shell_file {
     struct file file; /* First. */

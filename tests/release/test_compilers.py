@@ -42,4 +42,28 @@ def test_musl(tmp_path):
                "-isystem", include)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         results = pool.map(lambda source: attempt(*command, source), sources)
-    assert "".join(output or "failed\n" for status, output in results if status) == ""
+    failures = [output for status, output in results if status]
+    assert not failures, "".join(failures)
+
+
+def test_output_is_escaped_with_musl_too(tmp_path):
+    """musl does not let a program assign to stdout; see broker/client/streams.c."""
+    (tmp_path / "main.c").write_text(r"""
+        #include "broker/client/terminal.h"
+        #include <stdio.h>
+        int main(int argc, char **argv)
+        {
+            terminal_protect(TERMINAL_ALWAYS);
+            printf("%d%s", argc, argv[1]), puts(argv[1]), putchar(argv[1][0]), fputs(argv[1], stdout);
+            fflush(stdout);
+            fputs(argv[1], stderr), perror(argv[1]);
+        }""")
+    sources = ["broker/client/terminal.c", "broker/client/streams.c",
+               *(f"common/{name}.c" for name in ("arena", "buf", "err", "mem", "printable", "utf8"))]
+    outputs = []
+    for compiler in "gcc", "musl-gcc":
+        run(compiler, "-I.", "-O2", "-ffunction-sections", "-Wl,--gc-sections", "-o", tmp_path / compiler,
+            tmp_path / "main.c", *sources)
+        outputs.append(run(tmp_path / compiler, "\x1b[2J").rpartition(": ")[0])
+    assert "\x1b" not in outputs[1] and outputs[1].count("[2J") == 5
+    assert outputs[0] == outputs[1]

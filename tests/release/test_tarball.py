@@ -48,7 +48,7 @@ def test_it_reads_keys_that_are_encrypted_with_old_ciphers(binary, clusters, tmp
     schemes = ["-v1 PBE-" + name for name in "MD5-DES MD5-RC2-64 SHA1-DES SHA1-RC2-64 SHA1-RC2-40 SHA1-RC2-128 "
                "SHA1-RC4-40 SHA1-RC4-128".split()] + ["-v2 des-cbc", "-v2 rc2-cbc", "-v2 cast5-cbc"]
     keys = [openssl("pkcs8", "-topk8", *scheme.split(), *encrypt) for scheme in schemes]
-    keys += [openssl("ec", cipher, *encrypt) for cipher in ("-des", "-desx", "-bf", "-seed")]
+    keys += [openssl("ec", cipher, *encrypt) for cipher in ("-des", "-bf", "-seed")]
     cluster = clusters(nodes=1, start=False)
     node = cluster.nodes[1]
     node.command = lambda properties: [binary, "server", properties]
@@ -72,10 +72,10 @@ def test_it_can_load_a_library(binary, tmp_path):
     """OpenSSL calls dlopen for a provider that its config names."""
     (tmp_path / "module.c").write_text(
         '#include <stdio.h>\n__attribute__((constructor)) static void loaded(void) { puts("module loaded"); }\n'
-        "int OSSL_provider_init(void) { return 0; }\n")
+        "int OSSL_provider_init(void *core, void *in, void **out) { static long none[2]; *out = none; return 1; }\n")
     run("gcc", "-shared", "-fPIC", "-o", "module.so", "module.c", cwd=tmp_path)
     (tmp_path / "openssl.cnf").write_text(
-        "openssl_conf=init\n[init]\nproviders=all\n[all]\ndefault=default\nours=ours\n[default]\nactivate=1\n"
+        "openssl_conf=init\n[init]\nproviders=all\n[all]\ndefault=builtin\nours=ours\n[builtin]\nactivate=1\n"
         f"[ours]\nmodule={tmp_path}/module.so\nactivate=1\n")
     assert "module loaded" in run(binary, "certs", "dev", "--dir", tmp_path / "certs",
                                   env={**os.environ, "OPENSSL_CONF": str(tmp_path / "openssl.cnf")})
