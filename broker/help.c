@@ -10,13 +10,16 @@ void cli_print_commands(FILE *to)
     fprintf(to, "cairn " CAIRN_VERSION " - a Kafka-compatible cluster in one small binary\n\n");
     for (size_t i = 0; i < command_count; i++)
         fprintf(to, "  %s %s\n      %s\n", commands[i].name, commands[i].usage, commands[i].summary);
-    fprintf(
-        to,
-        "\nEach command but server, completion and help takes -o json. Those that ask a cluster take\n"
-        "--bootstrap-server HOST:PORT[,...] (or CAIRN_BOOTSTRAP; localhost:9092), and --command-config FILE\n"
-        "(or CAIRN_CONFIG) with security.protocol, ssl.* and sasl.* as clients of Kafka have them.\n\n"
-        "Called by one of these names (`make install` links them), or with it as its first word, cairn does\n"
-        "what Kafka's command of that name does:\n  ");
+    fprintf(to,
+            "\nEvery command except server, completion and help accepts -o json. Commands that connect to a "
+            "cluster\n"
+            "accept --bootstrap-server HOST:PORT[,...] (default: CAIRN_BOOTSTRAP, or localhost:9092) and\n"
+            "--command-config FILE (default: CAIRN_CONFIG) with the client configs security.protocol, ssl.* "
+            "and sasl.*.\n\n"
+            "When run through a link with one of these names, or with the name as its first argument, cairn "
+            "acts as\n"
+            "the Kafka tool of that name:\n"
+            "  ");
     kafka_tools_print(to, "\n  ");
 }
 
@@ -44,7 +47,7 @@ void cli_print_help(const struct command *command)
     print_usage(command);
     print_group(command->name);
     if (!command->run) {
-        printf("\n`cairn config explain` says what can stand in FILE, and what follows --override.\n");
+        printf("\n`cairn config explain` describes the configs for FILE and --override.\n");
         return;
     }
     putchar('\n');

@@ -12,88 +12,94 @@
 #define OF_WHAT "[--topic NAME]... [--group NAME]... [--transaction ID]... [--cluster] [--prefix]"
 
 const struct command commands[] = {
-    {"server", NULL, "FILE [--override KEY=VALUE]...", "Run a node"},
+    {"server", NULL, "FILE [--override KEY=VALUE]...",
+     "Run a broker, a controller or both, configured by the properties file FILE"},
     {"dev", cli_dev, "[--nodes N] [--port P] [--host H] [--dir DIR] [--detach] [--stop]",
-     "Run a cluster on this machine"},
+     "Run a local cluster for development"},
     {"drill watch", cli_drill_watch, "",
-     "Write and read while you break the cluster yourself: Enter tells the longest gaps, Ctrl-D what is "
-     "lost"},
+     "Produce and consume while you inject faults; Enter shows the longest gaps, Ctrl-D counts lost records"},
     {"drill", cli_drill, "FAULT... [--times N] [--dir DIR]",
-     "Break a cluster of `cairn dev` under load and count: kill-leader, kill-controller, pause, roll"},
+     "Inject faults into a `cairn dev` cluster under load and count lost records;\n"
+     "      FAULT is kill-leader, kill-controller, pause or roll"},
     {"ready", cli_ready, "[--wait SECONDS] [--brokers N] [--self] [--server-config FILE]",
-     "Succeed when all brokers serve, or with --self the one that is asked, whatever the others do"},
-    {"doctor", cli_doctor, "", "Look for what is wrong and say what cures it; fails when there is something"},
+     "Exit with status 0 if all brokers are ready; --self checks only the broker that it connects to"},
+    {"doctor", cli_doctor, "",
+     "Check the cluster for problems and suggest fixes; exits with status 1 if it finds any"},
     {"produce", cli_produce,
      "TOPIC [--partition N] [--key-separator TEXT] [--header NAME=VALUE]... [--acks WHICH] [--compression "
      "CODEC] "
      "[--timeout SECONDS]",
-     "Write each line of the standard input as a record"},
+     "Produce each line of standard input as a record"},
     {"consume", cli_consume,
      "TOPIC... [--group GROUP] [--from WHERE] [--partition N]... [--count N] [--until-end] [--format TEXT]",
-     "Print records: all and those to come, or from WHERE (latest, OFFSET, -100, -15m, 2026-01-31T12:30);\n"
-     "      as a member of GROUP those that it has not read"},
+     "Print records from the beginning or from WHERE (latest, OFFSET, -100, -15m, 2026-01-31T12:30),\n"
+     "      and wait for more; --group joins a consumer group and resumes at its committed offsets"},
     {"topic create", cli_topic_create,
      "NAME... [--partitions N] [--replication-factor N] [--config KEY=VALUE]...", "Create topics"},
     {"topic list", cli_topic_list, "", "List topics"},
     {"topic describe", cli_topic_describe, "[TOPIC...]", "Show partitions, leaders and replicas"},
     {"topic add-partitions", cli_topic_add, "TOPIC... [--count N]",
-     "Add one partition, or N; records with keys may go to other partitions from then on"},
-    {"topic elect-leaders", cli_topic_elect, "", "Let the first replica of each partition lead it again"},
+     "Add one partition, or N; this can change the partition that a key maps to"},
+    {"topic elect-leaders", cli_topic_elect, "", "Run a preferred leader election for all partitions"},
     {"topic offsets", cli_topic_offsets, "TOPIC... [--time WHERE]",
-     "Show where partitions begin and end, and where they were at a time (-15m, 2026-01-31T12:30)"},
+     "Show each partition's earliest and latest offset, and its offset at a time (-15m, 2026-01-31T12:30)"},
     {"topic delete", cli_topic_delete, "TOPIC...", "Delete topics with all their records"},
     {"config list", cli_config_list, WHOSE_SETTINGS " [--defaults]",
-     "Show which settings were made, and where"},
+     "List the configs that are set, and their sources; --defaults includes default values"},
     {"config get", cli_config_get, "SETTING... " WHOSE_SETTINGS,
-     "Show what holds now, and from where it comes"},
+     "Show the current value and the source of configs"},
     {"config set", cli_config_set, "SETTING=VALUE... " WHOSE_SETTINGS,
-     "Change settings while the cluster runs"},
-    {"config unset", cli_config_unset, "SETTING... " WHOSE_SETTINGS, "Go back to the defaults"},
+     "Set dynamic configs, without a restart"},
+    {"config unset", cli_config_unset, "SETTING... " WHOSE_SETTINGS,
+     "Delete dynamic configs, so that the static or default values apply"},
     {"config explain", cli_config_explain, "[SETTING...]",
-     "Say what settings mean, their defaults, their ranges and where they can be changed; without a name "
-     "all"},
+     "Show the description, default, valid values and scope of the named configs, or of all configs"},
     {"user add", cli_user_add, "NAME [--mechanism M]",
-     "Give a user a password, or another one: the first line of the standard input"},
-    {"user list", cli_user_list, "", "Show who has a password, for listeners with SASL"},
-    {"user remove", cli_user_remove, "NAME [--mechanism M]", "Take it away from him"},
+     "Create or update a user's SCRAM credentials; the password is the first line of standard input"},
+    {"user list", cli_user_list, "", "List users that have SCRAM credentials"},
+    {"user remove", cli_user_remove, "NAME [--mechanism M]", "Delete a user's SCRAM credentials"},
     {"token create", cli_token_create, "[--owner USER] [--renewer USER]... [--lifetime TIME]",
-     "Let a program come in your name for a while: by SCRAM with this name and password, and tokenauth=true"},
-    {"token list", cli_token_list, "[USER...]", "Show which tokens there are, and until when they are good"},
+     "Create a delegation token; clients log in by SCRAM with its id and password, and tokenauth=true"},
+    {"token list", cli_token_list, "[USER...]", "List delegation tokens and their expiry times"},
     {"token renew", cli_token_renew, "TOKEN... [--for TIME]",
-     "Let tokens be good from now on for as long as new ones, or for TIME (90s, 15m, 12h, 7d)"},
-    {"token expire", cli_token_expire, "TOKEN... [--in TIME]", "End tokens at once, or after TIME"},
+     "Renew delegation tokens for the default period, or for TIME (90s, 15m, 12h, 7d)"},
+    {"token expire", cli_token_expire, "TOKEN... [--in TIME]",
+     "Expire delegation tokens immediately, or after TIME"},
     {"group list", cli_group_list, "", "List consumer groups"},
     {"group describe", cli_group_describe, "GROUP... [--rebalances]",
-     "Show who reads what and how far behind it is, in records and in seconds"},
+     "Show a group's assignments, committed offsets and lag, in records and in seconds"},
     {"group reset-offsets", cli_group_reset, "GROUP [--topic TOPIC]... [--to WHERE] [--execute]",
-     "Let a group without members go on elsewhere (earliest, latest, OFFSET, -100, -15m, 2026-01-31)"},
-    {"group delete", cli_group_delete, "GROUP...", "Forget groups without members"},
+     "Reset the offsets of an inactive group to WHERE (earliest, latest, OFFSET, -100, -15m, 2026-01-31);\n"
+     "      without --execute, only show the new offsets"},
+    {"group delete", cli_group_delete, "GROUP...", "Delete inactive groups and their committed offsets"},
     {"acl list", cli_acl_list, "[USER...] " OF_WHAT,
-     "Show who may do what; of a topic, group or transaction all that decides about it"},
+     "List ACLs; for a topic, group or transactional id, all ACLs that match it"},
     {"acl add", cli_acl_add, "USER OPERATION... " OF_WHAT " [--host ADDRESS]... [--deny]",
-     "Let a user (or '*', everybody) read, write, create, delete, alter, describe, ... or all of it;\n"
-     "      --prefix: whatever begins with the name"},
+     "Allow or --deny operations (read, write, create, delete, alter, describe, ..., all) for a user,\n"
+     "      or for all users with '*'; --prefix matches every resource whose name starts with NAME"},
     {"acl remove", cli_acl_remove, "USER [OPERATION...] " OF_WHAT " [--host ADDRESS]... [--deny]",
-     "Take back what `acl add` gave with the same words, and show it; what is not named can be anything"},
+     "Delete and print the ACLs that match the arguments of `acl add`; an omitted argument matches any "
+     "value"},
     {"clients", cli_clients, "",
-     "Show what clients tell of themselves: how far behind, how slow, how many errors; with -o json all of "
-     "it"},
+     "Show the metrics that clients push (KIP-714): lag, latency and errors; -o json shows all metrics"},
     {"txn list", cli_txn_list, "", "List transactional ids"},
     {"txn describe", cli_txn_describe, "TOPIC", "Show a topic's producers and their open transactions"},
     {"txn abort", cli_txn_abort, "TOPIC [--partition N] [--producer ID] [--epoch N] [--coordinator-epoch N]",
-     "End a transaction that hangs in a partition"},
+     "Abort a hanging transaction in a partition"},
     {"rebalance", cli_rebalance, "[--dry-run|--execute|--cancel] [--exclude-broker ID]... [--throttle BYTES]",
-     "Plan how brokers come to carry about the same, and which bytes move for it; --execute does it;\n"
-     "      --exclude-broker: empty this one; --throttle: copy no more in a second; --cancel: take it back"},
+     "Plan a partition reassignment that balances the brokers; --execute runs it, --cancel cancels it;\n"
+     "      --exclude-broker moves all replicas off a broker; --throttle limits replication in bytes per "
+     "second"},
     {"cluster describe", cli_cluster_describe, "", "Show the brokers and the version that each one runs"},
-    {"quorum describe", cli_quorum_describe, "", "Show the controllers and how far each one is"},
+    {"quorum describe", cli_quorum_describe, "",
+     "Show the voters and observers of the metadata quorum, and their lag"},
     {"quorum add", cli_quorum_add, "ID@HOST:PORT",
-     "Give a vote to a controller that follows the quorum and listens there"},
+     "Add a controller that is an observer of the metadata quorum as a voter"},
     {"quorum update", cli_quorum_update, "ID@HOST:PORT",
-     "Say where a voter listens now, if its own settings name no host; talks to the controllers' listeners"},
-    {"quorum remove", cli_quorum_remove, "ID", "Take a controller out of the quorum"},
+     "Update the address of a voter whose own config has no host name; connects to the controller listeners"},
+    {"quorum remove", cli_quorum_remove, "ID", "Remove a voter from the metadata quorum"},
     {"certs dev", cli_certs_dev, "[--dir DIR] [--host HOST]... [--user NAME]...",
-     "Make keys, certificates and settings for trying TLS and passwords out"},
+     "Generate keys, certificates and config files for testing TLS and SASL"},
     {"completion", cli_completion, "SHELL",
      "Print the completion script for bash, zsh or fish, as in: source <(cairn completion bash)"},
     {"version", cli_version, "",
@@ -107,11 +113,12 @@ const size_t command_count = sizeof commands / sizeof commands[0];
 static const struct {
     const char *command, *options, *why;
 } refusals[] = {
-    {"dev", "--bootstrap-server --command-config", "its cluster is the one in --dir, at --host and --port"},
+    {"dev", "--bootstrap-server --command-config",
+     "it manages the local cluster given by --dir, --host and --port"},
     {"drill", "--bootstrap-server --command-config",
-     "it kills processes of the cluster in --dir; `cairn drill watch` is for any other"},
+     "it kills processes of the local cluster in --dir; use `cairn drill watch` for other clusters"},
     {"certs dev", "--bootstrap-server --command-config",
-     "it asks no cluster; --host says where the brokers are"},
+     "it does not connect to a cluster; use --host to give the brokers' host names"},
     {"completion", "-o", "it prints a script"},
     {"version", "--bootstrap-server --command-config", "it prints the version of this binary"},
     {"help", "--bootstrap-server --command-config -o", "it prints text"},
@@ -131,7 +138,7 @@ static bool takes_all(const struct command *command, const struct args *args)
     for (size_t i = 0; i < sizeof common / sizeof common[0]; i++) {
         const char *why = cli_refusal(command, common[i]);
         if (why && arg_text(args, common[i], NULL)) {
-            fprintf(stderr, "cairn: `%s` takes no %s: %s\n", command->name, common[i], why);
+            fprintf(stderr, "cairn: `%s` does not accept %s: %s\n", command->name, common[i], why);
             return false;
         }
     }

@@ -176,8 +176,8 @@ static bool check_fraction(const struct option *option, const char *text, struct
         return false;
     }
     if ((option->min || option->max) && (number < (double)option->min || number > (double)option->max)) {
-        buf_printf(why, "%s: %s is outside of %lld to %lld", option->name, text, (long long)option->min,
-                   (long long)option->max);
+        buf_printf(why, "%s: %s is outside the range %lld to %lld", option->name, text,
+                   (long long)option->min, (long long)option->max);
         return false;
     }
     return true;
@@ -187,7 +187,7 @@ static bool check_whole(const struct option *option, const char *text, struct bu
 {
     int64_t number, least = INT64_MIN, most = INT64_MAX;
     if (!parse_whole(text, &number)) {
-        buf_printf(why, "%s: '%s' is not a whole number", option->name, text);
+        buf_printf(why, "%s: '%s' is not an integer", option->name, text);
         return false;
     }
     if (option->type != OPTION_LONG) {
@@ -199,7 +199,7 @@ static bool check_whole(const struct option *option, const char *text, struct bu
         most = option->max < most ? option->max : most;
     }
     if (number < least || number > most) {
-        buf_printf(why, "%s: %s is outside of %lld to %lld", option->name, text, (long long)least,
+        buf_printf(why, "%s: %s is outside the range %lld to %lld", option->name, text, (long long)least,
                    (long long)most);
         return false;
     }
@@ -225,7 +225,7 @@ static bool check_text(const struct option *option, const char *text, struct buf
     while (option->items != ITEMS_ANY && list_next(&at, &item))
         if (!is_item(option->items, item, item.data == text && !*at)) {
             buf_printf(why, "%s: '%.*s' is not %s", option->name, STR_ARG(item),
-                       option->items == ITEMS_REPLICAS ? "PARTITION:BROKER, nor * alone" : "HOST:NUMBER");
+                       option->items == ITEMS_REPLICAS ? "PARTITION:BROKER or a single *" : "HOST:NUMBER");
             return false;
         }
     while (option->choices && (option->type != OPTION_LIST || list_next(&at, &item))) {
@@ -549,8 +549,7 @@ bool retention_check(struct str ms, struct buf *why)
     for (int32_t i = 0; i < ms.size; i++)
         if (ms.data[i] >= '1' && ms.data[i] <= '9')
             return true;
-    buf_printf(
-        why,
-        "log.retention.ms, .minutes or .hours: 0 would delete all records at once; -1 keeps them for ever");
+    buf_printf(why, "log.retention.ms, .minutes or .hours: 0 would delete all records at once; use -1 for "
+                    "unlimited retention");
     return false;
 }

@@ -58,7 +58,7 @@ static void put_list(const struct option *option, const char *text, struct buf *
         kept = map_put_str(&items, key, mem_copy_str(spelling));
         changed |= kept || spelling.data != item.data;
         if (kept && !str_is(spelling, kept) && !note->size)
-            buf_printf(note, "an id is listed twice, and only its last address counts");
+            buf_printf(note, "a node ID is listed twice; its last address is used");
         mem_free(kept);
     }
     if (!changed)

@@ -8,15 +8,15 @@ const char *err_text(enum err err)
 {
     switch (err) {
     case OK: return "no error";
-    case ERR_IO: return "the device reported an error";
-    case ERR_FULL: return "no space left on the device";
-    case ERR_SCARCE: return "too many open files, or no memory";
-    case ERR_CORRUPT: return "the data is damaged";
+    case ERR_IO: return "I/O error";
+    case ERR_FULL: return "no space left on device";
+    case ERR_SCARCE: return "too many open files, or out of memory";
+    case ERR_CORRUPT: return "the data is corrupt";
     case ERR_INVALID: return "invalid value";
     case ERR_RANGE: return "out of range";
-    case ERR_EXISTS: return "it exists already";
-    case ERR_MISSING: return "it does not exist";
-    case ERR_LIMIT: return "larger than the limit";
+    case ERR_EXISTS: return "already exists";
+    case ERR_MISSING: return "not found";
+    case ERR_LIMIT: return "limit exceeded";
     case ERR_UNSUPPORTED: return "not supported";
     case ERR_CLOSED: return "the connection was closed";
     case ERR_TIMEOUT: return "timed out";
@@ -26,6 +26,6 @@ const char *err_text(enum err err)
 
 void check_failed(const char *condition, const char *file, int line)
 {
-    fprintf(stderr, "%s:%d: broken invariant: %s\n", file, line, condition);
+    fprintf(stderr, "%s:%d: assertion failed: %s\n", file, line, condition);
     abort();
 }

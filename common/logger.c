@@ -146,7 +146,7 @@ static bool has_room(const struct logger *logger)
     rate_take(&budget->rate, 1, now);
     budget->left_out = 0;
     if (left_out)
-        log_event(logger, LOG_WARN, "broker", "there were too many lines at once, and some were left out",
+        log_event(logger, LOG_WARN, "broker", "log rate limit reached; some info lines were dropped",
                   "lines=%lld", (long long)left_out);
     return true;
 }

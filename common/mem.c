@@ -15,7 +15,7 @@ static _Noreturn void give_up(size_t size)
 {
     char wanted[60] = "";
     if (size)
-        snprintf(wanted, sizeof wanted, ": %zu more bytes were wanted", size);
+        snprintf(wanted, sizeof wanted, ": cannot allocate %zu bytes", size);
     fprintf(stderr, "cairn: out of memory%s\n", wanted);
     _Exit(1);
 }

@@ -130,24 +130,24 @@ static const char *closest_key(const char *name)
 void option_explain_unknown(const char *name, struct buf *why)
 {
     const struct foreign_key *key = NULL;
-    const char *reason = "unknown setting";
+    const char *reason = "unknown config";
     if (strncmp(name, "config.providers.", 17) == 0) {
-        buf_printf(why, "no provider reads this. Those that config.providers names have .class, and "
-                        ".param.allowed.paths (files) or .param.allowlist.pattern (variables)");
+        buf_printf(why,
+                   "unknown config provider parameter. A provider listed in config.providers takes .class, "
+                   "and .param.allowed.paths (files) or .param.allowlist.pattern (environment variables)");
         return;
     }
     if (strncmp(name, "zookeeper.", 10) == 0) {
-        buf_printf(why,
-                   "there is no ZooKeeper here; controller.quorum.voters=1@HOST:9093,... names the nodes "
-                   "that keep the metadata");
+        buf_printf(why, "Cairn does not use ZooKeeper; list the KRaft controllers in "
+                        "controller.quorum.voters=1@HOST:9093,...");
         return;
     }
     if ((key = find_key(retired_keys, countof(retired_keys), name)))
         reason = "this config was removed from Kafka";
     else if ((key = find_key(client_keys, countof(client_keys), name)))
-        reason = "this is a config of clients, not of brokers";
+        reason = "this is a client config, not a broker config";
     else if ((key = find_key(image_keys, countof(image_keys), name)))
-        reason = "this is a variable of an image's start script, not a broker config";
+        reason = "this is a variable of a container image's start script, not a broker config";
     else if ((key = find_key(plugin_keys, countof(plugin_keys), name)))
         reason = "this is a config of a Java plug-in, which Cairn cannot load";
     const char *hint = key ? key->instead : closest_key(name);

@@ -24,7 +24,7 @@ struct pattern *pattern_new(struct str text, struct buf *why)
     int error = 0;
     PCRE2_SIZE at = 0;
     if (text.size > PATTERN_MAX) {
-        buf_printf(why, "a pattern can have %d characters at most", PATTERN_MAX);
+        buf_printf(why, "a regular expression can have at most %d characters", PATTERN_MAX);
         return NULL;
     }
     pcre2_code *code = pcre2_compile((PCRE2_SPTR)(text.data ? text.data : ""), (size_t)text.size,
@@ -34,7 +34,7 @@ struct pattern *pattern_new(struct str text, struct buf *why)
     if (!code) {
         PCRE2_UCHAR message[160];
         pcre2_get_error_message(error, message, sizeof message);
-        buf_printf(why, "%s at %zu", (const char *)message, (size_t)at);
+        buf_printf(why, "%s at position %zu", (const char *)message, (size_t)at);
         return NULL;
     }
     struct pattern *pattern = mem_alloc(sizeof *pattern);

@@ -243,7 +243,7 @@ static enum err check_nul(struct properties *reader, struct buf *why)
     if (end == pos)
         return OK;
     if (end - pos > 3 && is_ascii_text(text[pos + 1]) && !text[pos + 2] && is_ascii_text(text[pos + 3]))
-        buf_printf(why, "line %d: the encoding changes to UTF-16 here, as PowerShell's >> leaves it",
+        buf_printf(why, "line %d: the encoding changes to UTF-16 here, as happens with PowerShell's >>",
                    reader->line);
     else
         buf_printf(why, "line %d has a NUL byte, so this is not a text file", reader->line);

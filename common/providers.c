@@ -139,7 +139,7 @@ static bool confine(struct settling *s, struct provider *provider, const char *l
     provider->confined = *limit != '\0';
     for (struct str item; list_next(&limit, &item);) {
         if (item.data[0] != '/') {
-            buf_printf(&s->fault, "%.*s is no absolute path", STR_ARG(item));
+            buf_printf(&s->fault, "%.*s is not an absolute path", STR_ARG(item));
             return false;
         }
         const char *root = s->world->real_path(keep(&s->arena, item).data, &s->arena, &s->fault);
@@ -160,10 +160,10 @@ static enum err add_provider(struct settling *s, struct str name, struct buf *wh
     while (class && provider->kind < PROVIDER_KINDS && strcmp(class, classes[provider->kind]) != 0)
         provider->kind++;
     if (!class || provider->kind == PROVIDER_KINDS) {
-        buf_printf(
-            why,
-            "config.providers.%.*s.class: %s%s; there are " PACKAGE "(File, Directory, EnvVar)ConfigProvider",
-            STR_ARG(name), class ? class : "it is missing", class ? " cannot be loaded without a JVM" : "");
+        buf_printf(why,
+                   "config.providers.%.*s.class: %s%s; the supported classes are " PACKAGE
+                   "(File, Directory, EnvVar)ConfigProvider",
+                   STR_ARG(name), class ? class : "not set", class ? " cannot be loaded without a JVM" : "");
         return ERR_INVALID;
     }
     const char *param =
@@ -188,12 +188,12 @@ static bool put_variable(struct settling *s, const struct provider *provider,
                          const struct reference *reference, struct buf *out)
 {
     if (reference->path.size > 0)
-        return fail(s, "a variable has no path");
+        return fail(s, "EnvVarConfigProvider takes no path; use ${NAME:VARIABLE}");
     if (provider->allowed && !pattern_matches(provider->allowed, reference->key))
-        return fail(s, "the provider's allowlist.pattern does not match it");
+        return fail(s, "the variable does not match the provider's allowlist.pattern");
     const char *value = s->world->variable(keep(&s->arena, reference->key).data);
     if (!value)
-        return fail(s, "there is no such variable");
+        return fail(s, "the environment variable is not set");
     map_put_str(&s->variables, reference->key, s);
     buf_put(out, value, strlen(value));
     return true;
@@ -228,7 +228,7 @@ static bool put_property(struct settling *s, const struct buf *text, struct str 
     struct search search = {&s->arena, key, STR_NULL};
     if (properties_parse((struct str){(char *)text->data, (int32_t)text->size}, note_value, &search) ||
         !search.value.data)
-        return fail(s, "there is no such key in the file");
+        return fail(s, "the key was not found in the file");
     buf_put(out, search.value.data, (size_t)search.value.size);
     return true;
 }
@@ -241,14 +241,14 @@ static bool put_file(struct settling *s, const struct provider *provider, const 
     if (reference->path.size <= 0)
         return fail(s, "the path is missing");
     if (whole && memchr(key.data, '/', (size_t)key.size))
-        return fail(s, "the key must name a file of that very directory");
+        return fail(s, "the key must be a file name in that directory, without a slash");
     struct str named = whole ? arena_printf(&s->arena, "%.*s/%.*s", STR_ARG(reference->path), STR_ARG(key))
                              : keep(&s->arena, reference->path);
     const char *path = s->world->real_path(named.data, &s->arena, &s->fault);
     if (!path)
         return false;
     if (!is_allowed(provider, path))
-        return fail(s, "it lies outside of the provider's allowed.paths");
+        return fail(s, "the path is outside the provider's allowed.paths");
     struct buf text = {0};
     bool good = s->world->read(path, &text, &s->fault);
     if (good && whole)
@@ -270,8 +270,8 @@ static bool put_reference(struct settling *s, const struct reference *reference,
         return false;
     if (out->size > before &&
         memchr(out->data + before, '\0', out->size - before)) /* A key would end there. */
-        return fail(s, "it is no text: there is a zero byte in it");
-    return out->size <= VALUE_SIZE_MAX || fail(s, "the value gets too long");
+        return fail(s, "the value is not text: it contains a NUL byte");
+    return out->size <= VALUE_SIZE_MAX || fail(s, "the resolved value is too long");
 }
 
 static enum err blame(const struct draft_line *line, struct buf *why)
@@ -330,7 +330,8 @@ static enum err set_line(struct settling *s, const struct draft_line *line, stru
     if (known && value.data != line->value.data) { /* The complaint quotes the value. */
         why->size = before;
         buf_printf(why,
-                   "%s: what was looked up is no value for it, and is not shown; see `cairn config explain`",
+                   "%s: the value from the config provider is invalid (not shown, as it may be secret); see "
+                   "`cairn config explain`",
                    line->name.data);
     }
     return blame(line, why);

@@ -47,6 +47,6 @@ NODISCARD enum err providers_settle(const struct draft *draft, const struct prov
 NODISCARD enum err providers_expand(struct draft *draft, const struct provider_world *world, struct buf *why);
 /* Does `value` refer to one of `names`, a list like config.providers? */
 bool providers_are_meant(const char *names, struct str value);
-#define PROVIDERS_TOO_LATE "${...} is looked up only when a node starts; give the value"
+#define PROVIDERS_TOO_LATE "${...} is resolved only at startup; give the literal value"
 
 #endif

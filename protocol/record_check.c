@@ -9,7 +9,7 @@
 #include "protocol/kafka_error.h"
 
 enum { WINDOW = 8 * 1024 };
-static const char TOO_MUCH[] = "the records unfold to more than this broker reads";
+static const char TOO_MUCH[] = "the decompressed records exceed the broker's size limit";
 
 struct walker {
     struct unpacker *unpacker;
@@ -25,7 +25,7 @@ static bool refill(struct walker *w)
     if (w->unpacker && !w->broken) {
         enum err err = unpacker_read(w->unpacker, w->window, sizeof w->window, &got);
         if (err)
-            w->broken = "the compressed records are damaged";
+            w->broken = "the compressed records are corrupt";
         else if ((w->passed += got) > w->limit)
             w->broken = TOO_MUCH;
     }
@@ -40,7 +40,7 @@ static uint8_t next_byte(struct walker *w)
 {
     if (w->at == w->end && !refill(w)) {
         if (!w->broken)
-            w->broken = "the records end too early";
+            w->broken = "the record batch is truncated";
         return 0;
     }
     return *w->at++;
@@ -57,7 +57,7 @@ static int64_t next_long_varint(struct walker *w, int64_t *left, unsigned bits)
             return (int64_t)(value >> 1) ^ -(int64_t)(value & 1);
     }
     if (!w->broken)
-        w->broken = "a number in a record has too many bytes";
+        w->broken = "a varint in a record is too long";
     return 0;
 }
 
@@ -80,14 +80,14 @@ static inline int64_t next_varint(struct walker *w, int64_t *left)
 static void skip_far(struct walker *w, int64_t size, int64_t *left)
 {
     if (!w->broken && size > *left)
-        w->broken = "a length in a record passes its end";
+        w->broken = "a field's length exceeds the size of its record";
     if (w->broken)
         return;
     *left -= size;
     while (size > 0 && !w->broken) {
         if (w->at == w->end && !refill(w)) {
             if (!w->broken)
-                w->broken = "the records end too early";
+                w->broken = "the record batch is truncated";
             return;
         }
         int64_t part = w->end - w->at < size ? w->end - w->at : size;
@@ -150,7 +150,7 @@ static void check_record(struct walker *w, const struct record_batch *batch, int
     for (; headers > 0 && !w->broken; headers--) {
         int64_t name = next_varint(w, &left);
         if (name < 0 && !w->broken)
-            w->broken = "a header has no name";
+            w->broken = "a record header has a null key";
         skip(w, name, &left);
         int64_t header_value = next_varint(w, &left);
         skip(w, header_value > 0 ? header_value : 0, &left);
@@ -160,11 +160,14 @@ static void check_record(struct walker *w, const struct record_batch *batch, int
     if (left != 0)
         w->broken = "a record is longer than its fields";
     else if (offset_delta != number)
-        refuse(report, KE_INVALID_RECORD, number, "the offsets in the batch are not 0, 1, 2, ...");
+        refuse(report, KE_INVALID_RECORD, number,
+               "the offset deltas in the batch are not consecutive from 0");
     else if (rules->keys_required && key < 0)
-        refuse(report, KE_INVALID_RECORD, number, "a compacted topic takes no record without a key");
+        refuse(report, KE_INVALID_RECORD, number, "a compacted topic requires every record to have a key");
     else if (timestamp != -1 && (timestamp < rules->min_timestamp || timestamp > rules->max_timestamp))
-        refuse(report, KE_INVALID_TIMESTAMP, number, "the timestamp is too far from the broker's clock");
+        refuse(report, KE_INVALID_TIMESTAMP, number,
+               "the timestamp is out of range; see message.timestamp.before.max.ms and "
+               "message.timestamp.after.max.ms");
     if (number == 0 || timestamp > report->max_timestamp)
         report->max_timestamp = timestamp;
 }
@@ -195,13 +198,13 @@ void records_check(const struct record_batch *batch, const struct record_rules *
         refuse_batch(report, KE_INVALID_RECORD, "the records must be an LZ4 frame of independent blocks");
         return;
     } else if (!(w.unpacker = unpacker_open(batch_codec(batch), records, size, rules->spare))) {
-        refuse_batch(report, KE_UNSUPPORTED_COMPRESSION_TYPE, "unknown compression");
+        refuse_batch(report, KE_UNSUPPORTED_COMPRESSION_TYPE, "unknown compression type");
         return;
     }
     for (int32_t i = 0; i < batch->count && !w.broken; i++)
         check_record(&w, batch, i, rules, report);
     if (!w.broken && (w.at != w.end || refill(&w)))
-        w.broken = "there are more records than the batch says";
+        w.broken = "the batch holds more records than its header declares";
     if (w.broken) {
         refuse_batch(report, KE_INVALID_RECORD, w.broken);
         report->too_many = w.broken == TOO_MUCH;

@@ -95,8 +95,8 @@ static enum err read_meta(struct log_dir *dir, int32_t node_id, struct uuid new_
     }
     if (!err && belies_checksum(&text)) {
         buf_printf(why,
-                   "%s is damaged: its checksum is wrong. If you have changed it yourself, remove its first "
-                   "line; otherwise restore it, or treat the disk as lost",
+                   "%s is corrupt: checksum mismatch. If you edited the file, remove its first line; "
+                   "otherwise restore it, or treat the disk as lost",
                    path);
         err = ERR_INVALID;
     }
@@ -111,12 +111,15 @@ static enum err read_meta(struct log_dir *dir, int32_t node_id, struct uuid new_
     dir->id = new_id;
     bool has_id = id && uuid_parse(str_of(id), &dir->id);
     if (!err && dir->node_id != node_id) {
-        buf_printf(why, "%s belongs to node %d, and this is node %d (node.id)", path, dir->node_id, node_id);
+        buf_printf(why, "%s belongs to node %d, but node.id is %d; correct node.id or log.dirs", path,
+                   dir->node_id, node_id);
         err = ERR_INVALID;
     }
     if (!err && id &&
         !has_id) { /* Under a new one it would be another voter, and its replicas would be lost. */
-        buf_printf(why, "%s is damaged: its directory.id is no id", path);
+        buf_printf(
+            why, "%s is corrupt: directory.id is not a valid ID. Restore the file, or treat the disk as lost",
+            path);
         err = ERR_INVALID;
     }
     if (!err && !id) /* Written by a Kafka that had no directory ids. */
@@ -145,13 +148,14 @@ static enum err read_checkpoint(struct log_dir *dir, enum checkpoint which)
         health = CHECKPOINT_LOST;
     }
     if (health == CHECKPOINT_MENDED)
-        log_event(dir->logger, LOG_WARN, "storage", "a checkpoint is damaged; the copy in it is good",
-                  "file=%s", path);
+        log_event(dir->logger, LOG_WARN, "storage",
+                  "checkpoint file is corrupt; using the intact copy inside it", "file=%s", path);
     if (health == CHECKPOINT_CUT)
-        log_event(dir->logger, LOG_ERROR, "storage", "a checkpoint lacks some of its lines", "file=%s", path);
-    if (health == CHECKPOINT_LOST)
-        log_event(dir->logger, LOG_ERROR, "storage", "a checkpoint is damaged, and counts as missing",
+        log_event(dir->logger, LOG_ERROR, "storage", "checkpoint file is truncated; using its complete lines",
                   "file=%s", path);
+    if (health == CHECKPOINT_LOST)
+        log_event(dir->logger, LOG_ERROR, "storage", "checkpoint file is corrupt and is ignored", "file=%s",
+                  path);
     buf_free(&text);
     return err == ERR_MISSING ? OK : err;
 }
@@ -216,7 +220,7 @@ enum err log_dir_open(struct disk *disk, const struct logger *logger, const char
 {
     enum { INSIDE_MAX = 400 }; /* Names of a partition and of a file in it. */
     if (strlen(path) > SEGMENT_PATH_MAX - INSIDE_MAX) {
-        buf_printf(why, "%.40s...: a directory's name may have %d bytes at most", path,
+        buf_printf(why, "%.40s...: the path of a log directory can have at most %d bytes", path,
                    SEGMENT_PATH_MAX - INSIDE_MAX);
         return ERR_INVALID;
     }

@@ -77,8 +77,8 @@ void log_dir_measure(struct log_dir *dir)
     dir->refused = full ? dir->refused : 0;
     if (full != dir->full && !has_bug(BUG_FULL_UNTOLD))
         log_event(dir->logger, full ? LOG_ERROR : LOG_INFO, "storage",
-                  full ? "a disk is full: no records are taken in until there is room"
-                       : "there is room again: records are taken in",
+                  full ? "a disk is full: writes to this log directory are rejected until space is freed"
+                       : "disk space is available again: writes to this log directory are accepted",
                   "dir=%s free=%lld reserve=%lld", dir->path, (long long)free_bytes, (long long)reserve);
     dir->full = full;
 }

@@ -49,8 +49,9 @@ enum err partition_metadata_read(struct disk *disk, const char *dir, const struc
     if (!err && !read_copy(&text, topic_id, good)) {
         err = read_first(&text, topic_id);
     } else if (!err && logger && memcmp(text.data, good, TEXT_SIZE) != 0) {
-        log_event(logger, LOG_WARN, "storage", "the id of a topic is damaged; the copy beside it is good",
-                  "file=%s", path);
+        log_event(logger, LOG_WARN, "storage",
+                  "partition.metadata is corrupt; using the intact copy of the topic ID inside it", "file=%s",
+                  path);
         err = plog_write_safely(disk, path, good, TEXT_SIZE) == ERR_IO ? ERR_IO : OK;
     }
     buf_free(&text);

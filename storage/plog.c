@@ -321,7 +321,7 @@ void plog_note_aborted(struct plog *log, struct segment *segment, const struct e
 {
     enum err err = segment_load_aborted(segment);
     if (err) {
-        log_event(log->logger, LOG_ERROR, "storage", "cannot read the index of aborted transactions",
+        log_event(log->logger, LOG_ERROR, "storage", "cannot read the transaction index",
                   "dir=%s error=\"%s\"", log->dir, err_text(err));
         log->behind = err;
         return;

@@ -11,7 +11,7 @@ enum err plog_set_aside(struct plog *log, const char *path)
     if (!err)
         vec_push(&log->garbage, mem_copy_text(to, size));
     else if (err != ERR_MISSING)
-        log_event(log->logger, LOG_ERROR, "storage", "cannot rename a file to delete it",
+        log_event(log->logger, LOG_ERROR, "storage", "cannot rename a file for deletion",
                   "file=%s error=\"%s\"", path, err_text(err));
     log->names_unsynced = true;
     return err == ERR_MISSING ? OK : err;

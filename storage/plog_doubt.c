@@ -92,7 +92,7 @@ enum err plog_clear_doubt(struct plog *log, struct segment *segment, int64_t rec
     err = segment_file(segment, false, &file);
     if (!err)
         log_event(log->logger, LOG_INFO, "storage",
-                  "nobody knows whether records have reached the disk; they are written again",
-                  "dir=%s bytes=%lld", log->dir, (long long)(segment->size - pos));
+                  "an earlier fsync was not confirmed; rewriting the unflushed records", "dir=%s bytes=%lld",
+                  log->dir, (long long)(segment->size - pos));
     return err ? err : plog_write_again(file, pos, segment->size);
 }

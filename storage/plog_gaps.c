@@ -151,7 +151,8 @@ enum err plog_find_gaps(struct plog *log, const struct plog_how *how, bool has_g
         err = load_gaps_end(log);
         if (err == ERR_CORRUPT) {
             log_event(log->logger, LOG_WARN, "storage",
-                      "the checkpoint of Kafka's gaps is damaged; rebuilding it from the segments",
+                      "the checkpoint of offset gaps from Kafka's compaction is corrupt; rebuilding it from "
+                      "the segments",
                       "file=%s/%s", log->dir, plog_gaps_name);
             err = accept_gaps(log, INT64_MAX, false);
         }

@@ -65,10 +65,11 @@ static enum err refuse_legacy(const struct plog *log, const struct segment *segm
     bool legacy = scan_is_legacy(&scan);
     scan_free(&scan);
     if (legacy)
-        log_event(log->logger, LOG_ERROR, "storage",
-                  "a log has messages of format v0 or v1, as before Kafka 0.11; it is left as it is, and "
-                  "offline. Let Kafka delete them, or copy its records to a new topic",
-                  "file=%s", segment->path);
+        log_event(
+            log->logger, LOG_ERROR, "storage",
+            "the log has message format v0 or v1 (before Kafka 0.11), which is not supported; it stays "
+            "unchanged and offline. Let Kafka delete these messages, or copy the records to a new topic",
+            "file=%s", segment->path);
     return legacy ? ERR_UNSUPPORTED : OK;
 }
 
@@ -89,8 +90,8 @@ static enum err add_missing(struct plog *log, const struct plog_how *how, int64_
         return OK;
     }
     log_event(log->logger, LOG_ERROR, "storage",
-              "a segment is missing and counts as damaged. If no replica has it, kafka-delete-records lets "
-              "readers go on behind it",
+              "a log segment is missing and is treated as corrupt. If no replica has it, use "
+              "kafka-delete-records to let consumers continue after it",
               "file=%s end=%lld", segment->path, (long long)end);
     struct file *file;
     enum err err = segment_file(segment, true, &file);
@@ -153,7 +154,7 @@ static enum err load_epochs(struct plog *log)
     bool good = !err && epochs_text_read((char *)text.data, text.size - 1, &log->epochs);
     if (!err && !good && text.size > 1)
         log_event(log->logger, LOG_WARN, "storage",
-                  "a list of epochs is damaged, and is made anew from the records", "file=%s", path);
+                  "leader epoch checkpoint is corrupt; rebuilding it from the log", "file=%s", path);
     buf_free(&text);
     return good || err_may_pass(err) ? err : ERR_CORRUPT;
 }
@@ -227,12 +228,12 @@ static enum err recover_segment(struct plog *log, size_t number, const struct ep
     log->end_offset = next;
     if (end < size || plog_is_torn(log, number, next)) {
         if (next < recovery_point) {
-            log_event(log->logger, LOG_ERROR, "storage", "damage in records that were flushed",
+            log_event(log->logger, LOG_ERROR, "storage", "found corrupt records below the recovery point",
                       "dir=%s offset=%lld recovery_point=%lld", log->dir, (long long)next,
                       (long long)recovery_point);
             return ERR_CORRUPT;
         }
-        log_event(log->logger, LOG_WARN, "storage", "cut the torn end of a log",
+        log_event(log->logger, LOG_WARN, "storage", "truncating an incomplete write at the end of the log",
                   "dir=%s offset=%lld bytes=%lld", log->dir, (long long)next, (long long)(size - end));
         struct file *file;
         err = segment_file(segment, false, &file);
@@ -343,7 +344,8 @@ static enum err find_end(struct plog *log, int64_t recovery_point)
     bool grown = segment->next == recovery_point && log->end_offset > recovery_point;
     if (log->end_offset < recovery_point || grown || log->end_offset < segment->base ||
         (epoch >= 0 && listed >= 0 && epoch != listed)) {
-        log_event(log->logger, LOG_ERROR, "storage", "a log does not end as it did when it was closed",
+        log_event(log->logger, LOG_ERROR, "storage",
+                  "the log end offset or leader epoch does not match the checkpoint from the last shutdown",
                   "dir=%s offset=%lld recovery_point=%lld epoch=%d listed_epoch=%d", log->dir,
                   (long long)log->end_offset, (long long)recovery_point, epoch, listed);
         return ERR_CORRUPT;
@@ -428,7 +430,7 @@ static enum err restore_indexes(struct plog *log, int64_t bare, int64_t index_fr
 {
     size_t first = plog_segment_at(log, bare);
     log_event(log->logger, LOG_INFO, "storage",
-              "indexes are missing or wrong, and are made anew from the records", "dir=%s from=%lld",
+              "index files are missing or corrupt; rebuilding indexes from the log", "dir=%s from=%lld",
               log->dir, (long long)bare);
     for (size_t i = first; i < log->segments.count; i++) {
         log->segments.items[i]->aborted_loaded = true;

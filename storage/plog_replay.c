@@ -36,7 +36,7 @@ void plog_keep_snapshots(struct plog *log, int64_t first, int64_t last)
         err = plog_set_aside(log, path); /* Removing it now could mean to wait for the disk. */
     }
     if (err)
-        log_event(log->logger, LOG_WARN, "storage", "cannot remove an old snapshot of producers",
+        log_event(log->logger, LOG_WARN, "storage", "cannot delete an old producer state snapshot",
                   "dir=%s error=\"%s\"", log->dir, err_text(err));
     log->snapshots_left = err != OK;
     log->snapshots_first = first;

@@ -31,7 +31,7 @@ static enum err rename_files(struct plog *log, const struct segment *segment, co
         segment_path(segment, segment_endings[i], path);
         enum err err = rename_one(log, path, from, to);
         if (err && (err != ERR_MISSING || i == 0)) {
-            log_event(log->logger, LOG_ERROR, "storage", "cannot rename a compacted file",
+            log_event(log->logger, LOG_ERROR, "storage", "cannot rename a compacted segment file",
                       "file=%s error=\"%s\"", path, err_text(err));
             return ERR_IO;
         }
@@ -177,7 +177,8 @@ enum err plog_finish_swap(struct plog *log)
     struct leftovers left = {.first_cleaned = INT64_MAX};
     enum err err = log->disk->ops->list(log->disk, log->dir, take_name, &left);
     if (!err && left.any) {
-        log_event(log->logger, LOG_INFO, "storage", "a crash had interrupted compaction", "dir=%s", log->dir);
+        log_event(log->logger, LOG_INFO, "storage",
+                  "recovering from a log compaction that a crash interrupted", "dir=%s", log->dir);
         err = finish(log, &left);
     }
     for (size_t i = 0; i < left.names.count; i++)

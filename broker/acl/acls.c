@@ -214,9 +214,9 @@ const char *acl_fault(const struct acl *acl)
     if (str_empty(acl->host))
         return "Host should not be empty";
     if (!acl_host_good(acl->host))
-        return "Host is neither an address nor a net such as 10.1.0.0/16";
+        return "Host must be an IP address, a CIDR range such as 10.1.0.0/16, or *";
     return str_has_nul(acl->name) || str_has_nul(acl->principal) || str_has_nul(acl->host)
-               ? "A text has a NUL in it"
+               ? "Resource name, principal and host must not contain a NUL character"
                : NULL;
 }
 

@@ -32,11 +32,10 @@ static enum err read_super_users(struct acl_rules *rules, struct str list, struc
             map_put_str(&rules->super_users,
                         (struct str){one.data + USER_TYPE_SIZE, one.size - USER_TYPE_SIZE}, rules);
         } else if (one.size > 0 && rules->on && !memchr(one.data, ':', (size_t)one.size)) {
-            buf_printf(
-                why,
-                "super.users: '%.*s' is not of the form User:NAME. Several are separated by semicolons, "
-                "as in User:alice;User:CN=bob,O=Example",
-                STR_ARG(one));
+            buf_printf(why,
+                       "super.users: '%.*s' is not of the form User:NAME. Separate entries with semicolons, "
+                       "as in User:alice;User:CN=bob,O=Example",
+                       STR_ARG(one));
             return ERR_INVALID;
         }
     }
@@ -49,8 +48,8 @@ enum err acl_rules_init(struct acl_rules *rules, struct str class_name, struct s
     *rules = (struct acl_rules){.open = open, .on = !str_empty(class_name)};
     if (rules->on && !str_is(class_name, STANDARD)) {
         buf_printf(why,
-                   "authorizer.class.name: Java classes cannot be loaded here. What %s does is built in; "
-                   "%.*s is not there",
+                   "authorizer.class.name: Cairn cannot load Java classes. Only %s is built in; %.*s is not "
+                   "supported",
                    STANDARD, STR_ARG(class_name));
         return ERR_INVALID;
     }

@@ -104,7 +104,8 @@ void api_on_request(struct request *request)
     }
     if (!api || !(api->on & (from_controller ? ON_CONTROLLER : ON_BROKER)) || request->version < api->min ||
         request->version > api->max || (request->envelope && !forwarded)) {
-        complain(request, "a request that this listener does not serve");
+        complain(request,
+                 "closing a connection: this listener does not support the API or version of its request");
         request_abort(request);
         return;
     }
@@ -112,8 +113,9 @@ void api_on_request(struct request *request)
     enum err err = wire_decode_part(wire_apis[request->key].request, request->version, &request->body_bytes,
                                     &request->arena, &request->body);
     if (err) {
-        complain(request, err == ERR_LIMIT ? "a request that would take too much memory"
-                                           : "a request that cannot be read");
+        complain(request, err == ERR_LIMIT
+                              ? "closing a connection: decoding its request would take too much memory"
+                              : "closing a connection: cannot parse its request");
         request_turn_down(request, KE_INVALID_REQUEST);
         return;
     }

@@ -55,7 +55,7 @@ static void read_rest(const struct args *args, int *operand, struct wanted *want
     while ((word = arg_operand(args, operand))) {
         int8_t operation = acl_operation_of(str_of(word));
         if (operation <= ACL_ANY) {
-            fprintf(stderr, "cairn: there is no operation %s; there are", word);
+            fprintf(stderr, "cairn: unknown ACL operation %s; valid operations are", word);
             for (int i = ACL_ALL; i < ACL_OPERATIONS; i++)
                 fprintf(stderr, " %s", acl_operation_name(i));
             fputc('\n', stderr);
@@ -177,7 +177,7 @@ int cli_acl_add(const struct args *args)
     read_resources(args, arg_flag(args, "--prefix") ? ACL_PREFIXED : ACL_LITERAL, &wanted);
     read_rest(args, &operand, &wanted);
     if (wanted.resources.count == 0) {
-        fprintf(stderr, "cairn: on what? Name it with --topic, --group, --transaction or --cluster\n");
+        fprintf(stderr, "cairn: no resource given; use --topic, --group, --transaction or --cluster\n");
         wanted_free(&wanted);
         arena_free(&arena);
         return 2;

@@ -78,7 +78,7 @@ static struct str operand_name(const char *usage, int index)
             return (struct str){at, (int32_t)strcspn(at, " .")};
         at += size + strspn(at + size, " ");
     }
-    return STR("something");
+    return STR("an argument");
 }
 
 bool args_check(const struct args *args)
@@ -95,7 +95,7 @@ bool args_check(const struct args *args)
         }
         enum option_kind kind = kind_of(args, args->argv[i]);
         if (kind == OPTION_UNKNOWN) {
-            fprintf(stderr, "cairn: there is no option %s here\n", args->argv[i]);
+            fprintf(stderr, "cairn: unknown option for this command: %s\n", args->argv[i]);
             return false;
         }
         if (kind != OPTION_FLAG && ++i == args->argc) {
@@ -110,7 +110,7 @@ bool args_check(const struct args *args)
         const char *extra = NULL;
         for (int i = 0, at = 0; i <= max; i++)
             extra = arg_operand(args, &at);
-        fprintf(stderr, "cairn: there is a word too many: %s\n", extra);
+        fprintf(stderr, "cairn: unexpected argument: %s\n", extra);
     }
     return operands >= min && operands <= max;
 }

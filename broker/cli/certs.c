@@ -61,7 +61,8 @@ static struct pair make_pair(const struct pair *signer, const char *name, const 
     struct pair pair = {EVP_EC_gen("P-256"), X509_new()};
     X509 *certificate = pair.certificate;
     uint64_t number;
-    must(pair.key && certificate && RAND_bytes((unsigned char *)&number, sizeof number) == 1, "a new key");
+    must(pair.key && certificate && RAND_bytes((unsigned char *)&number, sizeof number) == 1,
+         "cannot generate a key");
     X509_set_version(certificate, X509_VERSION_3);
     ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), number >> 1);
     X509_gmtime_adj(X509_getm_notBefore(certificate), -SECONDS_A_DAY); /* Clocks differ. */
@@ -80,7 +81,8 @@ static struct pair make_pair(const struct pair *signer, const char *name, const 
     extend(certificate, issuer, NID_authority_key_identifier, "keyid:always");
     if (places)
         extend(certificate, issuer, NID_subject_alt_name, places);
-    must(X509_sign(certificate, signer ? signer->key : pair.key, EVP_sha256()) > 0, "signing");
+    must(X509_sign(certificate, signer ? signer->key : pair.key, EVP_sha256()) > 0,
+         "cannot sign a certificate");
     return pair;
 }
 
@@ -145,7 +147,7 @@ static void write_settings(const char *dir, const char *name, struct buf *text)
 static void make_user(const char *dir, const struct pair *authority, const char *user)
 {
     struct buf text = {0};
-    must(*user && !strchr(user, '/') && strlen(user) < NAME_SIZE, "--user: not a name for a file");
+    must(*user && !strchr(user, '/') && strlen(user) < NAME_SIZE, "--user must be usable as a file name");
     struct pair pair = make_pair(authority, user, NULL);
     write_pair(dir, user, &pair);
     free_pair(&pair);
@@ -161,7 +163,7 @@ static void make_node(const char *dir)
 {
     uint8_t random[18];
     struct buf password = {0}, text = {0};
-    must(RAND_bytes(random, sizeof random) == 1, "a password");
+    must(RAND_bytes(random, sizeof random) == 1, "cannot generate a password");
     buf_put_base64(&password, random, sizeof random);
     buf_put_u8(&password, 0);
     buf_printf(
@@ -185,7 +187,8 @@ static void make_node(const char *dir)
 
 static void explain(const char *dir, const char *user)
 {
-    printf("Keys, and settings that use them, are in %s.\n\nTry:\n"
+    printf("Keys, certificates and config files are in %s.\n\n"
+           "Try:\n"
            "  cairn server %s/server.properties &\n"
            "  cairn ready --wait 30 --bootstrap-server localhost:9094 --command-config %s/%s.properties\n"
            "  echo secret | cairn user add bob --bootstrap-server localhost:9095 --command-config "

@@ -107,7 +107,7 @@ static int ask(struct client *client, bool all, struct arena *arena, struct cens
             client_must_ask(client, id, API_DESCRIBE_CONFIGS, 4, request, arena);
         for (int32_t i = 0; i < response->results.count; i++) {
             const client_info *info = &response->results.items[i];
-            if (client_complain("cannot see", STR("clients"), info->error_code, info->error_message))
+            if (client_complain("cannot describe", STR("clients"), info->error_code, info->error_message))
                 return 1;
             note(census, info, id);
         }
@@ -182,8 +182,10 @@ int cli_clients(const struct args *args)
         put_client(&table, &census.all.items[i]);
     table_print(&table);
     if (!status && census.all.count == 0)
-        fprintf(stderr, "No client tells anything. This asks them all, every 30 seconds:\n"
-                        "  cairn kafka-client-metrics --alter --name all --metrics '*' --interval 30000\n");
+        fprintf(
+            stderr,
+            "No client has pushed metrics. To collect all metrics from all clients every 30 seconds, run:\n"
+            "  cairn kafka-client-metrics --alter --name all --metrics '*' --interval 30000\n");
     vec_free(&census.all);
     map_free(&census.by_id);
     client_close(client);

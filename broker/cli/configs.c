@@ -35,7 +35,7 @@ static bool find_owner(const struct args *args, struct owner *owner)
     bool all = arg_flag(args, "--all-brokers");
     if (times_given(args, "--topic") + times_given(args, "--group") + times_given(args, "--broker") + all !=
         1) {
-        fprintf(stderr, "cairn: whose settings? One of --topic, --group, --broker and --all-brokers\n");
+        fprintf(stderr, "cairn: specify exactly one of --topic, --group, --broker and --all-brokers\n");
         return false;
     }
     if (broker)
@@ -84,7 +84,7 @@ static const struct option *find_option(int8_t type, const char *name, struct gu
 static bool complain_unknown(const char *of, const char *name, const struct guess *guess)
 {
     const char *hint = guess_hint(guess, name);
-    fprintf(stderr, "cairn: there is no setting %s%s%s%s%s\n", name, of, hint ? "; did you mean " : "",
+    fprintf(stderr, "cairn: unknown config %s%s%s%s%s\n", name, of, hint ? "; did you mean " : "",
             hint ? hint : "", hint ? "?" : "");
     return false;
 }
@@ -101,17 +101,17 @@ static bool check_names(const struct args *args, int8_t type, bool with_value)
         const struct option *option = find_option(type, name, &guess);
         if (with_value != (word[size] == '=')) {
             fprintf(stderr,
-                    with_value ? "cairn: wanted is NAME=VALUE, not %s\n"
-                               : "cairn: wanted is a NAME alone, not %s\n",
+                    with_value ? "cairn: expected NAME=VALUE, not %s\n"
+                               : "cairn: expected a config name without a value, not %s\n",
                     word);
             good = false;
         } else if (!option) {
-            good = complain_unknown(type == RESOURCE_TOPIC   ? " of topics"
-                                    : type == RESOURCE_GROUP ? " of groups"
-                                                             : " of brokers",
+            good = complain_unknown(type == RESOURCE_TOPIC   ? " for topics"
+                                    : type == RESOURCE_GROUP ? " for groups"
+                                                             : " for brokers",
                                     name, &guess);
         } else if (with_value && option_is_inert(option)) {
-            fprintf(stderr, "cairn: %s is accepted, but has no effect here\n", name);
+            fprintf(stderr, "cairn: %s is accepted, but has no effect in Cairn\n", name);
         } else if (with_value && type == RESOURCE_BROKER &&
                    dynamic_config_of(str_of(name)).effect == DYNAMIC_STATIC_ONLY) {
             fprintf(stderr,
@@ -156,14 +156,15 @@ static int show(const struct args *args, bool all)
         resource->configuration_keys.count = -1;
     cluster_brokers(client, true, &arena);
     if (owner.broker != ANY_BROKER && !client_peer(client, owner.broker)) {
-        fprintf(stderr, "cairn: there is no broker %d\n", owner.broker);
+        fprintf(stderr, "cairn: broker %d is not registered; `cairn cluster describe` lists the brokers\n",
+                owner.broker);
         return 1;
     }
     const struct describe_configs_response *response =
         client_must_ask(client, owner.broker, API_DESCRIBE_CONFIGS, 4, request, &arena);
     const struct describe_configs_response_result *result = client_first(response->results);
-    int status =
-        client_complain("settings of", resource->resource_name, result->error_code, result->error_message);
+    int status = client_complain("cannot describe the configs of", resource->resource_name,
+                                 result->error_code, result->error_message);
     for (int32_t i = 0; i < result->configs.count; i++) {
         const struct describe_configs_response_config *config = &result->configs.items[i];
         if (!all && config->config_source == SOURCE_DEFAULT)
@@ -216,8 +217,8 @@ static int change(const struct args *args, bool set)
     struct client *client = client_open(args);
     const struct incremental_alter_configs_response_response *result =
         cluster_alter(client, &arena, owner.type, str_of(owner.name), changes, count);
-    int status =
-        client_complain("cannot change", str_of(owner.name), result->error_code, result->error_message);
+    int status = client_complain("cannot alter the configs of", str_of(owner.name), result->error_code,
+                                 result->error_message);
     struct table table = table_of(args, "name value");
     for (int32_t i = 0; i < count && !status; i++)
         put_change(&table, owner.type, &changes[i]);

@@ -119,9 +119,10 @@ static void check_format(const char *format)
     for (const char *at = strchr(format, '%'); at; at = strchr(at + 2, '%'))
         if (!at[1] || !strchr(field_letters, at[1])) {
             fprintf(stderr,
-                    "cairn: --format: %%%c is none of %%s value, %%k key, %%S %%K their sizes (-1: null), "
-                    "%%h headers,\n"
-                    "%%t topic, %%p partition, %%o offset, %%T timestamp in ms, %%%%; \\n \\t \\xNN\n",
+                    "cairn: --format: unknown field %%%c; use %%s value, %%k key, %%S %%K their sizes (-1: "
+                    "null), %%h headers,\n"
+                    "%%t topic, %%p partition, %%o offset, %%T timestamp in ms, %%%%; \\n"
+                    " \\t \\xNN\n",
                     at[1] ? at[1] : ' ');
             exit(2);
         }
@@ -209,14 +210,14 @@ static void add_topic(const struct args *args, struct reader *reader, const char
             continue;
         wanted++;
         if (starts[i] < 0 || (until_end && ends[i] < 0)) {
-            fprintf(stderr, "cairn: %s-%d is left out\n", name, i);
+            fprintf(stderr, "cairn: skipping %s-%d: its offsets are not available\n", name, i);
             *whole = false;
             continue;
         }
         reader_add(reader, topic, i, starts[i], until_end ? ends[i] : INT64_MAX);
     }
     if (!wanted) {
-        fprintf(stderr, "cairn: %s has partitions 0 to %d\n", name, count - 1);
+        fprintf(stderr, "cairn: invalid --partition: topic %s has partitions 0 to %d\n", name, count - 1);
         exit(1);
     }
     mem_free(starts);
@@ -275,11 +276,13 @@ int cli_consume(const struct args *args)
     output.sink.escaped = true;
     output.left = arg_int(args, "--count", INT64_MAX, 1, INT64_MAX);
     if (output.json && arg_text(args, "--format", NULL)) {
-        fprintf(stderr, "cairn: records are printed in one way: --format or -o json\n");
+        fprintf(stderr, "cairn: use either --format or -o json, not both\n");
         return 2;
     }
     if (!alone && arg_text(args, "--partition", NULL)) {
-        fprintf(stderr, "cairn: a group shares the partitions itself: --group or --partition\n");
+        fprintf(
+            stderr,
+            "cairn: use either --group or --partition, not both: a consumer group assigns the partitions\n");
         return 2;
     }
     struct client *client = client_open(args);

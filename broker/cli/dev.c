@@ -44,8 +44,10 @@ static bool write_properties(const struct dev *dev, int id, const char *path)
     local_full_path(dev->dir, id, "data", data);
     int replicas = dev->nodes < 3 ? dev->nodes : 3;
     fprintf(file,
-            "# Node %d of a cluster made by `cairn dev`.\nnode.id=%d\nprocess.roles=broker,controller\n", id,
-            id);
+            "# Node %d of a cluster created by `cairn dev`.\n"
+            "node.id=%d\n"
+            "process.roles=broker,controller\n",
+            id, id);
     fprintf(file, "listeners=PLAINTEXT://%s:%d,CONTROLLER://%s:%d\n", dev->host, dev->port + id - 1,
             dev->host, dev->port + CONTROLLER_PORT + id - 1);
     fprintf(file, "controller.quorum.voters=");
@@ -95,8 +97,8 @@ static bool is_where_asked(const struct dev *dev, int id)
     if (good && ((host && strcmp(host, dev->host) != 0) ||
                  !(any_port || text_ends_with((char *)address.data, port)))) {
         fprintf(stderr,
-                "cairn: %s holds a cluster whose node %d is at %s. Name that --host and --port, or another "
-                "directory by --dir.\n",
+                "cairn: %s already contains a cluster whose node %d is at %s. Use the same --host and "
+                "--port, or another --dir.\n",
                 dev->dir, id, (char *)address.data);
         good = false;
     }
@@ -109,8 +111,10 @@ static bool is_free(const struct dev *dev, int port)
 {
     int fd = shell_bind(dev->host, port);
     if (fd < 0)
-        fprintf(stderr, "cairn: cannot listen on %s:%d: %s. --port chooses others (make cluster PORT=...).\n",
-                dev->host, port, strerror(errno));
+        fprintf(
+            stderr,
+            "cairn: cannot listen on %s:%d: %s. Choose other ports with --port (or make cluster PORT=...).\n",
+            dev->host, port, strerror(errno));
     else
         close(fd);
     return fd >= 0;
@@ -189,8 +193,8 @@ static int stop_nodes(const struct dev *dev)
             continue;
         bool runs = living[id] && local_pid(dev->dir, id);
         if (runs)
-            fprintf(stderr, "cairn: node %d still runs after %d s; %s/%d/log may say why\n", id,
-                    STOP_MS / 1000, dev->dir, id);
+            fprintf(stderr, "cairn: node %d is still running after %d s; see %s/%d/log\n", id, STOP_MS / 1000,
+                    dev->dir, id);
         count++;
         left += runs;
         table_int(&table, id);
@@ -239,7 +243,7 @@ static bool children_live(struct dev *dev)
         if (!dev->children[id] || waitpid(dev->children[id], &status, WNOHANG) == 0)
             continue;
         dev->children[id] = 0;
-        fprintf(stderr, "cairn: node %d has ended with %s %d. The end of %s/%d/log:\n", id,
+        fprintf(stderr, "cairn: node %d exited with %s %d. Last lines of %s/%d/log:\n", id,
                 WIFSIGNALED(status) ? "signal" : "status",
                 WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status), dev->dir, id);
         tell_last_lines(dev, id);
@@ -261,8 +265,8 @@ static bool wait_ready(struct dev *dev)
            client_now(client) < until)
         cluster_pause(client, 20);
     if (live && lack)
-        fprintf(stderr, "cairn: not ready after %d s: %s. The logs in %s may say why.\n", START_MS / 1000,
-                lack, dev->dir);
+        fprintf(stderr, "cairn: not ready after %d s: %s. See the logs in %s.\n", START_MS / 1000, lack,
+                dev->dir);
     client_close(client);
     return live && !lack;
 }
@@ -281,8 +285,8 @@ static void explain(const struct dev *dev, bool was_there)
         printf("\nConsole: %.*s", (int)console.size, (char *)console.data);
     buf_free(&console);
     printf("\n\nTry:\n  echo hello | kcat -b %s:%d -P -t greetings\n  kcat -b %s:%d -C -t greetings -e\n"
-           "  build/cairn topic describe --bootstrap-server %s:%d\n\nData and logs: %s\n",
-           host, dev->port, host, dev->port, host, dev->port, dev->dir);
+           "  %s topic describe --bootstrap-server %s:%d\n\nData and logs: %s\n",
+           host, dev->port, host, dev->port, program_invocation_name, host, dev->port, dev->dir);
 }
 
 static void print_nodes(const struct dev *dev)
@@ -315,7 +319,7 @@ static int supervise(const struct dev *dev)
     sigaddset(&wanted, SIGINT);
     sigaddset(&wanted, SIGTERM);
     if (!arg_json(dev->args))
-        printf("\nCtrl-C stops it.\n");
+        printf("\nPress Ctrl-C to stop the cluster.\n");
     fflush(stdout);
     sigwait(&wanted, &which);
     return stop_nodes(dev);
@@ -328,7 +332,8 @@ static int stop_asked(const struct dev *dev)
     bool counted = arg_text(dev->args, "--nodes", NULL);
     if (arg_flag(dev->args, "--detach") || (counted && local_pid(dev->dir, dev->nodes + 1))) {
         fprintf(stderr,
-                "cairn: --stop ends all nodes in %s and waits for them: leave out --nodes and --detach\n",
+                "cairn: --stop stops all nodes in %s and waits for them to exit; leave out --nodes and "
+                "--detach\n",
                 dev->dir);
         return 2;
     }

@@ -105,12 +105,12 @@ static void check_certificate(struct doctor *doctor, const struct describe_clust
         !certificate_is_due(&shown, env))
         return;
     find(doctor,
-         TEXT(doctor, "a certificate of broker %d ends in %.0f days", broker->broker_id,
+         TEXT(doctor, "a TLS certificate of broker %d expires in %.0f days", broker->broker_id,
               certificate_days(&shown, env)),
-         "After that no client trusts this broker, and other brokers may not do so either.",
+         "After it expires, TLS handshakes from clients fail, and those from other brokers may fail too.",
          TEXT(doctor,
-              "put a new one in its place, in the file that ssl.keystore.location of broker %d names: it is "
-              "read without a restart",
+              "replace the certificate in the ssl.keystore.location file of broker %d; it is reloaded "
+              "without a restart",
               broker->broker_id));
 }
 
@@ -123,30 +123,33 @@ static void check_brokers(struct doctor *doctor)
         int32_t id = broker->broker_id;
         if (broker->is_fenced)
             find(doctor, TEXT(doctor, "broker %d is down", id),
-                 "It is registered, but the controller does not hear it. Its replicas fall behind.",
-                 TEXT(doctor, "start broker %d again; its log says why it ended", id));
+                 "The broker is registered but fenced: the controller receives no heartbeats. Its replicas "
+                 "fall behind.",
+                 TEXT(doctor, "restart broker %d; check its log for the reason that it stopped", id));
         else if (patient->err)
             find(doctor,
                  TEXT(doctor, "broker %d cannot be reached at %.*s:%d%s", id, STR_ARG(broker->host),
-                      broker->port, patient->err == ERR_TIMEOUT ? ": no answer in time" : ""),
-                 "Clients are told this address. From here they find the cluster, and then fail.",
+                      broker->port, patient->err == ERR_TIMEOUT ? ": request timed out" : ""),
+                 "This is its advertised address. Clients on this machine can bootstrap, but cannot connect "
+                 "to this broker.",
                  TEXT(doctor,
-                      "if broker %d runs, set its advertised.listeners to an address that clients reach",
+                      "if broker %d is running, set its advertised.listeners to an address that clients can "
+                      "reach",
                       id));
         else if (patient->error == KE_REBOOTSTRAP_REQUIRED)
             find(doctor,
-                 TEXT(doctor, "%.*s:%d leads to another broker than %d", STR_ARG(broker->host), broker->port,
-                      id),
-                 "Clients that look for this broker are turned away by the one that they find there.",
-                 TEXT(doctor, "give broker %d an advertised.listeners of its own", id));
+                 TEXT(doctor, "%.*s:%d is advertised by broker %d, but a different broker responds there",
+                      STR_ARG(broker->host), broker->port, id),
+                 "Requests for this broker reach the wrong broker, which rejects them.",
+                 TEXT(doctor, "set advertised.listeners of broker %d to a unique address", id));
         else if (!first)
             first = patient;
         else if (!str_eq(first->features, patient->features))
             find(doctor,
                  TEXT(doctor, "brokers %d and %d have different versions", first->broker->broker_id, id),
-                 "New features stay off until all brokers can do them.",
-                 TEXT(doctor, "upgrade the older one: %d has %.*s; %d has %.*s", first->broker->broker_id,
-                      STR_ARG(first->features), id, STR_ARG(patient->features)));
+                 "New features stay disabled until all brokers support them.",
+                 TEXT(doctor, "upgrade the older broker: %d supports %.*s; %d supports %.*s",
+                      first->broker->broker_id, STR_ARG(first->features), id, STR_ARG(patient->features)));
     }
 }
 
@@ -185,7 +188,7 @@ static void report_no_spare_replica(struct doctor *doctor,
                                     int32_t replicas, int64_t min_isr)
 {
     struct str finding =
-        TEXT(doctor, "topic %.*s needs all of its %d replicas", STR_ARG(topic->name), replicas);
+        TEXT(doctor, "topic %.*s needs all of its %d replicas in the ISR", STR_ARG(topic->name), replicas);
     struct str cure = TEXT(doctor, "cairn config set min.insync.replicas=%d --topic %.*s", replicas - 1,
                            STR_ARG(topic->name));
     if (min_isr > replicas || (topic->is_internal && doctor->patient_count <= 2))
@@ -193,7 +196,9 @@ static void report_no_spare_replica(struct doctor *doctor,
                 STR_ARG(finding), STR_ARG(cure));
     else
         find(doctor, finding,
-             "min.insync.replicas is the replication factor: when one broker is down, acks=all fails.", cure);
+             "min.insync.replicas is not below the replication factor: when one broker is down, acks=all "
+             "fails.",
+             cure);
 }
 
 static void visit_topic(void *context, const struct describe_topic_partitions_response_topic *topic)
@@ -232,35 +237,33 @@ static void check_partitions(struct doctor *doctor)
     cluster_topics(doctor->client, NULL, 0, visit_topic, doctor);
     if (doctor->offline)
         find(doctor,
-             TEXT(doctor, "%lld partitions have no leader, like %.*s", (long long)doctor->offline,
-                  STR_ARG(doctor->offline_example)),
-             "They can be neither read nor written: no replica that has all records is up.",
-             STR("start the brokers that are down; `cairn topic describe` shows which can lead (ELIGIBLE). "
-                 "To go "
-                 "on without what they have: cairn kafka-leader-election --election-type unclean"));
+             TEXT(doctor, "%lld partitions are offline (no leader), for example %.*s",
+                  (long long)doctor->offline, STR_ARG(doctor->offline_example)),
+             "Produce and fetch requests fail: no replica that has all committed records is online.",
+             STR("start the brokers that are down; `cairn topic describe` shows the eligible leader replicas "
+                 "(ELIGIBLE). To accept data loss instead: cairn kafka-leader-election --election-type "
+                 "unclean"));
     if (doctor->unwritable)
         find(doctor,
-             TEXT(doctor, "%lld partitions have too few replicas in sync, like %.*s",
+             TEXT(doctor, "%lld partitions are under min ISR, for example %.*s",
                   (long long)doctor->unwritable, STR_ARG(doctor->unwritable_example)),
-             "There are fewer than min.insync.replicas: writes with acks=all fail.",
+             "The ISR is smaller than min.insync.replicas: produce requests with acks=all fail.",
              STR("start the brokers that are down"));
     for (int32_t i = 0; i < doctor->patient_count; i++) {
         const struct patient *patient = &doctor->patients[i];
         if (patient->lacking)
             find(doctor,
-                 TEXT(doctor, "broker %d is behind in %lld partitions, like %.*s", patient->broker->broker_id,
-                      (long long)patient->lacking, STR_ARG(patient->example)),
-                 "These partitions have fewer copies than they should.",
-                 patient->broker->is_fenced
-                     ? TEXT(doctor, "start broker %d again", patient->broker->broker_id)
-                     : STR("wait if it was started a short while ago; otherwise look at its disk and "
-                           "network"));
+                 TEXT(doctor, "broker %d is out of the ISR of %lld partitions, for example %.*s",
+                      patient->broker->broker_id, (long long)patient->lacking, STR_ARG(patient->example)),
+                 "These partitions are under-replicated.",
+                 patient->broker->is_fenced ? TEXT(doctor, "restart broker %d", patient->broker->broker_id)
+                                            : STR("if it started recently, wait for it to catch up; "
+                                                  "otherwise check its disk and network"));
     }
     if (doctor->moved)
         find(doctor,
-             TEXT(doctor, "%lld partitions are not led by their first replica", (long long)doctor->moved),
-             "After a broker was away its load stays with the others, until the cluster evens it out by "
-             "itself.",
+             TEXT(doctor, "%lld partitions are not led by their preferred replica", (long long)doctor->moved),
+             "After a broker restart, other brokers keep its load until the next preferred leader election.",
              STR("cairn topic elect-leaders"));
 }
 
@@ -273,14 +276,14 @@ static void check_groups(struct doctor *doctor)
     for (int32_t i = 0; i < count; i++)
         if (lags[i].age_ms > LAG_MS)
             find(doctor,
-                 TEXT(doctor, "group %.*s is %lld minutes behind in %.*s-%d, by %lld records",
+                 TEXT(doctor, "group %.*s has a lag of %lld minutes in %.*s-%d (%lld records)",
                       STR_ARG(lags[i].group), (long long)(lags[i].age_ms / 60000), STR_ARG(lags[i].topic),
                       lags[i].partition, (long long)lags[i].records),
-                 "It reads more slowly than others write, or stands still. What gets older than retention.ms "
-                 "is gone unread.",
+                 "The consumers are slower than the producers, or have stalled. Records older than "
+                 "retention.ms are deleted even if they were not consumed.",
                  TEXT(doctor,
-                      "cairn group describe %.*s names the member that reads it: look at its log. More "
-                      "members help if it is slow, up to one for each partition",
+                      "cairn group describe %.*s shows the assigned consumer; check its log. If it is slow, "
+                      "add consumers, up to one per partition",
                       STR_ARG(lags[i].group)));
 }
 
@@ -328,8 +331,8 @@ static bool check_quorum(struct doctor *doctor)
     int64_t heard = env_wall(&doctor->client->shell.env);
     if (!quorum) {
         find(doctor, STR("the metadata quorum has no leader"),
-             "There is no active controller: nothing can be created or changed, and no partition gets a new "
-             "leader.",
+             "There is no active controller: metadata cannot be changed, and no partition leaders are "
+             "elected.",
              STR("start controllers until more than half of controller.quorum.voters are up"));
         return false;
     }
@@ -339,29 +342,35 @@ static bool check_quorum(struct doctor *doctor)
     for (int32_t i = 0; i < quorum->current_voters.count; i++) {
         const struct describe_quorum_response_current_voter *voter = &quorum->current_voters.items[i];
         if (has_new_disk(quorum, voter))
-            find(
-                doctor, TEXT(doctor, "controller %d has lost its disk and only observes", voter->replica_id),
-                "It counts as a voter and cannot vote. One more that fails may stop all changes of metadata.",
-                TEXT(doctor, "cairn quorum remove %d, then cairn quorum add %d@HOST:PORT", voter->replica_id,
-                     voter->replica_id));
+            find(doctor,
+                 TEXT(doctor,
+                      "controller %d has a new directory id (its disk was replaced or erased) and is only an "
+                      "observer",
+                      voter->replica_id),
+                 "It counts as a voter but cannot vote. Another controller failure may stop all metadata "
+                 "changes.",
+                 TEXT(doctor, "cairn quorum remove %d, then cairn quorum add %d@HOST:PORT", voter->replica_id,
+                      voter->replica_id));
         else if (voter->log_end_offset < 0 || voter->last_fetch_timestamp < there - BEHIND_MS)
-            find(doctor, TEXT(doctor, "controller %d does not take part in the quorum", voter->replica_id),
-                 "It counts as a voter. One more that fails may stop all changes of metadata.",
-                 TEXT(doctor, "start it; if it is gone for good: cairn quorum remove %d", voter->replica_id));
+            find(doctor,
+                 TEXT(doctor, "controller %d is not fetching from the quorum leader", voter->replica_id),
+                 "It still counts as a voter. Another controller failure may stop all metadata changes.",
+                 TEXT(doctor, "start it; if it is permanently lost: cairn quorum remove %d",
+                      voter->replica_id));
         else if (voter->last_caught_up_timestamp < there - BEHIND_MS)
             find(doctor,
-                 TEXT(doctor, "controller %d is %lld records behind", voter->replica_id,
+                 TEXT(doctor, "controller %d lags the metadata log by %lld records", voter->replica_id,
                       (long long)(quorum->high_watermark - voter->log_end_offset)),
-                 "It cannot take over before it has caught up.",
-                 STR("look at its disk and its network; `cairn quorum describe` shows how far it is"));
+                 "It cannot become the active controller until it has caught up.",
+                 STR("check its disk and network; `cairn quorum describe` shows its lag"));
     }
     /* It told its time somewhere in between, and an answer may have been slow. */
     int64_t differs = there > heard ? there - heard : asked - there;
     if (there > 0 && differs > CLOCK_MS)
         find(doctor,
-             TEXT(doctor, "the clock of controller %d differs from the one here by %lld ms",
+             TEXT(doctor, "the clock of controller %d differs from this machine's clock by %lld ms",
                   quorum->leader_id, (long long)differs),
-             "Retention, reading from a time on, and lag in seconds go by these clocks.",
+             "Retention, offset lookups by timestamp and lag in seconds depend on these clocks.",
              STR("run chrony or another NTP client on all machines"));
     return true;
 }
@@ -393,8 +402,9 @@ static void check_disks(struct doctor *doctor, int32_t broker)
         const struct describe_log_dirs_response_result *dir = &response->results.items[i];
         int64_t used = dir->total_bytes > 0 ? 100 - dir->usable_bytes / (dir->total_bytes / 100 + 1) : 0;
         if (dir->error_code)
-            find(doctor, TEXT(doctor, "%.*s on broker %d has failed", STR_ARG(dir->log_dir), broker),
-                 "The broker has given this directory up, with the replicas in it.",
+            find(doctor,
+                 TEXT(doctor, "log directory %.*s on broker %d has failed", STR_ARG(dir->log_dir), broker),
+                 "The log directory and all replicas in it are offline.",
                  TEXT(doctor, "repair or replace the disk, then restart broker %d", broker));
         else if (used >= FULL_PERCENT)
             find(doctor,
@@ -402,7 +412,8 @@ static void check_disks(struct doctor *doctor, int32_t broker)
                       (long long)used),
                  "When it is full the broker cannot write, and its replicas go offline.",
                  TEXT(doctor,
-                      "keep less of the largest topic: cairn config set retention.ms=... --topic %.*s",
+                      "reduce the retention of the largest topic: cairn config set retention.ms=... --topic "
+                      "%.*s",
                       STR_ARG(largest_topic(dir))));
     }
 }
@@ -424,7 +435,7 @@ int cli_doctor(const struct args *args)
         }
     bool well = doctor.table.cells.count == 0;
     if (well && !doctor.table.json)
-        printf("All is well with %d brokers and %zu topics.\n", doctor.patient_count,
+        printf("No problems found in %d brokers and %zu topics.\n", doctor.patient_count,
                doctor.min_insync.count);
     table_print(&doctor.table);
     map_free(&doctor.min_insync);

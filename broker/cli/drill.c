@@ -98,7 +98,7 @@ static bool strike(struct drill *drill)
     bool controller = cluster_controller(workload->client) == drill->victim;
     pid_t pid = found ? local_pid(drill->dir, drill->victim) : 0;
     if (!pid) {
-        fprintf(stderr, "cairn: there is no process of node %d in %s\n", drill->victim, drill->dir);
+        fprintf(stderr, "cairn: node %d of the cluster in %s is not running\n", drill->victim, drill->dir);
         return false;
     }
     workload_begin(workload);
@@ -154,7 +154,8 @@ static bool find_nodes(struct drill *drill, struct buf *servers)
     if (drill->node_count >= WORKLOAD_REPLICAS)
         return true;
     fprintf(stderr,
-            "cairn: a drill needs %d nodes; in %s %d are running. Start them: cairn dev --dir %s --detach\n",
+            "cairn: a drill needs %d nodes, but the cluster in %s has %d running. Start them: cairn dev "
+            "--dir %s --detach\n",
             WORKLOAD_REPLICAS, drill->dir, drill->node_count, drill->dir);
     return false;
 }
@@ -178,15 +179,15 @@ int cli_drill(const struct args *args)
         while (known < FAULTS && strcmp(name, fault_names[known]) != 0)
             known++;
         if (known == FAULTS) {
-            fprintf(stderr, "cairn: the faults are kill-leader, kill-controller, pause and roll, not %s\n",
+            fprintf(stderr, "cairn: FAULT must be kill-leader, kill-controller, pause or roll, not %s\n",
                     name);
             return 2;
         }
     }
     const char *named = getenv("CAIRN_BOOTSTRAP");
     if (named && *named && !arg_text(args, "--dir", NULL)) {
-        fprintf(stderr,
-                "cairn: a drill does not go by CAIRN_BOOTSTRAP: say by --dir whose processes it kills\n");
+        fprintf(stderr, "cairn: a drill does not use CAIRN_BOOTSTRAP; use --dir to select the local cluster "
+                        "whose processes it kills\n");
         return 2;
     }
     if (!find_nodes(&drill, &servers))
@@ -235,7 +236,7 @@ static bool end_round(struct workload *workload, bool json)
     workload_gaps(workload, &write_gap, &read_gap);
     workload_begin(workload);
     printf(json ? "{\"write_gap_ms\":%lld,\"read_gap_ms\":%lld}\n"
-                : "The longest gaps: writing %lld ms, reading %lld ms\n",
+                : "Longest gaps: produce %lld ms, consume %lld ms\n",
            (long long)write_gap, (long long)read_gap);
     fflush(stdout);
     return true;
@@ -244,7 +245,8 @@ static bool end_round(struct workload *workload, bool json)
 /* What cannot be written can hardly be read: the counting waits for whoever has broken it. */
 static void await_mending(struct workload *workload, bool json)
 {
-    fprintf(stderr, "cairn: a partition cannot be written any more. Mend the cluster, then end the input\n");
+    fprintf(stderr, "cairn: producing to a partition has failed. Restore the cluster, then press Ctrl-D to "
+                    "count lost records\n");
     printf(json ? "{\"stuck\":true}\n" : "");
     fflush(stdout);
     while (lines_typed() >= 0 && !workload_interrupted())

@@ -16,14 +16,14 @@ int cli_explain(const char *word)
         if (!name[size] || strncmp(name, word, size) != 0 || (word[size] && strcmp(word + size, "s") != 0))
             continue;
         if (!found)
-            fprintf(stderr, "cairn: `%.*s` wants one of these words behind it:\n", (int)size, word);
+            fprintf(stderr, "cairn: `%.*s` needs a subcommand:\n", (int)size, word);
         fprintf(stderr, "  cairn %s%s%s\n", name, *commands[i].usage ? " " : "", commands[i].usage);
         found = true;
     }
     if (found)
         return 2;
     bool near = guess.best && guess.away <= 2;
-    fprintf(stderr, "cairn: there is no command %s%s%s%s `cairn help` lists all.\n", word,
+    fprintf(stderr, "cairn: unknown command %s%s%s%s `cairn help` lists all commands.\n", word,
             near ? "; did you mean " : ".", near ? guess.best : "", near ? "?" : "");
     return 2;
 }

@@ -47,7 +47,7 @@ static void read_more(struct input *input)
 {
     size_t left = input->data.size - input->at;
     if (left > LINE_MAX_SIZE) {
-        fprintf(stderr, "cairn: a line has more than %d bytes\n", LINE_MAX_SIZE);
+        fprintf(stderr, "cairn: an input line is longer than the limit of %d bytes\n", LINE_MAX_SIZE);
         exit(1);
     }
     if (input->at)
@@ -57,7 +57,7 @@ static void read_more(struct input *input)
     buf_reserve(&input->data, READ_SIZE);
     ssize_t got = read(STDIN_FILENO, input->data.data + left, input->data.cap - left);
     if (got < 0 && errno != EINTR && errno != EAGAIN) {
-        fprintf(stderr, "cairn: standard input: %s\n", strerror(errno));
+        fprintf(stderr, "cairn: cannot read standard input: %s\n", strerror(errno));
         exit(1);
     }
     input->data.size += got > 0 ? (size_t)got : 0;

@@ -33,7 +33,7 @@ static const struct offset_fetch_response_group *fetch_offsets(struct group_view
 {
     int16_t error;
     const struct offset_fetch_response_group *offsets = group_view_offsets(view, &error);
-    if (client_complain("cannot get the offsets of", str_of(view->name), error, STR_NULL))
+    if (client_complain("cannot fetch the committed offsets of group", str_of(view->name), error, STR_NULL))
         exit(1);
     return offsets;
 }
@@ -245,7 +245,7 @@ static int move_shared(struct group_view *view, const struct routed_topic *topic
     for (int32_t t = 0; t < response->responses.count; t++)
         for (int32_t p = 0; !error && p < response->responses.items[t].partitions.count; p++)
             error = response->responses.items[t].partitions.items[p].error_code;
-    return client_complain("cannot move", str_of(view->name), error, STR_NULL);
+    return client_complain("cannot reset the offsets of group", str_of(view->name), error, STR_NULL);
 }
 
 static int commit(struct group_view *view, const struct routed_topic *topic, const int64_t *places)
@@ -265,8 +265,9 @@ static int commit(struct group_view *view, const struct routed_topic *topic, con
     const struct offset_commit_response_topic *moved = client_first(response->topics);
     for (int32_t p = 0; p < moved->partitions.count; p++)
         if (moved->partitions.items[p].error_code)
-            return client_complain("cannot move", str_of(view->name), moved->partitions.items[p].error_code,
-                                   STR("a group with living members keeps its own offsets"));
+            return client_complain("cannot reset the offsets of group", str_of(view->name),
+                                   moved->partitions.items[p].error_code,
+                                   STR("offsets can be reset only while the group has no active members"));
     return 0;
 }
 
@@ -279,7 +280,7 @@ int cli_group_reset(const struct args *args)
     bool execute = arg_flag(args, "--execute");
     int status = 0;
     if (!to || !arg_text(args, "--topic", NULL)) {
-        fprintf(stderr, "cairn: --topic and --to say what moves, and where to\n");
+        fprintf(stderr, "cairn: --topic and --to are required\n");
         return 2;
     }
     struct when when = when_parse("--to", to, env_wall(&client->shell.env));
@@ -304,7 +305,7 @@ int cli_group_reset(const struct args *args)
     }
     table_print(&table);
     if (!execute)
-        fprintf(stderr, "Nothing was changed: add --execute.\n");
+        fprintf(stderr, "Dry run: nothing was changed. Add --execute to apply the changes.\n");
     group_view_free(view);
     routes_free(&routes);
     client_close(client);

@@ -82,8 +82,8 @@ static bool has_left_nothing(struct str former, const char *home)
     if (access(here, F_OK) == 0 || access(there, F_OK) != 0)
         return true;
     fprintf(stderr,
-            "cairn: %sserver.properties names %s, but the node's data belongs in %s. Move or link it there, "
-            "or make that directory to begin with none.\n",
+            "cairn: log.dirs in %sserver.properties is %s, but the node's data must be in %s. Move or link "
+            "the data there, or create that directory to start with no data.\n",
             home, there, here);
     return false;
 }
@@ -163,8 +163,8 @@ static bool is_free(const char *path, const char *host, int port)
 {
     int fd = shell_bind(host, port);
     if (fd < 0)
-        fprintf(stderr, "cairn: cannot listen on %s:%d: %s. It stands in %s.\n", *host ? host : "*", port,
-                strerror(errno), path);
+        fprintf(stderr, "cairn: cannot listen on %s:%d: %s. The address is configured in %s.\n",
+                *host ? host : "*", port, strerror(errno), path);
     else
         close(fd);
     return fd >= 0;

@@ -77,5 +77,7 @@ const char *probe_ask_http(const struct probe *probe)
     close(fd);
     if (!answered)
         return "the node's admin listener does not respond";
-    return memcmp(status, ready, sizeof status) == 0 ? NULL : "/readyz of the node's admin listener says why";
+    return memcmp(status, ready, sizeof status) == 0
+               ? NULL
+               : "see /readyz on the node's admin listener for the reason";
 }

@@ -26,7 +26,7 @@ static bool read_shape(const struct args *args, struct shape *shape)
     for (int at = 0; (text = arg_next(args, "--header", &at));) {
         const char *equals = strchr(text, '=');
         if (!equals) {
-            fprintf(stderr, "cairn: --header wants NAME=VALUE, not %s\n", text);
+            fprintf(stderr, "cairn: --header must be NAME=VALUE, not %s\n", text);
             return false;
         }
         vec_push(&shape->headers,
@@ -76,7 +76,8 @@ int cli_produce(const struct args *args)
     routes.find_ms = how.give_up_ms < CALL_MS ? how.give_up_ms : CALL_MS;
     struct routed_topic *topic = routes_find(&routes, arg_operand(args, &at), true);
     if (shape.partition >= topic->count) {
-        fprintf(stderr, "cairn: %s has partitions 0 to %d\n", topic->name, topic->count - 1);
+        fprintf(stderr, "cairn: invalid --partition: topic %s has partitions 0 to %d\n", topic->name,
+                topic->count - 1);
         return 1;
     }
     struct writer *writer = writer_new(&routes, topic, &how);
@@ -85,7 +86,7 @@ int cli_produce(const struct args *args)
     feed_run(&feed);
     bool failed = writer->failure.size;
     if (failed)
-        fprintf(stderr, "cairn: not everything was written: %.*s\n", (int)writer->failure.size,
+        fprintf(stderr, "cairn: failed to produce some records: %.*s\n", (int)writer->failure.size,
                 writer->failure.data);
     if (table.json && !failed) {
         table_text(&table, str_of(topic->name));

@@ -55,7 +55,7 @@ find_voter(const struct describe_quorum_response_partition *quorum, int32_t id)
     for (int32_t i = 0; i < quorum->current_voters.count; i++)
         if (quorum->current_voters.items[i].replica_id == id)
             return &quorum->current_voters.items[i];
-    fprintf(stderr, "cairn: there is no voter %d; `cairn quorum describe` shows them\n", id);
+    fprintf(stderr, "cairn: node %d is not a voter; `cairn quorum describe` lists the voters\n", id);
     exit(1);
 }
 
@@ -68,7 +68,7 @@ int cli_quorum_describe(const struct args *args)
     const struct describe_quorum_response_partition *quorum = quorum_partition(response);
     client_close(client);
     if (!quorum) {
-        fprintf(stderr, "cairn: the quorum has no leader at the moment\n");
+        fprintf(stderr, "cairn: the metadata quorum has no leader at the moment\n");
         return 1;
     }
     struct table table = table_of(args, "node role epoch end lag directory address");
@@ -137,11 +137,10 @@ int cli_quorum_add(const struct args *args)
     request->voter_directory_id = observer_directory(cluster_quorum(client, &arena), request->voter_id);
     client_exit_if_no_controller(client);
     if (uuid_is_zero(request->voter_directory_id)) {
-        fprintf(
-            stderr,
-            "cairn: cannot add %s: no controller %d without a vote follows the quorum. Start it first, and "
-            "see `cairn quorum describe`\n",
-            who, place.id);
+        fprintf(stderr,
+                "cairn: cannot add %s: controller %d is not an observer of the metadata quorum. Start it "
+                "first, and check with `cairn quorum describe`\n",
+                who, place.id);
         exit(1);
     }
     wire_array(&arena, &request->listeners, add_raft_voter_request_listener, 1);
@@ -208,7 +207,7 @@ static _Noreturn void give_up(const struct update *update, const char *why)
 static _Noreturn void give_up_for_now(struct update *update, const char *why)
 {
     give_up(update, arena_printf(&update->arena,
-                                 "%s; try again. If that lasts, name the address in the voter's "
+                                 "%s; try again. If the error persists, set the address in the voter's "
                                  "advertised.listeners and restart it",
                                  why)
                         .data);
@@ -249,7 +248,7 @@ static void check_node_id(struct update *update)
         ask(update, update->place.id, API_DESCRIBE_CONFIGS, 4, &request);
     const struct describe_configs_response_result *result = client_first(response->results);
     if (result->error_code == KE_INVALID_REQUEST)
-        give_up(update, "another node listens there");
+        give_up(update, "a node with a different node.id listens at that address");
     give_up_on(update, result->error_code, result->error_message);
 }
 
@@ -264,10 +263,10 @@ static struct place visit_voter(struct update *update)
     const struct describe_cluster_response *found = controllers_by(update, update->place.id);
     give_up_on(update, found->error_code, found->error_message);
     if (!str_eq(found->cluster_id, meant->cluster_id))
-        give_up(update, "a node of another cluster listens there");
+        give_up(update, "a node of another cluster listens at that address");
     check_node_id(update);
     if (found->controller_id < 0)
-        give_up_for_now(update, "it knows no leader of the quorum at the moment");
+        give_up_for_now(update, "it does not know the quorum leader at the moment");
     return controller_place(found, found->controller_id);
 }
 
@@ -282,7 +281,7 @@ static void check_reach(struct update *update, const struct describe_quorum_resp
             other.id != update->place.id && !host_is_loopback(arena_str(&update->arena, other.host).data);
     }
     if (host_is_everywhere(host) || (apart && host_is_loopback(host)))
-        give_up(update, "name the address by which other machines find it");
+        give_up(update, "use an address that other machines can reach, not a wildcard or loopback address");
 }
 
 static void visit_leader(struct update *update, struct place leader)
@@ -293,9 +292,10 @@ static void visit_leader(struct update *update, struct place leader)
         ask(update, leader.id, API_DESCRIBE_QUORUM, 2, quorum_request(&update->arena));
     const struct describe_quorum_response_partition *quorum = quorum_partition(response);
     if (!quorum)
-        give_up_for_now(update, "the leader of the quorum has changed");
+        give_up_for_now(update, "the quorum leader has changed");
     if (voter_place(response, leader.id).port != leader.port) /* Each listener tells of those of its name. */
-        give_up(update, "that is not the first of its controller.listener.names, which the quorum uses");
+        give_up(update, "the address must belong to the first listener in its controller.listener.names, "
+                        "which the quorum uses");
     check_reach(update, response);
     update->leader_id = leader.id;
     update->epoch = quorum->leader_epoch;
@@ -319,7 +319,7 @@ static void tell_leader(struct update *update)
     int16_t error = response->error_code;
     if (error == KE_REQUEST_TIMED_OUT || error == KE_NOT_LEADER_OR_FOLLOWER ||
         error == KE_FENCED_LEADER_EPOCH)
-        give_up_for_now(update, "an election or another change is under way");
+        give_up_for_now(update, "a leader election or another voter change is in progress");
     give_up_on(update, error, STR_NULL);
 }
 
@@ -337,7 +337,7 @@ static void await_commit(struct update *update)
         if (quorum->high_watermark >= end && find_voter(quorum, update->place.id)->log_end_offset >= end)
             return;
     }
-    give_up_for_now(update, "the change was not confirmed, and may or may not hold");
+    give_up_for_now(update, "the change was not confirmed and may or may not have been committed");
 }
 
 /* Having read of the change, it goes by it, or else by its settings. */
@@ -347,12 +347,11 @@ static void check_consent(struct update *update)
     give_up_on(update, cluster->error_code, cluster->error_message);
     struct place own = controller_place(cluster, update->place.id);
     if (own.port != update->place.port || !str_eq(own.host, update->place.host))
-        give_up(update,
-                arena_printf(
-                    &update->arena,
-                    "its own settings say %.*s:%d, and it takes the change back. Change those and restart it",
-                    STR_ARG(own.host), own.port)
-                    .data);
+        give_up(update, arena_printf(&update->arena,
+                                     "its own config advertises %.*s:%d, so it reverts the change. Update "
+                                     "its config and restart it",
+                                     STR_ARG(own.host), own.port)
+                            .data);
 }
 
 int cli_quorum_update(const struct args *args)

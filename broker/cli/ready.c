@@ -74,7 +74,7 @@ int cli_ready(const struct args *args)
 {
     bool self = arg_flag(args, "--self"), json = arg_json(args);
     if (self && arg_text(args, "--brokers", NULL)) {
-        fprintf(stderr, "cairn: --self does not look at the others: --self or --brokers\n");
+        fprintf(stderr, "cairn: use either --self or --brokers, not both: --self checks only one broker\n");
         return 2;
     }
     if (!self && arg_text(args, "--server-config", NULL)) {

@@ -72,15 +72,16 @@ static bool print_plan(struct rebalance *it)
         printf("\n");
     print_brokers(it);
     if (!json && sum.leads)
-        printf("\n%lld partitions only get another first leader.", (long long)sum.leads);
+        printf("\n%lld partitions change only their preferred leader.", (long long)sum.leads);
     if (json)
         printf("}\n");
     else if (any)
-        printf("\n%lld replicas move, %s in all.\n", (long long)sum.replicas, size_print(sum.bytes, bytes));
+        printf("\n%lld replicas to move, %s in total.\n", (long long)sum.replicas,
+               size_print(sum.bytes, bytes));
     else
         printf(arg_text(it->args, "--exclude-broker", NULL)
-                   ? "\nNothing moves.\n"
-                   : "\nThe brokers carry about the same: nothing has to move.\n");
+                   ? "\nNo replicas to move.\n"
+                   : "\nThe brokers are balanced: no replicas to move.\n");
     return any;
 }
 
@@ -94,11 +95,12 @@ static int complain_stuck(struct rebalance *it)
             const struct balance_broker *broker = &it->balance.brokers[home];
             if (broker->role != BALANCE_LEAVES)
                 continue;
-            fprintf(stderr, "cairn: %lld replicas cannot leave broker %d, like %.*s-%d: %s\n",
+            fprintf(stderr, "cairn: %lld replicas cannot be moved off broker %d, for example %.*s-%d: %s\n",
                     (long long)broker->after.replicas, it->carriers.items[home].id,
                     STR_ARG(it->carried.items[i].topic), it->carried.items[i].partition,
-                    partition->stuck ? "it has no leader to copy it from"
-                                     : "no other broker that takes replicas lacks it and has room for it");
+                    partition->stuck
+                        ? "the partition has no leader to replicate from"
+                        : "every other eligible broker already has a replica of it or lacks disk space");
             return 1;
         }
     }
@@ -111,7 +113,7 @@ static int cancel(struct rebalance *it, const moving_partitions *moving)
 {
     struct table table = table_of(it->args, "topic partition");
     if (!moving->topics.count && !table.json)
-        printf("Nothing moves.\n");
+        printf("No partition reassignment is in progress.\n");
     int status = moving->topics.count ? rebalance_cancel(it, moving, &table) : 0;
     table_print_if_json(&table);
     return rebalance_finish(it) | status;
@@ -146,9 +148,10 @@ static int complain_left(struct rebalance *it)
         rebalance_look(it);
     }
     if (count_left(it))
-        fprintf(stderr, "cairn: %d replicas are still on brokers that should have none\n", count_left(it));
+        fprintf(stderr, "cairn: %d replicas are still on excluded brokers\n", count_left(it));
     if (count_unseen(it))
-        fprintf(stderr, "cairn: %d of them are of topics that you may not describe\n", count_unseen(it));
+        fprintf(stderr, "cairn: %d of them belong to topics that you are not authorized to describe\n",
+                count_unseen(it));
     return count_left(it) > 0;
 }
 
@@ -177,11 +180,12 @@ int cli_rebalance(const struct args *args)
     bool run = arg_flag(args, "--execute"), back = arg_flag(args, "--cancel");
     int64_t throttle = arg_int(args, "--throttle", -1, 1, INT64_MAX);
     if (run + back + arg_flag(args, "--dry-run") > 1 || (throttle >= 0 && !run)) {
-        fprintf(stderr, "cairn: one of --dry-run, --execute and --cancel; --throttle goes with --execute\n");
+        fprintf(stderr,
+                "cairn: use only one of --dry-run, --execute and --cancel; --throttle requires --execute\n");
         return 2;
     }
     if (back && arg_text(args, "--exclude-broker", NULL)) {
-        fprintf(stderr, "cairn: --cancel takes back all moves: it goes without --exclude-broker\n");
+        fprintf(stderr, "cairn: --cancel cancels all reassignments; use it without --exclude-broker\n");
         return 2;
     }
     it.client = client_open(args);
@@ -196,9 +200,9 @@ int cli_rebalance(const struct args *args)
         bool any = print_plan(&it);
         status = complain_stuck(&it);
         if (moving->topics.count)
-            fprintf(stderr, "Partitions move already; the plan takes them for where they go.\n");
+            fprintf(stderr, "A reassignment is already in progress; the plan assumes that it completes.\n");
         if (any)
-            fprintf(stderr, "Nothing was changed: add --execute.\n");
+            fprintf(stderr, "Dry run: nothing was changed. Add --execute to apply the changes.\n");
     }
     rebalance_forget(&it);
     client_close(it.client);

@@ -31,7 +31,8 @@ static void exclude_brokers(struct rebalance *it)
         if (!place && it->looked) /* It was known only by its replicas, and they have gone. */
             continue;
         if (!place) {
-            fprintf(stderr, "cairn: there is no broker %d\n", id);
+            fprintf(stderr,
+                    "cairn: broker %d is not registered; `cairn cluster describe` lists the brokers\n", id);
             exit(1);
         }
         it->brokers.items[place - 1].role = BALANCE_LEAVES;
@@ -83,7 +84,8 @@ const moving_partitions *rebalance_moving(struct client *client, struct arena *a
     request->topics.count = -1;
     const moving_partitions *moving =
         client_must_ask(client, ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS, 0, request, arena);
-    if (client_complain("cannot see", STR("what moves"), moving->error_code, moving->error_message))
+    if (client_complain("cannot describe", STR("partition reassignments"), moving->error_code,
+                        moving->error_message))
         exit(1);
     return moving;
 }
@@ -132,7 +134,7 @@ static void weigh_broker(struct rebalance *it, struct carrier *carrier, struct b
         return;
     }
     const struct describe_log_dirs_response *response = answer;
-    if (client_complain("cannot see", STR("how large partitions are"), response->error_code, STR_NULL))
+    if (client_complain("cannot describe", STR("log directories"), response->error_code, STR_NULL))
         exit(1);
     for (int32_t d = 0; d < response->results.count; d++) {
         const struct describe_log_dirs_response_result *dir = &response->results.items[d];

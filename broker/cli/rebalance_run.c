@@ -21,14 +21,14 @@ static int send_moves(struct rebalance *it, const struct alter_partition_reassig
     const struct alter_partition_reassignments_response *response =
         client_must_ask(it->client, ANY_BROKER, API_ALTER_PARTITION_REASSIGNMENTS, 1, request, &it->arena);
     int status =
-        client_complain("cannot move", STR("partitions"), response->error_code, response->error_message);
+        client_complain("cannot reassign", STR("partitions"), response->error_code, response->error_message);
     for (int32_t t = 0; t < response->responses.count; t++)
         for (int32_t p = 0; p < response->responses.items[t].partitions.count; p++) {
             const struct alter_partition_reassignments_response_partition *result =
                 &response->responses.items[t].partitions.items[p];
             if (result->error_code !=
                 KE_NO_REASSIGNMENT_IN_PROGRESS) /* It has arrived before we took it back. */
-                status |= client_complain("cannot move",
+                status |= client_complain("cannot reassign",
                                           arena_printf(&it->arena, "%.*s-%d",
                                                        STR_ARG(response->responses.items[t].name),
                                                        result->partition_index),
@@ -56,8 +56,8 @@ static int limit(struct rebalance *it, struct copy *copies, size_t count, int64_
     for (size_t i = 0; i < count; i++)
         drop_gone(it, &copies[i]);
     config_answer *refusal = rate < 0 ? NULL : throttle_copies(it->client, &it->arena, copies, count, rate);
-    return refusal ? client_complain("cannot throttle", refusal->resource_name, refusal->error_code,
-                                     refusal->error_message)
+    return refusal ? client_complain("cannot set the replication throttle of", refusal->resource_name,
+                                     refusal->error_code, refusal->error_message)
                    : 0;
 }
 
@@ -202,17 +202,19 @@ void rebalance_follow(struct rebalance *it)
     struct progress left = look_ahead(it), all = left;
     int64_t next_ms = 0;
     if (left.partitions)
-        fprintf(stderr,
-                "The cluster moves %lld partitions. It goes on when this command ends, and the same\n"
-                "command follows it again; `cairn rebalance --cancel` takes back what has not arrived.\n",
-                (long long)left.partitions);
+        fprintf(
+            stderr,
+            "Reassigning %lld partitions. The reassignment continues if this command exits; run it again\n"
+            "to follow the progress. `cairn rebalance --cancel` cancels the unfinished reassignments.\n",
+            (long long)left.partitions);
     for (; left.partitions; left = look_ahead(it)) {
         char bytes[SIZE_TEXT];
         if (typed || client_now(it->client) >= next_ms) {
             if (typed)
                 terminal_erase_line();
-            fprintf(stderr, "%lld of %lld partitions still move, %s to go%s", (long long)left.partitions,
-                    (long long)all.partitions, size_print(left.bytes, bytes), typed ? "" : "\n");
+            fprintf(stderr, "%lld of %lld partitions are still being reassigned, %s remaining%s",
+                    (long long)left.partitions, (long long)all.partitions, size_print(left.bytes, bytes),
+                    typed ? "" : "\n");
             next_ms = client_now(it->client) + TELL_MS;
         }
         cluster_pause(it->client, PAUSE_MS);
@@ -256,7 +258,7 @@ static int lift_throttles(struct rebalance *it)
     for (int32_t i = 0; i < it->balance.broker_count && any && !refusal; i++)
         if (client_peer(it->client, it->carriers.items[i].id))
             refusal = throttle_lift_broker(it->client, &it->arena, it->carriers.items[i].id);
-    return refusal ? client_complain("cannot lift the throttle of", refusal->resource_name,
+    return refusal ? client_complain("cannot remove the replication throttle of", refusal->resource_name,
                                      refusal->error_code, refusal->error_message)
                    : 0;
 }

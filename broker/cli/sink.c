@@ -37,7 +37,7 @@ bool sink_flush(void *context)
         ssize_t done = write(STDOUT_FILENO, sink->data.data + at, sink->data.size - at);
         sink->closed = done < 0 && errno != EINTR;
         if (sink->closed && errno != EPIPE)
-            fprintf(stderr, "cairn: standard output: %s\n", strerror(errno));
+            fprintf(stderr, "cairn: cannot write to standard output: %s\n", strerror(errno));
         at += done > 0 ? (size_t)done : 0;
     }
     sink->data.size = 0;

@@ -32,12 +32,13 @@ static void put_time(struct table *table, int64_t wall_ms)
 
 static int complain(int16_t error)
 {
-    return client_complain("tokens", STR_NULL, error,
-                           error == KE_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
-                               ? STR("they are for users who came with a password or a certificate")
-                           : error == KE_DELEGATION_TOKEN_AUTH_DISABLED
-                               ? STR("all nodes need the same delegation.token.secret.key")
-                               : STR_NULL);
+    return client_complain(
+        "delegation token request failed", STR_NULL, error,
+        error == KE_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
+            ? STR("token requests require authentication with a password or a client certificate")
+        : error == KE_DELEGATION_TOKEN_AUTH_DISABLED
+            ? STR("all nodes need the same delegation.token.secret.key")
+            : STR_NULL);
 }
 
 /* ---- create ---- */

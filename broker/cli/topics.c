@@ -30,7 +30,7 @@ int cli_topic_create(const struct args *args)
         for (int c = 0, n = 0; (setting = arg_next(args, "--config", &c)); n++) {
             const char *equals = strchr(setting, '=');
             if (!equals) {
-                fprintf(stderr, "cairn: --config wants NAME=VALUE, not %s\n", setting);
+                fprintf(stderr, "cairn: --config must be NAME=VALUE, not %s\n", setting);
                 return 2;
             }
             topic->configs.items[n].name = (struct str){setting, (int32_t)(equals - setting)};

@@ -51,8 +51,8 @@ int cli_txn_describe(const struct args *args)
             client_must_ask(client, topic->partitions[p].leader, API_DESCRIBE_PRODUCERS, 0, request, &arena);
         const struct describe_producers_response_partition *partition =
             client_first(client_first(response->topics)->partitions);
-        status |= client_complain("cannot see the producers of", str_of(topic->name), partition->error_code,
-                                  partition->error_message);
+        status |= client_complain("cannot describe the producers of", str_of(topic->name),
+                                  partition->error_code, partition->error_message);
         for (int32_t i = 0; i < partition->active_producers.count; i++) {
             const struct describe_producers_response_active_producer *producer =
                 &partition->active_producers.items[i];
@@ -92,14 +92,14 @@ int cli_txn_abort(const struct args *args)
     marker->topics.items[0].partition_indexes.items = &partition;
     marker->topics.items[0].partition_indexes.count = 1;
     if (marker->producer_id < 0 || marker->producer_epoch < 0) {
-        fprintf(stderr, "cairn: --producer and --epoch are needed; `cairn txn describe %s` shows them\n",
+        fprintf(stderr, "cairn: --producer and --epoch are required; `cairn txn describe %s` shows them\n",
                 topic->name);
         return 2;
     }
     const struct write_txn_markers_response *response = client_must_ask(
         client, topic->partitions[partition].leader, API_WRITE_TXN_MARKERS, 1, request, &arena);
     int status = client_complain(
-        "cannot abort in", str_of(topic->name),
+        "cannot abort the transaction in", str_of(topic->name),
         client_first(client_first(client_first(response->markers)->topics)->partitions)->error_code,
         STR_NULL);
     struct table table = table_of(args, "topic partition producer epoch");

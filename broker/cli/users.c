@@ -53,7 +53,7 @@ static int mechanism_of(const struct args *args)
     int mechanism = sasl_find(str_of(arg_text(args, "--mechanism", "SCRAM-SHA-512")));
     if (mechanism >= SASL_SCRAM_256)
         return mechanism;
-    fprintf(stderr, "cairn: --mechanism: choose SCRAM-SHA-256 or SCRAM-SHA-512\n");
+    fprintf(stderr, "cairn: --mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512\n");
     exit(2);
 }
 
@@ -86,7 +86,7 @@ int cli_user_add(const struct args *args)
 {
     char line[1024];
     if (!fgets(line, sizeof line, stdin) || line[strcspn(line, "\r\n")] == '\0') {
-        fprintf(stderr, "cairn: the password has to be the first line of the standard input\n");
+        fprintf(stderr, "cairn: no password given; pass it as the first line of standard input\n");
         return 1;
     }
     return change(args, (struct str){line, (int32_t)strcspn(line, "\r\n")});

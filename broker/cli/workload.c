@@ -159,7 +159,8 @@ static void delete_topic(struct workload *workload)
     request->topics.items[0].name = str_of(workload->name);
     request->timeout_ms = CALL_MS;
     if (client_ask(workload->client, ANY_BROKER, API_DELETE_TOPICS, 6, request, &arena, &response))
-        fprintf(stderr, "cairn: %s is left behind\n", workload->name);
+        fprintf(stderr, "cairn: cannot delete the test topic %s; delete it with `cairn topic delete`\n",
+                workload->name);
     arena_free(&arena);
 }
 
@@ -248,7 +249,7 @@ bool workload_end(struct workload *workload)
     if (good)
         delete_topic(workload);
     else
-        fprintf(stderr, "cairn: %s is kept for a closer look\n", workload->name);
+        fprintf(stderr, "cairn: keeping the test topic %s for inspection\n", workload->name);
     return good;
 }
 

@@ -60,11 +60,10 @@ static void on_lost(struct peer *peer)
         return;
     contact->settled = true;
     if (!contact->client->complained)
-        fprintf(
-            stderr,
-            "cairn: broker %d cannot be reached at %s:%d, which the cluster tells for it. Is it up, and does "
-            "that lead there from here? See advertised.listeners\n",
-            contact->id, peer->host, peer->port);
+        fprintf(stderr,
+                "cairn: broker %d cannot be reached at its advertised address %s:%d. Check that it is "
+                "running and that its advertised.listeners is reachable from this machine\n",
+                contact->id, peer->host, peer->port);
 }
 
 static void watch_contact(struct client *client, struct peer *peer, int32_t id)
@@ -313,29 +312,32 @@ static const char *reason(const struct client *client)
 {
     const struct peer *peer = client->silent;
     if (!client->silence)
-        return "nothing comes back";
+        return "the request is still pending";
     if (peer->refused && peer->gone)
-        return "nobody listens there. Is the broker running, and is this its port?";
+        return "connection refused. Check that the broker is running and that the port is correct";
     if (peer->refused && client->silence == ERR_TIMEOUT)
-        return "no connection comes about. Is the machine up, and no firewall in between?";
+        return "connection timed out. Check that the host is up and that no firewall blocks the port";
     if (peer->refused)
-        return "there is no way to it. Is the name right?";
+        return "the host is unknown or unreachable. Check the host name";
     if (client->forward_timed_out)
         return "the request needs the active controller and has timed out. Either this broker or the "
-               "controller hangs, or the quorum has no leader: see their logs";
+               "controller is unresponsive, or the quorum has no leader: see their logs";
     if (client->silence == ERR_TIMEOUT)
-        return "it takes connections and does not answer. Does it hang?";
+        return "connected, but the request timed out. The broker may be overloaded or unresponsive";
     if (client->silence == ERR_CORRUPT)
-        return "that is no port of a broker, or one with TLS (see --command-config)";
+        return "invalid response. The port is not a Kafka listener, or it requires TLS (see "
+               "--command-config)";
     if (client->login)
-        return "it hangs up. Is this the port of a broker, and not of a controller?";
-    return "it hangs up, as listeners do that want TLS or a password (see --command-config), and controllers";
+        return "connection closed by the server. Check that this is a broker listener, not a controller "
+               "listener";
+    return "connection closed by the server. The listener may require TLS or SASL (see --command-config), or "
+           "be a controller listener";
 }
 
 const char *client_silence(struct client *client)
 {
     if (!client->silent)
-        return "no broker answers";
+        return "no broker responds";
     struct buf *text = &client->said;
     text->size = 0;
     if (client->no_controller)
@@ -410,7 +412,7 @@ void *client_must_ask(struct client *client, int32_t broker, int16_t key, int16_
         return response;
     client_exit_if_no_controller(client);
     if (!client->complained)
-        fprintf(stderr, "cairn: no answer from %s\n", client_silence(client));
+        fprintf(stderr, "cairn: no response from %s\n", client_silence(client));
     exit(1);
 }
 
@@ -418,7 +420,7 @@ void client_expect(bool sense)
 {
     if (sense)
         return;
-    fprintf(stderr, "cairn: the broker's answer lacks what was asked for\n");
+    fprintf(stderr, "cairn: the broker's response is missing the requested data\n");
     exit(1);
 }
 

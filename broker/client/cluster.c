@@ -141,7 +141,8 @@ const struct describe_quorum_response_partition *
 quorum_partition(const struct describe_quorum_response *response)
 {
     if (response->error_code == KE_CLUSTER_AUTHORIZATION_FAILED) {
-        client_complain("cannot look at", STR("the quorum"), response->error_code, response->error_message);
+        client_complain("cannot describe", STR("the metadata quorum"), response->error_code,
+                        response->error_message);
         exit(1);
     }
     return !response->error_code && response->topics.count == 1 &&
@@ -234,14 +235,14 @@ const char *cluster_find_lack(struct client *client, int64_t brokers, struct are
     const struct describe_cluster_response *cluster = response;
     *in_service = cluster_count_in_service(cluster);
     if (cluster->error_code == KE_MISMATCHED_ENDPOINT_TYPE)
-        return "this is a listener of a controller; ask a broker's";
+        return "this is a controller listener; connect to a broker listener";
     cluster_sort_brokers(cluster);
     for (int32_t i = 0; i < cluster->brokers.count; i++)
         if (cluster->brokers.items[i].is_fenced)
             return name_lack(client, "broker", cluster->brokers.items[i].broker_id, "is fenced");
     int32_t voter = awaited_voter(quorum, cluster);
     if (voter >= 0)
-        return name_lack(client, "voter", voter, "of the quorum has not been heard");
+        return name_lack(client, "voter", voter, "has not fetched from the quorum leader yet");
     return cluster->brokers.count < brokers ? "some brokers have not registered" : NULL;
 }
 

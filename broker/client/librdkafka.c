@@ -39,7 +39,7 @@ static bool put_pem_file(const char *path, struct buf *out, struct buf *why)
     bool good = lookup_world.read(path, &text, why);
     buf_put_u8(&text, 0);
     if (good && !strstr((char *)text.data, "-----BEGIN ")) {
-        buf_printf(why, "%s: it is not in the PEM format", path);
+        buf_printf(why, "%s: the file is not in PEM format", path);
         good = false;
     }
     if (good)
@@ -57,7 +57,7 @@ static bool put_pem_directory(const char *path, DIR *dir, struct buf *out, struc
     arena_free(&arena);
     buf_free(&ignored);
     if (out->size == 0)
-        buf_printf(why, "%s: no file in this directory is in the PEM format", path);
+        buf_printf(why, "%s: no file in this directory is in PEM format", path);
     return out->size > 0;
 }
 
@@ -124,7 +124,7 @@ enum err librdkafka_apply_sasl(const struct librdkafka_keys *keys, struct config
     if (config_given(config, "sasl.jaas.config") || (!user && !password))
         return OK;
     if (!user || !password) {
-        buf_printf(why, "%s is missing: a login needs both sasl.username and sasl.password",
+        buf_printf(why, "%s is missing: SASL authentication needs both sasl.username and sasl.password",
                    user ? "sasl.password" : "sasl.username");
         return ERR_INVALID;
     }

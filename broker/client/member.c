@@ -51,8 +51,8 @@ void *member_ask(struct member *member, int16_t key, int16_t version, const void
 
 static void start_anew(struct member *member)
 {
-    fprintf(stderr,
-            "cairn: the group went on without this member: what it read since its last commit comes again\n");
+    fprintf(stderr, "cairn: this consumer was removed from the group; records since its last offset commit "
+                    "will be consumed again\n");
     for (size_t i = 0; i < member->claims.count; i++)
         if (member->claims.items[i].reading)
             reader_remove(member->reader, member->claims.items[i].reading);

@@ -58,7 +58,7 @@ static void on_start_found(void *context, enum err err, void *body, struct arena
         if (reading && reading->next != refused) /* An earlier answer has helped. */
             reading = NULL;
         if (reading && !found->error_code && found->offset > reading->next) {
-            fprintf(stderr, "cairn: %s-%d: offsets %lld to %lld were deleted before they were read\n",
+            fprintf(stderr, "cairn: %s-%d: offsets %lld to %lld were deleted before they were consumed\n",
                     reading->topic->name, reading->partition, (long long)reading->next,
                     (long long)found->offset - 1);
             if (reading->given == reading->next)
@@ -66,9 +66,10 @@ static void on_start_found(void *context, enum err err, void *body, struct arena
             reading->next = found->offset;
             reader->left -= is_done(reading);
         } else if (reading && !found->error_code && !reader->failure.size) {
-            buf_printf(&reader->failure,
-                       "%s-%d ends before offset %lld, up to which it was read: records are lost",
-                       reading->topic->name, reading->partition, (long long)reading->next);
+            buf_printf(
+                &reader->failure,
+                "log truncation detected: %s-%d ends before the consumer's position %lld; records were lost",
+                reading->topic->name, reading->partition, (long long)reading->next);
         }
     }
     routes_doubt(reader->routes);
@@ -132,8 +133,8 @@ static bool is_taken_back(struct slice *slice, const struct record_batch *batch)
 static void damaged(struct reader *reader, const struct reading *reading, int64_t offset)
 {
     if (!reader->failure.size)
-        buf_printf(&reader->failure, "%s-%d: the batch at offset %lld is damaged", reading->topic->name,
-                   reading->partition, (long long)offset);
+        buf_printf(&reader->failure, "%s-%d: the record batch at offset %lld is corrupt",
+                   reading->topic->name, reading->partition, (long long)offset);
 }
 
 static void hand_out_batch(struct reader *reader, struct slice *slice, const struct record_batch *batch)
@@ -351,7 +352,7 @@ static void on_routes(struct routes_watch *watch)
             reading->asked >= 0 ? map_get_int(&reader->questions, reading->asked) : NULL;
         reading->again = !uuid_eq(reading->id, reading->topic->id);
         if (reading->again && !reader->shared && !reader->failure.size)
-            buf_printf(&reader->failure, "%s was deleted and created anew", reading->topic->name);
+            buf_printf(&reader->failure, "topic %s was deleted and recreated", reading->topic->name);
         if (question && leader >= 0 && leader != reading->asked &&
             now - question->since_ms > POLL_MS + HANG_MS)
             peer_disconnect(client_poller(reader->routes->client, reading->asked)); /* It hangs. */

@@ -261,7 +261,8 @@ static bool is_led(const struct routes *routes, const struct routed_topic *topic
         return false;
     if (!*said)
         fprintf(stderr,
-                "cairn: %s-%d has no leader: no replica that has all its records is up. See `cairn doctor`\n",
+                "cairn: %s-%d has no leader: no replica that has all committed records is online. See `cairn "
+                "doctor`\n",
                 topic->name, lacking);
     *said = true;
     return routes->partial;
@@ -277,13 +278,13 @@ static void wait_for_anybody(struct routes *routes, int64_t until_ms)
     if (!client->silent)
         client->silent = client->peers.items[0];
     if (!client->complained) {
-        fprintf(stderr, "cairn: no answer yet from %s\n", client_silence(client));
+        fprintf(stderr, "cairn: no response yet from %s\n", client_silence(client));
         routes_await(routes, until_ms);
     }
     if (routes->answers > 0)
         return;
     if (!client->complained)
-        fprintf(stderr, "cairn: gave up\n");
+        fprintf(stderr, "cairn: timed out waiting for a response from the bootstrap servers\n");
     exit(1);
 }
 
@@ -369,7 +370,8 @@ static void take_offsets(struct search *search, const struct list_offsets_respon
         int32_t index = result->partition_index;
         if (index < 0 || index >= search->count || routes_heal(result->error_code))
             continue;
-        if (client_complain("offsets of", str_of(search->topic->name), result->error_code, STR_NULL))
+        if (client_complain("cannot list the offsets of", str_of(search->topic->name), result->error_code,
+                            STR_NULL))
             exit(1);
         search->open[index] = false;
         search->offsets[index] = result->offset;
@@ -405,7 +407,8 @@ void routes_offsets(struct routes *routes, struct routed_topic *topic, int64_t t
     }
     while (ask_offsets(&search) && !(routes->fickle && topic->error == KE_UNKNOWN_TOPIC_OR_PARTITION)) {
         if (client_now(routes->client) >= until) {
-            client_complain("offsets of", str_of(topic->name), KE_LEADER_NOT_AVAILABLE, STR_NULL);
+            client_complain("cannot list the offsets of", str_of(topic->name), KE_LEADER_NOT_AVAILABLE,
+                            STR_NULL);
             exit(1);
         }
         routes_await(routes, until);

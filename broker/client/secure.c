@@ -90,7 +90,7 @@ void secure_read(const char *path)
         if (secure_knows(line->name.data) || secure_is_provider_key(line->name.data))
             draft_add(&used, *line);
         else
-            fprintf(stderr, "cairn: the setting %s has no effect here\n",
+            fprintf(stderr, "cairn: the config %s has no effect on this command\n",
                     secure_key_to_show(line->name.data, line->value.data));
     }
     secure_expand(&used);
@@ -107,15 +107,15 @@ static void on_tls_failure(void *context, struct socket *socket, const char *hos
     struct client *client = context;
     (void)socket;
     if (!client->complained)
-        fprintf(stderr, "cairn: TLS with %s failed: %s\n", host, why);
+        fprintf(stderr, "cairn: SSL handshake with %s failed: %s\n", host, why);
     client->complained = true;
 }
 
 /* To try it again would change nothing. */
 static void on_refused(struct login *login, const struct peer *peer, struct str why)
 {
-    fprintf(stderr, "cairn: %s:%d does not let %s in: %.*s\n", peer->host, peer->port, login->user,
-            STR_ARG(why));
+    fprintf(stderr, "cairn: %s:%d: SASL authentication failed for user %s: %.*s\n", peer->host, peer->port,
+            login->user, STR_ARG(why));
     exit(1);
 }
 
@@ -144,7 +144,7 @@ static void open_tls(struct client *client)
         fail(&why);
     if (librdkafka_trusts_all(&chosen.librdkafka)) {
         fprintf(stderr,
-                "cairn: the broker's certificate is not checked (enable.ssl.certificate.verification)\n");
+                "cairn: the broker's certificate is not verified (enable.ssl.certificate.verification)\n");
         tls_skip_verification(client->shell.tls[REMOTE_BROKER]);
     }
     client->shell.tls[REMOTE_CONTROLLER] = client->shell.tls[REMOTE_BROKER];
@@ -156,7 +156,7 @@ static void log_in(struct client *client)
     const char *name = chosen.mechanism ? chosen.mechanism : librdkafka_mechanism(&chosen.librdkafka);
     int mechanism = sasl_find_any_case(str_of(name ? name : "GSSAPI"));
     if (mechanism < 0) {
-        buf_printf(&why, "sasl.mechanism: choose PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
+        buf_printf(&why, "sasl.mechanism: must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
         fail(&why);
     }
     const char *jaas = find_login();
@@ -174,7 +174,7 @@ void secure_apply(struct client *client)
            strcasecmp(protocols[protocol], chosen.protocol) != 0)
         protocol++;
     if (protocol == countof(protocols)) {
-        buf_printf(&why, "security.protocol: %s is none of PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL",
+        buf_printf(&why, "security.protocol: must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL, not %s",
                    chosen.protocol);
         fail(&why);
     }

@@ -175,7 +175,7 @@ static void take_partition(struct taker *taker, struct stand *stand,
             continue;
         if (!batch_crc_ok(&batch) || record_iter_init(&iter, &batch, UNPACK_MAX)) {
             if (!reader->failure.size)
-                buf_printf(&reader->failure, "%s-%d: the batch at offset %lld is damaged",
+                buf_printf(&reader->failure, "%s-%d: the record batch at offset %lld is corrupt",
                            stand->reading.topic->name, stand->reading.partition,
                            (long long)batch.base_offset);
             return;

@@ -28,7 +28,7 @@ int64_t span_parse(const char *option, const char *text)
     int64_t ms;
     if (parse_span(text, &ms))
         return ms;
-    fprintf(stderr, "cairn: %s %s: wanted is a time like 90s, 15m, 12h or 7d\n", option, text);
+    fprintf(stderr, "cairn: %s %s: expected a duration such as 90s, 15m, 12h or 7d\n", option, text);
     exit(2);
 }
 
@@ -85,8 +85,8 @@ struct when when_parse(const char *option, const char *text, int64_t now_ms)
         return when;
     fprintf(
         stderr,
-        "cairn: %s %s: wanted is earliest, latest, an offset, -100 (the last hundred), -15m (the last 15\n"
-        "minutes; s, m, h, d), @MILLISECONDS or a time like 2026-01-31T12:30\n",
+        "cairn: %s %s: expected earliest, latest, an offset, -100 (the last 100 records), -15m (the last 15\n"
+        "minutes; s, m, h, d), @MILLISECONDS or a time such as 2026-01-31T12:30\n",
         option, text);
     exit(2);
 }

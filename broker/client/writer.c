@@ -55,7 +55,8 @@ static void get_id(struct writer *writer)
         if (!error)
             return;
         if (!routes_heal(error) || client_now(client) > until)
-            exit(client_complain("no producer id for", str_of(writer->topic->name), error, STR_NULL));
+            exit(client_complain("cannot get a producer id for", str_of(writer->topic->name), error,
+                                 STR_NULL));
     } while (true);
 }
 
@@ -156,7 +157,7 @@ static void refused(struct batch *batch, int16_t error, struct str why)
     struct writer *writer = lane->writer;
     bool oldest = lane->sealed.next == &batch->link;
     if (error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER && oldest)
-        give_up(writer, lane, error, STR("records that were acknowledged are gone from the log"));
+        give_up(writer, lane, error, STR("acknowledged records are missing from the log"));
     else if (error != KE_OUT_OF_ORDER_SEQUENCE_NUMBER && !routes_heal(error))
         give_up(writer, lane, error, why);
     lane->error = error;
@@ -313,8 +314,8 @@ static void tell_of_waiting(struct writer *writer, const struct lane *lane)
         client_now(writer->routes->client) - oldest->born_ms < ELECTION_MS)
         return;
     writer->said = true;
-    fprintf(stderr, "cairn: records wait, as %s-%d has no leader. See `cairn doctor`\n", writer->topic->name,
-            lane->partition);
+    fprintf(stderr, "cairn: waiting to produce: %s-%d has no leader. See `cairn doctor`\n",
+            writer->topic->name, lane->partition);
 }
 
 static void look_for_trouble(struct timer *timer)
@@ -330,7 +331,7 @@ static void look_for_trouble(struct timer *timer)
         if (lane->sealed_count &&
             now - ((struct batch *)(void *)lane->sealed.next)->born_ms > writer->how.give_up_ms)
             give_up(writer, lane, lane->error ? lane->error : KE_REQUEST_TIMED_OUT,
-                    STR("and it did not get better"));
+                    STR("the delivery timeout expired"));
     }
     timer_set(&writer->routes->client->timers, timer, now + LOOK_MS);
 }

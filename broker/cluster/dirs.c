@@ -27,19 +27,21 @@ static void end(struct log_dirs *log_dirs, const char *why, const char *dir, enu
 
 void dirs_metadata_failed(struct log_dirs *log_dirs, const char *path, enum err err)
 {
-    end(log_dirs, "the metadata cannot be written or read; this node ends", path, err);
+    end(log_dirs, "shutting down because the metadata log cannot be written or read", path, err);
 }
 
 void dirs_on_failure(struct log_dirs *log_dirs, struct log_dir *dir, enum err err)
 {
     if (dirs_hold_metadata(log_dirs, dir->path))
-        end(log_dirs, "the directory that holds the metadata failed; this node ends", dir->path, err);
+        end(log_dirs, "shutting down because the log directory that holds the metadata log has failed",
+            dir->path, err);
     else if (!dirs_any_left(log_dirs))
-        end(log_dirs, "the last data directory failed; this node ends", dir->path, err);
+        end(log_dirs, "shutting down because all log dirs have failed", dir->path, err);
     else
         log_event(&log_dirs->runtime->logger, LOG_ERROR, "replica",
-                  "a data directory failed; its replicas are offline", "dir=%s error=\"%s\"", dir->path,
-                  err_text(err));
+                  "Stopping serving replicas in a log directory because the log directory has failed; its "
+                  "replicas are offline",
+                  "dir=%s error=\"%s\"", dir->path, err_text(err));
 }
 
 struct log_dir *dirs_named(const struct log_dirs *log_dirs, struct str path)
@@ -91,14 +93,15 @@ enum err dirs_open(struct log_dirs *log_dirs, struct buf *why)
             vec_push(&log_dirs->dirs, dir);
         if (err == ERR_IO && !dirs_hold_metadata(log_dirs, path)) {
             log_event(&log_dirs->runtime->logger, LOG_ERROR, "replica",
-                      "a data directory cannot be used; its replicas stay offline", "dir=%s error=\"%s\"",
-                      path, err_text(err));
+                      "a log directory has failed at startup; its replicas stay offline",
+                      "dir=%s error=\"%s\"", path, err_text(err));
             why->size = 0;
             err = OK;
         }
     }
     if (!err && !dirs_any_left(log_dirs)) {
-        buf_printf(why, "log.dirs: none of the directories can be used");
+        buf_printf(why,
+                   "log.dirs: all log directories have failed; check the disks and the errors logged above");
         err = ERR_IO;
     }
     return err ? err : find_metadata_dir(log_dirs, why);

@@ -52,7 +52,8 @@ bool node_is_stranger(struct log_dirs *log_dirs, struct str cluster_id, const st
     if (cluster_id.size < 0 || !own || str_is(cluster_id, own))
         return false;
     if (now >= log_dirs->view->complain_ms)
-        log_event(&log_dirs->runtime->logger, LOG_WARN, "raft", "turned away a node of another cluster",
+        log_event(&log_dirs->runtime->logger, LOG_WARN, "raft",
+                  "rejected a request from a node with a different cluster id (INCONSISTENT_CLUSTER_ID)",
                   "peer=%s its_cluster=%.*s cluster=%s", request->conn ? request->conn->peer : "gone",
                   STR_ARG(cluster_id), own);
     log_dirs->view->complain_ms =
@@ -76,7 +77,8 @@ static void on_named(void *context, enum err err, void *body, struct arena *aren
     const char *own = find_id(log_dirs, from);
     (void)arena;
     log_event(&log_dirs->runtime->logger, LOG_ERROR, "raft",
-              "a controller belongs to another cluster: its address or this node's data is the wrong one",
+              "a controller has a different cluster id (INCONSISTENT_CLUSTER_ID); check the controller's "
+              "address and this node's log directories",
               "controller=%s:%d its_cluster=%.*s cluster=%s known_from=%s", question->host, question->port,
               STR_ARG(theirs.size >= 0 ? theirs : STR("?")), own ? own : "?", from);
     mem_free(question);
@@ -107,14 +109,17 @@ enum err node_check_dirs(const struct log_dirs *log_dirs, struct buf *why)
     char from[SEGMENT_PATH_MAX];
     const char *id = find_id(log_dirs, from), *given = config_given(log_dirs->runtime->config, "cluster.id");
     if (id && given && strcmp(id, given) != 0) {
-        buf_printf(why, "%s belongs to the cluster %s, and cluster.id is %s", from, id, given);
+        buf_printf(why, "inconsistent cluster id: %s has cluster id %s, but cluster.id is %s", from, id,
+                   given);
         return ERR_INVALID;
     }
     const struct log_dir *dir, *other;
     for (size_t i = 0; (dir = dir_at(log_dirs, i)); i++) {
         if (dir->cluster_id && strcmp(dir->cluster_id, id) != 0) {
-            buf_printf(why, "%s/meta.properties belongs to the cluster %s, and %s to the cluster %s",
-                       dir->path, dir->cluster_id, from, id);
+            buf_printf(
+                why,
+                "inconsistent cluster id: %s/meta.properties has cluster id %s, but %s has cluster id %s",
+                dir->path, dir->cluster_id, from, id);
             return ERR_INVALID;
         }
         for (size_t j = 0; j < i; j++) {
@@ -139,14 +144,15 @@ void node_join_cluster(struct log_dirs *log_dirs, struct replicas *replicas)
     for (size_t i = 0; (dir = dir_at(log_dirs, i)); i++) {
         if (dir->cluster_id && strcmp(dir->cluster_id, id) != 0) {
             log_event(&log_dirs->runtime->logger, LOG_ERROR, "broker",
-                      "this directory belongs to another cluster; the node ends",
+                      "shutting down because a log directory has a different cluster id",
                       "dir=%s its_cluster=%s cluster=%s", dir->path, dir->cluster_id, id);
             log_dirs->runtime->failed = true;
         } else if (!dir->cluster_id && !dir->failed) {
             enum err err = log_dir_join(dir, id);
             if (err)
-                log_event(&log_dirs->runtime->logger, LOG_WARN, "broker", "cannot write the cluster's id",
-                          "dir=%s error=\"%s\"", dir->path, err_text(err));
+                log_event(&log_dirs->runtime->logger, LOG_WARN, "broker",
+                          "cannot write the cluster id to meta.properties", "dir=%s error=\"%s\"", dir->path,
+                          err_text(err));
             if (err == ERR_IO)
                 replicas_dir_failed(replicas, dir, err);
         }

@@ -29,7 +29,7 @@ static void on_refused(struct login *login, const struct peer *peer, struct str 
     struct peers *peers = login->owner;
     if (server_may_complain(peers->server))
         log_event(&peers->runtime->logger, LOG_WARN, "net",
-                  "another node does not take this one's name and password",
+                  "SASL login to another node failed; check sasl.jaas.config",
                   "host=%s:%d user=\"%s\" reason=\"%.*s\"", peer->host, peer->port, login->user,
                   STR_ARG(why));
 }
@@ -45,7 +45,8 @@ static enum err open_login(struct peers *peers, enum remote remote, struct buf *
     if (way->security < SECURITY_SASL_PLAINTEXT)
         return OK;
     if (mechanism < 0) {
-        buf_printf(why, "%s: %s is not there; choose PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", name, wanted);
+        buf_printf(why, "%s: unsupported SASL mechanism %s; use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", name,
+                   wanted);
         return ERR_UNSUPPORTED;
     }
     const char *jaas = mechanism_setting(peers->runtime->config, way->listener,
@@ -53,7 +54,7 @@ static enum err open_login(struct peers *peers, enum remote remote, struct buf *
     enum err err =
         login_new((enum sasl_mechanism)mechanism, str_of(jaas ? jaas : ""), &peers->logins[remote], why);
     if (err) {
-        buf_printf(why, " (for this node itself, at the listener %s)", way->listener);
+        buf_printf(why, " (for this node's own login to other nodes on listener %s)", way->listener);
         return err;
     }
     peers->logins[remote]->owner = peers;

@@ -135,9 +135,10 @@ static enum err check_mechanisms(struct listener_auth *auth, const struct sasl_d
     bool usable = door->passwords.count > 0 || door->has[SASL_SCRAM_256] || door->has[SASL_SCRAM_512];
     struct buf problem = {0};
     if (unsupported.size >= 0 || (!usable && !door->has[SASL_PLAIN]))
-        buf_printf(&problem,
-                   "sasl.enabled.mechanisms: %s can have PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512, not %.*s",
-                   listener, STR_ARG(unsupported.size > 0 ? unsupported : STR("an empty list")));
+        buf_printf(
+            &problem,
+            "sasl.enabled.mechanisms: listener %s supports PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512, not %.*s",
+            listener, STR_ARG(unsupported.size > 0 ? unsupported : STR("an empty list")));
     if (door->has[SASL_PLAIN] && door->passwords.count == 0) {
         char key[OPTION_NAME_MAX];
         listener_option_name(listener, "plain.sasl.jaas.config", key);

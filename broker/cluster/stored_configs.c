@@ -13,7 +13,7 @@ static void log_unapplied(const struct cluster_view *view, struct str owner, str
     enum dynamic_effect effect = config.effect;
     if (effect == DYNAMIC_APPLIED)
         return;
-    const char *message = effect == DYNAMIC_INERT ? "accepted, but it has no effect here"
+    const char *message = effect == DYNAMIC_INERT ? "config is accepted but has no effect in Cairn"
                           : effect == DYNAMIC_UNKNOWN
                               ? "unknown dynamic config is stored and has no effect; check its name"
                               : "dynamic config is stored but has no effect, even after a restart; set it in "

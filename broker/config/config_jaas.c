@@ -87,7 +87,7 @@ static const char *expand(struct reader *reader, const char *text)
     if (!value)
         buf_printf(&reader->fault, "a ${NAME} in it is not set; add -DNAME=VALUE to KAFKA_OPTS");
     else if (out.size > VALUE_SIZE_MAX)
-        buf_printf(&reader->fault, "a value grows beyond %d bytes", VALUE_SIZE_MAX);
+        buf_printf(&reader->fault, "a value exceeds %d bytes after expansion", VALUE_SIZE_MAX);
     else
         expanded = arena_printf(&reader->sources->arena, "%.*s%s", (int)out.size,
                                 out.size ? (char *)out.data : "", text)

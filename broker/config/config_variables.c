@@ -133,8 +133,8 @@ static struct str read_value(struct config_sources *sources, const struct draft_
         return written;
     if (spelling.loses_backslash)
         sources_warn(sources, arena_printf(&sources->arena,
-                                           "%s has a backslash, which is an escape as in a properties file; "
-                                           "write two if the value is to contain one",
+                                           "%s contains a backslash, which is an escape character as in a "
+                                           "properties file; write two for a literal backslash",
                                            line->variable.data));
     return value;
 }
@@ -198,9 +198,10 @@ static void add_empty(struct config_sources *sources, struct draft *draft, struc
     if (str_is(line.name, "log.cleanup.policy"))
         sources_warn(
             sources,
-            arena_printf(&sources->arena,
-                         "%s is empty, so no record is deleted or compacted; remove it if that is not meant",
-                         line.variable.data));
+            arena_printf(
+                &sources->arena,
+                "%s is empty, so no record is deleted or compacted; remove it if that is not intended",
+                line.variable.data));
     if (before && before->value.size > 0)
         sources_warn(sources,
                      arena_printf(&sources->arena,
@@ -286,8 +287,8 @@ static enum err read_secret(struct config_sources *sources, struct draft *draft,
         err = add_secret(sources, draft, secret, file, &fault);
     struct str reason = {(char *)fault.data, (int32_t)fault.size};
     if (err && required)
-        buf_printf(why, "%s: %.*s; the variable has to name a readable file in " SECRETS_DIR,
-                   secret->variable, STR_ARG(reason));
+        buf_printf(why, "%s: %.*s; the variable must name a readable file in " SECRETS_DIR, secret->variable,
+                   STR_ARG(reason));
     else if (reason.size > 0)
         sources_warn(sources,
                      arena_printf(&sources->arena, "%s is ignored: %.*s", secret->variable, STR_ARG(reason)));

@@ -83,9 +83,10 @@ bool guard_needs_java(const struct config *config, const char *name, const char 
     const struct java_guard *guard = find_java_guard(name);
     if (!guard || is_built_in(guard, value) || (guard->tls_only && !may_use_tls(config)))
         return false;
-    buf_printf(reason,
-               "Java classes cannot be loaded, so the node would run without what this key asks for; %s",
-               guard->cure);
+    buf_printf(
+        reason,
+        "Java classes cannot be loaded, so the node would run without the class that this key names; %s",
+        guard->cure);
     return true;
 }
 

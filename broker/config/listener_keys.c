@@ -200,10 +200,10 @@ static enum config_verdict review_of_own_listener(const struct config *config, c
         option_explain_unknown(key->name, reason);
         return CONFIG_IGNORED;
     }
-    buf_printf(reason, !option                   ? "unknown config of a listener"
+    buf_printf(reason, !option                   ? "unknown listener config"
                        : key->mechanism_misspelt ? "unknown SASL mechanism"
-                       : option->per_listener    ? "this config is not read per SASL mechanism"
-                                                 : "this config is not read per listener");
+                       : option->per_listener    ? "this config cannot be set per SASL mechanism"
+                                                 : "this config cannot be set per listener");
     put_hint(key, reason);
     /* For PLAIN the JAAS config lists who may log in; for SCRAM it is only this node's own login. */
     bool users = key->mechanism_misspelt && key->mechanism == mechanisms[0] && *value;
@@ -221,7 +221,7 @@ static enum config_verdict review_of_no_listener(const struct config *config, co
         if (needs_java(config, &key, value, reason))
             return CONFIG_REJECTED;
         if (rest == text && guard_is_lost(key.name, value, config_text(config, key.name))) {
-            buf_printf(reason, "the key lacks the NAME of " LISTENER_PREFIX "NAME.CONFIG");
+            buf_printf(reason, "the listener name is missing; write " LISTENER_PREFIX "NAME.CONFIG");
             return reject(reason);
         }
         break;

@@ -141,7 +141,8 @@ static void tell_leaderless(struct controller *controller, int32_t id)
             count++;
         }
     if (first)
-        log_event(controller->logger, LOG_WARN, "controller", "partitions have no leader without this broker",
+        log_event(controller->logger, LOG_WARN, "controller",
+                  "partitions are offline: they have no leader without this broker",
                   "broker=%d partitions=%lld like=%s-%d", id, (long long)count, its->name, first->index);
 }
 
@@ -150,7 +151,7 @@ void controller_fence(struct controller *controller, int32_t id, const char *why
     const struct meta_broker *broker = image_broker(controller->image, id);
     if (!broker || broker->fenced)
         return;
-    log_event(controller->logger, broker->in_shutdown ? LOG_INFO : LOG_WARN, "controller", "fenced a broker",
+    log_event(controller->logger, broker->in_shutdown ? LOG_INFO : LOG_WARN, "controller", "Fencing broker",
               "broker=%d reason=\"%s%s\"", id, broker->in_shutdown ? "controlled shutdown: " : "", why);
     live_broker(controller, id)->fenced_offset = controller->image->next_offset;
     set_state(controller, broker, true, false);
@@ -282,7 +283,8 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     const char *lacking = find_lacking(controller, supported, request->features.count);
     if (lacking) {
         log_event(controller->logger, LOG_WARN, "controller",
-                  "a broker cannot do what this cluster has agreed on; it needs another version",
+                  "rejected a broker registration: the broker does not support a finalized feature level; "
+                  "run a version that supports it",
                   "broker=%d feature=%s feature_level=%d", request->broker_id, lacking,
                   image_feature(controller->image, lacking));
         return KE_UNSUPPORTED_VERSION;
@@ -298,7 +300,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     live = live_broker(controller, request->broker_id); /* Nothing is kept of a stranger who is refused. */
     controller_forget_logs(live);
     if (old && !has_bug(BUG_REGISTERED_OVER))
-        controller_fence(controller, request->broker_id, "it was started again");
+        controller_fence(controller, request->broker_id, "it restarted and is registering again");
     *epoch = controller->image->next_offset;
     struct meta_record record = {
         .type = META_BROKER,
@@ -323,7 +325,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     live->met = true;
     if (!clean) /* An election that this brings about waits for it. */
         doubt_replicas(controller, request->broker_id, disks);
-    log_event(controller->logger, LOG_INFO, "controller", "registered a broker",
+    log_event(controller->logger, LOG_INFO, "controller", "Registered broker",
               "broker=%d epoch=%lld known=%d clean=%d", request->broker_id, (long long)*epoch, known, clean);
     return KE_NONE;
 }
@@ -345,8 +347,8 @@ static void note_cordoned(struct controller *controller, const struct meta_broke
     if (all == broker->cordoned)
         return;
     log_event(controller->logger, LOG_INFO, "controller",
-              all ? "a broker gets no new replicas: all its directories are cordoned"
-                  : "a broker gets new replicas again",
+              all ? "a broker gets no new replicas: all its log directories are cordoned"
+                  : "a broker is uncordoned: it can get new replicas again",
               "broker=%d", broker->id);
     struct meta_record record = {.type = META_BROKER, .broker = *broker};
     record.broker.cordoned = all;
@@ -382,7 +384,10 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
     broker = image_broker(controller->image, id);
     if (request->want_shut_down && !broker->fenced) {
         if (!broker->in_shutdown) {
-            log_event(controller->logger, LOG_INFO, "controller", "a broker is leaving", "broker=%d", id);
+            log_event(
+                controller->logger, LOG_INFO, "controller",
+                "a broker requested controlled shutdown; moving its partition leadership to other brokers",
+                "broker=%d", id);
             set_state(controller, broker, false, true);
         }
         each_replica(controller, id, controller_hand_over);
@@ -393,7 +398,7 @@ int16_t controller_heartbeat(struct controller *controller, const struct broker_
     } else if (broker->fenced && !request->want_fence && response->is_caught_up) {
         set_state(controller, broker, false, false);
         each_replica(controller, id, lacks_leader);
-        log_event(controller->logger, LOG_INFO, "controller", "a broker is in service", "broker=%d", id);
+        log_event(controller->logger, LOG_INFO, "controller", "Unfencing broker", "broker=%d", id);
     }
     controller_review_logs(controller, live);
     if (live->mute) /* It does not say for which partitions it waits. */
@@ -449,7 +454,7 @@ void controller_tick(struct controller *controller, int64_t now_ms)
     struct live_broker *live;
     for (size_t at = 0; map_next(&controller->live, &at, &live);)
         if (!live->waits && now_ms - live->heard_ms >= controller->session_ms)
-            controller_fence(controller, live->id, "it was silent for a whole session");
+            controller_fence(controller, live->id, "its session has timed out (broker.session.timeout.ms)");
     controller_fence_hanging(controller, now_ms);
     if (controller->review_due)
         controller_review_leaders(controller);

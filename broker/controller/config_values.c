@@ -26,8 +26,8 @@ void controller_tell_retired(struct controller *controller, struct str topic, st
         if (str_is(key, retired[i]) && !(controller->retired_told & 1u << i)) {
             controller->retired_told |= 1u << i;
             log_event(controller->logger, LOG_WARN, "controller",
-                      "dropped a setting that Kafka 4 no longer has", "setting=%s topic=%.*s", retired[i],
-                      STR_ARG(topic));
+                      "ignoring a topic config that was removed in Kafka 4", "setting=%s topic=%.*s",
+                      retired[i], STR_ARG(topic));
         }
 }
 
@@ -103,8 +103,8 @@ static int16_t check_group_config(const struct config *config, struct str key, s
                                                                                          : NULL;
         if (!broken)
             continue;
-        buf_printf(why, "%s: %lld is beyond %s, which is %lld", limits[i].name, (long long)number, broken,
-                   (long long)config_int(config, broken));
+        buf_printf(why, "%s: %lld is outside the limit set by %s, which is %lld", limits[i].name,
+                   (long long)number, broken, (long long)config_int(config, broken));
         return KE_INVALID_CONFIG;
     }
     return KE_NONE;
@@ -123,7 +123,8 @@ static bool check_dynamic_value(const struct controller *controller, const struc
                                 struct str key, struct str value, struct buf *why)
 {
     if (has_upper_case(key)) {
-        buf_printf(why, "%.*s: a listener is named in lower case here.", STR_ARG(key));
+        buf_printf(why, "%.*s: the config name, including its listener prefix, must be in lower case.",
+                   STR_ARG(key));
         return false;
     }
     if (!option_check(option, value, why) ||
@@ -166,7 +167,7 @@ static const char *broker_key_fault(const struct dynamic_config *config, struct 
     if (config->per_broker && str_empty(name))
         return "Cannot update these configs at default cluster level, broker id must be specified";
     if (str_empty(key) || key.size >= OPTION_NAME_MAX || str_has_nul(key))
-        return "A config name must have 1 to 255 bytes and no NUL";
+        return "A config name must be 1 to 255 bytes long and contain no NUL character";
     return NULL;
 }
 
@@ -227,12 +228,12 @@ int16_t config_value_check(const struct controller *controller, int32_t type, st
                            struct str value, struct buf *why)
 {
     if (value.size > INT16_MAX) { /* A list can grow beyond what messages carry. */
-        buf_printf(why, "%.*s: the value would have %d characters; %d are the most", STR_ARG(key), value.size,
+        buf_printf(why, "%.*s: the value would be %d bytes long; the maximum is %d", STR_ARG(key), value.size,
                    INT16_MAX);
         return KE_INVALID_CONFIG;
     }
     if (str_has_nul(value)) {
-        buf_printf(why, "%.*s: the value has a NUL in it", STR_ARG(key));
+        buf_printf(why, "%.*s: the value must not contain a NUL character", STR_ARG(key));
         return KE_INVALID_CONFIG;
     }
     switch (type) {

@@ -20,19 +20,19 @@ static int16_t check_name(int32_t type, struct str name, struct buf *why)
     case RESOURCE_BROKER:
         if (str_empty(name) || (name.size < 16 && item_number(name, &id)))
             return KE_NONE;
-        buf_printf(why, "'%.*s' is not the number of a broker.", STR_ARG(name));
+        buf_printf(why, "'%.*s' is not a valid broker id.", STR_ARG(name));
         return KE_INVALID_REQUEST;
     case RESOURCE_GROUP:
         if (name.size > 0 && name.size < 250 && !str_has_nul(name))
             return KE_NONE;
-        buf_printf(why, "A group's name has 1 to 249 bytes here, and no NUL.");
+        buf_printf(why, "A group name must be 1 to 249 bytes long and contain no NUL character.");
         return KE_INVALID_REQUEST;
     case RESOURCE_CLIENT_METRICS:
         if (name.size > 0 && name.size < 250 && !str_has_nul(name))
             return KE_NONE;
         buf_printf(why, "Subscription name can't be empty, or longer than 249 bytes");
         return KE_INVALID_REQUEST;
-    default: buf_printf(why, "Resources of type %d have no settings here.", type); return KE_INVALID_REQUEST;
+    default: buf_printf(why, "Resource type %d does not support configs.", type); return KE_INVALID_REQUEST;
     }
 }
 
@@ -58,7 +58,7 @@ void controller_set_config(struct controller *controller, int32_t type, struct s
 {
     const struct topic_option *topic = type == RESOURCE_TOPIC ? topic_option(key) : NULL;
     if (topic && option_is_inert(&topic->option) && value.size >= 0) /* Each broker logs its own. */
-        log_event(controller->logger, LOG_INFO, "config", "accepted, but it has no effect here",
+        log_event(controller->logger, LOG_INFO, "config", "config is accepted but has no effect in Cairn",
                   "setting=%.*s of=\"%.*s\"", STR_ARG(key), STR_ARG(name));
     struct meta_record record = {.type = META_CONFIG};
     record.config.type = type;
@@ -230,7 +230,7 @@ static int16_t check_room(const struct controller *controller, int32_t type, str
     bool many = more > 0 && more + (set ? set->values.count : 0) > KEYS_MOST;
     if (!many && !controller_is_full(controller))
         return KE_NONE;
-    buf_printf(why, "%s", many ? "There are not so many settings." : TOO_MUCH_TEXT);
+    buf_printf(why, "%s", many ? "Too many configs for one resource." : TOO_MUCH_TEXT);
     return many ? KE_INVALID_REQUEST : KE_POLICY_VIOLATION;
 }
 

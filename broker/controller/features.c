@@ -203,7 +203,7 @@ void controller_update_features(struct controller *controller, struct voter_ids 
     int32_t count = request->feature_updates.count;
     if (count > FEATURES_MAX) {
         response->error_code = KE_INVALID_REQUEST;
-        response->error_message = STR("The request names more features than there are.");
+        response->error_message = STR("The request lists more features than the controller supports.");
         return;
     }
     for (int32_t i = 0; i < count; i++) {
@@ -229,7 +229,7 @@ void controller_update_features(struct controller *controller, struct voter_ids 
         struct meta_record record = {.type = META_FEATURE};
         record.feature.name = str_of(range->name);
         record.feature.level = asked->max_version_level;
-        log_event(controller->logger, LOG_INFO, "controller", "a feature changes its level",
+        log_event(controller->logger, LOG_INFO, "controller", "updating a finalized feature level",
                   "feature=%s from=%d to=%d", range->name, image_feature(controller->image, range->name),
                   record.feature.level);
         controller_decide(controller, &record);

@@ -228,8 +228,9 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
     next->leader_epoch = old.leader_epoch + (replaced || has_left(&old.replicas, &next->replicas) || asked);
     next->partition_epoch = old.partition_epoch + 1;
     if (next->recovering && !old.recovering)
-        log_event(controller->logger, LOG_WARN, "controller", "unclean election: records may be lost",
-                  "topic=%s partition=%d leader=%d", topic->name, next->index, next->leader);
+        log_event(controller->logger, LOG_WARN, "controller",
+                  "UNCLEAN leader election: committed records may be lost", "topic=%s partition=%d leader=%d",
+                  topic->name, next->index, next->leader);
     controller_decide(controller, &(struct meta_record){.type = META_PARTITION, .partition = *next});
     return true;
 }
@@ -467,14 +468,16 @@ static int16_t elect_one(struct controller *controller, struct str name, int32_t
     }
     struct meta_partition next = topic->partitions[index];
     if (unclean ? next.leader >= 0 : next.leader == next.replicas.ids[0]) {
-        *why = "The leader is where it should be.";
+        *why = "Leader election not needed for topic partition.";
         return KE_ELECTION_NOT_NEEDED;
     }
     controller_settle(controller, topic, &next, unclean ? ELECT_UNCLEAN : ELECT_PREFERRED);
     if (unclean ? next.leader >= 0 : next.leader == next.replicas.ids[0])
         return KE_NONE;
-    *why = unclean ? "No replica has a living broker and a disk that works."
-                   : "The preferred replica is not in sync.";
+    *why = unclean ? "Eligible topic partition leaders are not available: no replica is on an active broker "
+                     "with a working log directory."
+                   : "The preferred leader was not available: the preferred replica is not in the ISR, or "
+                     "its broker is not active.";
     return unclean ? KE_ELIGIBLE_LEADERS_NOT_AVAILABLE : KE_PREFERRED_LEADER_NOT_AVAILABLE;
 }
 

@@ -114,7 +114,7 @@ const char *controller_place(struct controller *controller, int32_t first, int32
                    replicas, ring.count)
             .data;
     if (replicas > REPLICAS_MAX)
-        return arena_printf(arena, "A partition can have %d replicas at most.", REPLICAS_MAX).data;
+        return arena_printf(arena, "The replication factor cannot be larger than %d.", REPLICAS_MAX).data;
     int32_t start = (int32_t)prng_below(&controller->prng, (uint64_t)ring.count);
     place_partitions(ring.brokers, ring.count, &(struct placement){first, partitions, replicas, start},
                      placed);

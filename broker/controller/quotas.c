@@ -31,23 +31,24 @@ static const char *read_entity(const asked_entry *entry, struct quota_entity *en
         struct str *to = user ? &entity->user : client ? &entity->client_id : &entity->ip;
         bool *any = user ? &entity->any_user : client ? &entity->any_client_id : &entity->any_ip;
         if (!user && !client && !ip)
-            return "The entity types are user, client-id and ip.";
+            return "The quota entity type must be user, client-id or ip.";
         if (*any || to->size >= 0)
-            return "An entity type is named twice.";
+            return "Invalid client quota entity: duplicate entity type.";
         if (name.size == 0 || name.size > (ip ? 64 : QUOTA_NAME_MAX) || str_has_nul(name) ||
             (name.size > 0 && memchr(name.data, '\n', (size_t)name.size)))
-            return "An entity's name is empty, too long, or has a line's end or a NUL in it.";
+            return "A quota entity name must not be empty or too long, or contain a newline or NUL "
+                   "character.";
         *to = ip && name.size > 0 ? address_spell(name, spelt) : name;
         if (to->size == 0)
-            return "An ip must be an address: nobody looks up names of hosts here.";
+            return "An ip entity must be an IP address; host names are not resolved.";
         *any = name.size < 0;
     }
     bool ip = entity->any_ip || entity->ip.size >= 0;
     bool other =
         entity->any_user || entity->user.size >= 0 || entity->any_client_id || entity->client_id.size >= 0;
     if (!ip && !other)
-        return "An entity must be named.";
-    return ip && other ? "An ip stands for itself." : NULL;
+        return "Invalid empty client quota entity.";
+    return ip && other ? "An ip entity cannot be combined with a user or client-id entity." : NULL;
 }
 
 static bool may_be_broken(int kind)
@@ -60,14 +61,16 @@ static const char *check_op(const struct quota_entity *entity, struct str key, d
     bool ip = entity->any_ip || entity->ip.size >= 0;
     for (int kind = 0; kind < QUOTA_KINDS; kind++)
         if (str_is(key, quota_keys[kind]))
-            return ip != (kind == QUOTA_CONNECT) ? "This quota is not for such an entity."
+            return ip != (kind == QUOTA_CONNECT)
+                       ? "This quota key is not valid for the entity type: connection_creation_rate is for "
+                         "ip entities, the other keys are for user and client-id entities."
                    : !remove && !(value > 0 && value <= (double)INT64_MAX)
-                       ? "A quota must be greater than 0, and fit in 63 bits."
+                       ? "A quota value must be greater than 0 and less than 2^63."
                    : !remove && !may_be_broken(kind) && value < (double)INT64_MAX &&
                            value != (double)(int64_t)value
-                       ? "This quota must be a whole number."
+                       ? "The value of this quota must be a whole number."
                        : NULL;
-    return "There is no such quota.";
+    return "Unknown quota key.";
 }
 
 static bool has_key_twice(const asked_entry *entry)
@@ -103,10 +106,10 @@ static void alter_one(struct controller *controller, const asked_entry *entry, c
         return;
     }
     const char *wrong = entry->ops.count > QUOTA_KINDS || has_key_twice(entry)
-                            ? "A quota is named twice."
+                            ? "Duplicate quota key, or more keys than there are quota types."
                             : read_entity(entry, &entity, spelt);
     if (!wrong && (intptr_t)map_get_str(times, quota_entity_print(&entity, text)) > 1)
-        wrong = "An entity is named twice.";
+        wrong = "Duplicate quota entity in the request.";
     for (int32_t i = 0; i < entry->ops.count && !wrong; i++)
         wrong =
             check_op(&entity, entry->ops.items[i].key, entry->ops.items[i].value, entry->ops.items[i].remove);

@@ -62,8 +62,8 @@ static int16_t cancel(struct controller *controller, const struct topic *topic, 
     }
     if (!can_go_back(next) &&
         !topic_setting_bool(&controller->settings, str_of(topic->name), "unclean.leader.election.enable")) {
-        *message =
-            STR("Only the new replicas have all records: going back would need an unclean leader election.");
+        *message = STR("Cannot cancel the reassignment: only the adding replicas are in sync, so reverting "
+                       "would require an unclean leader election.");
         return KE_INVALID_REPLICA_ASSIGNMENT;
     }
     for (int32_t i = 0; i < next->adding.count; i++) {
@@ -83,12 +83,15 @@ static int16_t start(struct controller *controller, const struct topic *topic, s
         if (!meta_counts_on(next, next->adding.ids[i]))
             ids_remove(&next->replicas, next->adding.ids[i]);
     struct id_list target = {0}, old = next->replicas, coming = next->adding;
-    *message = arena_printf(arena, "A partition needs 1 to %d replicas.", REPLICAS_MAX);
+    *message = arena_printf(arena, "A partition must have 1 to %d replicas.", REPLICAS_MAX);
     if (count < 1 || count > REPLICAS_MAX)
         return KE_INVALID_REPLICA_ASSIGNMENT;
     for (int32_t i = 0; i < count; i++) {
         if (!image_broker(controller->image, ids[i]) || ids_has(&target, ids[i])) {
-            *message = arena_printf(arena, "Broker %d is unknown or named twice.", ids[i]);
+            *message = arena_printf(arena,
+                                    "The replica assignment includes broker %d, which is not registered or "
+                                    "is listed more than once.",
+                                    ids[i]);
             return KE_INVALID_REPLICA_ASSIGNMENT;
         }
         ids_add(&target, ids[i]);

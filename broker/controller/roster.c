@@ -102,7 +102,8 @@ void roster_strike(struct controller *controller, int32_t id)
     char text[16];
     struct str key = key_of(id, text);
     log_event(controller->logger, LOG_INFO, "controller",
-              "a controller without a vote is gone, and is not listed any more", "controller=%d", id);
+              "unregistered a controller that is not a voter and is no longer reachable", "controller=%d",
+              id);
     controller_set_config(controller, RESOURCE_CONTROLLER, ROSTER, key, STR_NULL);
     for (size_t i = 0; i < feature_count; i++)
         controller_set_config(controller, RESOURCE_CONTROLLER, key, str_of(features[i].name), STR_NULL);

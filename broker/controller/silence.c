@@ -108,7 +108,8 @@ void controller_fence_hanging(struct controller *controller, int64_t now_ms)
         if (!live->asked || !is_watched(controller, live) || now_ms < due_ms(controller, live))
             continue;
         char why[100];
-        snprintf(why, sizeof why, "it hangs: controller %d has heard nothing for %lld ms, and got no answer",
+        snprintf(why, sizeof why,
+                 "it is unresponsive: no contact with controller %d for %lld ms, no reply to a probe",
                  controller->settings.node_id, (long long)(now_ms - live->seen_ms));
         live->hung = true;
         controller_fence(controller, live->id, why);

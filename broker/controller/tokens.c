@@ -113,7 +113,7 @@ void controller_create_token(struct controller *controller,
     struct token *token = image_token(controller->image, info.id);
     memcpy(hmac, token_hmac(token, tokens_key(controller->settings.config)), DIGEST_MAX);
     response->hmac = (struct bytes){hmac, DIGEST_MAX};
-    log_event(controller->logger, LOG_INFO, "controller", "made a delegation token",
+    log_event(controller->logger, LOG_INFO, "controller", "created a delegation token",
               "token=%s owner=\"%.*s\" requester=\"%.*s\"", id, STR_ARG(info.owner), STR_ARG(user));
 }
 
@@ -196,6 +196,6 @@ void controller_review_tokens(struct controller *controller, int64_t now_ms)
     if (count < FORGOTTEN_MAX)
         controller->tokens_ms = now_ms;
     if (count)
-        log_event(controller->logger, LOG_INFO, "controller", "delegation tokens have expired", "count=%d",
+        log_event(controller->logger, LOG_INFO, "controller", "removed expired delegation tokens", "count=%d",
                   count);
 }

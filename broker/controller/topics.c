@@ -53,14 +53,20 @@ static int16_t check_replicas(const struct controller *controller, const int32_t
     *list = (struct id_list){0};
     if (count < 1 || count > REPLICAS_MAX)
         return refuse(message, KE_INVALID_REPLICA_ASSIGNMENT,
-                      arena_printf(arena, "A partition needs 1 to %d replicas.", REPLICAS_MAX));
+                      arena_printf(arena, "A partition must have 1 to %d replicas.", REPLICAS_MAX));
     for (int32_t i = 0; i < count; i++) {
         if (!image_broker(controller->image, ids[i]))
-            return refuse(message, KE_INVALID_REPLICA_ASSIGNMENT,
-                          arena_printf(arena, "There is no broker %d.", ids[i]));
+            return refuse(
+                message, KE_INVALID_REPLICA_ASSIGNMENT,
+                arena_printf(
+                    arena,
+                    "The manual partition assignment includes broker %d, but no such broker is registered.",
+                    ids[i]));
         if (ids_has(list, ids[i]))
-            return refuse(message, KE_INVALID_REPLICA_ASSIGNMENT,
-                          arena_printf(arena, "Broker %d stands in one assignment twice.", ids[i]));
+            return refuse(
+                message, KE_INVALID_REPLICA_ASSIGNMENT,
+                arena_printf(arena, "The manual partition assignment includes the broker %d more than once.",
+                             ids[i]));
         ids_add(list, ids[i]);
     }
     return KE_NONE;
@@ -72,7 +78,8 @@ static int16_t plan_manual(const struct controller *controller,
 {
     if (asked->num_partitions != -1 || asked->replication_factor != -1)
         return refuse(message, KE_INVALID_REQUEST,
-                      STR("An assignment was given, so the numbers of partitions and replicas must be -1."));
+                      STR("A manual partition assignment was specified, so the number of partitions and the "
+                          "replication factor must be -1."));
     plan->partitions = asked->assignments.count;
     plan->placed = arena_zalloc(arena, (size_t)plan->partitions * sizeof *plan->placed);
     for (int32_t i = 0; i < plan->partitions; i++) {
@@ -80,7 +87,7 @@ static int16_t plan_manual(const struct controller *controller,
         int32_t index = assignment->partition_index;
         if (index < 0 || index >= plan->partitions || plan->placed[index].count)
             return refuse(message, KE_INVALID_REPLICA_ASSIGNMENT,
-                          STR("Partitions must be numbered from 0 on, without a gap."));
+                          STR("Partitions should be a consecutive 0-based integer sequence."));
         int16_t error = check_replicas(controller, assignment->broker_ids.items, assignment->broker_ids.count,
                                        arena, &plan->placed[index], message);
         if (error)
@@ -176,7 +183,7 @@ static int16_t check_configs(const struct create_topics_request_topic *asked, st
 {
     enum { SPARE = 100 }; /* For those that are there no more, and that are given twice. */
     if (asked->configs.count > (int32_t)topic_option_count + SPARE)
-        return refuse(message, KE_INVALID_REQUEST, STR("There are not so many settings."));
+        return refuse(message, KE_INVALID_REQUEST, STR("Too many topic configs."));
     struct str least = STR_NULL, most = STR_NULL;
     struct buf why = {0};
     int16_t error = KE_NONE;
@@ -436,19 +443,21 @@ static int16_t add_partitions(struct controller *controller, const struct create
                                STR_ARG(asked->name), old, asked->count));
     if (topic_is_internal(asked->name)) /* Kafka lets it happen, and loses them with the next restart. */
         return refuse(message, KE_INVALID_PARTITIONS,
-                      STR("Groups and transactions are found by the number of this topic's partitions: with "
-                          "more, most would be lost."));
+                      STR("Cannot add partitions to an internal topic: groups and transactions are mapped to "
+                          "coordinators by its partition count, so most of their state would be lost."));
     if (arena_printf(arena, "%s-%d", topic->name, asked->count - 1).size > FILE_NAME_MAX)
         return refuse(message, KE_INVALID_PARTITIONS,
-                      STR("No directory could have the name of the last partition."));
+                      STR("The topic name is too long for this many partitions: the directory name of the "
+                          "last partition would exceed 255 bytes."));
     int32_t more = asked->count - old;
     int32_t replicas = topic->partitions[0].replicas.count - topic->partitions[0].removing.count;
     struct id_list *placed = arena_zalloc(arena, (size_t)more * sizeof *placed);
     if (asked->assignments.count >= 0) {
         if (asked->assignments.count != more)
-            return refuse(message, KE_INVALID_REPLICA_ASSIGNMENT,
-                          arena_printf(arena, "%d new partition(s), but %d assignment(s).", more,
-                                       asked->assignments.count));
+            return refuse(
+                message, KE_INVALID_REPLICA_ASSIGNMENT,
+                arena_printf(arena, "Attempted to add %d partition(s), but %d assignment(s) were specified.",
+                             more, asked->assignments.count));
         for (int32_t i = 0; i < more; i++) {
             const struct create_partitions_request_assignment *assignment = &asked->assignments.items[i];
             int16_t error = check_replicas(controller, assignment->broker_ids.items,
@@ -456,8 +465,9 @@ static int16_t add_partitions(struct controller *controller, const struct create
             if (error)
                 return error;
             if (placed[i].count != replicas)
-                return refuse(message, KE_INVALID_REPLICA_ASSIGNMENT,
-                              STR("New partitions must have as many replicas as the old ones."));
+                return refuse(
+                    message, KE_INVALID_REPLICA_ASSIGNMENT,
+                    STR("New partitions must have the same replication factor as the existing ones."));
         }
     } else {
         const char *why = controller_place(controller, old, more, replicas, placed, arena);

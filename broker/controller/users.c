@@ -14,8 +14,8 @@ static int mechanism_of(int8_t number)
 static int16_t check_name(struct str name, int8_t mechanism, const char **why)
 {
     if (str_empty(name) || name.size > SCRAM_USER_MAX || str_has_nul(name)) {
-        *why =
-            str_empty(name) ? "Username must not be empty" : "The username is too long, or has a NUL in it";
+        *why = str_empty(name) ? "Username must not be empty"
+                               : "The username is too long or contains a NUL character";
         return KE_UNACCEPTABLE_CREDENTIAL;
     }
     *why = "Unknown SCRAM mechanism";
@@ -30,7 +30,7 @@ static int16_t check_upsertion(const upsertion *asked, const char **why)
     *why = asked->iterations < SCRAM_ROUNDS_MIN   ? "Too few iterations"
            : asked->iterations > SCRAM_ROUNDS_MAX ? "Too many iterations"
            : asked->salt.size <= 0 || asked->salt.size > SCRAM_SALT_MAX || asked->salted_password.size <= 0
-               ? "The salt or the salted password has no sensible size"
+               ? "The salt is empty or too long, or the salted password is empty"
                : NULL;
     return *why ? KE_UNACCEPTABLE_CREDENTIAL : KE_NONE;
 }

@@ -66,8 +66,9 @@ static size_t replay_batch(struct shard *shard, const struct record_batch *batch
         shard->kind->replay(shard->state, &record, batch);
     if (err || iter.in.bad)
         log_event(shard->coordinators->logger, LOG_ERROR, "coordinator",
-                  "passed over a batch that cannot be read", "topic=%s partition=%d offset=%lld",
-                  shard->kind->topic, shard->partition->index, (long long)batch->base_offset);
+                  "skipped a corrupt batch while loading coordinator state",
+                  "topic=%s partition=%d offset=%lld", shard->kind->topic, shard->partition->index,
+                  (long long)batch->base_offset);
     size_t decompressed = iter.unpacked.size;
     record_iter_free(&iter);
     return decompressed;
@@ -121,7 +122,8 @@ static void replay_some(struct timer *timer)
     bool done = !err && (bytes.size == 0 || shard->next_offset >= log->end_offset);
     buf_free(&bytes);
     if (err)
-        log_event(coordinators->logger, LOG_ERROR, "coordinator", "cannot load; trying again",
+        log_event(coordinators->logger, LOG_ERROR, "coordinator",
+                  "cannot load coordinator state from its partition; retrying",
                   "topic=%s partition=%d error=\"%s\"", shard->kind->topic, shard->partition->index,
                   err_text(err));
     if (!done) {
@@ -225,7 +227,8 @@ bool coordinators_may_keep(struct coordinators *coordinators, enum lasting what,
     if (now >= coordinators->complain_ms) {
         coordinators->complain_ms = now + COMPLAIN_MS;
         log_event(coordinators->logger, LOG_WARN, "coordinator",
-                  "memory is used up, and new ones are refused; see queued.max.request.bytes",
+                  "the coordinator's memory limit is reached, so new entries of this kind are rejected; "
+                  "raise queued.max.request.bytes",
                   "of=\"%s\" used=%lld", names[what], (long long)used);
     }
     return false;
@@ -311,7 +314,8 @@ static void write_batch(struct shard *shard, const struct batch_meta *meta)
     if (!error) {
         shard->last_offset = result.wait_offset;
     } else if (!shard->lost) {
-        log_event(coordinators->logger, LOG_WARN, "coordinator", "cannot write; starting anew from the log",
+        log_event(coordinators->logger, LOG_WARN, "coordinator",
+                  "cannot write coordinator records; reloading the state from the log",
                   "topic=%s partition=%d error=%s", shard->kind->topic, shard->partition->index,
                   kafka_error_name(error));
         shard->lost = true;

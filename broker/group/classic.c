@@ -125,7 +125,7 @@ static void end_of_sync_phase(struct group *group)
     bool removed = false;
     for (size_t at = 0; map_next(&group->classic.members, &at, &member);)
         if (!member->pending && !member->synced) {
-            group_note_rebalance(group, "a member did not ask for its assignment member=%s client=%s",
+            group_note_rebalance(group, "a member did not send SyncGroup in time member=%s client=%s",
                                  member->id, member->client_id);
             classic_remove(member, KE_UNKNOWN_MEMBER_ID);
             removed = true;
@@ -166,7 +166,7 @@ void classic_on_silence(struct timer *timer)
         return; /* Who waits for us need not speak. Its session goes on when it is answered. */
     bool pending = member->pending;
     if (!pending)
-        group_note_rebalance(group, "a member was silent for its session member=%s client=%s", member->id,
+        group_note_rebalance(group, "a member's session timed out member=%s client=%s", member->id,
                              member->client_id);
     classic_remove(member, KE_UNKNOWN_MEMBER_ID);
     if (pending)
@@ -248,14 +248,14 @@ static void join_again(struct group *group, struct request *request, struct clas
     classic_heard(member);
     if (classic->state != CLASSIC_STABLE) {
         if (classic->state == CLASSIC_COMPLETING)
-            prepare(group, "a static member came back", member);
+            prepare(group, "a static member rejoined", member);
         else
             complete_if_all_joined(group);
         return;
     }
     const char *next = classic_choose(group);
     if (!same_topics || !next || !classic->protocol || strcmp(next, classic->protocol) != 0) {
-        prepare(group, "a static member came back with other wishes", member);
+        prepare(group, "a static member rejoined with new metadata", member);
         return;
     }
     classic_record(group);
@@ -275,7 +275,7 @@ static void join_as_member(struct group *group, struct request *request, struct 
     }
     bool leads = classic->leader == member;
     update_member(member, request);
-    prepare(group, same && leads ? "the leader asked for it" : "a member changed its subscription", member);
+    prepare(group, same && leads ? "the group leader rejoined" : "a member changed its subscription", member);
 }
 
 /* An id is given to whoever asks. Who never comes back with it makes room for others. */

@@ -200,14 +200,14 @@ static void on_silence(struct timer *timer)
     if (group_was_deaf(member->group, timer))
         consumer_heard(member);
     else
-        fence(member, "a member was silent for its session");
+        fence(member, "a member's session timed out");
 }
 
 static void on_slow(struct timer *timer)
 {
     struct consumer_member *member = container_of(timer, struct consumer_member, rebalance);
     if (coordinator_writable(member->group->groups->shard))
-        fence(member, "a member did not give up its partitions in time");
+        fence(member, "a member did not revoke its partitions in time");
     else
         timer_set(timers_of(member->group), timer, now_ms(member->group) + 1000);
 }
@@ -390,7 +390,7 @@ void consumer_retarget(struct group *group, bool changed)
     topics |= consumer->outdated;
     consumer->outdated = false;
     if (topics && !changed)
-        group_note_rebalance(group, "the topics have changed");
+        group_note_rebalance(group, "the metadata of subscribed topics changed");
     if (topics)
         consumer->metadata_hash = 0; /* It was of other topics. */
     if (changed || topics) {

@@ -52,8 +52,9 @@ static struct refusal check(const struct request *request, const struct config *
             KE_INVALID_REQUEST,
             "Either SubscribedTopicNames or SubscribedTopicRegex must be set in first request."};
     if (body->server_assignor.size >= 0 && !has_assignor(config, body->server_assignor))
-        return (struct refusal){KE_UNSUPPORTED_ASSIGNOR,
-                                "ServerAssignor is none of the broker's group.consumer.assignors."};
+        return (struct refusal){
+            KE_UNSUPPORTED_ASSIGNOR,
+            "ServerAssignor is not supported. It must be listed in the broker's group.consumer.assignors."};
     return FINE;
 }
 
@@ -145,10 +146,9 @@ static struct refusal check_epoch(const struct consumer_member *member, int32_t 
     pset_free(&others);
     return lost_answer
                ? FINE
-               : (struct refusal){
-                     KE_FENCED_MEMBER_EPOCH,
-                     "The member's epoch is not the one that the coordinator knows. It must abandon all its "
-                     "partitions and rejoin."};
+               : (struct refusal){KE_FENCED_MEMBER_EPOCH,
+                                  "The member epoch does not match the one known by the group coordinator. "
+                                  "The member must abandon all its partitions and rejoin."};
 }
 
 /* ---- leaving ---- */
@@ -162,7 +162,7 @@ static struct refusal leave(struct group *group, const beat *body)
     else if (!(member = consumer_find(group, body->member_id)))
         error = KE_UNKNOWN_MEMBER_ID;
     if (error)
-        return (struct refusal){error, "There is no such member."};
+        return (struct refusal){error, "The coordinator is not aware of this member."};
     if (body->member_epoch == EPOCH_LEAVE_STATIC) { /* It will be back before its session is over. */
         struct partition_set kept = {0}, none = {0};
         pset_copy(&kept, &member->assigned);
@@ -323,9 +323,11 @@ static struct refusal not_found(const struct groups *groups, const beat *body)
     const struct group *group = group_find(groups, body->group_id);
     if (group && body->member_epoch > 0 && body->instance_id.size >= 0 &&
         map_get_str(&group->classic.instances, body->instance_id))
-        return (struct refusal){KE_FENCED_INSTANCE_ID, "Another process has taken the member's place."};
+        return (struct refusal){
+            KE_FENCED_INSTANCE_ID,
+            "The static member was fenced by another member with the same group.instance.id."};
     return (struct refusal){body->member_epoch > 0 ? KE_UNKNOWN_MEMBER_ID : KE_GROUP_ID_NOT_FOUND,
-                            "There is no such consumer group."};
+                            "The group does not exist or is not a consumer group."};
 }
 
 static struct group *open_group(struct groups *groups, const beat *body)
@@ -348,7 +350,7 @@ void consumer_heartbeat(struct groups *groups, struct request *request)
         if (goes_on(groups, request))
             return;
         refusal = (struct refusal){KE_COORDINATOR_NOT_AVAILABLE,
-                                   "Too few replicas of the group's log are in sync."};
+                                   "The group's __consumer_offsets partition has too few in-sync replicas."};
     }
     if (!refusal.error && body->subscribed_topic_regex.size > 0 &&
         !(match = match_take(coordinators_of(groups), body->subscribed_topic_regex, &why)))
@@ -360,8 +362,8 @@ void consumer_heartbeat(struct groups *groups, struct request *request)
     struct group *group = refusal.error ? NULL : group_find(groups, body->group_id);
     struct consumer_member *member = NULL;
     if (group && body->member_epoch == EPOCH_JOIN && is_full(group, body))
-        refusal =
-            (struct refusal){KE_GROUP_MAX_SIZE_REACHED, "The group has as many members as it may have."};
+        refusal = (struct refusal){KE_GROUP_MAX_SIZE_REACHED,
+                                   "The group has reached its maximum size (group.consumer.max.size)."};
     if (!refusal.error && body->member_epoch >= 0)
         refusal = check_room(groups, group, request);
     group = refusal.error ? NULL : open_group(groups, body);

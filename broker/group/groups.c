@@ -139,7 +139,7 @@ void group_note_rebalance(struct group *group, const char *reason, ...)
     mem_free(note->reason);
     note->reason = mem_copy_text(text, strlen(text));
     note->wall_ms = env_wall(coordinators_of(group->groups)->env);
-    log_event(coordinators_of(group->groups)->logger, LOG_INFO, "group", "rebalance",
+    log_event(coordinators_of(group->groups)->logger, LOG_INFO, "group", "Preparing to rebalance group",
               "group=\"%s\" generation=%d because=\"%s\"", group->id, group_epoch(group), note->reason);
 }
 

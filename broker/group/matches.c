@@ -97,8 +97,9 @@ static void tell(const struct match *match)
     matches->quiet_until_ms = now + QUIET_MS;
     log_event(matches->coordinators->logger, LOG_WARN, "group",
               match->steps_left <= 0
-                  ? "a consumer's pattern takes too long and matches nothing"
-                  : "a consumer's pattern takes too long for some names, and does not match those",
+                  ? "a subscription regex takes too long to evaluate and is treated as matching no topics"
+                  : "a subscription regex takes too long to evaluate for some topic names, which are treated "
+                    "as not matching",
               "pattern=\"%.200s\" names=%zu", match->text, match->passed_over);
 }
 

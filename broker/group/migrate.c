@@ -135,7 +135,7 @@ bool migrate_forward(struct group *group)
         consumer_unmake(group);
         return false;
     }
-    group_note_rebalance(group, "the group changes to the consumer protocol");
+    group_note_rebalance(group, "the group was upgraded to the consumer protocol");
     group->consumer->epoch = group->consumer->target_epoch = classic->generation;
     group_put_tombstone(group);
     classic_leave_all(group, KE_REBALANCE_IN_PROGRESS);
@@ -200,7 +200,7 @@ void migrate_back_if_due(struct group *group)
     struct consumer *consumer = group->consumer;
     consumer_put_end(group);
     group->consumer = NULL;
-    group_note_rebalance(group, "the group changes back to the classic protocol");
+    group_note_rebalance(group, "the group was downgraded to the classic protocol");
     classic_replay(group, value);
     restore_protocols(group, consumer);
     group->consumer = consumer;
@@ -335,7 +335,7 @@ void migrate_join(struct group *group, struct request *request)
     read_owned(group, subscription->owned_partitions.items, subscription->owned_partitions.count, &owned);
     bool changed = introduce(member, request, subscription);
     if (changed || is_new)
-        group_note_rebalance(group, "a member of the classic protocol joined member=%s client=%s", member->id,
+        group_note_rebalance(group, "a classic protocol member joined member=%s client=%s", member->id,
                              member->client_id);
     consumer_retarget(group, changed || is_new);
     timer_cancel(timers_of(group), &member->rebalance);

@@ -30,7 +30,9 @@ bool room_lacks(const struct groups *groups, size_t counted, size_t bytes)
     int64_t now = env_now(coordinators->env);
     if (now >= coordinators->complain_ms) {
         coordinators->complain_ms = now + COMPLAIN_MS;
-        log_event(coordinators->logger, LOG_WARN, "group", "memory for members of groups is used up",
+        log_event(coordinators->logger, LOG_WARN, "group",
+                  "the memory limit for group members is reached, so new members and larger metadata are "
+                  "rejected; raise queued.max.request.bytes",
                   "used=%lld wanted=%lld", (long long)coordinators->told_bytes, (long long)more);
     }
     return true;
@@ -75,12 +77,12 @@ bool room_has_request(const struct groups *groups, const struct request *request
 int16_t room_check(const struct groups *groups, const struct room_need *need, const char **why)
 {
     if (!room_has_request(groups, need->request, need->record)) {
-        *why = "The member says more than fits into a record of the group's log (max.message.bytes).";
+        *why = "The member's metadata is too large for a record in __consumer_offsets (max.message.bytes).";
         return KE_INVALID_REQUEST;
     }
     if (!room_lacks(groups, need->counted, need->bytes))
         return KE_NONE;
-    *why = "The broker has no memory left for members of groups. Try again later.";
+    *why = "The broker has reached its memory limit for group members. Try again later.";
     return KE_COORDINATOR_NOT_AVAILABLE;
 }
 

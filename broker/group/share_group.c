@@ -23,7 +23,7 @@ static void on_silence(struct timer *timer)
         share_member_heard(member);
         return;
     }
-    share_member_remove(member, "a member was silent for its session");
+    share_member_remove(member, "a member's session timed out");
     coordinator_write(shard);
 }
 

@@ -66,7 +66,7 @@ static void end_call(struct caller *caller, bool lost)
     else if (member)
         answer(member, request);
     else
-        refuse(request, KE_UNKNOWN_MEMBER_ID, "The member has left meanwhile.");
+        refuse(request, KE_UNKNOWN_MEMBER_ID, "The member left the group while the request was in progress.");
 }
 
 static void on_long_enough(struct timer *timer)
@@ -200,18 +200,20 @@ void share_heartbeat(struct groups *groups, struct request *request)
              body->member_epoch == member->epoch && body->subscribed_topic_names.count < 0)
         go_on(member, request);
     else if (!coordinator_writable(groups->shard))
-        refuse(request, KE_COORDINATOR_NOT_AVAILABLE, "Too few replicas of the group's log are in sync.");
+        refuse(request, KE_COORDINATOR_NOT_AVAILABLE,
+               "The group's __consumer_offsets partition has too few in-sync replicas.");
     else if (group ? !group->share : !joins)
         refuse(request, group || joins ? KE_GROUP_ID_NOT_FOUND : KE_UNKNOWN_MEMBER_ID,
-               "There is no such share group.");
+               "The group does not exist or is not a share group.");
     else if (!member && !joins)
-        refuse(request, KE_UNKNOWN_MEMBER_ID, "There is no such member.");
+        refuse(request, KE_UNKNOWN_MEMBER_ID, "The coordinator is not aware of this member.");
     else if (!member && group && (int64_t)group->share->members.count >= most)
-        refuse(request, KE_GROUP_MAX_SIZE_REACHED, "The group has as many members as it may have.");
+        refuse(request, KE_GROUP_MAX_SIZE_REACHED,
+               "The group has reached its maximum size (group.share.max.size).");
     else if (member && is_fenced(member, body->member_epoch))
         refuse(request, KE_FENCED_MEMBER_EPOCH,
-               "The member's epoch is not the one that the coordinator knows. It must abandon all its "
-               "partitions and rejoin.");
+               "The member epoch does not match the one known by the group coordinator. The member must "
+               "abandon all its partitions and rejoin.");
     else if ((error = check_room(groups, member, request, &fault)))
         refuse(request, error, fault);
     else if (body->member_epoch == EPOCH_LEAVE)

@@ -93,14 +93,14 @@ static void on_silence(struct timer *timer)
     if (group_was_deaf(member->group, timer))
         streams_heard(member);
     else
-        end_member(member, "a member was silent for its session");
+        end_member(member, "a member's session timed out");
 }
 
 static void on_slow(struct timer *timer)
 {
     struct streams_member *member = container_of(timer, struct streams_member, rebalance);
     if (coordinator_writable(member->group->groups->shard))
-        end_member(member, "a member did not give up its tasks in time");
+        end_member(member, "a member did not revoke its tasks in time");
     else
         timer_set(timers_of(member->group), timer, now_ms(member->group) + 1000);
 }
@@ -222,7 +222,7 @@ void streams_retarget(struct group *group, bool changed)
     int32_t copies = (int32_t)setting(group, "streams.num.standby.replicas");
     bool topics = replan(group) || streams->outdated;
     if (topics && !changed)
-        group_note_rebalance(group, "the topics have changed");
+        group_note_rebalance(group, "the metadata of the topology's topics changed");
     streams->outdated = false;
     if (changed || topics || copies != streams->copies) {
         streams->copies = copies;

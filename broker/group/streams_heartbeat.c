@@ -22,12 +22,12 @@ static const char *find_unsupported(const beat *body)
     if (body->instance_id.size >= 0)
         return "Static members of streams groups are not supported.";
     if (body->task_offsets.count >= 0 || body->task_end_offsets.count >= 0)
-        return "Offsets of tasks are not supported.";
+        return "TaskOffsets and TaskEndOffsets are not supported.";
     if (body->warmup_tasks.count > 0)
         return "Warm-up tasks are not supported.";
     for (int32_t i = 0; body->topology && i < body->topology->subtopologies.count; i++)
         if (body->topology->subtopologies.items[i].source_topic_regex.count > 0)
-            return "Source topics can't be given by regular expressions.";
+            return "Regular expressions for source topics are not supported.";
     return NULL;
 }
 
@@ -44,14 +44,14 @@ static const char *find_fault(const beat *body)
     if (body->member_epoch < EPOCH_LEAVE)
         return "MemberEpoch is invalid.";
     if (told != 0 && told != 3)
-        return "All three kinds of tasks must be told, or none.";
+        return "ActiveTasks, StandbyTasks and WarmupTasks must be all null or all non-null.";
     if (body->member_epoch != EPOCH_JOIN)
-        return body->topology ? "Topology can only be told when (re-)joining." : NULL;
+        return body->topology ? "Topology can only be provided when (re-)joining." : NULL;
     if (body->rebalance_timeout_ms < 0)
         return "RebalanceTimeoutMs must be provided in first request.";
     if (body->active_tasks.count > 0 || body->standby_tasks.count > 0)
-        return "There must be no tasks when (re-)joining.";
-    return body->topology ? NULL : "Topology must be told when (re-)joining.";
+        return "ActiveTasks and StandbyTasks must be empty when (re-)joining.";
+    return body->topology ? NULL : "Topology must be non-null when (re-)joining.";
 }
 
 /* The one in the request has the layout of the one in the log. */
@@ -77,9 +77,8 @@ static struct refusal check_topology(const struct group *group, const beat *body
     /* Who has an older one joins, and is told so. */
     if (known && group->streams->members.count > 0 && told->epoch >= known->epoch &&
         !kept_is(&group->streams->topology, &streams_group_topology_value_message, told))
-        return (struct refusal){KE_INVALID_REQUEST,
-                                "The group's members have another topology. It can only change while there "
-                                "are none."};
+        return (struct refusal){KE_INVALID_REQUEST, "The topology differs from the group's topology, which "
+                                                    "can only be changed while the group is empty."};
     return FINE;
 }
 
@@ -89,11 +88,14 @@ static struct refusal check_group(const struct groups *groups, const struct grou
         group && group->streams ? streams_find(group, body->member_id) : NULL;
     int64_t most = config_int(coordinators_of(groups)->settings->config, "group.streams.max.size");
     if (body->member_epoch != EPOCH_JOIN) /* Also when the group has gone: its clients then join anew. */
-        return member ? FINE : (struct refusal){KE_UNKNOWN_MEMBER_ID, "There is no such member."};
+        return member
+                   ? FINE
+                   : (struct refusal){KE_UNKNOWN_MEMBER_ID, "The coordinator is not aware of this member."};
     if (group && !group->streams && (group->consumer || group->share || !group_is_empty(group)))
         return (struct refusal){KE_GROUP_ID_NOT_FOUND, "The group is not a streams group."};
     if (!member && group && group->streams && (int64_t)group->streams->members.count >= most)
-        return (struct refusal){KE_GROUP_MAX_SIZE_REACHED, "The group has as many members as it may have."};
+        return (struct refusal){KE_GROUP_MAX_SIZE_REACHED,
+                                "The group has reached its maximum size (group.streams.max.size)."};
     return FINE;
 }
 
@@ -104,8 +106,8 @@ static struct refusal check_epoch(const struct streams_member *member, int32_t e
     return epoch == EPOCH_JOIN || epoch == member->epoch || lost_answer
                ? FINE
                : (struct refusal){KE_FENCED_MEMBER_EPOCH,
-                                  "The member's epoch is not the one that the coordinator knows. It must "
-                                  "abandon all its tasks and rejoin."};
+                                  "The member epoch does not match the one known by the group coordinator. "
+                                  "The member must abandon all its tasks and rejoin."};
 }
 
 static bool is_news(struct str known, struct str said)
@@ -317,16 +319,20 @@ static void tell_status(const struct streams_member *member, struct arena *arena
     response->status.count = 0;
     if (own < epoch)
         add_status(response, STREAMS_STALE_TOPOLOGY,
-                   arena_printf(arena, "The member has topology %d, and the group %d.", own, epoch).data);
+                   arena_printf(arena,
+                                "The member's topology epoch %d is behind the group's topology epoch %d.",
+                                own, epoch)
+                       .data);
     if (timer_is_set(&streams->delay))
-        add_status(response, STREAMS_ASSIGNMENT_DELAYED, "Others may come or go: tasks are shared out soon.");
+        add_status(response, STREAMS_ASSIGNMENT_DELAYED,
+                   "Task assignment is delayed while members may still join or leave.");
     if (streams->plan.status != STREAMS_FINE)
         add_status(response, streams->plan.status, streams->plan.why);
     if (streams->stopped_by)
-        add_status(
-            response, STREAMS_SHUTDOWN_APPLICATION,
-            arena_printf(arena, "Member %s asked for the end of the whole application.", streams->stopped_by)
-                .data);
+        add_status(response, STREAMS_SHUTDOWN_APPLICATION,
+                   arena_printf(arena, "Member %s requested a shutdown of the whole application.",
+                                streams->stopped_by)
+                       .data);
 }
 
 /* Nobody should wait for a whole interval for what is done in a moment. Kafka's client stops for ever when it
@@ -381,8 +387,9 @@ static void stop_application(struct group *group, struct str member_id)
     if (group->streams->stopped_by)
         return;
     group->streams->stopped_by = mem_copy_str(member_id);
-    log_event(coordinators_of(group->groups)->logger, LOG_INFO, "group", "an application is to end",
-              "group=\"%s\" member=%s", group->id, group->streams->stopped_by);
+    log_event(coordinators_of(group->groups)->logger, LOG_INFO, "group",
+              "a streams group member requested a shutdown of the application", "group=\"%s\" member=%s",
+              group->id, group->streams->stopped_by);
 }
 
 static answer *leave(struct streams_member *member, struct request *request)
@@ -417,7 +424,7 @@ static answer *stay(struct group *group, struct streams_member *member, const st
         group->streams->endpoint_epoch += streams_info(member)->user_endpoint != NULL;
     if (changed)
         group_note_rebalance(group, "%s member=%s client=%.*s",
-                             is_new ? "a member joined" : "a member is another one than before", member->id,
+                             is_new ? "a member joined" : "a member changed its metadata", member->id,
                              STR_ARG(request->client_id));
     streams_retarget(group, changed);
     streams_reconcile(member, told ? owned : NULL);
@@ -460,7 +467,7 @@ answer *streams_heartbeat(struct groups *groups, struct request *request, struct
             return tell(member, request);
         }
         refusal = (struct refusal){KE_COORDINATOR_NOT_AVAILABLE,
-                                   "Too few replicas of the group's log are in sync."};
+                                   "The group's __consumer_offsets partition has too few in-sync replicas."};
     }
     if (!refusal.error)
         refusal = check_group(groups, group, body);

@@ -175,9 +175,10 @@ static bool has_twin(const subtopology *part)
 static const char *find_part_fault(const subtopology *part, struct arena *arena)
 {
     if (part->subtopology_id.size > SUBTOPOLOGY_ID_MAX)
-        return arena_printf(arena, "A subtopology's id has more than %d bytes.", SUBTOPOLOGY_ID_MAX).data;
+        return arena_printf(arena, "A subtopology id is longer than %d bytes.", SUBTOPOLOGY_ID_MAX).data;
     if (has_twin(part))
-        return arena_printf(arena, "Subtopology %.*s reads a topic twice.", STR_ARG(part->subtopology_id))
+        return arena_printf(arena, "Subtopology %.*s lists a source topic more than once.",
+                            STR_ARG(part->subtopology_id))
             .data;
     if (part->source_topics.count + part->repartition_source_topics.count == 0)
         return arena_printf(arena, "Subtopology %.*s has no source topics.", STR_ARG(part->subtopology_id))
@@ -185,8 +186,8 @@ static const char *find_part_fault(const subtopology *part, struct arena *arena)
     for (int32_t i = 0; i < part->state_changelog_topics.count; i++)
         if (part->state_changelog_topics.items[i].partitions != 0)
             return arena_printf(arena,
-                                "Changelog topic %.*s must not come with a number of partitions: that "
-                                "follows from what is read.",
+                                "Changelog topic %.*s must not specify a number of partitions: it is derived "
+                                "from the source topics.",
                                 STR_ARG(part->state_changelog_topics.items[i].name))
                 .data;
     for (int32_t i = 0; i < part->copartition_groups.count; i++)
@@ -195,7 +196,7 @@ static const char *find_part_fault(const subtopology *part, struct arena *arena)
             has_bad_index(part->copartition_groups.items[i].repartition_source_topics.items,
                           part->copartition_groups.items[i].repartition_source_topics.count,
                           part->repartition_source_topics.count))
-            return "A copartition group names a topic that is not there.";
+            return "A copartition group refers to a topic that is not in its subtopology.";
     return NULL;
 }
 
@@ -204,9 +205,11 @@ static const char *find_topic_fault(const topology_value *topology, struct arena
     struct str topic;
     for (size_t at = 0; topology_next_topic(topology, &at, &topic);) {
         if (at > TOPOLOGY_TOPICS_MAX)
-            return arena_printf(arena, "More than %d topics in a topology.", TOPOLOGY_TOPICS_MAX).data;
+            return arena_printf(arena, "The topology has more than %d topics.", TOPOLOGY_TOPICS_MAX).data;
         if (topic_is_internal(topic))
-            return arena_printf(arena, "The cluster keeps topic %.*s for itself.", STR_ARG(topic)).data;
+            return arena_printf(arena, "The topology cannot use the Kafka internal topic %.*s.",
+                                STR_ARG(topic))
+                .data;
         if (topic_name_fault(topic))
             return topic_name_fault(topic);
     }
@@ -218,15 +221,15 @@ const char *topology_find_fault(topology_value *topology, struct arena *arena)
     const char *fault = NULL;
     int32_t count = topology->subtopologies.count;
     if (topology->epoch < 0)
-        return "A topology's epoch can't be negative.";
+        return "The topology epoch can't be negative.";
     if (count > SUBTOPOLOGIES_MAX)
-        return arena_printf(arena, "More than %d subtopologies.", SUBTOPOLOGIES_MAX).data;
+        return arena_printf(arena, "The topology has more than %d subtopologies.", SUBTOPOLOGIES_MAX).data;
     struct buf bytes = {0};
     wire_encode(&streams_group_topology_value_message, 0, topology, &bytes, NULL);
     bool large = bytes.size > TOPOLOGY_BYTES_MAX;
     buf_free(&bytes);
     if (large)
-        return arena_printf(arena, "A topology of more than %d bytes.", TOPOLOGY_BYTES_MAX).data;
+        return arena_printf(arena, "The topology is larger than %d bytes.", TOPOLOGY_BYTES_MAX).data;
     for (int32_t i = 0; i < count && !fault; i++)
         fault = str_empty(topology->subtopologies.items[i].subtopology_id)
                     ? "A subtopology has no id."
@@ -243,8 +246,8 @@ const char *topology_find_fault(topology_value *topology, struct arena *arena)
         for (int32_t i = 0; i < topology->subtopologies.items[p].source_topics.count; i++)
             decide(&sizes, topology->subtopologies.items[p].source_topics.items[i], 1);
     if (!size_repartition_topics(&sizes, topology))
-        fault = "The sizes of repartition topics can't be told: some depend on one another, or nothing is "
-                "written to them.";
+        fault = "Cannot determine the partition counts of the repartition topics: they form a cycle, or no "
+                "subtopology writes to one of them.";
     map_free(&sizes.decided);
     return fault;
 }
@@ -320,7 +323,8 @@ static void copartition(struct task_plan *plan, struct sizes *sizes, const subto
     if (same)
         return;
     struct naming naming = {0};
-    buf_printf(&naming.text, "Topics that subtopology %.*s joins have different numbers of partitions: ",
+    buf_printf(&naming.text,
+               "Copartitioned topics of subtopology %.*s have different numbers of partitions: ",
                STR_ARG(part->subtopology_id));
     for (int32_t i = 0; i < joined->source_topics.count; i++)
         name_topic(&naming, part->source_topics.items[joined->source_topics.items[i]]);
@@ -344,7 +348,7 @@ static void look_for(struct task_plan *plan, struct sizes *sizes, struct map *se
         vec_last(&plan->missing).partitions = partitions;
     } else if (there->partition_count != partitions && plan->status == STREAMS_FINE) {
         struct buf why = {0};
-        buf_printf(&why, "Topic %s has %d partitions, and should have %d.", there->name,
+        buf_printf(&why, "Topic %s has %d partitions, but the topology requires %d.", there->name,
                    there->partition_count, partitions);
         blame(plan, STREAMS_INCORRECTLY_PARTITIONED_TOPICS, &why);
     }
@@ -369,7 +373,7 @@ static void count_tasks(struct task_plan *plan, struct sizes *sizes, const topol
     if (tasks <= TASKS_MAX || plan->status != STREAMS_FINE)
         return;
     struct buf why = {0};
-    buf_printf(&why, "The topology comes to %lld tasks, and a group can have %d.", (long long)tasks,
+    buf_printf(&why, "The topology has %lld tasks; the maximum for a group is %d.", (long long)tasks,
                TASKS_MAX);
     blame(plan, STREAMS_INCORRECTLY_PARTITIONED_TOPICS, &why);
 }
@@ -406,7 +410,7 @@ void plan_make(struct task_plan *plan, const topology_value *topology, const str
         return;
     if (!size_repartition_topics(&sizes, topology)) { /* One is also read as if it came from outside. */
         struct buf why = {0};
-        buf_printf(&why, "The sizes of repartition topics can't be told.");
+        buf_printf(&why, "Cannot determine the partition counts of the repartition topics.");
         blame(plan, STREAMS_INCORRECTLY_PARTITIONED_TOPICS, &why);
     }
     for (int32_t p = 0; p < topology->subtopologies.count; p++)

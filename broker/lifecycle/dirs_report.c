@@ -40,8 +40,8 @@ void dirs_note_cordons(struct registration *registration)
         dir->cordoned = cordoned;
         changed = true;
         log_event(&registration->runtime->logger, LOG_INFO, "replica",
-                  cordoned ? "a directory is cordoned: it gets no new replicas"
-                           : "a directory gets new replicas again",
+                  cordoned ? "a log directory is cordoned: it gets no new replicas"
+                           : "a log directory is uncordoned: it can get new replicas again",
                   "dir=%s", dir->path);
     }
     if (changed)
@@ -128,7 +128,7 @@ void dirs_report(struct registration *registration)
             online = counts[NEWS_FOUND] + counts[NEWS_BLANK];
     if (offline + counts[NEWS_FULL] + counts[NEWS_DAMAGED] + online > 0) {
         log_event(&registration->runtime->logger, LOG_INFO, "replica",
-                  "telling the controller which replicas can be used",
+                  "reporting offline and online replicas to the controller",
                   "offline=%d full=%d damaged=%d online=%d", offline, counts[NEWS_FULL], counts[NEWS_DAMAGED],
                   online);
         registration->telling_dirs = true;

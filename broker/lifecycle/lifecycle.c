@@ -41,8 +41,8 @@ static void on_registered(void *context, enum err err, void *body, struct arena 
     if (!err && response->error_code == KE_NONE) {
         registration->replicas->broker_epoch = response->broker_epoch;
         registration->runtime->state = NODE_FENCED;
-        log_event(&registration->runtime->logger, LOG_INFO, "broker", "registered", "epoch=%lld",
-                  (long long)registration->replicas->broker_epoch);
+        log_event(&registration->runtime->logger, LOG_INFO, "broker", "Successfully registered broker",
+                  "epoch=%lld", (long long)registration->replicas->broker_epoch);
         again_in(registration, 0);
         return;
     }
@@ -51,8 +51,9 @@ static void on_registered(void *context, enum err err, void *body, struct arena 
         registration->refusal_ms = now + REFUSED_AGAIN_MS;
         log_event(&registration->runtime->logger, LOG_WARN, "broker",
                   response->error_code == KE_DUPLICATE_BROKER_REGISTRATION
-                      ? "the controller refuses this broker: another one with its node.id is in service"
-                      : "the controller refuses this broker",
+                      ? "the controller rejected the broker registration: another active broker has the same "
+                        "node.id"
+                      : "the controller rejected the broker registration",
                   "error=%s", kafka_error_name(response->error_code));
     }
     again_in(registration, SOON_MS);
@@ -104,7 +105,7 @@ static void finish(struct registration *registration)
 {
     if (registration->parting || registration->runtime->state == NODE_STOPPED)
         return;
-    log_event(&registration->runtime->logger, LOG_INFO, "broker", "stopping in good order", "epoch=%lld",
+    log_event(&registration->runtime->logger, LOG_INFO, "broker", "shutting down cleanly", "epoch=%lld",
               (long long)registration->replicas->broker_epoch);
     raft_resign(&registration->quorum->raft, env_now(registration->runtime->env));
     registration->parting = true;
@@ -123,7 +124,7 @@ static void begin_service(struct registration *registration)
         return;
     registration->runtime->state = NODE_RUNNING;
     log_event(&registration->runtime->logger, LOG_INFO, "broker",
-              "in service: Transitioning from RECOVERY to RUNNING", "epoch=%lld",
+              "The broker has been unfenced. Transitioning from RECOVERY to RUNNING", "epoch=%lld",
               (long long)registration->replicas->broker_epoch);
     registration->on_running(registration->owner);
     internal_growth_start(&registration->internal_growth);
@@ -146,7 +147,8 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
             return;
         }
         log_event(&registration->runtime->logger, LOG_WARN, "broker",
-                  "the controller does not know this broker any more", "error=%s", kafka_error_name(error));
+                  "the controller no longer accepts this broker's registration; registering again",
+                  "error=%s", kafka_error_name(error));
         uint8_t random[16];
         registration->runtime->env->ops->random(registration->runtime->env, random, sizeof random);
         registration->runtime->incarnation = uuid_make(random);

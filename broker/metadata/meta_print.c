@@ -32,7 +32,7 @@ static void print_value(ProtobufCType type, const void *items, size_t i, struct 
     case PROTOBUF_C_TYPE_STRING: buf_put_json(out, str_of(((char *const *)items)[i])); break;
     case PROTOBUF_C_TYPE_BYTES: print_bytes((const ProtobufCBinaryData *)items + i, out); break;
     case PROTOBUF_C_TYPE_MESSAGE: meta_print_message(((ProtobufCMessage *const *)items)[i], out); break;
-    default: buf_printf(out, "\"of a type that is not printed yet\"");
+    default: buf_printf(out, "\"(unsupported field type)\"");
     }
 }
 

@@ -24,7 +24,7 @@ static void give_up(struct request *request)
 {
     struct server *server = request->server;
     if (request->conn && server_drops(server, DROPPED_MEMORY))
-        log_event(server->logger, LOG_WARN, "net", "a request asks for more than fits into an answer",
+        log_event(server->logger, LOG_WARN, "net", "rejected a request: its response would be too large",
                   "peer=%s size=%zu", request->conn->peer, request->frame->size);
     request_turn_down(request, KE_INVALID_REQUEST);
 }

@@ -110,7 +110,7 @@ static void look_around(struct timer *timer)
         if (budget->looked && budget_is_short(budget) && holds_up_others(conn)) {
             if (server_drops(server, DROPPED_MEMORY))
                 log_event(server->logger, LOG_WARN, "net",
-                          "memory for requests is short, and a client that holds some does not move",
+                          "closing a stalled connection: request memory is low (queued.max.request.bytes)",
                           "peer=%s bytes=%zu", conn->peer, conn->counted_bytes);
             conn_close(conn);
         }

@@ -304,8 +304,8 @@ void conn_set_user(struct conn *conn, struct str name)
     user[name.size] = '\0';
     mem_free(conn->user);
     conn->user = user;
-    log_event(conn->server->logger, LOG_DEBUG, "net", "a client has proved who it is", "peer=%s user=\"%s\"",
-              conn->peer, user);
+    log_event(conn->server->logger, LOG_DEBUG, "net", "client successfully authenticated",
+              "peer=%s user=\"%s\"", conn->peer, user);
 }
 
 void server_close_all(struct server *server)
@@ -358,15 +358,24 @@ static void on_end(struct stream *stream, enum err why, int32_t size)
                                         "This is a Kafka port: it does not speak HTTP.\n";
             struct iovec part = {(void *)(uintptr_t)reply, sizeof reply - 1};
             stream->socket->ops->write(stream->socket, &part, 1);
-            complain(conn, DROPPED_GARBAGE, "an HTTP request came to a Kafka port", size);
-        } else if (head >> 16 == 0x1603) {
-            complain(conn, DROPPED_GARBAGE, "a TLS handshake came to a listener without TLS", size);
-        } else {
-            complain(conn, DROPPED_GARBAGE, "a request has an impossible size; is the client speaking Kafka?",
+            complain(conn, DROPPED_GARBAGE,
+                     "closing a connection: received an HTTP request on a Kafka listener; HTTP is served on "
+                     "admin.listeners",
                      size);
+        } else if (head >> 16 == 0x1603) {
+            complain(conn, DROPPED_GARBAGE,
+                     "closing a connection: received a TLS handshake on a listener without TLS; check the "
+                     "client's security.protocol",
+                     size);
+        } else {
+            complain(
+                conn, DROPPED_GARBAGE,
+                "closing a connection: invalid request size; the request exceeds socket.request.max.bytes "
+                "(before authentication, sasl.server.max.receive.size) or is not the Kafka protocol",
+                size);
         }
     } else if (why == ERR_SCARCE) {
-        complain(conn, DROPPED_MEMORY, "there is no memory for a request; its connection ends", size);
+        complain(conn, DROPPED_MEMORY, "closing a connection: not enough memory for its request", size);
     }
     if (why == ERR_CLOSED)
         conn_close_behind_writes(conn);
@@ -421,7 +430,7 @@ static void on_frame(struct stream *stream, struct frame *frame)
     request->key = request->bare ? API_SASL_AUTHENTICATE : 0;
     struct sender sender = {0};
     if (!request->bare && !read_header(request, cursor_of(frame->data, frame->size), &sender)) {
-        complain(conn, DROPPED_GARBAGE, "a request has a broken header", (int32_t)frame->size);
+        complain(conn, DROPPED_GARBAGE, "closing a connection: invalid request header", (int32_t)frame->size);
         request_abort(request);
         return;
     }
@@ -485,8 +494,8 @@ static void begin_visit(struct conn *newcomer)
         struct conn *conn = container_of(visitors->next, struct conn, visit);
         if (server_drops(server, DROPPED_CROWD))
             log_event(server->logger, LOG_WARN, "net",
-                      "ended a connection: there are too many at the listener of controllers", "peer=%s",
-                      conn->peer);
+                      "closing the oldest connection: too many connections on the controller listener",
+                      "peer=%s", conn->peer);
         conn_close(conn);
     }
 }
@@ -513,8 +522,10 @@ void server_accept(struct server *server, struct socket *socket, int listener, b
     if (!admission_enter(&server->admission, listener, str_of(peer), now)) {
         socket->ops->close(socket);
         if (server_drops(server, DROPPED_CROWD))
-            log_event(server->logger, LOG_WARN, "net",
-                      "refused a connection: there are too many from this address", "peer=%s", peer);
+            log_event(
+                server->logger, LOG_WARN, "net",
+                "rejected a connection: too many connections from this address (max.connections.per.ip)",
+                "peer=%s", peer);
         return;
     }
     struct conn *conn = mem_zalloc(sizeof *conn);

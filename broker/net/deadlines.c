@@ -37,10 +37,12 @@ static void on_deadline(struct timer *timer)
         return;
     }
     if (server_drops(server, unproved ? DROPPED_UNPROVED : DROPPED_SLOW))
-        log_event(server->logger, LOG_WARN, "net",
-                  unproved ? "a client took too long to prove who it is"
-                           : "a client has begun a request, and does not go on",
-                  "peer=%s", conn->peer);
+        log_event(
+            server->logger, LOG_WARN, "net",
+            unproved
+                ? "closing a connection: SASL authentication timed out (socket.connection.setup.timeout.ms)"
+                : "closing a connection: timed out waiting for the rest of a request",
+            "peer=%s", conn->peer);
     conn_close(conn);
 }
 

@@ -335,7 +335,7 @@ bool java_regex_translate(struct str pattern, struct java_translation *out, stru
 {
     struct buf plain = {0};
     if (pattern.size > JAVA_REGEX_SIZE_MAX) {
-        buf_printf(why, "a pattern can have %d bytes at most", JAVA_REGEX_SIZE_MAX);
+        buf_printf(why, "a regular expression can have at most %d bytes", JAVA_REGEX_SIZE_MAX);
         return false;
     }
     buf_reserve(&plain, 1);
@@ -343,7 +343,7 @@ bool java_regex_translate(struct str pattern, struct java_translation *out, stru
     struct regex_parser parser = {.rest = {(const char *)plain.data, (int32_t)plain.size}, .out = out};
     read_alternatives(&parser);
     if (parser.rest.size > 0)
-        regex_fail(&parser, "a ) closes no group");
+        regex_fail(&parser, "unmatched closing parenthesis");
     if (parser.error && parser.error_rest.size > 0)
         buf_printf(why, "before '%.*s': ", STR_ARG(utf8_front(parser.error_rest, 20)));
     if (parser.error)

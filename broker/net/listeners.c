@@ -98,7 +98,7 @@ static int protocol_of(const struct config *config, const char *name)
 static enum err fail_protocol(const char *name, struct buf *why)
 {
     buf_printf(why,
-               "listener.security.protocol.map: no known protocol for the listener %s; add %s:PROTOCOL, "
+               "listener.security.protocol.map: no valid security protocol for listener %s; add %s:PROTOCOL, "
                "with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
                name, name);
     return ERR_INVALID;
@@ -167,14 +167,18 @@ static enum err parse_advertised(const struct config *config, struct roles roles
         if (parsed && !listener && !(is_controller_name(config, name) ? roles.controller : roles.broker))
             continue;
         if (!listener) {
-            buf_printf(why, "advertised.listeners: '%.*s' is not NAME://host:port of one of the listeners",
+            buf_printf(why,
+                       "advertised.listeners: '%.*s' must be NAME://host:port, with a NAME that is defined "
+                       "in listeners",
                        STR_ARG(item));
             return ERR_INVALID;
         }
         if (strcmp(host, "::") == 0) /* Kafka rejects only 0.0.0.0. */
             *host = '\0';
         if (host_is_everywhere(host)) {
-            buf_printf(why, "advertised.listeners: nobody can connect to %s; name an address of this machine",
+            buf_printf(why,
+                       "advertised.listeners: clients cannot connect to %s; use a routable address or host "
+                       "name of this machine",
                        host);
             return ERR_INVALID;
         }
@@ -222,14 +226,14 @@ static enum err find_special(const struct config *config, struct roles roles, st
             listeners->inter_broker = i;
     }
     if (roles.broker && listeners->inter_broker < 0) {
-        buf_printf(why, "inter.broker.listener.name: there is no listener %s for brokers",
+        buf_printf(why, "inter.broker.listener.name: there is no broker listener %s in listeners",
                    wanted ? wanted : protocol);
         return ERR_INVALID;
     }
     if (roles.controller && listeners->controller < 0) {
         buf_printf(why,
-                   "controller.listener.names: none of the listeners is one of %s; add it to them, "
-                   "like listeners=PLAINTEXT://:9092,CONTROLLER://:9093",
+                   "controller.listener.names: listeners has no entry for %s; add one, as in "
+                   "listeners=PLAINTEXT://:9092,CONTROLLER://:9093",
                    config_text(config, "controller.listener.names"));
         return ERR_INVALID;
     }
@@ -247,7 +251,7 @@ enum err listeners_parse(const struct config *config, struct roles roles, struct
     for (const char *at = config_text(config, "listeners"); list_next(&at, &item);) {
         struct listener *listener = &listeners->list[listeners->count];
         if (listeners->count == LISTENERS_MAX) {
-            buf_printf(why, "listeners: a node has at most %d; remove some", LISTENERS_MAX);
+            buf_printf(why, "listeners: a node can have at most %d listeners; remove some", LISTENERS_MAX);
             return ERR_INVALID;
         }
         if (!parse_listener(item, listener->name, listener->host, &listener->port)) {
@@ -256,14 +260,16 @@ enum err listeners_parse(const struct config *config, struct roles roles, struct
         }
         listener->controller = is_controller_name(config, listener->name);
         if (listener->port == 0 && listener->controller) {
-            buf_printf(why, "listeners: '%.*s': nobody could be told where port 0 is; name a free one",
+            buf_printf(why,
+                       "listeners: '%.*s': a controller listener cannot use port 0, because other nodes must "
+                       "know its port; set a fixed port",
                        STR_ARG(item));
             return ERR_INVALID;
         }
         listener->security = protocol_of(config, listener->name);
         listener->advertised_port = listener->port;
         if (is_taken(listeners, listener)) {
-            buf_printf(why, "listeners: '%.*s' has the name or the port of another one", STR_ARG(item));
+            buf_printf(why, "listeners: '%.*s' has the same name or port as another listener", STR_ARG(item));
             return ERR_INVALID;
         }
         if (!host_is_everywhere(listener->host))
@@ -287,7 +293,10 @@ enum err admin_listeners_parse(const struct config *config, struct admin_listene
         if (i == ADMIN_LISTENERS_MAX ||
             !parse_listener(item, scheme, listeners->list[i].host, &listeners->list[i].port) ||
             (strcasecmp(scheme, "http") != 0 && strcasecmp(scheme, "https") != 0)) {
-            buf_printf(why, "admin.listeners: '%.*s' is not http://host:port, nor https", STR_ARG(item));
+            buf_printf(why,
+                       "admin.listeners: '%.*s' is not http://host:port or https://host:port, or there are "
+                       "too many entries",
+                       STR_ARG(item));
             return ERR_INVALID;
         }
         listeners->list[i].tls = strcasecmp(scheme, "https") == 0;
@@ -336,7 +345,8 @@ enum err quorum_servers_parse(const struct config *config, struct quorum_server 
         }
         for (int i = 0; voters && i < *count; i++)
             if (servers[i].id == server->id) {
-                buf_printf(why, "controller.quorum.voters: '%.*s' has the id of another one", STR_ARG(item));
+                buf_printf(why, "controller.quorum.voters: '%.*s' has the same node ID as another voter",
+                           STR_ARG(item));
                 return ERR_INVALID;
             }
         ++*count;

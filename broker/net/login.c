@@ -25,7 +25,7 @@ enum err login_new(enum sasl_mechanism mechanism, struct str text, struct login 
         login->by_token = token && strcasecmp(token, "true") == 0;
         *out = login;
     } else {
-        buf_printf(why, "sasl.jaas.config: username and password are missing");
+        buf_printf(why, "sasl.jaas.config: username or password is missing");
         err = ERR_INVALID;
     }
     jaas_free(&jaas);
@@ -90,7 +90,8 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
     if (err) /* The connection is gone, and whoever waits has heard of it. */
         return;
     if (response->error_code) {
-        refuse(peer, response->error_message.size > 0 ? response->error_message : STR("it gives no reason"));
+        refuse(peer,
+               response->error_message.size > 0 ? response->error_message : STR("the server gave no reason"));
         return;
     }
     struct str answer = {(const char *)response->auth_bytes.data, response->auth_bytes.size};
@@ -99,11 +100,11 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
         if (scram_say_last(peer->scram, str_of(peer->login->password), &peer->login->memory, answer, &token))
             send_token(peer, &token);
         else
-            refuse(peer, STR("its answer makes no sense"));
+            refuse(peer, STR("the server sent an invalid SCRAM message"));
         return;
     }
     if (peer->scram && !scram_is_genuine(peer->scram, answer))
-        refuse(peer, STR("it does not know this user itself"));
+        refuse(peer, STR("the server's SCRAM signature is invalid"));
     else
         peer_greeted(peer, response->session_lifetime_ms);
 }
@@ -114,7 +115,7 @@ static void on_handshake(void *context, enum err err, void *body, struct arena *
     const struct sasl_handshake_response *response = body;
     (void)arena;
     if (!err && response->error_code)
-        refuse(peer, STR("it does not have this mechanism"));
+        refuse(peer, STR("the server has not enabled this SASL mechanism"));
     else if (!err)
         send_first(peer);
 }

@@ -203,11 +203,11 @@ static struct admin *new_admin(struct node *node)
 static enum err check_config(struct node *node, struct buf *why)
 {
     if (!config_given(node->runtime.config, "node.id")) {
-        buf_printf(why, "node.id: every node needs a number of its own");
+        buf_printf(why, "node.id: must be set to an id that is unique in the cluster");
         return ERR_INVALID;
     }
     if (!node->runtime.roles.broker && !node->runtime.roles.controller) {
-        buf_printf(why, "process.roles: neither broker nor controller");
+        buf_printf(why, "process.roles: must contain broker, controller or both");
         return ERR_INVALID;
     }
     char number[NUMBER_TEXT];

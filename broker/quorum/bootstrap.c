@@ -53,7 +53,8 @@ static void read_user(const struct quorum *quorum, struct cursor *in, void *cont
                  (size_t)stored.size == digest_size(digest) && server.size == stored.size;
     if (in->bad || !named || !salted || !keyed || controller_is_full(controller)) {
         log_event(&quorum->runtime->logger, LOG_WARN, "controller",
-                  "a user of bootstrap.checkpoint cannot be added", "user=\"%.*s\"", STR_ARG(name));
+                  "cannot add a SCRAM user from bootstrap.checkpoint; create it with kafka-configs",
+                  "user=\"%.*s\"", STR_ARG(name));
         return;
     }
     memcpy(credential.salt, salt.data, credential.salt_size);
@@ -75,8 +76,8 @@ static void read_level(const struct quorum *quorum, struct cursor *in, void *con
     const struct feature_range *range = feature_range(name);
     if (!range || level < range->min || level > range->max) {
         log_event(&quorum->runtime->logger, LOG_WARN, "controller",
-                  "bootstrap.checkpoint asks for what is not there", "feature=%.*s feature_level=%d",
-                  STR_ARG(name), level);
+                  "ignoring an unsupported feature or feature level in bootstrap.checkpoint",
+                  "feature=%.*s feature_level=%d", STR_ARG(name), level);
         return;
     }
     levels[range - features] = level;
@@ -147,7 +148,7 @@ static void report_unapplied(const struct quorum *quorum)
     uint64_t other = 0;
     if (read_file(quorum, &bytes) && !is_intact(&bytes, &other))
         log_event(&quorum->runtime->logger, LOG_ERROR, "controller",
-                  "bootstrap.checkpoint is damaged, so the new cluster may lack its SCRAM users and feature "
+                  "bootstrap.checkpoint is corrupt, so the new cluster may lack its SCRAM users and feature "
                   "levels. Check them with kafka-configs and kafka-features, or format the directory again",
                   "dir=%s", quorum->log_dirs->metadata_dir->path);
     if (other)

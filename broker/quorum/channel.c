@@ -25,8 +25,8 @@ static void on_lost(struct peer *peer)
         return;
     if (!quorum->channel.told_of_move)
         log_event(&quorum->runtime->logger, LOG_WARN, "raft",
-                  "this controller is not found where the quorum has it; if it has moved, `cairn quorum "
-                  "update` tells other nodes",
+                  "this controller is not reachable at its address in the voter set; if the address has "
+                  "changed, run `cairn quorum update` so that other nodes learn it",
                   "host=%s port=%d", peer->host, peer->port);
     quorum->channel.told_of_move = true;
     quorum->channel.at_home = !quorum->channel.at_home;

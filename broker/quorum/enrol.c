@@ -22,7 +22,7 @@ static void on_registered(void *context, enum err err, void *body, struct arena 
     (void)arena;
     if (refused)
         log_event(&quorum->runtime->logger, LOG_WARN, "controller",
-                  "the active controller refuses to register this one", "error=%s",
+                  "the active controller rejected the registration of this controller", "error=%s",
                   kafka_error_name(response->error_code));
     int64_t now = env_now(quorum->runtime->env);
     if (!err && !response->error_code) {
@@ -34,7 +34,8 @@ static void on_registered(void *context, enum err err, void *body, struct arena 
                    roster_has(quorum->view->image, quorum->runtime->id);
     if (in_vain)
         log_event(&quorum->runtime->logger, LOG_WARN, "controller",
-                  "this controller has to register again and again: has another one the same node.id?",
+                  "this controller's registration keeps being overwritten; check whether another controller "
+                  "has the same node.id",
                   "times=%d", quorum->enrol.in_a_row);
     quorum->enrol.ask_ms = now + (in_vain ? VAIN_AGAIN_MS : refused ? REFUSED_AGAIN_MS : AGAIN_MS);
 }

@@ -101,8 +101,9 @@ static void append(struct quorum *quorum, struct batch_writer *writer, int16_t a
     if (err == ERR_IO) {
         dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     } else if (err) {
-        log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "cannot append metadata; stepping down",
-                  "error=\"%s\"", err_text(err));
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
+                  "cannot append to the metadata log; resigning as quorum leader", "error=\"%s\"",
+                  err_text(err));
         raft_resign(&quorum->raft, env_now(quorum->runtime->env));
     }
 }
@@ -171,8 +172,9 @@ bool quorum_append_decided(struct quorum *quorum, int64_t *end)
 static void end_controller(struct quorum *quorum)
 {
     if (quorum->controller)
-        log_event(&quorum->runtime->logger, LOG_INFO, "controller", "no longer the active controller",
-                  "epoch=%d", quorum->raft.durable.epoch);
+        log_event(&quorum->runtime->logger, LOG_INFO, "controller",
+                  "Renouncing the leadership: this node is no longer the active controller", "epoch=%d",
+                  quorum->raft.durable.epoch);
     controller_free(quorum->controller);
     quorum->controller = NULL;
     quorum->controller_due = false;
@@ -211,7 +213,8 @@ static void note_role(struct quorum *quorum)
     if (raft->role == quorum->seen_role && raft->durable.epoch == quorum->seen_epoch)
         return;
     bool told = raft->role == RAFT_LEADER || raft->role == RAFT_FOLLOWER || quorum->seen_role == RAFT_LEADER;
-    log_event(&quorum->runtime->logger, told ? LOG_INFO : LOG_DEBUG, "raft", "the quorum has changed",
+    log_event(&quorum->runtime->logger, told ? LOG_INFO : LOG_DEBUG, "raft",
+              "Completed transition to a new role or epoch in the metadata quorum",
               "role=%s epoch=%d leader=%d", raft_role_name(raft->role), raft->durable.epoch,
               raft->durable.leader_id);
     if (raft->role == RAFT_LEADER || raft->role == RAFT_FOLLOWER)
@@ -306,8 +309,8 @@ static bool has_lost_cluster(struct quorum *quorum)
     if (quorum->view->image->cluster_id || !quorum->replicas->partitions.count)
         return false;
     log_event(&quorum->runtime->logger, LOG_ERROR, "broker",
-              "here are replicas of topics, but the metadata of their cluster is gone; the node ends. Bring "
-              "back the directory of the metadata, or take these replicas away to begin a new cluster",
+              "shutting down because the log directories hold replicas but the cluster metadata is missing. "
+              "Restore the metadata log directory, or move these replicas away to start a new cluster",
               "metadata=%s replicas=%zu", quorum->dir, quorum->replicas->partitions.count);
     quorum->runtime->failed = true;
     return true;
@@ -329,7 +332,7 @@ static void start_controller(struct quorum *quorum)
     quorum->controller->wall_ms = env_wall(quorum->runtime->env);
     controller_misses(quorum->controller, quorum->raft.silent_id, quorum->raft.silent_ms);
     quorum->raft.silent_id = -1; /* That was said. */
-    log_event(&quorum->runtime->logger, LOG_INFO, "controller", "this is the active controller now",
+    log_event(&quorum->runtime->logger, LOG_INFO, "controller", "Becoming the active controller",
               "epoch=%d offset=%lld", quorum->raft.durable.epoch,
               (long long)quorum->view->image->next_offset);
     if (!quorum->view->image->cluster_id) {
@@ -403,21 +406,20 @@ static const char *why_lost(const struct quorum *quorum)
 {
     if (quorum->runtime->roles.controller && !quorum->raft.voters.count &&
         !quorum->replicas->partitions.count)
-        return "no leader of the metadata quorum is known; a new one needs controller.quorum.voters, or "
-               "`kafka-storage format` with --standalone or --initial-controllers";
+        return "the metadata quorum has no known leader; to form a new quorum, set controller.quorum.voters "
+               "or run `kafka-storage format` with --standalone or --initial-controllers";
     if (quorum->raft.durable.lost_vote)
-        return "no leader of the metadata quorum is known, and this node has no vote before it has heard all "
-               "other voters. If one is gone for good and the rest are too few: stop this controller and the "
-               "other one with the longest log, put a copy of its " METADATA_TOPIC
-               "-0 in the place of the one "
-               "here, and start both";
+        return "the metadata quorum has no known leader, and this node cannot vote until it has heard from "
+               "all other voters. If a voter is permanently lost and the rest are not a majority: stop this "
+               "controller and the other controller with the longest metadata log, copy that "
+               "controller's " METADATA_TOPIC "-0 directory in place of this node's, and start both";
     if (quorum->runtime->roles.controller && quorum->raft.durable.lost_records)
-        return "no leader of the metadata quorum is known, and this node has no vote before it has heard "
-               "one. "
-               "If the others are too few: stop the controller with the longest log and this one, put a copy "
-               "of "
-               "its " METADATA_TOPIC "-0 in the place of the one here, and start both";
-    return "no leader of the metadata quorum is known";
+        return "the metadata quorum has no known leader, and this node cannot vote until it has caught up "
+               "with a leader. If the other voters are not a majority: stop this controller and the "
+               "controller with the longest metadata log, copy that controller's " METADATA_TOPIC
+               "-0 directory in place of this node's, and start both";
+    return "the metadata quorum has no known leader; check that a majority of the controllers is running and "
+           "reachable";
 }
 
 /* An operator who waits for this node wants to know for whom it waits. */
@@ -453,7 +455,8 @@ void quorum_settle(struct quorum *quorum)
     begin_epoch(quorum);
     if (raft_recall(raft, env_now(quorum->runtime->env)))
         log_event(&quorum->runtime->logger, LOG_INFO, "raft",
-                  "has heard all other voters, and has its vote again", "epoch=%d", raft->durable.epoch);
+                  "this controller has heard from all other voters and can vote again", "epoch=%d",
+                  raft->durable.epoch);
     if (!quorum_keeps_its_word(quorum))
         return;
     node_note_vote(quorum);

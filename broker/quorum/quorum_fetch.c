@@ -237,15 +237,16 @@ static void take_records(struct quorum *quorum, const struct fetch_response_part
     if (err == ERR_IO) {
         dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     } else if (err && err != ERR_RANGE) {
-        log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "cannot take in metadata", "error=\"%s\"",
-                  err_text(err));
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
+                  "cannot append fetched records to the metadata log", "error=\"%s\"", err_text(err));
         quorum_pause_fetching(quorum);
     }
 }
 
 static void contradicted(struct quorum *quorum, int64_t end)
 {
-    log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "the leader contradicts committed metadata",
+    log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
+              "the quorum leader's log diverges from metadata that this node has already committed",
               "end=%lld", (long long)end);
     quorum->runtime->failed = true;
 }
@@ -266,8 +267,9 @@ static void cut_back(struct quorum *quorum, struct epoch_start common)
     int64_t end = mine.epoch == common.epoch && mine.offset < common.offset ? mine.offset : common.offset;
     if (mine.epoch >= 0 && mine.epoch < common.epoch)
         end = mine.offset;
-    log_event(&quorum->runtime->logger, LOG_INFO, "raft", "cut metadata that another leader never had",
-              "from=%lld to=%lld", (long long)quorum->log->end_offset, (long long)end);
+    log_event(&quorum->runtime->logger, LOG_INFO, "raft",
+              "Truncating the metadata log to match the quorum leader", "from=%lld to=%lld",
+              (long long)quorum->log->end_offset, (long long)end);
     enum err err = OK;
     /* A leader has all that he wrote himself. Unless he is another one, of a cluster that was begun anew. */
     bool his_own = end < quorum->log->end_offset &&

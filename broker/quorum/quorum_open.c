@@ -23,7 +23,8 @@ static void on_raft_timer(struct timer *timer)
     bool hangs = quorum->flushing && !raft_is_late(raft, now) &&
                  now - quorum->flushing_ms >= (int64_t)HUNG_DISK * raft->config.fetch_ms;
     if (hangs && raft->role == RAFT_LEADER && raft_majority(raft) > 1) {
-        log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "the disk does not answer; stepping down",
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
+                  "a flush of the metadata log is stalled; resigning as quorum leader. Check the disk",
                   "dir=%s ms=%lld", quorum->dir, (long long)(now - quorum->flushing_ms));
         raft_resign(raft, now);
     } else if (raft->role == RAFT_FOLLOWER && (quorum->fetching || quorum->incoming)) {
@@ -207,13 +208,16 @@ static enum err know_servers(struct quorum *quorum, struct buf *why)
             vec_push(&quorum->raft.voters, ((struct raft_voter){.id = servers[i].id}));
     }
     if (quorum->runtime->roles.controller && listed && !quorum_server_of(quorum, quorum->runtime->id)) {
-        buf_printf(why, "controller.quorum.voters: this controller, node %d, is not among them",
+        buf_printf(why,
+                   "controller.quorum.voters: must include this node (node.id %d), because process.roles "
+                   "contains controller",
                    quorum->runtime->id);
         return ERR_INVALID;
     }
     if (!quorum->runtime->roles.controller && count == 1 && servers[0].id == quorum->runtime->id) {
         buf_printf(why,
-                   "controller.quorum.voters: it names only node %d, which is this one and no controller",
+                   "controller.quorum.voters: the only voter is this node (node.id %d), but process.roles "
+                   "does not contain controller",
                    quorum->runtime->id);
         return ERR_INVALID;
     }
@@ -243,7 +247,7 @@ static void drop_damaged(struct quorum *quorum)
     struct disk *disk = quorum->runtime->env->disk;
     enum err err = disk->ops->list(disk, quorum->dir, drop_file, quorum);
     if (err)
-        log_event(&quorum->runtime->logger, LOG_WARN, "raft", "cannot remove damaged files",
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft", "cannot delete corrupt metadata files",
                   "dir=%s error=\"%s\"", quorum->dir, err_text(err));
 }
 
@@ -252,7 +256,8 @@ void quorum_caught_up(struct quorum *quorum)
     if (!quorum->raft.durable.lost_records)
         return;
     raft_on_caught_up(&quorum->raft);
-    log_event(&quorum->runtime->logger, LOG_INFO, "raft", "has all metadata again", "offset=%lld",
+    log_event(&quorum->runtime->logger, LOG_INFO, "raft",
+              "the metadata log has caught up with the quorum leader again", "offset=%lld",
               (long long)quorum->log->end_offset);
     drop_damaged(quorum);
 }
@@ -331,8 +336,9 @@ static enum err start_over(struct quorum *quorum, struct raft_durable *durable)
     struct disk *disk = quorum->runtime->env->disk;
     struct moving moving = {.quorum = quorum};
     log_event(&quorum->runtime->logger, LOG_WARN, "raft",
-              "fetching damaged metadata anew; this node has no vote until it has all of it", "dir=%s",
-              quorum->dir);
+              "the local metadata log is corrupt; fetching it again from the quorum leader. This node cannot "
+              "vote until it has caught up",
+              "dir=%s", quorum->dir);
     durable->lost_records = true;
     quorum->raft.durable = *durable;
     quorum->raft.flushed_offset = 0;
@@ -352,25 +358,24 @@ static enum err start_over(struct quorum *quorum, struct raft_durable *durable)
 /* What the operator has to do, where this node must not help itself. */
 static enum err explain(const struct quorum *quorum, struct buf *why, enum err err)
 {
-    buf_printf(why, "%s: the cluster's metadata cannot be read (%s).", quorum->dir, err_text(err));
+    buf_printf(why, "%s: cannot read the cluster metadata (%s).", quorum->dir, err_text(err));
     if ((err != ERR_CORRUPT && err != ERR_MISSING) || !quorum->runtime->roles.controller)
         return err;
     const struct listener *own = &quorum->view->listeners.list[quorum->view->listeners.controller];
     bool asks_several =
         quorum->peers.count > 1 && quorum->peers.items[1]->id < 0; /* For want of a list of voters. */
     if (quorum->has_others || asks_several)
-        buf_printf(
-            why,
-            " Remove this directory and the meta.properties beside it, take the node out of the quorum by "
-            "`cairn quorum remove %d`, start it, and when it serves give it its vote back by `cairn "
-            "quorum add %d@%s:%d`. The other controllers must have a leader for that.",
-            quorum->runtime->id, quorum->runtime->id, node_host(quorum->view, own), own->advertised_port);
+        buf_printf(why,
+                   " To recover: delete this directory and the meta.properties next to it, remove the voter "
+                   "with `cairn quorum remove %d`, start the node, and once it is running add it back with "
+                   "`cairn quorum add %d@%s:%d`. The other controllers must have a quorum leader for this.",
+                   quorum->runtime->id, quorum->runtime->id, node_host(quorum->view, own),
+                   own->advertised_port);
     else
-        buf_printf(
-            why,
-            " No other controller has it: stop a broker, put a copy of its directory %s-0 in the place "
-            "of this one, and start both.",
-            METADATA_TOPIC);
+        buf_printf(why,
+                   " No other controller has a copy. To recover: stop a broker, copy its %s-0 directory in "
+                   "place of this one, and start both nodes.",
+                   METADATA_TOPIC);
     return err;
 }
 
@@ -381,8 +386,8 @@ static enum err read_all(struct quorum *quorum, struct raft_durable *durable, bo
     enum err err = quorum_load_state(quorum, durable);
     *formed = !err;
     if (err == ERR_CORRUPT)
-        log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
-                  "what tells how this node has voted is damaged", "file=%s/quorum-state", quorum->dir);
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "the quorum-state file is corrupt",
+                  "file=%s/quorum-state", quorum->dir);
     for (size_t i = 0; err && i < quorum->peers.count; i++) /* There is only the configuration to tell. */
         quorum->has_others |=
             quorum->peers.items[i]->id >= 0 && quorum->peers.items[i]->id != quorum->runtime->id;
@@ -399,8 +404,8 @@ static enum err read_all(struct quorum *quorum, struct raft_durable *durable, bo
         *formed = durable->lost_vote = true;
     if (durable->lost_vote)
         log_event(&quorum->runtime->logger, LOG_WARN, "raft",
-                  "this controller has lost its quorum-state, and has no vote until it has heard all other "
-                  "voters; `cairn quorum remove` takes out one that is gone for good",
+                  "this controller has lost its quorum-state file and cannot vote until it has heard from "
+                  "all other voters; remove a permanently lost voter with `cairn quorum remove`",
                   "dir=%s", quorum->dir);
     if (err != ERR_CORRUPT || !may_start_over)
         return err;

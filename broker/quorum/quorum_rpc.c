@@ -259,9 +259,9 @@ void quorum_on_begin(struct quorum *quorum, struct request *request)
                          asked->leader_endpoints.items[i].port);
         enum raft_verdict verdict = raft_on_begin(raft, env_now(quorum->runtime->env), from->leader_id,
                                                   from->leader_epoch, from->voter_directory_id);
-        log_event(&quorum->runtime->logger, LOG_DEBUG, "raft", "a leader made itself known",
-                  "leader=%d epoch=%d verdict=%d role=%s", from->leader_id, from->leader_epoch, verdict,
-                  raft_role_name(raft->role));
+        log_event(&quorum->runtime->logger, LOG_DEBUG, "raft",
+                  "received BeginQuorumEpoch from a quorum leader", "leader=%d epoch=%d verdict=%d role=%s",
+                  from->leader_id, from->leader_epoch, verdict, raft_role_name(raft->role));
         wire_array(&request->arena, &response->topics, begin_quorum_epoch_response_topic, 1);
         response->topics.items[0].topic_name = STR(METADATA_TOPIC);
         wire_array(&request->arena, &response->topics.items[0].partitions,

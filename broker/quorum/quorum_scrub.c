@@ -71,7 +71,7 @@ static void found(struct quorum *quorum, const char *path, int64_t offset, int64
 {
     quorum->replicas->rot_found++;
     quorum->scrubber.damaged++;
-    log_event(&quorum->runtime->logger, LOG_ERROR, "storage", "metadata on disk is damaged",
+    log_event(&quorum->runtime->logger, LOG_ERROR, "storage", "found corrupt metadata on disk",
               "topic=%s partition=0 offset=%lld file=%s position=%lld", METADATA_TOPIC, (long long)offset,
               path, (long long)pos);
 }
@@ -86,8 +86,8 @@ static void finish(struct look *look, enum err err)
     if (err == ERR_IO)
         dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     else if (err)
-        log_event(&quorum->runtime->logger, LOG_WARN, "storage", "cannot look for damaged metadata",
-                  "error=\"%s\"", err_text(err));
+        log_event(&quorum->runtime->logger, LOG_WARN, "storage",
+                  "cannot scan the metadata log for corruption", "error=\"%s\"", err_text(err));
 }
 
 /* What became of the last piece of the snapshot? false: there is no more. */
@@ -221,8 +221,8 @@ static bool put_back(struct quorum *quorum, struct segment *segment)
     struct plog *log = quorum->log;
     enum err err = plog_put_back(log, segment);
     log_event(&quorum->runtime->logger, LOG_ERROR, "storage",
-              err ? "somebody has removed metadata, and it cannot be put back"
-                  : "somebody has removed metadata; it is put back",
+              err ? "a metadata log segment was deleted externally and cannot be restored"
+                  : "a metadata log segment was deleted externally; restored it from the open file",
               "file=%s result=\"%s\"", segment->path, err_text(err));
     if (err && !err_may_pass(err))
         dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
@@ -296,7 +296,7 @@ void quorum_scrub_settle(struct quorum *quorum)
         return;
     if (left == 0) {
         quorum->replicas->rot_mended += scrubber->damaged;
-        log_event(&quorum->runtime->logger, LOG_INFO, "raft", "repaired damaged metadata",
+        log_event(&quorum->runtime->logger, LOG_INFO, "raft", "repaired corrupt metadata",
                   "places=%zu snapshot=%lld", scrubber->damaged, (long long)quorum->snapshot.offset);
         scrubber->damaged = 0;
         scrubber->made_way = false;
@@ -306,7 +306,9 @@ void quorum_scrub_settle(struct quorum *quorum)
         raft_majority(&quorum->raft) > 1) {
         scrubber->made_way = true;
         log_event(&quorum->runtime->logger, LOG_WARN, "raft",
-                  "another controller should lead: metadata is damaged here", "%s", "");
+                  "the local metadata log is corrupt; resigning as quorum leader so that another controller "
+                  "takes over",
+                  "%s", "");
         raft_resign(&quorum->raft, now);
         return;
     }

@@ -26,7 +26,7 @@ static void complain(struct quorum *quorum, enum err err)
         return;
     quorum->unsaved_ms = now;
     log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
-              "cannot write down what this node promises; it takes no part in the quorum meanwhile",
+              "cannot write quorum-state; this node will not vote or lead until it can",
               "file=%s/quorum-state error=\"%s\"", quorum->dir, err_text(err));
 }
 
@@ -296,6 +296,7 @@ void node_note_vote(struct quorum *quorum)
     if (err == ERR_IO)
         dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     else if (err)
-        log_event(&quorum->runtime->logger, LOG_WARN, "raft", "cannot note that this directory is a voter's",
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft",
+                  "cannot record in meta.properties that this directory belongs to a voter",
                   "dir=%s error=\"%s\"", dir->path, err_text(err));
 }

@@ -109,8 +109,8 @@ static void drop_part(void *context, const char *name)
     char path[SEGMENT_PATH_MAX + 256];
     snprintf(path, sizeof path, "%s/%s", quorum->dir, name);
     if (text_ends_with(name, ".checkpoint.part") && disk->ops->remove(disk, path))
-        log_event(&quorum->runtime->logger, LOG_WARN, "raft", "cannot remove a part of a snapshot", "file=%s",
-                  path);
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft", "cannot delete an incomplete metadata snapshot",
+                  "file=%s", path);
 }
 
 enum err snapshot_load(struct quorum *quorum)
@@ -164,7 +164,7 @@ static void remove_done(struct job *job)
 {
     struct removal *removal = (struct removal *)(void *)job;
     if (removal->err && removal->err != ERR_MISSING) /* The next process finds it again. */
-        log_event(&removal->quorum->runtime->logger, LOG_WARN, "raft", "cannot remove old metadata",
+        log_event(&removal->quorum->runtime->logger, LOG_WARN, "raft", "cannot delete an old metadata file",
                   "file=%s error=\"%s\"", removal->path, err_text(removal->err));
     mem_free(removal->path);
     mem_free(removal);
@@ -329,8 +329,8 @@ static struct job *begin_making(struct quorum *quorum)
     quorum->making_snapshot = true;
     /* The next segment starts here, so that this one can go as a whole. */
     if (plog_roll(quorum->log))
-        log_event(&quorum->runtime->logger, LOG_WARN, "raft",
-                  "cannot begin a new segment of the metadata log", "%s", "");
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft", "cannot roll a new segment of the metadata log",
+                  "%s", "");
     return &making->job;
 }
 
@@ -353,8 +353,8 @@ void snapshot_make_if_due(struct quorum *quorum)
         return;
     if (due && quorum->latecomers.count)
         log_event(&quorum->runtime->logger, LOG_WARN, "raft",
-                  "the metadata log has outgrown metadata.max.retention.bytes; nodes that still catch up "
-                  "begin anew",
+                  "the metadata log exceeds metadata.max.retention.bytes; nodes that are still catching up "
+                  "must start again from a new snapshot",
                   "bytes=%lld", (long long)plog_size(quorum->log));
     quorum->runtime->env->ops->submit(quorum->runtime->env, begin_making(quorum));
 }
@@ -470,7 +470,8 @@ enum err snapshot_install(struct quorum *quorum, struct metadata_snapshot id, st
     if (quorum->raft.high_watermark < id.offset)
         quorum->raft.high_watermark = id.offset;
     cut_log(quorum);
-    log_event(&quorum->runtime->logger, LOG_INFO, "raft", "took the metadata from a snapshot", "offset=%lld",
+    log_event(&quorum->runtime->logger, LOG_INFO, "raft",
+              "loaded a metadata snapshot fetched from the quorum leader", "offset=%lld",
               (long long)id.offset);
     return OK;
 }

@@ -83,8 +83,9 @@ static void on_part(void *context, enum err err, void *body, struct arena *arena
     if (!err)
         err = snapshot_install(quorum, incoming->id, incoming->file);
     if (err)
-        log_event(&quorum->runtime->logger, LOG_ERROR, "raft", "cannot take a metadata snapshot",
-                  "error=\"%s\"", err_text(err));
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
+                  "cannot fetch or install a metadata snapshot from the quorum leader", "error=\"%s\"",
+                  err_text(err));
     if (err == ERR_IO)
         dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
     give_up(quorum);

@@ -248,7 +248,7 @@ static void change_voters(struct quorum *quorum, struct request *request, const 
     change->wait.done = on_changed;
     change->request = request;
     int64_t end = append_set(quorum, set);
-    log_event(&quorum->runtime->logger, LOG_INFO, "raft", "the set of voters changes",
+    log_event(&quorum->runtime->logger, LOG_INFO, "raft", "changing the voter set of the metadata quorum",
               "voters=%zu offset=%lld", set->count, (long long)end);
     if (wait)
         quorum_wait_for(quorum, &change->wait, end, 0);
@@ -263,15 +263,16 @@ static const char *not_now(const struct quorum *quorum, struct str cluster_id, i
     *error = KE_INCONSISTENT_CLUSTER_ID;
     if (cluster_id.size >= 0 && quorum->view->image->cluster_id &&
         !str_is(cluster_id, quorum->view->image->cluster_id))
-        return "This is another cluster.";
+        return "The cluster id in the request does not match the id of this cluster.";
     *error = KE_NOT_LEADER_OR_FOLLOWER;
     if (!quorum_still_leads(quorum))
-        return "Another controller leads now.";
+        return "This controller is no longer the quorum leader.";
     *error = KE_REQUEST_TIMED_OUT;
     if (raft->high_watermark <= raft->epoch_start)
-        return "The leader has just been elected and has not committed anything yet.";
+        return "The quorum leader was just elected and has not committed a record in its epoch yet. Try "
+               "again.";
     if (quorum->voter_sets.count && vec_last(&quorum->voter_sets).offset >= raft->high_watermark)
-        return "Another change of the voters is still under way.";
+        return "Another voter change is still in progress. Try again.";
     *error = KE_NONE;
     return NULL;
 }
@@ -286,13 +287,13 @@ static const char *not_to_add(struct quorum *quorum, const struct add_raft_voter
         return why;
     *error = KE_DUPLICATE_VOTER;
     if (raft_voter_of(&quorum->raft, body->voter_id))
-        return "This node is a voter already. One that lost its disk must be removed first.";
+        return "This node is already a voter. If it lost its disk, remove the old voter first.";
     *error = KE_INVALID_REQUEST;
     if (body->listeners.count == 0 || body->voter_id < 0 || uuid_is_zero(body->voter_directory_id) ||
         !is_place(body->listeners.items[0].host, body->listeners.items[0].port))
-        return "A voter needs a number, a directory id and a listener with host and port.";
+        return "A voter needs a node id, a directory id and a listener with a host and port.";
     if (last_set(quorum).count + 1 >= QUORUM_SERVERS_MAX)
-        return "The quorum has as many voters as it may have.";
+        return "The quorum already has the maximum number of voters.";
     /* With a voter that lacks much the quorum might have to wait for it (thesis 4.2.1). */
     *error = KE_REQUEST_TIMED_OUT;
     for (size_t i = 0; i < raft->observers.count; i++) {
@@ -302,7 +303,8 @@ static const char *not_to_add(struct quorum *quorum, const struct add_raft_voter
             env_now(quorum->runtime->env) - joiner->fetched_ms <= CAUGHT_UP_MS)
             return NULL;
     }
-    return "This node does not follow the quorum with this directory, or has not caught up.";
+    return "The node is not an observer of the quorum with this directory id, or has not caught up with the "
+           "leader.";
 }
 
 static bool takes_votes(const struct api_versions_response *response)
@@ -322,10 +324,10 @@ static void on_probed(void *context, enum err err, void *response, struct arena 
     (void)arena;
     if (err || !takes_votes(response)) {
         log_event(&quorum->runtime->logger, LOG_WARN, "raft",
-                  "no controller answers where a new voter should be", "voter=%d host=%s port=%d",
+                  "cannot add a voter: no controller responds at its address", "voter=%d host=%s port=%d",
                   body->voter_id, quorum->probe.host, quorum->probe.port);
         answer(request, error,
-               "No controller answers at this address. A node that is only a broker cannot vote.");
+               "No controller responds at this address. A voter must have controller in process.roles.");
         return;
     }
     const char *why = not_to_add(quorum, body, &error);
@@ -348,7 +350,7 @@ void quorum_on_add_voter(struct quorum *quorum, struct request *request)
     int16_t error;
     const char *why = not_to_add(quorum, body, &error);
     if (why || peer_asked_ms(&quorum->probe) != INT64_MAX) {
-        answer(request, error, why ? why : "Another change of the voters is still under way.");
+        answer(request, error, why ? why : "Another voter change is still in progress. Try again.");
         return;
     }
     set_place(&place, body->voter_id, body->listeners.items[0].host, body->listeners.items[0].port);
@@ -384,13 +386,14 @@ void quorum_on_remove_voter(struct quorum *quorum, struct request *request)
                       now.places[i].port);
     if (!why && next.count == now.count) {
         error = KE_VOTER_NOT_FOUND;
-        why = "There is no such voter. Its directory id must be given as well.";
+        why = "No voter has this node id and directory id. Both must match.";
     } else if (!why && next.count == 0) {
         error = KE_INVALID_REQUEST;
         why = "The last voter cannot be removed.";
     } else if (!why && !could_commit(quorum, &next)) {
         error = KE_REQUEST_TIMED_OUT;
-        why = "Too few of the other voters are there. Remove those first that are gone.";
+        why =
+            "The remaining voters would not have a reachable majority. Remove the unreachable voters first.";
     }
     for (size_t i = 0; has_bug(BUG_VOTER_SWAPPED) && i < quorum->raft.observers.count; i++) {
         const struct raft_voter *heir = &quorum->raft.observers.items[i];
@@ -431,8 +434,8 @@ static int16_t update_voter(struct quorum *quorum, const struct update_raft_vote
     set_place(&place, body->voter_id, body->listeners.items[0].host, body->listeners.items[0].port);
     if (quorum_same_place(&place, &next.places[index]))
         return KE_NONE;
-    log_event(&quorum->runtime->logger, LOG_INFO, "raft", "a voter has moved", "voter=%d host=%s port=%d",
-              place.id, place.host, place.port);
+    log_event(&quorum->runtime->logger, LOG_INFO, "raft", "updating the address of a voter",
+              "voter=%d host=%s port=%d", place.id, place.host, place.port);
     next.places[index] = place;
     append_set(quorum, &next);
     return KE_NONE;

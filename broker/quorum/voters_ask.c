@@ -13,7 +13,7 @@ static void note_answer(struct quorum *quorum, enum err err, int16_t error, stru
     if (error == KE_REQUEST_TIMED_OUT) /* The question may have held up others on its connection. */
         quorum->ask_ms = env_now(quorum->runtime->env) + ASK_AGAIN_MS;
     if (!err && error && error != KE_REQUEST_TIMED_OUT)
-        log_event(&quorum->runtime->logger, LOG_WARN, "raft", "the quorum refuses a change of its voters",
+        log_event(&quorum->runtime->logger, LOG_WARN, "raft", "the quorum leader rejected a voter change",
                   "error=%s reason=\"%.*s\"", kafka_error_name(error), STR_ARG(why));
 }
 
@@ -95,12 +95,12 @@ static void tell_of_lost_disk(struct quorum *quorum, const struct raft_voter *kn
     if (quorum->told_of_disk || !is_other_disk(quorum, known))
         return;
     quorum->told_of_disk = true;
-    log_event(
-        &quorum->runtime->logger, LOG_WARN, "raft",
-        "this voter has lost its disk and is an observer now; `cairn quorum remove` and `cairn quorum add` "
-        "give it its vote back, or controller.quorum.auto.join.enable does",
-        "dir=%s directory_id=%s known_as=%s", quorum->dir, uuid_print(own, own_text),
-        uuid_print(known->directory, known_text));
+    log_event(&quorum->runtime->logger, LOG_WARN, "raft",
+              "this voter has a new directory id (its disk was replaced or erased), so it is only an "
+              "observer; make it a voter again with `cairn quorum remove` and `cairn quorum add`, or set "
+              "controller.quorum.auto.join.enable",
+              "dir=%s directory_id=%s known_as=%s", quorum->dir, uuid_print(own, own_text),
+              uuid_print(known->directory, known_text));
 }
 
 void voters_ask(struct quorum *quorum)

@@ -76,7 +76,7 @@ static void on_answer(struct socket *socket, int events)
         free_knock(knock);
         if (!broker || !(events & SOCKET_REFUSED)) /* It may be the way there, or its name. */
             return;
-        controller_fence(quorum->controller, broker->id, "its process has ended");
+        controller_fence(quorum->controller, broker->id, "its process has exited");
         quorum_append_decided(quorum, &end);
     } else if (events & SOCKET_READ) {
         if (socket->ops->read(socket, &byte, 1) == SOCKET_AGAIN)

@@ -19,17 +19,20 @@ static int16_t check_batch(const struct partition *partition, const struct recor
                            struct append_result *result)
 {
     if ((size_t)batch->size != size)
-        return refuse(result, KE_INVALID_RECORD, "a request must have exactly one batch for a partition");
+        return refuse(result, KE_INVALID_RECORD,
+                      "a produce request must have exactly one record batch per partition");
     if (!batch_crc_ok(batch))
-        return refuse(result, KE_CORRUPT_MESSAGE, "the checksum of the batch is wrong");
+        return refuse(result, KE_CORRUPT_MESSAGE, "the record batch is corrupt: its CRC does not match");
     if (batch->count <= 0 || batch->last_offset_delta != batch->count - 1)
-        return refuse(result, KE_INVALID_RECORD, "the number of records does not fit the offsets");
+        return refuse(result, KE_INVALID_RECORD,
+                      "the record count of the batch does not match its offset range");
     if (batch->base_offset != 0)
-        return refuse(result, KE_INVALID_RECORD, "the base offset of a new batch must be 0");
+        return refuse(result, KE_INVALID_RECORD, "the base offset of a produced batch must be 0");
     if (batch->attributes & BATCH_CONTROL)
         return refuse(result, KE_INVALID_RECORD, "clients cannot write control records");
     if (batch->producer_id >= 0 && (batch->base_sequence < 0 || batch->producer_epoch < 0))
-        return refuse(result, KE_INVALID_RECORD, "a producer id needs a sequence and an epoch");
+        return refuse(result, KE_INVALID_RECORD,
+                      "a batch with a producer id must have a non-negative base sequence and producer epoch");
     if (batch->size > partition->max_message_bytes)
         return refuse(result, KE_MESSAGE_TOO_LARGE, "the batch is larger than max.message.bytes");
     if (batch->size > partition->log->config.segment_bytes)
@@ -123,20 +126,23 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
     if (error)
         return error;
     if (how->all && !how->internal && partition->stuck)
-        return refuse(result, KE_NOT_LEADER_OR_FOLLOWER, "this broker is cut off, and another one may lead");
+        return refuse(result, KE_NOT_LEADER_OR_FOLLOWER,
+                      "this broker has lost contact with the cluster and may no longer be the leader");
     if (how->all && !isr_suffices(&partition->isr) && !has_bug(BUG_TOO_FEW_TAKE))
-        return refuse(result, KE_NOT_ENOUGH_REPLICAS, "fewer replicas are in sync than min.insync.replicas");
+        return refuse(result, KE_NOT_ENOUGH_REPLICAS, "the ISR is smaller than min.insync.replicas");
     if (how->internal)
         return write_batch(partition, how, data, size, result);
 
     struct record_batch batch;
     enum err err = batch_view(data, size, &batch);
     if (err == ERR_UNSUPPORTED)
-        return refuse(result, KE_INVALID_RECORD, "batches must have magic 2");
+        return refuse(result, KE_INVALID_RECORD,
+                      "only record batches with magic 2 (message format v2) are supported");
     if (err && (batch.base_offset < 0 || batch.last_offset_delta < 0 || batch.count < 0))
-        return refuse(result, KE_INVALID_RECORD, "a batch needs records, and offsets from 0 on");
+        return refuse(result, KE_INVALID_RECORD,
+                      "the base offset, last offset delta and record count of a batch must not be negative");
     if (err)
-        return refuse(result, KE_CORRUPT_MESSAGE, "this is not a whole record batch");
+        return refuse(result, KE_CORRUPT_MESSAGE, "the record batch is truncated or malformed");
     error = check_batch(partition, &batch, size, result);
     if (error)
         return error;

@@ -39,14 +39,14 @@ static void on_failure(struct partition *partition, enum err err)
         replicas_dir_failed(replicas, partition->dir, err);
     } else if (err_may_pass(err)) {
         partition->compact_ms = env_now(replicas->env) + AFTER_FULL_MS;
-        log_event(replicas->logger, LOG_WARN, "compaction",
-                  "cannot compact a log now; trying again in a minute", "topic=%s partition=%d error=\"%s\"",
-                  partition->topic, partition->index, err_text(err));
+        log_event(replicas->logger, LOG_WARN, "compaction", "log compaction failed; retrying in a minute",
+                  "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
     } else if (err != ERR_CLOSED) { /* That one was cut, or is not to be compacted any more. */
         partition->compact_ms = env_now(replicas->env) + AFTER_DAMAGE_MS; /* Retention may take it away. */
         if ((err == ERR_CORRUPT || err == ERR_MISSING) && partition->log)
             partition_suspect(partition, 0, partition->log->end_offset);
-        log_event(replicas->logger, LOG_ERROR, "compaction", "a log cannot be compacted and will grow",
+        log_event(replicas->logger, LOG_ERROR, "compaction",
+                  "log compaction failed; the partition is uncleanable and its log will keep growing",
                   "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
     }
 }
@@ -57,7 +57,7 @@ static void tell(const struct compaction *compaction)
 {
     const struct partition *partition = compaction->partition;
     const struct cleaner *cleaner = compaction->cleaner;
-    log_event(compaction->replicas->logger, LOG_INFO, "compaction", "compacted a log",
+    log_event(compaction->replicas->logger, LOG_INFO, "compaction", "log cleaner compacted a partition",
               "topic=%s partition=%d from=%lld to=%lld bytes_before=%lld bytes_after=%lld ms=%lld "
               "tombstones=\"%s\"",
               partition->topic, partition->index, (long long)cleaner->need.from,

@@ -47,7 +47,8 @@ void expiry_measure(struct replicas *replicas, size_t producers, int64_t now)
     int64_t longest = broker_setting_int(replicas->settings, "producer.id.expiration.ms");
     if (!replicas->silence_ms)
         log_event(replicas->logger, LOG_WARN, "replica",
-                  "partitions know too many producers, and forget those that are silent early",
+                  "too many producer ids on this broker; idle ones will expire sooner than "
+                  "producer.id.expiration.ms",
                   "producers=%zu", producers);
     replicas->silence_ms = (replicas->silence_ms ? replicas->silence_ms : longest) / 2;
     if (replicas->silence_ms < SILENCE_MS_MIN)

@@ -82,7 +82,8 @@ static void keep_one(struct replicas *replicas, struct partition *first, struct 
     if (kept->log && start > kept->log->start_offset && start <= kept->log->end_offset)
         plog_cut_start(kept->log, start); /* What was deleted there does not come back. */
     snprintf(name, sizeof name, "%s-%d", kept->topic, kept->index);
-    log_event(replicas->logger, LOG_WARN, "replica", "a replica lies in two directories; one of them goes",
+    log_event(replicas->logger, LOG_WARN, "replica",
+              "found the same replica in two log directories; removing the duplicate",
               "replica=%s kept=%s removed=%s", name, kept->dir->path, dir->path);
     partition_close(other);
     map_put(&replicas->partitions, &key, sizeof key, kept);
@@ -257,8 +258,8 @@ static void tell_missing(struct finding *finding)
         finding->trusted = false;
         if (!dir->failed)
             log_event(finding->replicas->logger, LOG_ERROR, "replica",
-                      "a replica that had records when this node ended is gone", "dir=%s replica=%.*s",
-                      dir->path, STR_ARG(name));
+                      "a replica that had records at the last shutdown is missing from its log directory",
+                      "dir=%s replica=%.*s", dir->path, STR_ARG(name));
     }
 }
 
@@ -297,11 +298,10 @@ enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why
     lookout_dirs(replicas);
     find_all(&finding);
     if (finding.err)
-        buf_printf(
-            why,
-            "%s: cannot see which replicas are here: %s. Allow this process more open files: ulimit -n, or "
-            "LimitNOFILE= of a service",
-            finding.unseen_in->path, err_text(finding.err));
+        buf_printf(why,
+                   "%s: cannot list the replicas in this log directory: %s. Raise the open file limit "
+                   "(ulimit -n, or LimitNOFILE= in the systemd unit)",
+                   finding.unseen_in->path, err_text(finding.err));
     replicas_start_jobs(replicas);
     *trusted = finding.trusted;
     return finding.err;
@@ -315,11 +315,10 @@ void replicas_drop_strays(struct replicas *replicas)
     map_free(&replicas->missing);
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
         if (partition->damaged && partition->state.replicas.count == 1)
-            log_event(
-                replicas->logger, LOG_ERROR, "replica",
-                "the only replica of a partition is damaged, and stays offline. To go on with the records "
-                "in front of the damage: kafka-leader-election --election-type unclean",
-                "topic=%s partition=%d", partition->topic, partition->index);
+            log_event(replicas->logger, LOG_ERROR, "replica",
+                      "the only replica of a partition is corrupt and stays offline. To continue with the "
+                      "records before the corruption, run kafka-leader-election --election-type unclean",
+                      "topic=%s partition=%d", partition->topic, partition->index);
         struct log_dir *dir = replicas_wanted_dir(replicas, partition->topic, partition->index);
         if (dir && partition->log)
             partition_start_move(partition, dir);

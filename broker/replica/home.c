@@ -239,7 +239,7 @@ enum err replicas_rename_aside(struct replicas *replicas, struct log_dir *dir, c
     strays_path(replicas, dir, name, ending, to);
     enum err err = dir->disk->ops->rename(dir->disk, from, to);
     if (err)
-        log_event(replicas->logger, LOG_ERROR, "replica", "cannot rename a directory that is in the way",
+        log_event(replicas->logger, LOG_ERROR, "replica", "cannot rename a replica directory to set it aside",
                   "dir=%s error=\"%s\"", from, err_text(err));
     return err;
 }

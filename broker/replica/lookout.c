@@ -45,8 +45,9 @@ void lookout_log(struct partition *partition)
     partition->looked_end = partition->log->end_offset;
     if (!path)
         return;
-    log_event(partition->replicas->logger, LOG_ERROR, "replica", "somebody has removed a log that is in use",
-              "file=%s", path);
+    log_event(partition->replicas->logger, LOG_ERROR, "replica",
+              "a log segment in use was deleted externally; marking its log directory as failed", "file=%s",
+              path);
     replicas_dir_failed(partition->replicas, partition->dir, ERR_MISSING);
 }
 

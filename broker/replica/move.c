@@ -88,7 +88,8 @@ static void give_up(struct move *move, struct log_dir *dir, enum err err)
 {
     struct partition *partition = move->partition;
     struct replicas *replicas = partition->replicas;
-    log_event(replicas->logger, LOG_ERROR, "replica", "cannot move a replica; it stays where it is",
+    log_event(replicas->logger, LOG_ERROR, "replica",
+              "cannot move a replica to another log directory; it stays in the current one",
               "topic=%s partition=%d to=%s error=\"%s\"", partition->topic, partition->index, move->dir->path,
               err_text(err));
     partition_stop_move(partition);
@@ -185,7 +186,7 @@ static void finish(struct move *move)
     }
     mem_free(move->path); /* It has another name now. */
     move->path = NULL;
-    log_event(partition->replicas->logger, LOG_INFO, "replica", "moved a replica",
+    log_event(partition->replicas->logger, LOG_INFO, "replica", "moved a replica to another log directory",
               "topic=%s partition=%d from=%s to=%s", partition->topic, partition->index, from->path,
               move->dir->path);
     partition_stop_move(partition);

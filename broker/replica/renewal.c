@@ -57,8 +57,9 @@ static void start_over(struct partition *partition, bool damaged)
     else
         replicas_set_aside(replicas, partition->dir, name, false);
     log_event(replicas->logger, LOG_WARN, "replica",
-              damaged ? "fetching a damaged replica anew"
-                      : "fetching a compacted replica anew that is on its way here",
+              damaged ? "fetching a corrupt replica again from the leader"
+                      : "fetching a compacted replica again from the start, because it is being reassigned "
+                        "to this broker",
               "topic=%s partition=%d leader=%d kept_meanwhile=%s", partition->topic, partition->index,
               partition->state.leader, partition->former ? partition->former : "-");
     replicas_note_gone(replicas, name);
@@ -96,9 +97,10 @@ void partition_judge_former(struct partition *partition)
         !(partition->dir->full && isr->count >= 2)) /* Without room for both, two others must do. */
         return;
     if (in_sync && has_lost_former(partition))
-        log_event(partition->replicas->logger, LOG_ERROR, "replica",
-                  "a damaged log has records that the partition has lost; it is kept", "dir=%s",
-                  partition->former);
+        log_event(
+            partition->replicas->logger, LOG_ERROR, "replica",
+            "keeping the log of a corrupt replica: it has committed records that the partition has lost",
+            "dir=%s", partition->former);
     else
         replicas_remove_later(partition->replicas, partition->former, 0);
     mem_free(partition->former);
@@ -114,7 +116,8 @@ void partition_salvage(struct partition *partition)
     replicas_checkpoint(partition->replicas, true);
     if (partition->dir->points_unsaved || partition->dir->failed || partition_open_log(partition))
         return;
-    log_event(partition->replicas->logger, LOG_WARN, "replica", "going on with what is left of a damaged log",
+    log_event(partition->replicas->logger, LOG_WARN, "replica",
+              "recovered a corrupt log up to the corruption; continuing from that offset",
               "topic=%s partition=%d end=%lld", partition->topic, partition->index,
               (long long)partition->log->end_offset);
 }

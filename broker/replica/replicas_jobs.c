@@ -17,7 +17,7 @@ void replicas_complain(const struct partition *partition, enum err err)
     if (err == ERR_FULL && partition->dir->full)
         return;
     replicas->complain_ms = now + AGAIN_MS;
-    log_event(replicas->logger, LOG_ERROR, "replica", "records cannot be written or flushed",
+    log_event(replicas->logger, LOG_ERROR, "replica", "cannot write or flush the log of a partition",
               "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
 }
 
@@ -236,8 +236,8 @@ void replicas_note_failure(struct replicas *replicas, struct log_dir *dir, enum 
     if (err == ERR_IO)
         replicas_dir_failed(replicas, dir, err);
     else if (err)
-        log_event(replicas->logger, LOG_WARN, "replica", "cannot write a checkpoint", "dir=%s error=\"%s\"",
-                  dir->path, err_text(err));
+        log_event(replicas->logger, LOG_WARN, "replica", "cannot write a checkpoint file",
+                  "dir=%s error=\"%s\"", dir->path, err_text(err));
 }
 
 enum err replicas_checkpoint_dir(const struct replicas *replicas, struct log_dir *dir, bool sync)
@@ -394,7 +394,8 @@ static void look_for_slow_disk(const struct partition *partition, int64_t now)
         now < replicas->slow_ms)
         return;
     replicas->slow_ms = now + AGAIN_MS;
-    log_event(replicas->logger, LOG_WARN, "replica", "a disk does not answer, and records wait for it",
+    log_event(replicas->logger, LOG_WARN, "replica",
+              "a log flush is stalled, and records are waiting for it; check the disk",
               "dir=%s topic=%s partition=%d ms=%lld", partition->dir->path, partition->topic,
               partition->index, (long long)(now - partition->flushed_ms));
 }
@@ -467,7 +468,8 @@ static void look_at_clock(struct replicas *replicas, int64_t now)
     } else if (!replicas->leapt_ms) {
         replicas->leapt_ms = now + 1;
         log_event(replicas->logger, LOG_ERROR, "replica",
-                  "the clock of this machine has leapt ahead: nothing is deleted by it for a day",
+                  "the system clock jumped ahead by more than a day; time-based retention ignores the jump "
+                  "for 24 hours. Check the clock",
                   "hours=%lld", (long long)leap / (60 * 60 * 1000));
     }
 }
@@ -498,10 +500,10 @@ void replicas_compare_wall(struct replicas *replicas, int64_t wall_ms)
     replicas->wall_ahead_ms = wall_ms - now;
     replicas->wall_known = true;
     replicas->leapt_ms = now + 1;
-    log_event(
-        replicas->logger, LOG_ERROR, "replica",
-        "the clock of this machine is far ahead of the controller's: nothing is deleted by it for a day",
-        "hours=%lld", (long long)(wall - wall_ms) / (60 * 60 * 1000));
+    log_event(replicas->logger, LOG_ERROR, "replica",
+              "the system clock is more than a day ahead of the controller's; time-based retention ignores "
+              "the difference for 24 hours. Check the clock",
+              "hours=%lld", (long long)(wall - wall_ms) / (60 * 60 * 1000));
 }
 
 bool replicas_are_informed(const struct replicas *replicas)

@@ -51,9 +51,9 @@ static void repack(struct review *review)
     if (fits)
         record_iter_free(&iter);
     if (err)
-        refuse(review, KE_CORRUPT_MESSAGE, "the records cannot be unpacked");
+        refuse(review, KE_CORRUPT_MESSAGE, "cannot decompress the record batch");
     else if (!fits || review->repacked.size > (size_t)review->size_max)
-        refuse(review, KE_MESSAGE_TOO_LARGE, "the repacked batch is larger than max.message.bytes");
+        refuse(review, KE_MESSAGE_TOO_LARGE, "the recompressed batch is larger than max.message.bytes");
 }
 
 static size_t plain_size(const struct review *review)

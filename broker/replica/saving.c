@@ -123,9 +123,8 @@ void replicas_save(struct replicas *replicas, int64_t ms)
     vec_free(&jobs);
     for (size_t i = 0; i < replicas->dirs.count; i++)
         if (replicas->dirs.items[i]->saving)
-            log_event(
-                replicas->logger, LOG_ERROR, "replica",
-                "a disk does not answer, and this node ends without it; the next start reads its logs as "
-                "after a crash",
-                "dir=%s", replicas->dirs.items[i]->path);
+            log_event(replicas->logger, LOG_ERROR, "replica",
+                      "shutting down without waiting for a stalled log directory; the next start recovers "
+                      "its logs as after an unclean shutdown",
+                      "dir=%s", replicas->dirs.items[i]->path);
 }

@@ -25,7 +25,7 @@ static void tell(struct partition *partition, const struct rot *rot)
     struct replicas *replicas = partition->replicas;
     const struct plog *log = partition->log;
     replicas->rot_found++;
-    log_event(replicas->logger, LOG_ERROR, "storage", "records on disk are damaged",
+    log_event(replicas->logger, LOG_ERROR, "storage", "found corrupt records on disk",
               "topic=%s partition=%d offset=%lld file=%s position=%lld", partition->topic, partition->index,
               (long long)rot->offset, log->segments.items[plog_segment_at(log, rot->base)]->path,
               (long long)rot->pos);
@@ -40,7 +40,7 @@ static void complain(struct partition *partition, enum err err)
     if (now < partition->scrub_quiet_ms)
         return;
     partition->scrub_quiet_ms = now + LOOK_MS;
-    log_event(partition->replicas->logger, LOG_WARN, "storage", "cannot look for damaged records",
+    log_event(partition->replicas->logger, LOG_WARN, "storage", "cannot scan a log for corrupt records",
               "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
 }
 

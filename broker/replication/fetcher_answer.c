@@ -39,7 +39,7 @@ static enum err cut_back(struct partition *partition, int32_t epoch, int64_t lea
         has_bug(BUG_CUT_TO_WATERMARK) ? partition->isr.high_watermark : common_end(log, epoch, leader_end);
     /* It may be only an epoch without records that goes. */
     log_event(partition->replicas->logger, end < log->end_offset ? LOG_INFO : LOG_DEBUG, "replica",
-              "cut records that the leader does not have",
+              "Truncating the log to match the leader",
               "topic=%s partition=%d from=%lld to=%lld watermark=%lld", partition->topic, partition->index,
               (long long)log->end_offset, (long long)end, (long long)partition->isr.high_watermark);
     if (end < log->end_offset)
@@ -148,7 +148,8 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
         fetched_pause(fetched, STORAGE_RETRY_MS);
         return;
     }
-    log_event(partition->replicas->logger, LOG_WARN, "replica", "cannot follow the leader",
+    log_event(partition->replicas->logger, LOG_WARN, "replica",
+              "the replica fetcher cannot replicate a partition from its leader",
               "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
     if (err == ERR_IO || err == ERR_MISSING)
         replicas_dir_failed(partition->replicas, partition->dir, err);

@@ -78,6 +78,13 @@ static void fill(const struct isr_proposal *proposal, const struct partition *pa
             proposal->members.ids[i], proposal->epochs[i]};
 }
 
+static const char *describe_change(int32_t size_before, int32_t size_after)
+{
+    if (size_after == size_before)
+        return "Updating ISR without changing its size";
+    return size_after < size_before ? "Shrinking ISR" : "Expanding ISR";
+}
+
 void isr_report(struct replication *replication)
 {
     struct replicas *replicas = replication->replicas;
@@ -105,16 +112,17 @@ void isr_report(struct replication *replication)
             continue;
         if (report->count < TOLD_MAX)
             log_event(&replication->runtime->logger, LOG_INFO, "replica",
-                      "the in-sync replicas should change", "topic=%s partition=%d from=%d to=%d",
-                      partition->topic, partition->index, isr_size(&partition->isr), proposal.members.count);
+                      describe_change(isr_size(&partition->isr), proposal.members.count),
+                      "topic=%s partition=%d from=%d to=%d", partition->topic, partition->index,
+                      isr_size(&partition->isr), proposal.members.count);
         fill(&proposal, partition, &arena, &request->topics.items[report->count]);
         report->list[report->count++] = (struct reported){
             partition->topic_id, partition->index, partition->state.leader_epoch, partition->isr.proposals};
     }
     if (report->count > TOLD_MAX)
         log_event(&replication->runtime->logger, LOG_INFO, "replica",
-                  "the in-sync replicas of more partitions should change", "partitions=%zu",
-                  report->count - TOLD_MAX);
+                  "ISR changes were requested for more partitions than are logged individually",
+                  "partitions=%zu", report->count - TOLD_MAX);
     request->topics.count = (int32_t)report->count;
     if (report->count)
         channel_call(replication->quorum,

@@ -58,14 +58,17 @@ static void give_up(struct replication *replication, struct partition *partition
         if (rot->base != mender->rot.base || rot->pos != mender->rot.pos)
             continue;
         if (!rot->retry_ms)
-            log_event(&replication->runtime->logger, LOG_ERROR, "replica",
-                      alone           ? "damaged records cannot be repaired: there is no other replica"
-                      : blocks        ? "damaged records have no copy yet: another replica should lead"
-                      : mender->unfit ? "damaged records differ elsewhere: all are fetched anew once enough "
-                                        "replicas are in sync"
-                                      : "no other replica can replace damaged records now; asking again",
-                      "topic=%s partition=%d offset=%lld", partition->topic, partition->index,
-                      (long long)rot->offset);
+            log_event(
+                &replication->runtime->logger, LOG_ERROR, "replica",
+                alone    ? "cannot repair corrupt records: the partition has no other replica"
+                : blocks ? "cannot repair corrupt records that are not replicated yet; another replica must "
+                           "take over as leader"
+                : mender->unfit
+                    ? "cannot repair corrupt records in place because the other replicas store them "
+                      "differently; the whole replica will be fetched again once enough replicas are in sync"
+                    : "no other replica can supply a copy of the corrupt records at the moment; retrying",
+                "topic=%s partition=%d offset=%lld", partition->topic, partition->index,
+                (long long)rot->offset);
         rot->retry_ms = env_now(replication->runtime->env) + AGAIN_MS;
         rot->unfit = mender->unfit || blocks;
         replication->replicas->offline_changed |= rot->unfit; /* The controller has to hear of it. */
@@ -133,7 +136,8 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         return;
     }
     log_event(&replication->runtime->logger, LOG_INFO, "replica",
-              all ? "repaired damaged records" : "repaired some damaged records, and asks for the rest",
+              all ? "repaired corrupt records from another replica"
+                  : "repaired some corrupt records from another replica; fetching the rest",
               "topic=%s partition=%d offset=%lld from=%d", partition->topic, partition->index,
               (long long)mender->rot.offset, mender->source);
     replication->replicas->rot_mended += all;

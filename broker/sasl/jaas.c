@@ -87,23 +87,23 @@ static const char *fault_of(const char *at, struct jaas *jaas, struct buf *name,
     at = jaas_read_word(at, name);
     if (!at || (!text_ends_with((char *)name->data, ".PlainLoginModule") &&
                 !text_ends_with((char *)name->data, ".ScramLoginModule")))
-        return "it has to begin with org.apache.kafka.common.security.plain.PlainLoginModule or "
+        return "the value must start with org.apache.kafka.common.security.plain.PlainLoginModule or "
                "org.apache.kafka.common.security.scram.ScramLoginModule";
     at = jaas_read_word(at, name);
     if (!at || !jaas_is_flag((char *)name->data))
-        return "`required` has to follow the name of the module";
+        return "the login module must be followed by a control flag such as `required`";
     for (at = jaas_skip(at); *at && *at != ';'; at = jaas_skip(at)) {
         at = jaas_read_word(at, name);
         at = at ? jaas_skip(at) : NULL;
         at = at && *at == '=' ? jaas_read_word(at + 1, value) : NULL;
         if (!at)
-            return "its options have to look like NAME=\"VALUE\"";
+            return "options must have the form NAME=\"VALUE\"";
         mem_free(map_put_str(&jaas->options, str_of((char *)name->data),
                              mem_copy_text((char *)value->data, strlen((char *)value->data))));
     }
     if (!*at)
-        return "a semicolon has to end it";
-    return *jaas_skip(at + 1) ? "there can be one module only" : NULL;
+        return "the value must end with a semicolon";
+    return *jaas_skip(at + 1) ? "only one login module is allowed" : NULL;
 }
 
 enum err jaas_parse(struct str text, struct jaas *jaas, struct buf *why)

@@ -71,7 +71,7 @@ static const char *read_entry(struct parser *parser)
 enum err jaas_file_parse(struct str text, struct jaas_file *file, struct buf *why)
 {
     if (str_has_nul(text)) {
-        buf_printf(why, "it contains zero bytes, as UTF-16 does; save it as UTF-8");
+        buf_printf(why, "the file contains NUL bytes, as UTF-16 does; save it as UTF-8");
         return ERR_INVALID;
     }
     const char *copy = arena_printf(&file->arena, "%.*s", STR_ARG(text)).data, *fault = NULL;

@@ -44,8 +44,8 @@ void config_report_log(const struct config *config, const struct logger *logger)
     for (size_t i = 0; i < review.findings.count; i++) {
         const struct config_finding *finding = &review.findings.items[i];
         if (finding->verdict == CONFIG_NO_EFFECT)
-            log_event(logger, LOG_INFO, "config", "accepted, but it has no effect here", "setting=%s",
-                      finding->name);
+            log_event(logger, LOG_INFO, "config", "config accepted, but it has no effect in Cairn",
+                      "setting=%s", finding->name);
         else
             log_event(
                 logger, LOG_WARN, "config",

@@ -51,7 +51,7 @@ static void on_client_failure(void *context, struct socket *socket, const char *
     const struct conn *conn = socket->owner;
     (void)host;
     if (server_drops(conn->server, DROPPED_UNPROVED))
-        log_event(conn->server->logger, LOG_WARN, "net", "TLS with a client failed",
+        log_event(conn->server->logger, LOG_WARN, "net", "SSL handshake failed with a client",
                   "peer=%s listener=%s reason=\"%s\"", conn->peer, lock->listener, why);
 }
 
@@ -60,7 +60,7 @@ static void on_node_failure(void *context, struct socket *socket, const char *ho
     struct node *node = ((const struct lock *)context)->keys->node;
     (void)socket;
     if (server_may_complain(&node->server))
-        log_event(&node->runtime.logger, LOG_WARN, "net", "TLS with another node failed",
+        log_event(&node->runtime.logger, LOG_WARN, "net", "SSL handshake failed with another node",
                   "host=%s reason=\"%s\"", host, why);
 }
 
@@ -70,7 +70,7 @@ static void on_visitor_failure(void *context, struct socket *socket, const char 
     (void)socket;
     (void)host;
     if (server_may_complain(&node->server))
-        log_event(&node->runtime.logger, LOG_WARN, "net", "TLS with a visitor of the console failed",
+        log_event(&node->runtime.logger, LOG_WARN, "net", "SSL handshake failed on the admin listener",
                   "reason=\"%s\"", why);
 }
 
@@ -241,7 +241,8 @@ static void renew(struct keys *keys)
     keys->read = keys->seen = look_at_all(keys);
     if (err || read_all(keys, &keys->wanted, &why)) {
         forget_all(keys);
-        log_event(&node->runtime.logger, LOG_ERROR, "net", "new keys cannot be used; the old ones stay",
+        log_event(&node->runtime.logger, LOG_ERROR, "net",
+                  "cannot reload the TLS keystore or truststore; keeping the previous certificates",
                   "reason=\"%.*s\"", (int)why.size, (char *)why.data);
         buf_free(&why);
         return;
@@ -251,7 +252,8 @@ static void renew(struct keys *keys)
             tls_renew(keys->locks[i].tls);
     tell_node(keys);
     for (int i = 0; i < node->auth.certificate_count; i++)
-        log_event(&node->runtime.logger, LOG_INFO, "net", "new connections get these keys from now on",
+        log_event(&node->runtime.logger, LOG_INFO, "net",
+                  "reloaded the TLS keystore and truststore; new connections use them",
                   "listener=%s days=%.0f", node->auth.certificates[i].listener,
                   certificate_days(&node->auth.certificates[i], node->runtime.env));
 }
@@ -266,8 +268,8 @@ static void remind(struct keys *keys)
         double days = certificate_days(one, node->runtime.env);
         if (certificate_is_due(one, node->runtime.env))
             log_event(&node->runtime.logger, days > 0 ? LOG_WARN : LOG_ERROR, "net",
-                      days > 0 ? "a certificate ends soon: replace its file"
-                               : "a certificate has ended: replace its file",
+                      days > 0 ? "a TLS certificate expires soon; replace the keystore file"
+                               : "a TLS certificate has expired; replace the keystore file",
                       "listener=%s days=%.1f", one->listener, days);
     }
 }

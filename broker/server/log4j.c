@@ -56,15 +56,16 @@ static void set_logger(struct logger *logger, struct str item)
     size_t part = find_part(name);
     enum log_level level;
     if (!equals || !log4j_level_parse((struct str){equals + 1, item.size - name.size - 1}, &level))
-        log_event(logger, LOG_WARN, "config", "left out of KAFKA_LOG4J_LOGGERS: it is not NAME=LEVEL",
-                  "item=\"%.*s\"", STR_ARG(item));
+        log_event(logger, LOG_WARN, "config",
+                  "ignoring an entry of KAFKA_LOG4J_LOGGERS that is not NAME=LEVEL", "item=\"%.*s\"",
+                  STR_ARG(item));
     else if (str_is(name, "root") || str_is(name, "kafka"))
         logger->level = level;
     else if (part < log_part_count)
         log_part_set(logger, part, &level);
     else
-        log_event(logger, LOG_INFO, "config", "accepted, but it has no effect here", "logger=%.*s",
-                  STR_ARG(name));
+        log_event(logger, LOG_INFO, "config", "logger level accepted, but it has no effect in Cairn",
+                  "logger=%.*s", STR_ARG(name));
 }
 
 void log4j_set_loggers(struct logger *logger, const char *list)

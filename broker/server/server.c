@@ -76,7 +76,7 @@ static void complain(struct process *process, const char *visitor)
     struct node *node = process->node;
     if (server_drops(&node->server, DROPPED_CROWD))
         log_event(&node->runtime.logger, LOG_WARN, "net",
-                  "turned away a connection: there are no descriptors left for it; see ulimit -n",
+                  "rejected a connection: too many open files; raise the file descriptor limit (ulimit -n)",
                   "peer=%s limit=%d", visitor, process->client_fds);
 }
 

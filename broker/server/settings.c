@@ -158,9 +158,8 @@ static enum err choose_passwords(const struct draft *given, struct config *confi
     enum err err = swap_passwords(given, config, why);
     if (err || !stores_open(config))
         return err ? err : swap_passwords(given, config, why);
-    sources_warn(&sources,
-                 STR("the passwords of the key and trust stores are taken as written: the stores do "
-                     "not open if the variables are read as properties values"));
+    sources_warn(&sources, STR("using the keystore and truststore passwords from the environment literally: "
+                               "the stores do not open if the values are unescaped as in a properties file"));
     return OK;
 }
 
@@ -178,11 +177,10 @@ static enum err check_default_admin_listener(struct config *config, struct buf *
         close(fd);
         return OK;
     }
-    sources_warn(&sources,
-                 arena_printf(&sources.arena,
-                              "no metrics or console are served: cannot listen on %s:%d: %s; choose "
-                              "another address with KAFKA_ADMIN_LISTENERS",
-                              admin.list[0].host, admin.list[0].port, strerror(errno)));
+    sources_warn(&sources, arena_printf(&sources.arena,
+                                        "metrics and the console are disabled: cannot listen on %s:%d: %s; "
+                                        "choose another address with KAFKA_ADMIN_LISTENERS",
+                                        admin.list[0].host, admin.list[0].port, strerror(errno)));
     return config_set(config, STR("admin.listeners"), STR(""), why);
 }
 

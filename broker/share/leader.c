@@ -255,7 +255,8 @@ static void begin_anew(struct share_leader *leader, int64_t start)
     partition->start_offset = start;
     verify(share_load(&leader->share, start, NULL, 0));
     log_event(leader->leaders->coordinators->logger, LOG_WARN, "share",
-              "records that a share group has read are gone; it goes on where the log is the same",
+              "a share group's state is beyond the log end offset, so records that it consumed were lost; "
+              "resetting its start offset",
               "group=\"%.*s\" partition=%d offset=%lld", STR_ARG(leader->id.group), leader->id.partition,
               (long long)start);
     send_post(leader, letter, API_INITIALIZE_SHARE_GROUP_STATE, 0, partition);
@@ -289,7 +290,7 @@ static void on_loaded(void *context, int16_t error, const void *result)
     if (!share_load(&leader->share, state->start_offset, (const void *)state->state_batches.items,
                     (size_t)state->state_batches.count)) {
         log_event(leader->leaders->coordinators->logger, LOG_ERROR, "share",
-                  "the state of a share group makes no sense", "group=\"%.*s\" partition=%d",
+                  "cannot load a share partition: its stored state is invalid", "group=\"%.*s\" partition=%d",
                   STR_ARG(leader->id.group), leader->id.partition);
         fail(leader, KE_UNKNOWN_SERVER_ERROR);
         return;

@@ -21,8 +21,10 @@ static bool may_use(const char *dir, struct buf *why)
     if ((access(dir, R_OK | W_OK | X_OK) == 0 || errno != EACCES) &&
         (access(known, R_OK | W_OK) == 0 || errno != EACCES))
         return true;
-    buf_printf(why, "%s: no permission. It must belong to the user who runs this: chown -R %u:%u %s", dir,
-               (unsigned)geteuid(), (unsigned)getegid(), dir);
+    buf_printf(
+        why,
+        "%s: permission denied. The directory must belong to the user that runs cairn: chown -R %u:%u %s",
+        dir, (unsigned)geteuid(), (unsigned)getegid(), dir);
     return false;
 }
 
@@ -59,7 +61,10 @@ bool lock_dir(const char *dir, struct buf *why)
     snprintf(path, sizeof path, "%s/.lock", dir);
     enum err err = shell_disk.ops->make_dir(&shell_disk, dir);
     if (err == ERR_IO && errno == EACCES) {
-        buf_printf(why, "%s: no permission to make this directory", dir);
+        buf_printf(why,
+                   "%s: cannot create the directory: permission denied. Create it for the user that runs "
+                   "cairn, or change log.dirs",
+                   dir);
         return false;
     }
     if (!err && !may_use(dir, why))
@@ -109,7 +114,7 @@ enum err lock_dirs(struct config *config, struct buf *why)
         snprintf(dir, sizeof dir, "%.*s", STR_ARG(item));
         struct str first = find_dir(list, dir);
         if (first.data != item.data) {
-            buf_printf(why, "log.dirs: %.*s and %s are the same directory; name it once", STR_ARG(first),
+            buf_printf(why, "log.dirs: %.*s and %s are the same directory; list it only once", STR_ARG(first),
                        dir);
             return ERR_INVALID;
         }

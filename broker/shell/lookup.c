@@ -29,7 +29,7 @@ static bool read_plain(const char *path, struct buf *text, struct buf *why)
 {
     struct stat found;
     if (stat(path, &found) == 0 && (!S_ISREG(found.st_mode) || found.st_size > 16 * 1024 * 1024)) {
-        buf_printf(why, "%s: it is no plain file of at most 16 MiB", path);
+        buf_printf(why, "%s: not a regular file, or larger than 16 MiB", path);
         return false;
     }
     return !shell_read_text(path, text, why);

@@ -102,8 +102,8 @@ static void complain(struct name *name, const char *reason)
     const struct logger *logger = name->resolver->shell->logger;
     if (logger && !name->troubled)
         log_event(logger, LOG_WARN, "net",
-                  name->last.size ? "cannot look up a name; its last address has to do"
-                                  : "cannot look up a name, and it was never known",
+                  name->last.size ? "DNS resolution failed; using the host's last known address"
+                                  : "DNS resolution failed, and no earlier address of the host is known",
                   "host=%s reason=\"%s\"", name->host, reason);
     name->troubled = true;
 }
@@ -115,7 +115,7 @@ static void on_late(evutil_socket_t fd, short what, void *context)
     (void)fd;
     (void)what;
     name->is_late = true;
-    complain(name, "no answer yet");
+    complain(name, "no response from the resolver yet");
     answer_all(name, &last, OK);
 }
 
@@ -129,7 +129,7 @@ static void answered(struct job *job)
     if (name->answer.size) {
         name->last = name->answer;
         if (logger && name->troubled)
-            log_event(logger, LOG_INFO, "net", "a name can be looked up again", "host=%s", name->host);
+            log_event(logger, LOG_INFO, "net", "DNS resolution succeeded again", "host=%s", name->host);
         name->troubled = false;
     } else if (!name->scarce) {
         complain(name, gai_strerror(name->error));

@@ -85,7 +85,8 @@ static void log_line(struct env *env, const char *line, size_t size)
     int64_t lost = is_back ? atomic_exchange(&shell->lines_lost, 0) : 0;
     if (lost)
         log_event(shell->logger, LOG_WARN, "broker",
-                  "nobody read this log for a while, and lines are missing", "lines=%lld", (long long)lost);
+                  "log output was blocked because it was not being read; some lines were dropped",
+                  "lines=%lld", (long long)lost);
     if (!is_read(shell)) {
         shell->lines_lost++;
         return;

@@ -218,7 +218,7 @@ static void shake(struct tls_socket *self)
     }
     flush(self);
     if (self->state == TLS_BROKEN) {
-        fail(self, "the connection broke");
+        fail(self, "the connection was lost");
         return;
     }
     if (done == 1 && !is_welcome(self)) {
@@ -245,7 +245,7 @@ static void on_timer(evutil_socket_t fd, short what, void *context)
         return;
     }
     if (self->state < TLS_OPEN) {
-        fail(self, self->state == TLS_IDLE ? NULL : "it took too long");
+        fail(self, self->state == TLS_IDLE ? NULL : "the handshake timed out");
         return;
     }
     report(self, SOCKET_READ);

@@ -20,7 +20,7 @@ enum tls_side { TLS_SERVER, TLS_CLIENT };
 
 /* Why somebody is sent away whose certificate is good. */
 #define TLS_NOBODY \
-    "no rule of ssl.principal.mapping.rules is meant for this certificate, or it failed on its name"
+    "no rule in ssl.principal.mapping.rules maps the certificate's distinguished name to a principal"
 
 /* The keys of one listener, or of connections that this process opens. */
 struct tls;

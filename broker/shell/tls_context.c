@@ -52,11 +52,10 @@ static enum err read_server_auth(const struct config *config, struct tls *tls, s
     if (!tls->check_host || strcasecmp(check, "https") == 0 || strcasecmp(check, "ldap") == 0 ||
         strcasecmp(check, "ldaps") == 0)
         return OK;
-    buf_printf(
-        why,
-        "ssl.endpoint.identification.algorithm: '%s' is unknown; set https to verify the server's host "
-        "name, or leave the value empty not to",
-        check);
+    buf_printf(why,
+               "ssl.endpoint.identification.algorithm: '%s' is unknown; set https to verify the server's "
+               "host name, or leave it empty to disable verification",
+               check);
     return ERR_INVALID;
 }
 

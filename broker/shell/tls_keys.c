@@ -30,8 +30,8 @@ const char *tls_reason(void)
     const char *reason = code ? ERR_reason_error_string(code) : NULL;
     ERR_clear_error();
     if (ERR_GET_LIB(code) == ERR_LIB_SSL && ERR_GET_REASON(code) == SSL_R_WRONG_VERSION_NUMBER)
-        return "the other side does not speak TLS";
-    return reason ? reason : code ? "unknown error" : "the other side hung up";
+        return "the peer does not use TLS";
+    return reason ? reason : code ? "unknown error" : "the peer closed the connection";
 }
 
 static struct store_configs store_configs_of(const struct config *config, const char *listener, bool trust)
@@ -145,7 +145,7 @@ static enum err read_store(const struct store_configs *configs, struct keystore 
     } else if (stat(configs->location, &about) == 0 &&
                (!S_ISREG(about.st_mode) || about.st_size > STORE_SIZE_MAX)) {
         /* A client may have named it: a pipe would block the node for ever. */
-        buf_printf(&cause, "it is no plain file of at most 16 MiB");
+        buf_printf(&cause, "not a regular file, or larger than 16 MiB");
         err = ERR_INVALID;
     } else {
         err = shell_read_text(configs->location, &file, why);
@@ -229,7 +229,8 @@ static enum err use_best_entries(struct tls *tls, const struct keystore *store, 
     int best = 0;
     enum err err = OK;
     if (store->entries.count == 0) {
-        buf_printf(cause, "it has no private key with a certificate; is it the truststore?");
+        buf_printf(cause,
+                   "the keystore has no private key with a certificate; check that it is not the truststore");
         return ERR_INVALID;
     }
     for (size_t i = 0; i < store->entries.count; i++) {
@@ -289,7 +290,8 @@ static enum err load_truststore(const struct config *config, const char *listene
     /* As in Java, each of them is a trust anchor, also an intermediate CA. */
     X509_STORE_set_flags(trusted, X509_V_FLAG_PARTIAL_CHAIN);
     if (!err && store.certificates.count == 0) {
-        buf_printf(&cause, "there is no certificate in it; add the CA's with `keytool -importcert`");
+        buf_printf(&cause,
+                   "the truststore has no certificate; add the CA certificate with `keytool -importcert`");
         err = report(&configs, &cause, why);
     }
     keystore_free(&store);

@@ -79,11 +79,11 @@ static bool has_same_places(X509 *old, X509 *next)
 
 static void complain(X509 *old, X509 *next, struct buf *why)
 {
-    buf_printf(why, "the new certificate is made for ");
+    buf_printf(why, "the distinguished name of the new certificate is ");
     tls_put_name(why, next);
-    buf_printf(why, " and the one in use for ");
+    buf_printf(why, " but that of the current one is ");
     tls_put_name(why, old);
-    buf_printf(why, "; ssl.allow.dn.changes=true allows that");
+    buf_printf(why, "; set ssl.allow.dn.changes=true to allow the change");
 }
 
 /* Would somebody with these trusted certificates believe whoever shows the keys of `context`? */
@@ -112,14 +112,14 @@ enum err tls_check_heir(const struct config *config, const struct tls *tls, SSL_
         return ERR_INVALID;
     }
     if (!config_bool(config, "ssl.allow.san.changes") && !has_same_places(old, own)) {
-        buf_printf(why, "the new certificate lacks a host or address that the one in use is made for; "
-                        "ssl.allow.san.changes=true allows that");
+        buf_printf(why, "the new certificate lacks a subject alternative name (SAN) of the current one; set "
+                        "ssl.allow.san.changes=true to allow the change");
         return ERR_INVALID;
     }
     /* What this node shows to others, which trust the same as it does, and may do so a while longer. */
     if (tls->side == TLS_CLIENT &&
         (!is_believed(next, next, &reason) || !is_believed(next, tls->context, &reason))) {
-        buf_printf(why, "other nodes would not believe the new certificate: %s", reason);
+        buf_printf(why, "other nodes would not trust the new certificate: %s", reason);
         return ERR_INVALID;
     }
     return OK;

@@ -133,7 +133,8 @@ int16_t txn_init(struct txns *txns, const struct txn_init *init, struct txn **ou
         if (!known || late)
             return KE_PRODUCER_FENCED;
         if (txn->state == TXN_ONGOING)
-            txn_fence(txn, "its producer began a new life", init->producer_id >= 0);
+            txn_fence(txn, "a producer called InitProducerId with the same transactional id",
+                      init->producer_id >= 0);
         if (txn_is_ending(txn))
             return KE_CONCURRENT_TRANSACTIONS;
         int16_t error = raise_epoch(txn, init);
@@ -208,7 +209,8 @@ bool txn_end_wants_id(const struct txn *txn, const struct txn_end *end)
 
 static int16_t refuse_end(const struct txn *txn, const struct txn_end *end)
 {
-    log_event(coordinators_of(txn)->logger, LOG_INFO, "txn", "refused to end a transaction",
+    log_event(coordinators_of(txn)->logger, LOG_INFO, "txn",
+              "rejected an EndTxn request that is invalid in the transaction's current state",
               "id=\"%s\" state=%s commit=%d producer=%lld epoch=%d", txn->id, txn_state_name(txn->state),
               end->commit, (long long)end->producer.id, end->producer.epoch);
     return KE_INVALID_TXN_STATE;
@@ -349,7 +351,7 @@ static void on_timer(struct timer *timer)
     } else if (txn->state == TXN_ONGOING && !coordinator_writable(txn->txns->shard)) {
         timer_set(coordinators_of(txn)->timers, timer, env_now(coordinators_of(txn)->env) + 1000);
     } else if (txn->state == TXN_ONGOING) {
-        txn_fence(txn, "its time is over", true);
+        txn_fence(txn, "the transaction timed out (transaction.timeout.ms)", true);
         coordinator_write(txn->txns->shard);
     }
 }

@@ -518,8 +518,8 @@ def rot_identity(cluster, load):
     def mend():
         said = len(node.log())
         node.start()
-        wait_for(lambda: node.process.poll() is not None or re.search("in service|another cluster: ", node.log()[said:]), "it to serve or to refuse")
-        if "in service" not in node.log()[said:]:
+        wait_for(lambda: node.process.poll() is not None or re.search("RECOVERY to RUNNING|a controller has a different cluster id", node.log()[said:]), "it to serve or to refuse")
+        if "RECOVERY to RUNNING" not in node.log()[said:]:
             assert node.stop() in (0, 1) and node.disks[0] in node.log()[said:], "it does not say what is wrong"
             shutil.rmtree(node.disks[0])
             node.start()

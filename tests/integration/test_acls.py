@@ -117,7 +117,7 @@ def test_nodes_are_known_by_their_certificates(sealed):
                               stderr=subprocess.PIPE, timeout=GUARD_S)
         assert done.returncode and "authorization failed" in done.stderr
     for command in ["acl", "list"], ["quorum", "describe"], ["doctor"]:
-        assert "needs the permission DESCRIBE on CLUSTER" in cluster.cairn(*command, status=1)
+        assert "is not authorized for operation DESCRIBE on CLUSTER" in cluster.cairn(*command, status=1)
     # This version of ElectLeaders has no room for the error. The controller must not hang up on the broker for that,
     # which would ask again and again.
     with socket.create_connection((node.host, node.port), GUARD_S) as old:
@@ -161,8 +161,8 @@ def test_our_own_command_says_who_may_do_what(clusters):
     assert acls("remove", "*") == []  # What denies is not what allows.
     assert len(acls("remove", "*", "--deny")) == 2
     assert acls("list") == pay[1:2]
-    assert "no operation fly; there are ALL READ" in cluster.cairn("acl", "add", "bob", "fly", "--topic", "t", status=2)
-    assert "on what?" in cluster.cairn("acl", "add", "bob", "read", status=2)
+    assert "unknown ACL operation fly; valid operations are ALL READ" in cluster.cairn("acl", "add", "bob", "fly", "--topic", "t", status=2)
+    assert "no resource given" in cluster.cairn("acl", "add", "bob", "read", status=2)
     assert "INVALID_REQUEST" in cluster.cairn("acl", "add", "bob", "read", "--topic", "t", "--host", "10.0.0.0/33", status=1)
     assert "SECURITY_DISABLED" in clusters(nodes=1).cairn("acl", "list", status=1)
 
@@ -170,7 +170,7 @@ def test_our_own_command_says_who_may_do_what(clusters):
 def test_who_does_not_know_his_own_nodes_is_told_so(clusters):
     cluster = clusters(nodes=1, start=False, **AUTHORIZER)
     node = cluster.nodes[1].start()
-    wait_for(lambda: "has to stand in super.users" in node.log(), "words that help")
+    wait_for(lambda: "add it to super.users" in node.log(), "words that help")
     assert 'principal="User:ANONYMOUS"' in node.log()
 
 

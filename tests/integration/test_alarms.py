@@ -35,7 +35,7 @@ def test_min_isr_counts_for_no_more_than_the_replicas(clusters):
     assert "Topic: one" in cluster.cairn("kafka-topics", "--describe", "--under-min-isr-partitions")
 
     cluster.nodes[2].stop()
-    wait_for(lambda: "1 partitions have too few replicas in sync, like two-0" in cluster.run("doctor").stdout, "a finding")
+    wait_for(lambda: "1 partitions are under min ISR, for example two-0" in cluster.run("doctor").stdout, "a finding")
     assert "underminisrpartitioncount 1\n" in cluster.nodes[1].get("/metrics")
 
 
@@ -68,7 +68,7 @@ def test_a_rolling_restart_is_no_warning_and_a_crash_is(clusters):
         cluster.wait_in_sync("__consumer_offsets")
     assert warnings(cluster) == before
     cluster.nodes[1].kill()
-    wait_for(lambda: any('msg="fenced a broker" broker=1' in line for line in warnings(cluster)), "a warning")
+    wait_for(lambda: any('msg="Fencing broker" broker=1' in line for line in warnings(cluster)), "a warning")
 
 
 def run_at(address, line, option="--bootstrap-server"):

@@ -49,11 +49,11 @@ def noted_watermark(node):
 
 
 def start(nodes):
-    served = [node.log().count("in service: ") for node in nodes]
+    served = [node.log().count("RECOVERY to RUNNING") for node in nodes]
     for node in nodes:
         node.start()
     for node, count in zip(nodes, served):
-        wait_for(lambda: node.log().count("in service: ") > count, "node %d to serve again" % node.id)
+        wait_for(lambda: node.log().count("RECOVERY to RUNNING") > count, "node %d to serve again" % node.id)
 
 
 @pytest.mark.parametrize("min_isr", [2, 1])

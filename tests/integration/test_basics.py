@@ -248,5 +248,5 @@ def test_an_idempotent_producer_goes_on_when_its_topic_was_made_anew(cluster):
 
 def test_a_name_that_no_topic_can_have_is_no_passing_error(cluster):
     """Metadata: one topic, by name"""
-    answer = ask(cluster.nodes[1], 3, 0, struct.pack(">i", 1) + text("not a name"))
-    assert answer.endswith(struct.pack(">ih", 1, INVALID_TOPIC_EXCEPTION) + text("not a name") + struct.pack(">i", 0))
+    answer = ask(cluster.nodes[1], 3, 0, struct.pack(">i", 1) + text("usable as a file name"))
+    assert answer.endswith(struct.pack(">ih", 1, INVALID_TOPIC_EXCEPTION) + text("usable as a file name") + struct.pack(">i", 0))

@@ -168,9 +168,9 @@ def test_settings_are_made_shown_and_explained(cluster):
         "config", "set", "consumer.session.timeout.ms=60001", "--group", "g", status=1)
 
     assert "did you mean retention.ms?" in cluster.cairn("config", "set", "retension.ms=1", *topic, status=2)
-    assert "not a whole number" in cluster.cairn("config", "set", "retention.ms=week", *topic, status=1)
+    assert "not an integer" in cluster.cairn("config", "set", "retention.ms=week", *topic, status=1)
     assert "UNKNOWN_TOPIC" in cluster.cairn("config", "list", "--topic", "missing", status=1)
-    assert "no broker 9" in cluster.cairn("config", "list", "--broker", 9, status=1)
+    assert "broker 9 is not registered" in cluster.cairn("config", "list", "--broker", 9, status=1)
     assert "--topic" in cluster.cairn("config", "list", status=2)
     assert "dynamically" in cluster.cairn("config", "set", "node.id=7", "--broker", 1, status=1)
 
@@ -183,7 +183,7 @@ def test_settings_are_made_shown_and_explained(cluster):
     assert {"retention.ms", "listeners", "background.threads"} < {row["name"] for row in cluster.ask("config", "explain")}
     # What Kafka changes at run time is taken here as well, and whoever looks is told that it is in vain.
     cluster.cairn("config", "set", "background.threads=9", "--all-brokers")
-    wait_for(lambda: any("no effect here\" setting=background.threads" in node.log() for node in cluster.nodes.values()), "a word of it")
+    wait_for(lambda: any("no effect in Cairn\" setting=background.threads" in node.log() for node in cluster.nodes.values()), "a word of it")
     cluster.cairn("config", "set", "num.network.buffers=9", "--all-brokers", status=2)
     cluster.cairn("config", "set", "socket.send.buffer.bytes=9", "--all-brokers", status=1)
 
@@ -242,7 +242,7 @@ def test_bash_completes_what_the_commands_take(cluster):
 
 def test_the_doctor_finds_what_is_wrong(cluster):
     cluster.create("t", partitions=6)
-    wait_for(lambda: "All is well with 3 brokers" in cluster.run("doctor").stdout, "the doctor to find nothing")
+    wait_for(lambda: "No problems found in 3 brokers" in cluster.run("doctor").stdout, "the doctor to find nothing")
 
     def findings():
         done = subprocess.run([CAIRN, "doctor", "-o", "json", "--bootstrap-server", cluster.bootstrap],
@@ -252,11 +252,11 @@ def test_the_doctor_finds_what_is_wrong(cluster):
         return found
 
     cluster.cairn("config", "set", "min.insync.replicas=3", "--topic", "t")
-    cure = findings()["topic t needs all of its 3 replicas"]
+    cure = findings()["topic t needs all of its 3 replicas in the ISR"]
     victim = cluster.leader("t", 0)
     victim.kill()
-    missed = ("broker %d is down" % victim.id, "6 partitions have too few replicas in sync, like t-0",
-              "broker %d is behind in 6 partitions, like t-0" % victim.id)
+    missed = ("broker %d is down" % victim.id, "6 partitions are under min ISR, for example t-0",
+              "broker %d is out of the ISR of 6 partitions, for example t-0" % victim.id)
     wait_for(lambda: findings().keys() >= set(missed), "the doctor to miss a broker")
     subprocess.run([CAIRN, *cure.split()[1:], "--bootstrap-server", cluster.bootstrap], check=True)
 
@@ -282,7 +282,7 @@ def test_ready_answers_in_json(cluster):
     done = subprocess.run([CAIRN, "ready", "-o", "json", "--bootstrap-server", own_address() + ":1"], stdout=subprocess.PIPE)
     silent = json.loads(done.stdout)
     assert (done.returncode, silent["ready"], silent["brokers_in_service"]) == (1, False, None)
-    assert "nobody listens there" in silent["reason"]
+    assert "connection refused" in silent["reason"]
 
 
 def test_the_doctor_sees_readers_that_fall_behind(clusters):
@@ -297,7 +297,7 @@ def test_the_doctor_sees_readers_that_fall_behind(clusters):
     assert commit(cluster.nodes[1], "slow", "m", 1, "t") == 0
     found = cluster.run("doctor", "-o", "json")
     finding, = json.loads(found.stdout)
-    minutes, = re.fullmatch(r"group slow is (\d+) minutes behind in t-0, by 2 records", finding["finding"]).groups()
+    minutes, = re.fullmatch(r"group slow has a lag of (\d+) minutes in t-0 \(2 records\)", finding["finding"]).groups()
     assert 60 <= int(minutes) <= (time.time() - written) / 60 + 60
 
 
@@ -323,7 +323,7 @@ def test_the_doctor_takes_no_slow_answer_for_a_wrong_clock(clusters):
         threading.Thread(target=carry, daemon=True).start()
         done = subprocess.run([CAIRN, "doctor", "--bootstrap-server", "%s:%d" % door.getsockname()], stdout=subprocess.PIPE, text=True,
                               timeout=GUARD_S)
-    assert slow and "All is well" in done.stdout, done.stdout
+    assert slow and "No problems found" in done.stdout, done.stdout
 
 
 def test_one_partition_without_a_leader_keeps_no_writer_waiting(clusters):

@@ -25,7 +25,7 @@ def test_a_clock_that_leaps_ahead_is_doubted_and_deletes_nothing(clusters):
 
     cluster.turn(node, 1000 * HOUR_S)
     assert metric(node, "cairn_clock_doubted") == 1
-    wait_for(lambda: "has leapt ahead" in node.log(), "retention to have its turn")
+    wait_for(lambda: "the system clock jumped ahead" in node.log(), "retention to have its turn")
     assert read_all(cluster, "kept")[0] == [(0, b"a")]
     assert metric(node, "cairn_clock_doubted") == 1
     cluster.turn(node, 0)

@@ -63,7 +63,7 @@ def test_all_lost_guards_are_named_before_anything_is_written(clusters):
 def test_a_failed_start_names_the_unknown_key_that_caused_it(clusters):
     node = clusters(nodes=1, start=False).nodes[1]
     complaint = failed_start(node.configure(node_id="", nod_id=1))
-    assert "did you mean node.id?" in complaint and "every node needs" in complaint
+    assert "did you mean node.id?" in complaint and "must be set to an id" in complaint
 
 
 @pytest.mark.parametrize("content, cause", [(None, "Is a directory"), (b"node.id=1\n\nPK\3\4\0\0\x08x", "line 3 has a NUL byte"),

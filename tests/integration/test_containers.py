@@ -130,7 +130,7 @@ def test_a_store_opens_with_its_password_in_either_spelling(clusters, tmp_path):
                    ssl_keystore_location=certificates["server.p12"])
         cluster.wait_ready()
         assert node.stop() == 0
-    assert node.log().count("are taken as written") == 1 and "hu\\" not in node.log()
+    assert node.log().count("from the environment literally") == 1 and "hu\\" not in node.log()
 
 
 def test_files_of_clients(clusters, tmp_path):
@@ -159,7 +159,7 @@ def test_files_of_clients(clusters, tmp_path):
         assert done.returncode == 0, done.stderr
     done = lists(login + trust + "ssl.curves.list=X25519\nssl.endpoint.identification.algorithm=none\n")
     assert done.returncode == 0 and "ssl.curves.list" in done.stderr
-    for text, fault in [(login, "TLS with"), (login + "ssl.ca.location=/missing\n", "(ssl.ca.location)"),
+    for text, fault in [(login, "SSL handshake with"), (login + "ssl.ca.location=/missing\n", "(ssl.ca.location)"),
                         (trust, "sasl.password is missing"),
                         (trust + "ssl.key.location=x\n", "ssl.certificate.location is missing"),
                         (login + trust + PROVIDER + "sasl.password=${file:/missing:a}\n", "/missing")]:

@@ -103,7 +103,7 @@ def test_a_replica_that_lacks_records_leads_only_where_that_is_allowed(ruled):
     wait_led_by(cluster, "later", 3)
     write("later", "new")
     assert cluster.partition("never")["leader"] == -1
-    assert cluster.nodes[1].log().count("unclean election: records may be lost") == 2
+    assert cluster.nodes[1].log().count("UNCLEAN leader election: committed records may be lost") == 2
     # Who comes back gives up what only he had.
     start_broker(ahead)
     for topic in topics:
@@ -134,10 +134,10 @@ def test_a_node_returns_by_a_snapshot_while_clients_write(clusters):
         cluster.cairn("kafka-topics", "--create", "--topic", "new", "--replica-assignment", "1:2:3")
         written = {node: snapshots(node) for node in others}
         wait_for(is_left_behind, "three more snapshots")
-        taken = snapshots(late, "took the metadata from a snapshot")
+        taken = snapshots(late, "loaded a metadata snapshot fetched from the quorum leader")
         late.start()
         cluster.wait_ready()
-        assert snapshots(late, "took the metadata from a snapshot") > taken
+        assert snapshots(late, "loaded a metadata snapshot fetched from the quorum leader") > taken
         for topic in "t", "new":
             cluster.wait_in_sync(topic)
         wait_for(lambda: "gone-0" not in os.listdir(late.disks[0]), "it to delete what was deleted")
@@ -159,7 +159,7 @@ def test_a_broker_that_was_stopped_is_unregistered_and_may_come_again(ruled):
         assert cluster.cairn("kafka-cluster", "unregister", "--id", 2) == "Broker 2 is no longer registered.\n"
         wait_for(lambda: registered() == {1: "unfenced", 3: "unfenced"}, "it to be forgotten")
         done = cluster.run("kafka-topics", "--create", "--topic", "after", "--replica-assignment", "2:3")
-        assert done.returncode == 1 and "There is no broker 2." in done.stdout
+        assert done.returncode == 1 and "includes broker 2, but no such broker is registered." in done.stdout
         start_broker(cluster.nodes[2])
         cluster.wait_in_sync("t")
         wait_for(lambda: registered().get(2) == "unfenced", "it to be known again")

@@ -70,7 +70,7 @@ def test_a_node_that_lost_only_its_metadata_founds_no_other_cluster(clusters):
     assert node.stop() == 0
     shutil.rmtree(node.directory + "/metadata")
     node.start(**settings)
-    wait_for(lambda: "no leader of the metadata quorum is known" in node.log(), "it to say what is missing")
+    wait_for(lambda: "the metadata quorum has no known leader" in node.log(), "it to say what is missing")
     assert "removed a replica" not in node.log()
 
 
@@ -85,7 +85,7 @@ def test_a_node_founds_no_cluster_in_which_its_replicas_are_strays(clusters):
     shutil.rmtree(node.disks[0])
     node.start()
     assert node.process.wait(GUARD_S) != 0
-    assert "the metadata of their cluster is gone" in node.log()
+    assert "the cluster metadata is missing" in node.log()
     assert sorted(name for name in os.listdir(node.disks[1]) if name.startswith("t-")) == kept
     node.process = None
 
@@ -147,8 +147,8 @@ def test_the_loggers_of_kafkas_images_set_the_levels_of_parts(clusters):
         "KAFKA_LOG4J_LOGGERS": "kafka.controller=WARN, kafka.producer.async.DefaultEventHandler=INFO,raft=loud"})
     cluster.create("t")
     told = cluster.nodes[1].log
-    wait_for(lambda: "in service" in told(), "the log")
-    assert 'no effect here" logger=kafka.producer.async.DefaultEventHandler' in told() and "raft=loud" in told()
+    wait_for(lambda: "RECOVERY to RUNNING" in told(), "the log")
+    assert 'no effect in Cairn" logger=kafka.producer.async.DefaultEventHandler' in told() and "raft=loud" in told()
     assert "level=info node=1 subsystem=controller" not in told()
 
 

@@ -43,7 +43,7 @@ def test_a_crowd_leaves_descriptors_for_files_and_brokers(clusters):
     writer = Writer(cluster, "t")
     writer.write("before")
     visitors = crowd(node, 200)
-    wait_for(lambda: "there are no descriptors left" in node.log(), "the broker to turn somebody away")
+    wait_for(lambda: "too many open files" in node.log(), "the broker to turn somebody away")
     assert open_files(node) < 90, "a quarter is not for clients"
     for i in range(5):  # Replicas of it, too.
         cluster.create("u%d" % i)
@@ -97,7 +97,7 @@ def test_a_voter_outlives_a_time_without_descriptors(clusters):
     for i in range(300):
         writer.write(str(i), partition=i % 3)
     leader.kill()
-    wait_for(lambda: "cannot write down what this node promises" in node.log() or node.process.poll(), "an election")
+    wait_for(lambda: "cannot write quorum-state" in node.log() or node.process.poll(), "an election")
     assert node.process.poll() is None
     resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (most, most))
     leader.start()

@@ -61,7 +61,7 @@ def test_a_directory_works_from_anywhere_and_wherever_it_is_put(tmp_path, host):
     assert sorted(os.listdir(tmp_path)) == ["copy", "else", "moved"] and not os.listdir(elsewhere)
     shutil.rmtree(tmp_path / "copy/1/data")
     done = run("dev", "--detach", "--nodes", 1, "--host", host, "--dir", "copy", cwd=tmp_path)
-    assert done.returncode == 1 and "names moved/1/data" in done.stderr
+    assert done.returncode == 1 and "is moved/1/data" in done.stderr
 
 
 @pytest.mark.parametrize("port", [9193, 9646])
@@ -76,7 +76,7 @@ def test_a_node_that_ends_is_heard_and_the_others_do_not_stay(tmp_path, host):
     (tmp_path / "2").mkdir()
     (tmp_path / "2/data").write_text("no directory")
     done = run("dev", "--detach", "--host", host, "--dir", tmp_path)
-    assert done.returncode == 1 and "node 2 has ended" in done.stderr and "2/data" in done.stderr
+    assert done.returncode == 1 and "node 2 exited" in done.stderr and "2/data" in done.stderr
     assert "not ready" not in done.stderr and not nodes_at(host)
     with socket.create_server((host, 9194)):  # Now that there are files, they say which ports count.
         done = run("dev", "--detach", "--host", host, "--dir", tmp_path)

@@ -50,7 +50,7 @@ def test_a_broker_lives_on_without_one_of_its_disks(clusters, layer, fault):
     wait_for(lambda: all(state()[p] == (False, False, True) for p in lost), "others to take over")
     assert all(in_isr and not offline for p, (_, in_isr, offline) in state().items() if p not in lost)
     assert node.process.poll() is None
-    assert node.log().count("a data directory failed; its replicas are offline") == 1
+    assert node.log().count("the log directory has failed; its replicas are offline") == 1
     assert "offline: %s" % node.disks[1] in node.get("/readyz?verbose")
     check_complete(cluster, "t", writer, 6)
 
@@ -70,7 +70,7 @@ def test_a_broker_lives_on_without_one_of_its_disks(clusters, layer, fault):
     cluster.wait_in_sync("t")
     assert not any(offline for _, _, offline in state().values())
     # What a sync failed to bring to the disk stands in the page cache as if nothing had happened.
-    assert not in_doubt or "nobody knows whether records have reached the disk" in node.log()
+    assert not in_doubt or "an earlier fsync was not confirmed" in node.log()
     check_complete(cluster, "t", writer, 6)
 
 
@@ -94,7 +94,7 @@ def test_a_disk_that_does_not_answer_holds_up_no_other(clusters, layer):
     cluster.cairn("topic", "delete", "old")
     cluster.create("new", partitions=2)
     node = cluster.nodes[1]
-    wait_for(lambda: 'msg="a disk does not answer, and records wait for it" dir=%s ' % disk in node.log(), "a word of it")
+    wait_for(lambda: 'msg="a log flush is stalled, and records are waiting for it; check the disk" dir=%s ' % disk in node.log(), "a word of it")
     mend_disk(disk)
     writer = Writer(cluster, "t")
     write_to_all(writer, 20, 20, "after")
@@ -133,7 +133,7 @@ def test_a_node_ends_without_a_disk_that_does_not_answer(clusters, layer):
     break_disk(node.disks[1], "hang")
     assert node.stop() == 0
     assert [os.path.exists(os.path.join(disk, ".kafka_cleanshutdown")) for disk in node.disks] == [True, False]
-    told = [line for line in node.log().splitlines() if "does not answer" in line]
+    told = [line for line in node.log().splitlines() if "stalled log directory" in line]
     assert len(told) == 1 and "dir=" + node.disks[1] in told[0], told
     mend_disk(node.disks[1])
     node.start()
@@ -174,7 +174,7 @@ def test_a_broker_ends_with_the_disk_of_its_metadata(clusters, layer):
     write_to_all(writer, 3, 300, "after")
     cluster.create("u")  # Whoever leads the quorum: there is metadata to be written.
     assert node.process.wait(GUARD_S) == 1
-    ends = [line for line in node.log().splitlines() if "this node ends" in line]
+    ends = [line for line in node.log().splitlines() if "shutting down " in line]
     assert len(ends) == 1 and node.disks[0] in ends[0]
     mend_disk(node.disks[0])
     node.start()
@@ -329,7 +329,7 @@ def test_a_move_to_a_full_disk_is_given_up(clusters, layer):
     break_disk(other, "little")
     wait_for(lambda: "a disk is full" in node.log(), "the broker to look")
     assert move_replica(node, "t", other) == 0
-    wait_for(lambda: "cannot move a replica; it stays where it is" in node.log(), "the move to end")
+    wait_for(lambda: "cannot move a replica to another log directory; it stays in the current one" in node.log(), "the move to end")
     assert describe_dirs(node, "t") == before
     check_complete(cluster, "t", writer)
 

@@ -93,7 +93,7 @@ def test_compaction_makes_room_under_a_quota(clusters, layer):
     cluster.start()
     assert "a disk is full" in node.log()
     cluster.cairn("config", "set", "cleanup.policy=compact", "--topic", "t")
-    wait_for(lambda: "there is room again" in node.log(), "room")
+    wait_for(lambda: "disk space is available again" in node.log(), "room")
 
 
 def test_a_leader_that_runs_out_of_inodes_hands_over(clusters, layer):
@@ -152,7 +152,7 @@ def test_a_coordinator_waits_for_room(clusters, layer):
 
     wait_for(lambda: begin("expired") == 0, "the coordinator")
     fill_up(node, node.disks[0])
-    assert begin("new") == 15 and "starting anew" not in node.log()  # COORDINATOR_NOT_AVAILABLE
+    assert begin("new") == 15 and "reloading the state from the log" not in node.log()  # COORDINATOR_NOT_AVAILABLE
     mend_disk(node.disks[0])
     wait_for(lambda: begin("new") == 0, "it to go on")
 
@@ -173,7 +173,7 @@ def test_a_limit_on_the_size_of_files_fails_the_directory_and_loses_nothing(clus
         with contextlib.suppress(struct.error, ConnectionError):  # It may end before it answers.
             assert produce(node, topic, batch_of(values[3], 0), 7) == 56
         assert node.process.wait(GUARD_S) == 1
-        assert any("this node ends" in line and disk in line for line in node.log().splitlines())
+        assert any("shutting down " in line and disk in line for line in node.log().splitlines())
     else:
         assert produce(node, topic, batch_of(values[3], 0), 7) == 56
         wait_for(lambda: "offline: " + disk in node.get("/readyz?verbose", None), "it to say so")

@@ -40,7 +40,7 @@ def test_others_take_over_long_before_a_session_is_over(clusters, controller):
     leader.signal(signal.SIGSTOP)
     write_to_all(writer, b"meanwhile")
     told = "".join(node.log() for node in others)
-    assert 'msg="fenced a broker" broker=%d reason="it hangs: ' % leader.id in told, told
+    assert 'msg="Fencing broker" broker=%d reason="it is unresponsive: ' % leader.id in told, told
     leader.signal(signal.SIGCONT)
     cluster.wait_in_sync("t")
     check_complete(cluster, "t", writer, PARTITIONS)
@@ -58,7 +58,7 @@ def test_who_is_silent_is_asked_many_times(clusters):
             door, = (row for row in map(str.split, file) if row[1] == spell(silent.host, silent.port) and row[3] == LISTENS)
         return int(door[4].partition(":")[2], 16)
 
-    wait_for(lambda: "it hangs: " in cluster.nodes[2].log(), "the verdict")
+    wait_for(lambda: "it is unresponsive: " in cluster.nodes[2].log(), "the verdict")
     assert backlog() >= 5
 
 

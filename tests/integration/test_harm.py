@@ -43,12 +43,12 @@ def test_what_was_harmed_while_all_were_stopped_is_not_copied_to_the_others(clus
     BY_HAND[harm](last.disks[0] + "/t-0")
     first.start()
     last.start()
-    wait_for(lambda: last.log().count("in service: ") == 2, "the one who led to serve again")
+    wait_for(lambda: last.log().count("RECOVERY to RUNNING") == 2, "the one who led to serve again")
     second.start()
     cluster.wait_ready()
     cluster.wait_in_sync("t")
     check_complete(cluster, "t", writer)
-    told = "the id of a topic is damaged" if harm == "wrong id" else "fetching a damaged replica anew"
+    told = "partition.metadata is corrupt" if harm == "wrong id" else "fetching a corrupt replica again"
     assert told in last.log() or harm == "id"
 
 
@@ -89,7 +89,7 @@ def test_a_consumer_gets_all_though_old_segments_of_its_leader_were_harmed(clust
     cluster.cairn("kafka-leader-election", "--election-type", "preferred", "--all-topic-partitions")
     wait_for(lambda: cluster.leader("t") is victim, "it to lead again")
     check_complete(cluster, "t", writer)
-    wait_for(lambda: re.search("repaired damaged records|fetching a damaged replica anew", victim.log()), "it to be mended")
+    wait_for(lambda: re.search("repaired corrupt records|fetching a corrupt replica again", victim.log()), "it to be mended")
     cluster.wait_in_sync("t")
 
 

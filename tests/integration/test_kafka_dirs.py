@@ -134,7 +134,7 @@ def test_a_log_that_kafka_compacted_is_served_replicated_moved_and_compacted(clu
     wait_for(lambda: cluster.partition("t")["replicas"] == [2], "the follower to take over")
     kcat(cluster, "-P", "-t", "t", "-k", "new", text="new\n")
     assert offsets(cluster)[-2:] == [48, 60]
-    assert not re.search("damage|torn", node.log() + cluster.nodes[2].log())
+    assert not re.search("damage|corrupt(?!; rebuilding indexes)|torn|incomplete write", node.log() + cluster.nodes[2].log())
 
 
 # ---- strays ----
@@ -320,7 +320,7 @@ def test_a_damaged_bootstrap_checkpoint_is_reported(clusters):
     path = Path(node.disks[0], "bootstrap.checkpoint")
     path.write_bytes(path.read_bytes().replace(b"alice", b"alicf"))
     cluster.start()
-    assert "bootstrap.checkpoint is damaged" in node.log()
+    assert "bootstrap.checkpoint is corrupt" in node.log()
 
 
 # ---- __transaction_state ----

@@ -110,7 +110,7 @@ def test_an_address_has_only_so_many_connections(node):
         peers = [Peer(node, source=source).asks() for _ in range(most)]
         assert all(peer.is_answered() for peer in peers)
         assert Peer(node, source=source).asks().is_answered() is False
-    assert "there are too many from this address" in node.log()
+    assert "too many connections from this address" in node.log()
 
 
 def test_connections_come_at_a_rate(node):
@@ -148,9 +148,9 @@ def test_idle_connections_are_closed(clusters):
 
 def test_what_is_not_kafka_is_named_in_the_log_and_does_not_fill_it(clusters):
     node = clusters(nodes=1).nodes[1]
-    noises = {b"GET / HTTP/1.1\r\n\r\n": "an HTTP request came to a Kafka port",
-              b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03": "a TLS handshake came to a listener without TLS",
-              b"\x7f\xff\xff\xff....": "a request has an impossible size"}
+    noises = {b"GET / HTTP/1.1\r\n\r\n": "received an HTTP request on a Kafka listener",
+              b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03": "received a TLS handshake on a listener without TLS",
+              b"\x7f\xff\xff\xff....": "invalid request size"}
     for noise, line in noises.items():
         def is_named():
             peer = Peer(node).pushes(noise)
@@ -216,7 +216,7 @@ def test_half_requests_do_not_use_up_the_memory(clusters):
     def has_enough():
         for peer in greedy:
             peer.pushes(peer.rest, 0)
-        return "a client that holds some does not move" in node.log()
+        return "closing a stalled connection: request memory is low" in node.log()
 
     wait_for(has_enough, "the broker to have enough")
     wait_for(lambda: any(peer.is_answered(0.1) is False for peer in greedy), "somebody to go")
@@ -265,7 +265,7 @@ def test_a_share_group_is_not_described_half_a_million_times(node, key):
         head = struct.pack(">hhihb", key, 1 if key == 77 else 0, 7, -1, 0)
         greedy = Peer(node).pushes(struct.pack(">i", len(head + body)) + head + body, GUARD_S)
         assert greedy.is_answered() is False
-        assert "a request asks for more than fits into an answer" in node.log()
+        assert "its response would be too large" in node.log()
         assert Peer(node).asks().is_answered()
     finally:
         reader.kill()
@@ -349,7 +349,7 @@ def test_who_sends_a_request_by_drops_has_to_go(node):
     wait_for(has_gone, "the slow one to go")
     assert time.monotonic() - begin > 29
     assert steady.pushes(unsent.read(), GUARD_S).is_answered()
-    assert dropped(node, "slow") == 1 and "a client has begun a request, and does not go on" in node.log()
+    assert dropped(node, "slow") == 1 and "timed out waiting for the rest of a request" in node.log()
     check_complete(node.cluster, "t", writer)
 
 
@@ -374,7 +374,7 @@ def test_who_does_not_take_his_answers_has_to_go_when_others_need_the_memory(clu
 
     wait_for(has_enough, "the broker to have enough")
     wait_for(lambda: any(map(is_cut_off, deaf)), "one of them to go")
-    assert "a client that holds some does not move" in node.log()
+    assert "closing a stalled connection: request memory is low" in node.log()
     assert modest.asks().is_answered()
     check_complete(cluster, "t", writer)
 

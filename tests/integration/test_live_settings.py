@@ -295,7 +295,7 @@ Pass = collections.namedtuple("Pass", "to ms")
 
 
 def passes(node, topic):
-    return [Pass(int(to), int(ms)) for to, ms in re.findall(r'compacted a log" topic=%s .* to=(\d+) .* ms=(\d+) ' % topic, node.log())]
+    return [Pass(int(to), int(ms)) for to, ms in re.findall(r'compacted a partition" topic=%s .* to=(\d+) .* ms=(\d+) ' % topic, node.log())]
 
 
 def wait_compacted(node, topic):

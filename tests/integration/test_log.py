@@ -34,7 +34,7 @@ def state_of(records):
 def wait_compacted(cluster, topic, end, nodes=()):
     """Every replica does it for itself."""
     def is_done(node):
-        lines = [line for line in node.log().splitlines() if "compacted a log" in line and "topic=%s " % topic in line]
+        lines = [line for line in node.log().splitlines() if "compacted a partition" in line and "topic=%s " % topic in line]
         return lines and int(lines[-1].split(" to=")[1].split()[0]) >= end
 
     wait_for(lambda: all(is_done(node) for node in nodes or cluster.nodes.values()), "the compaction of " + topic)
@@ -181,7 +181,7 @@ def test_a_wrong_digit_in_a_checkpoint_neither_deletes_records_nor_brings_any_ba
         node.start()
     cluster.wait_ready()
     assert read_all(cluster, "t")[0] == kept
-    assert all("a checkpoint is damaged" in node.log() for node in cluster.nodes.values())
+    assert all("checkpoint file is corrupt" in node.log() for node in cluster.nodes.values())
 
 
 def test_old_records_go_everywhere_by_time_and_by_size(clusters):
@@ -321,7 +321,7 @@ def test_a_log_of_an_old_format_is_refused_and_left_as_it_is(clusters, magic):
     wait_for(lambda: cluster.partition("old")["leader"] == -1, "it to be offline")
     assert node.stop() == 0
     line = next(line for line in node.log().splitlines() if "format v0 or v1" in line)
-    assert str(segment) in line and "copy its records to a new topic" in line
+    assert str(segment) in line and "copy the records to a new topic" in line
     assert files() == before
 
 
@@ -354,7 +354,7 @@ def test_records_that_are_too_old_are_named_and_their_batch_is_refused(clusters)
     batch = batch_at([recent, old, recent, old, recent])
     head = struct.pack(">i", 1) + text("t") + struct.pack(">ii", 1, 0)
     answer = ask(cluster.nodes[1], 0, 8, struct.pack(">hhi", -1, 1, GUARD_S * 1000) + head + struct.pack(">i", len(batch)) + batch)
-    why = text("the timestamp is too far from the broker's clock")
+    why = text("the timestamp is out of range; see message.timestamp.before.max.ms and message.timestamp.after.max.ms")
     assert answer.startswith(head + struct.pack(">h", INVALID_TIMESTAMP))
     assert answer.endswith(struct.pack(">ii", 2, 1) + why + struct.pack(">i", 3) + why + why + bytes(4))
     assert read_all(cluster, "t")[0] == [(0, b"recent")]

@@ -114,7 +114,7 @@ def test_compaction_waits_alone(clusters, layer):
 
     def compact():
         cluster.cairn("config", "set", "cleanup.policy=compact", "min.compaction.lag.ms=1", "--topic", "t")
-        wait_for(lambda: "compacted a log" in node.log(), "compaction")
+        wait_for(lambda: "compacted a partition" in node.log(), "compaction")
 
     alone(cluster, node, compact)
 
@@ -183,7 +183,7 @@ def test_many_who_look_into_a_segment_that_is_gone_are_all_answered(lone):
         answers = pool.map(lambda timestamp: offset_at(node, timestamp), range(500))
         node.signal(signal.SIGCONT)
         assert set(answers) == {(STORAGE_ERROR, -1)}
-    assert wait_for(lambda: node.log().count("cannot look for damaged records"), "a complaint") == 1
+    assert wait_for(lambda: node.log().count("cannot scan a log for corrupt records"), "a complaint") == 1
 
 
 def test_no_search_passes_over_damage_when_the_index_is_lost_too(lone):
@@ -255,7 +255,7 @@ def test_a_consumer_gets_from_another_replica_what_cannot_be_read(clusters, laye
     forget_all(cluster, node)
     break_disk(node.disks[1], "unreadable")
     assert len(kcat(cluster, "-C", "-t", "t", "-c", 2000, "-q").split()) == 2000
-    assert "a data directory failed" in node.log()
+    assert "the log directory has failed" in node.log()
     check_complete(cluster, "t", writer)
 
 
@@ -275,7 +275,7 @@ def test_records_that_cannot_be_sent_come_from_another_replica(clusters, layer):
     cluster.cairn("produce", "t", text="x" * 500000 + "\n")  # What is small is not sent from its file.
     break_disk(node.disks[1], "mute")
     assert len(kcat(cluster, "-C", "-t", "t", "-c", 2001, "-q").split()) == 2001
-    assert "a data directory failed" in node.log()
+    assert "the log directory has failed" in node.log()
 
 
 def test_that_a_disk_is_gone_is_seen_while_nothing_is_written(clusters, layer):
@@ -295,7 +295,7 @@ def test_a_log_that_is_removed_while_it_is_open_is_fetched_anew_after_a_restart(
         os.remove(max(glob.glob(node.disks[1] + "/t-0/*.log")))
     writer.write("after")
     wait_for(lambda: cluster.partition("t")["offline"] == [1], "its replica to be offline")
-    assert "somebody has removed a log" in node.log()
+    assert "a log segment in use was deleted externally" in node.log()
     node.stop()
     node.start()
     cluster.wait_ready()
@@ -345,7 +345,7 @@ def test_a_segment_that_was_removed_does_not_pass_for_compacted_after_a_restart(
     cluster.nodes[3].start()
     node.start(log_scrub_interval_ms=100)
     cluster.wait_ready()
-    wait_for(lambda: "fetching a damaged replica anew" in node.log(), "it to begin anew")
+    wait_for(lambda: "fetching a corrupt replica again" in node.log(), "it to begin anew")
     cluster.wait_in_sync("t")
     wait_for(lambda: b"%0800d" % 2 in bytes_of(node), "the records to be back")
 
@@ -360,7 +360,7 @@ def test_who_mends_his_log_waits_for_the_disks_of_the_others(clusters, layer):
     forget_all(cluster, node)
     os.remove(sorted(glob.glob(node.disks[1] + "/t-0/*.log"))[1])
     assert len(kcat(cluster, "-C", "-t", "t", "-c", 2000, "-q").split()) == 2000
-    assert "no other replica can replace" not in node.log()
+    assert "no other replica can supply" not in node.log()
 
 
 def test_a_node_does_not_end_in_order_when_a_log_has_gone_that_it_has_written(clusters):
@@ -415,7 +415,7 @@ def test_the_metadata_log_is_put_back_when_it_is_removed_on_all_nodes(clusters, 
     cluster.create("after")
     for node in cluster.nodes.values():
         if crash:
-            wait_for(lambda: "it is put back" in node.log(), "it to be missed")
+            wait_for(lambda: "restored it from the open file" in node.log(), "it to be missed")
             node.kill()
         else:
             node.process.terminate()
@@ -444,7 +444,7 @@ def test_a_snapshot_stands_in_for_a_removed_log_that_has_no_room(clusters, layer
     break_disk(node.disks[0], "bounded 1")
     wait_for(lambda: "a disk is full" in node.log(), "the ballast to go")
     tidy_up(cluster, "log")
-    wait_for(lambda: "repaired damaged metadata" in node.log(), "a snapshot")
+    wait_for(lambda: "repaired corrupt metadata" in node.log(), "a snapshot")
     mend_disk(node.disks[0])
     tidy_up(cluster, "checkpoint")  # That too, in the last moment.
     assert node.stop() == 0

@@ -94,7 +94,7 @@ def test_a_request_without_memory_costs_its_own_connection(clusters, memory):
             assert greedy.recv(1) == b"", "the broker answers"
         except ConnectionError:
             pass
-    assert "there is no memory for a request" in node.log()
+    assert "not enough memory for its request" in node.log()
     writer.write("after")
     check_complete(cluster, "t", writer)
 

@@ -24,21 +24,21 @@ def run(*words, before=(), **environment):
 
 
 @pytest.mark.parametrize("words, said", [
-    ("no-such-thing", "there is no command no-such-thing"),
+    ("no-such-thing", "unknown command no-such-thing"),
     ("docter", "did you mean doctor?"),
     ("topics list", "cairn topic list\n"),
     ("topic create", "NAME is missing"),
     ("acl add alice", "OPERATION is missing"),
-    ("topic list one", "a word too many: one"),
+    ("topic list one", "unexpected argument: one"),
     ("quorum remove first", "ID must be a number"),
-    ("drill kill-leader --bootstrap-server there:1", "`drill` takes no --bootstrap-server"),
-    ("dev --stop --bootstrap-server there:1", "`dev` takes no --bootstrap-server"),
+    ("drill kill-leader --bootstrap-server there:1", "`drill` does not accept --bootstrap-server"),
+    ("dev --stop --bootstrap-server there:1", "`dev` does not accept --bootstrap-server"),
     ("dev --stop --detach", "leave out"),
-    ("completion bash -o json", "takes no -o"),
+    ("completion bash -o json", "does not accept -o"),
     ("consume t --format %k -o json", "--format or -o json"),
     ("ready --self --brokers 3", "--self or --brokers"),
     ("rebalance --cancel --exclude-broker 1", "without --exclude-broker"),
-    ("config set retention.ms=1 --topic a --topic b", "One of --topic"),
+    ("config set retention.ms=1 --topic a --topic b", "one of --topic"),
 ])
 def test_a_wrong_command_is_explained(words, said):
     status, text = run(*words.split())
@@ -58,8 +58,8 @@ def test_a_voter_that_is_not_there_is_not_taken_for_another(node):
 
 def test_silence_has_a_reason(node):
     for address, why in (
-        ("%s:1" % own_address(), "nobody listens there"),
-        ("%s:%d" % (node.host, ADMIN_PORT), "no port of a broker"),
+        ("%s:1" % own_address(), "connection refused"),
+        ("%s:%d" % (node.host, ADMIN_PORT), "not a Kafka listener"),
         ("%s:%d" % (node.host, CONTROLLER_PORT), "controller"),
     ):
         for command in "doctor", "ready":
@@ -77,7 +77,7 @@ def test_what_sends_no_answer_is_given_up():
             one.setblocking(False)
             one.connect_ex(deaf.getsockname())
         status, text = run("topic", "list", CAIRN_BOOTSTRAP="%s:%d" % deaf.getsockname())
-        assert status == 1 and "no connection comes about" in text
+        assert status == 1 and "connection timed out" in text
         for one in crowd:
             one.close()
 
@@ -108,7 +108,7 @@ def test_a_partition_without_a_leader_hides_no_other(clusters):
     assert [row["end"] for row in cluster.ask("group", "describe", "g")] == known
     assert cluster.cairn("consume", "t", "--partition", 1, "--until-end") == "1\n"
     done = cluster.run("consume", "t", "--until-end")
-    assert done.returncode == 1 and sorted(done.stdout.split()) == ["1", "2"] and "t-0 is left out" in done.stderr
+    assert done.returncode == 1 and sorted(done.stdout.split()) == ["1", "2"] and "skipping t-0" in done.stderr
     assert any("like=t-0" in node.log() for node in cluster.nodes.values())
 
 
@@ -125,7 +125,7 @@ def test_an_address_that_leads_nowhere_is_named():
                               stderr=subprocess.PIPE, text=True) as consumer:
             said = consumer.stderr.readline()
             consumer.kill()
-        assert "broker 1 cannot be reached at " + nowhere in said and "advertised.listeners" in said
+        assert "broker 1 cannot be reached at its advertised address " + nowhere in said and "advertised.listeners" in said
     finally:
         cluster.close()
 
@@ -167,7 +167,7 @@ def test_a_second_broker_with_the_same_number_hears_of_the_first(clusters):
     twins[1].directory += "b"
     twins[1].disks = [twins[1].directory]
     try:
-        for twin, sign in zip(twins, ("in service: ", "another one with its node.id is in service")):
+        for twin, sign in zip(twins, ("RECOVERY to RUNNING", "another active broker has the same node.id")):
             twin.start(listeners="PLAINTEXT://%s:%d" % (twin.host, BROKER_PORT), **settings)
             wait_for(lambda: sign in twin.log(), sign)
     finally:
@@ -205,10 +205,10 @@ def test_records_cannot_be_due_for_compaction_before_they_may_be_compacted(clust
 def test_a_retention_of_nothing_is_not_taken_for_all_topics(clusters):
     cluster = clusters(nodes=1, start=False, log_retention_hours=0)
     node = cluster.nodes[1]
-    assert node.start().process.wait(GUARD_S) == 1 and "-1 keeps them" in node.log()
+    assert node.start().process.wait(GUARD_S) == 1 and "use -1 for unlimited retention" in node.log()
     node.start(log_retention_minutes=5)
     cluster.wait_ready()
-    assert "-1 keeps them" in cluster.cairn("config", "set", "log.retention.ms=0", "--broker", 1, status=1)
+    assert "use -1 for unlimited retention" in cluster.cairn("config", "set", "log.retention.ms=0", "--broker", 1, status=1)
     cluster.create("t", retention_ms=0)
 
 

@@ -75,8 +75,8 @@ def test_a_dead_name_server_costs_no_broker(clusters, tmp_path, fault):
         write_to_all(writer)
     told = "".join(node.log() for node in others)
     for node in others:
-        assert 'msg="fenced a broker" broker=%d ' % node.id not in told, told
-    assert "cannot look up a name; its last address has to do" in told
+        assert 'msg="Fencing broker" broker=%d ' % node.id not in told, told
+    assert "DNS resolution failed; using the host's last known address" in told
 
     os.remove(environment["BAD_NAMES"])
     start(killed)
@@ -115,7 +115,7 @@ def test_a_host_has_its_limit_of_connections_once_its_name_is_found(clusters, tm
     broken.write_text("fail" if fault == "fail" else "moved")
     override("127-0-0-8.test:0")
     if fault == "fail":
-        wait_for(lambda: 'has to do" host=127-0-0-8.test' in node.log(), "a complaint")
+        wait_for(lambda: 'last known address" host=127-0-0-8.test' in node.log(), "a complaint")
         (tmp_path / "next").write_text("moved")
         (tmp_path / "next").rename(broken)
     wait_for(lambda: refused() == {9}, "a host that has moved to be found")

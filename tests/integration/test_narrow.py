@@ -102,7 +102,7 @@ def test_a_voter_catches_up_whom_the_majority_needs(lined, snapshot):
         fill(cluster, "t%d" % number, 8000)
     other.kill()
     comes_back(late, lines)
-    assert ("took the metadata from a snapshot" in late.log()) == snapshot
+    assert ("loaded a metadata snapshot fetched from the quorum leader" in late.log()) == snapshot
 
 
 def test_one_batch_takes_longer_than_the_fetch_time_out(lined):

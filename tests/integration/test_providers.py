@@ -60,8 +60,8 @@ def test_a_password_works_and_no_client_gets_at_it(clusters, vault, tmp_path):
         assert subprocess.run([CAIRN, "kafka-topics", "--list", "--bootstrap-server", node.host + ":9094", "--command-config", tmp_path / "client"],
                               timeout=GUARD_S).returncode == status
     cluster.create("t")
-    for why, setting, *of in (("only when a node starts", "log.retention.ms=${file:%s/all:count}" % vault, "--broker", 1),
-                              ("only when a node starts", "compression.type=" + word, "--broker-defaults"),
+    for why, setting, *of in (("resolved only at startup", "log.retention.ms=${file:%s/all:count}" % vault, "--broker", 1),
+                              ("resolved only at startup", "compression.type=" + word, "--broker-defaults"),
                               (word, "retention.ms=" + word, "--topic", "t")):
         done = cluster.run("kafka-configs", "--alter", *of, "--add-config", setting)
         assert done.returncode == 1 and why in done.stdout + done.stderr and SECRET not in done.stdout + done.stderr
@@ -69,28 +69,28 @@ def test_a_password_works_and_no_client_gets_at_it(clusters, vault, tmp_path):
 
 
 @pytest.mark.parametrize("setting, why", [
-    ("num.partitions=${env:MY_WORD}", "is not shown"),
-    ("broker.id=${file:VAULT/all:word}", "is not shown"),
+    ("num.partitions=${env:MY_WORD}", "not shown, as it may be secret"),
+    ("broker.id=${file:VAULT/all:word}", "not shown, as it may be secret"),
     ("ssl.client.auht=${env:MY_WORD}", "did you mean ssl.client.auth"),
-    ("ssl.key.password=%s${env:MY_WORD}${env:MY_NONE}" % SECRET, "${env:MY_NONE}: there is no such variable"),
+    ("ssl.key.password=%s${env:MY_WORD}${env:MY_NONE}" % SECRET, "${env:MY_NONE}: the environment variable is not set"),
     ("ssl.key.password=${env:NOT_MY_WORD}", "allowlist.pattern"),
-    ("ssl.key.password=${env:a:MY_WORD}", "has no path"),
+    ("ssl.key.password=${env:a:MY_WORD}", "takes no path"),
     ("ssl.key.password=${env:}", "key is missing"),
     ("ssl.key.password=${file:word}", "path is missing"),
-    ("ssl.key.password=${file:VAULT/all:none}", "no such key"),
+    ("ssl.key.password=${file:VAULT/all:none}", "the key was not found"),
     ("ssl.key.password=${file:VAULT/none:word}", "No such file"),
     ("ssl.key.password=${file:VAULT2:word}", "outside"),
     ("ssl.key.password=${file:VAULT/../vault2:word}", "outside"),
     ("ssl.key.password=${dir:VAULT:out}", "outside"),
-    ("ssl.key.password=${dir:VAULT:..data/size}", "that very directory"),
-    ("ssl.key.password=${dir:VAULT:pipe}", "no plain file"),
-    ("ssl.key.password=${dir:VAULT:binary}", "zero byte"),
-    ("config.providers=mine", "mine.class: it is missing"),
+    ("ssl.key.password=${dir:VAULT:..data/size}", "a file name in that directory"),
+    ("ssl.key.password=${dir:VAULT:pipe}", "not a regular file"),
+    ("ssl.key.password=${dir:VAULT:binary}", "NUL byte"),
+    ("config.providers=mine", "mine.class: not set"),
     ("config.providers.env.class=com.example.Vault", "com.example.Vault cannot be loaded"),
     ("config.providers.env.param.allowlist.pattern=(", "allowlist.pattern: missing closing"),
-    ("config.providers.dir.param.allowed.paths=vault", "no absolute path"),
+    ("config.providers.dir.param.allowed.paths=vault", "not an absolute path"),
     ("config.providers.dir.param.allowed.paths=VAULT3", "No such file"),
-    ("config.providers.dir.param.allowed.path=VAULT", "no provider reads this")])
+    ("config.providers.dir.param.allowed.path=VAULT", "unknown config provider parameter")])
 def test_a_mistake_stops_the_start_and_gives_nothing_away(clusters, vault, setting, why):
     node = clusters(nodes=1, start=False).nodes[1]
     name, value = setting.replace("VAULT", str(vault)).split("=")
@@ -113,4 +113,4 @@ def test_a_reference_is_refused_although_the_controller_has_no_providers(cluster
                  controller_quorum_voters="1@%s:%d" % (first.host, CONTROLLER_PORT), **providers(vault))
     cluster.wait_ready()
     done = cluster.run("kafka-configs", "--alter", "--broker", 2, "--add-config", "listener.name.plaintext.ssl.key.password=${env:MY_WORD}")
-    assert done.returncode == 1 and "only when a node starts" in done.stdout + done.stderr
+    assert done.returncode == 1 and "resolved only at startup" in done.stdout + done.stderr

@@ -65,9 +65,9 @@ def test_a_broker_joins_and_another_goes_under_load(clusters):
         assert cluster.ask("rebalance")["moves"] == []
 
         said = cluster.cairn("rebalance", "--execute", "--exclude-broker", 1)
-        assert "leaves" in said and "9 replicas move" in said
+        assert "leaves" in said and "9 replicas to move" in said
         assert held(cluster, topics) == ({1: 0, 2: 12, 3: 12, 4: 12}, {1: 0, 2: 4, 3: 4, 4: 4})
-        assert "lacks it" in cluster.cairn("rebalance", "--exclude-broker", 1, "--exclude-broker", 2, status=1)
+        assert "already has a replica of it" in cluster.cairn("rebalance", "--exclude-broker", 1, "--exclude-broker", 2, status=1)
     finally:
         enough.set()
         thread.join()
@@ -81,9 +81,9 @@ def test_who_wants_a_broker_emptied_hears_that_it_was_called_off(clusters):
     cluster.cairn("produce", "t", text=("." * 1000 + "\n") * 3000)
     command = [CAIRN, "rebalance", "--exclude-broker", "3", "--execute", "--throttle", "1000", "--bootstrap-server", cluster.bootstrap]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process:
-        assert "goes on when this command ends" in process.stderr.readline()
+        assert "continues if this command exits" in process.stderr.readline()
         cluster.cairn("rebalance", "--cancel")
-        assert "still on brokers that should have none" in process.stderr.read()
+        assert "still on excluded brokers" in process.stderr.read()
     assert process.returncode == 1
 
 
@@ -100,7 +100,7 @@ def test_what_was_interrupted_goes_on_or_back(clusters):
         """So slowly that a partition takes minutes."""
         command = [CAIRN, "rebalance", "--execute", "--throttle", "1000", "--bootstrap-server", cluster.bootstrap]
         with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process:
-            assert "goes on when this command ends" in process.stderr.readline()
+            assert "continues if this command exits" in process.stderr.readline()
             process.send_signal(signal.SIGINT)
         assert "adding: 4." in cluster.cairn("kafka-reassign-partitions", "--list")
         assert throttled(cluster, ["t"]) == THROTTLES
@@ -109,7 +109,7 @@ def test_what_was_interrupted_goes_on_or_back(clusters):
     assert {row["topic"] for row in cluster.ask("rebalance", "--cancel")} == {"t"}
     assert held(cluster, ["t"])[0] == {1: 4, 2: 4, 3: 4, 4: 0}
     assert not throttled(cluster, ["t"])
-    assert cluster.cairn("rebalance", "--cancel") == "Nothing moves.\n"
+    assert cluster.cairn("rebalance", "--cancel") == "No partition reassignment is in progress.\n"
 
     begin()
     cluster.cairn("rebalance", "--execute", "--throttle", 100000000)
@@ -166,7 +166,7 @@ def test_a_broker_is_not_called_empty_while_it_has_a_topic_that_the_user_cannot_
     cluster.place("secret", "3")
     cluster.cairn("produce", "secret", text="a\n")
     cluster.cairn("acl", "add", "alice", "read", "--topic", "secret")
-    assert "1 of them are of topics that you may not describe" in cluster.cairn("rebalance", "--execute", "--exclude-broker", 3, status=1)
+    assert "1 of them belong to topics that you are not authorized to describe" in cluster.cairn("rebalance", "--execute", "--exclude-broker", 3, status=1)
 
 
 def test_partitions_that_are_added_during_a_move_have_no_more_replicas_for_it(clusters):

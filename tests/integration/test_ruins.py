@@ -64,13 +64,13 @@ def test_when_all_are_damaged_an_operator_saves_what_stands_in_front(clusters, s
     wait_for(lambda: cluster.partition("t")["isr"] == [1], "the follower to be missed")
     if seems_alive:  # As a machine does that is switched off.
         follower.start()
-        wait_for(lambda: "fetching a damaged replica anew" in follower.log(), "the follower to trust in it")
+        wait_for(lambda: "fetching a corrupt replica again" in follower.log(), "the follower to trust in it")
     crash_with_damage(leader, 90)
     leader.start()
-    wait_for(lambda: leader.log().count("in service: ") == 2 and 1 in cluster.partition("t")["offline"], "it to tell of its damage")
+    wait_for(lambda: leader.log().count("RECOVERY to RUNNING") == 2 and 1 in cluster.partition("t")["offline"], "it to tell of its damage")
     if not seems_alive:
         follower.start()
-    wait_for(lambda: follower.log().count("in service: ") == 2, "both to be back")
+    wait_for(lambda: follower.log().count("RECOVERY to RUNNING") == 2, "both to be back")
     assert cluster.partition("t")["leader"] < 0
     cluster.cairn("config", "set", "unclean.leader.election.enable=" + unclean, "--topic", "t")
     elect(cluster)
@@ -88,7 +88,7 @@ def test_an_operator_chooses_what_to_save_and_the_other_log_is_kept_though_writi
         wait_for(lambda: node.id not in cluster.partition("t")["isr"], "it to be missed")
     for node in first, second:
         node.start()
-        wait_for(lambda: node.log().count("in service: ") == 2, "it to be back")
+        wait_for(lambda: node.log().count("RECOVERY to RUNNING") == 2, "it to be back")
     assert first.stop() == 0
     elect(cluster)
     cluster.cairn("config", "set", "min.insync.replicas=1", "--topic", "t")
@@ -103,7 +103,7 @@ def test_a_damaged_log_goes_when_it_is_replaced(clusters):
     follower = cluster.nodes[2]
     crash_with_damage(follower, 80)
     follower.start()
-    wait_for(lambda: "fetching a damaged replica anew" in follower.log() and not strays(follower), "its old log to go")
+    wait_for(lambda: "fetching a corrupt replica again" in follower.log() and not strays(follower), "its old log to go")
     assert read(segment(follower)) == read(segment(cluster.nodes[1]))
 
 
@@ -113,7 +113,7 @@ def test_on_a_full_disk_a_damaged_log_goes_first_if_two_others_are_in_sync(clust
     crash_with_damage(follower, 80)
     break_disk(follower.disks[0], "little")
     follower.start()
-    wait_for(lambda: "fetching a damaged replica anew" in follower.log() and not strays(follower), "its old log to go")
+    wait_for(lambda: "fetching a corrupt replica again" in follower.log() and not strays(follower), "its old log to go")
     assert 2 not in cluster.partition("t")["isr"]
     mend_disk(follower.disks[0])
     cluster.wait_in_sync("t")

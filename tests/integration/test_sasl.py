@@ -151,7 +151,7 @@ def test_nodes_prove_to_one_another_who_they_are(guarded):
         def proved():
             """Nobody speaks to who leads nothing, as after a pause that was taken for an end."""
             cluster.run("kafka-leader-election", "--election-type", "preferred", "--all-topic-partitions")
-            return re.search('proved again who it is.* user="node"', node.log())
+            return re.search('SASL re-authentication succeeded.* user="node"', node.log())
         wait_for(proved, "a new proof")
 
 
@@ -317,21 +317,21 @@ def test_our_own_commands_prove_who_they_are(guarded, tmp_path):
     assert run("produce", "a", "--command-config", dave, text="1\n2\n") == ""
     assert run("consume", "a", "--until-end", "--command-config", dave) == "1\n2\n"
     assert run("user", "remove", "carol", "--command-config", dave) == ""
-    assert "does not let carol in" in run("topic", "list", "--command-config", carol)
+    assert "SASL authentication failed for user carol" in run("topic", "list", "--command-config", carol)
     assert "PLAIN" in run("topic", "list", "--command-config", settings("eve", "x", "GSSAPI"))
-    assert "TLS with" in run("topic", "list", "--command-config", settings("eve", "x", "PLAIN", PLAIN, "alice.pem"))
+    assert "SSL handshake with" in run("topic", "list", "--command-config", settings("eve", "x", "PLAIN", PLAIN, "alice.pem"))
 
 
 def test_settings_that_make_no_sense_are_explained(tmp_path):
     for settings, complaint in [
-        ([], "can have PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512, not GSSAPI"),
+        ([], "supports PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512, not GSSAPI"),
         (["sasl.enabled.mechanisms=PLAIN"], "PLAIN needs users"),
-        (["sasl.enabled.mechanisms=PLAIN", "sasl.jaas.config=" + PLAIN + 'user_a="topsecret"'], "a semicolon has to end it"),
+        (["sasl.enabled.mechanisms=PLAIN", "sasl.jaas.config=" + PLAIN + 'user_a="topsecret"'], "must end with a semicolon"),
         (["sasl.enabled.mechanisms=SCRAM-SHA-256", "security.inter.broker.protocol=SASL_PLAINTEXT"],
-         "sasl.mechanism.inter.broker.protocol: GSSAPI is not there"),
+         "sasl.mechanism.inter.broker.protocol: unsupported SASL mechanism GSSAPI"),
         (["sasl.enabled.mechanisms=SCRAM-SHA-256", "security.inter.broker.protocol=SASL_PLAINTEXT",
           "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256", "sasl.jaas.config=" + SCRAM + ";"],
-         "username and password are missing"),
+         "username or password is missing"),
     ]:
         given = ["node.id=1", "log.dir=%s" % tmp_path, "listeners=PLAINTEXT://:3,SASL_PLAINTEXT://:1,CONTROLLER://:2"]
         done = subprocess.run([CAIRN, "server", *(word for setting in given + settings for word in ("--override", setting))],
@@ -345,7 +345,7 @@ def test_who_never_says_who_he_is_has_to_go(guarded):
     begin, talker, stranger = time.monotonic(), Peer(node, 9094), Peer(node)
     wait_for(lambda: not talker.asks().is_answered(), "him to be sent away")
     assert time.monotonic() - begin >= 1.99
-    assert dropped(node, "authentication") > 0 and "took too long to prove who it is" in node.log()
+    assert dropped(node, "authentication") > 0 and "SASL authentication timed out" in node.log()
     assert stranger.asks().is_answered(), "nobody asks him"
 
 
@@ -377,4 +377,4 @@ def test_add_controller_logs_in_as_its_file_says(guarded, tmp_path):
         path.write_text(file.read() + "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\n")
     said = subprocess.run([CAIRN, "kafka-metadata-quorum", "--bootstrap-server", node.host + ":9094", "--command-config", path,
                            "add-controller"], capture_output=True, text=True, timeout=GUARD_S)
-    assert "is a voter already" in said.stdout + said.stderr
+    assert "is already a voter" in said.stdout + said.stderr

@@ -64,11 +64,11 @@ def test_damaged_records_come_back_from_another_replica(clusters):
         path = closed_segment(node, "t")
         good = read(path)
         for pos, size in ((0, 1), (len(good) // 2, 1), (len(good) // 3, 4096), (len(good) - 1, 1)):
-            before = node.log().count("repaired damaged records")
+            before = node.log().count("repaired corrupt records")
             damage(path, pos, size)
             wait_for(lambda: read(path) == good, "node %d to repair byte %d" % (node.id, pos))
-            wait_for(lambda: node.log().count("repaired damaged records") > before, "it to say so")
-        assert any("records on disk are damaged" in line and "file=" + path in line for line in node.log().splitlines())
+            wait_for(lambda: node.log().count("repaired corrupt records") > before, "it to say so")
+        assert any("found corrupt records on disk" in line and "file=" + path in line for line in node.log().splitlines())
         wait_for(lambda: metric(node, "cairn_log_damaged") == 0, "all to be good")
         assert metric(node, "cairn_log_damage_found_total") == metric(node, "cairn_log_damage_repaired_total") >= 4
     assert cluster.leader("t") is leader
@@ -108,7 +108,7 @@ def test_nobody_gets_damaged_records_when_there_is_no_other_replica(clusters):
     path = closed_segment(node, "t")
     size = len(read(path))
     damage(path, size // 2)
-    wait_for(lambda: "damaged records cannot be repaired: there is no other replica" in node.log(), "it to give up")
+    wait_for(lambda: "cannot repair corrupt records: the partition has no other replica" in node.log(), "it to give up")
     assert "corrupt records on disk: t-0" in node.get("/readyz?verbose")
     assert len(read(path)) == size
 
@@ -231,7 +231,7 @@ def test_a_replica_is_fetched_anew_where_compaction_has_made_other_batches(clust
     behind = min(name for name in glob.glob(os.path.join(os.path.dirname(path), "*.log")) if name > path)
     wait_compacted(cluster, "t", int(os.path.basename(behind)[:20]), [other for other in cluster.nodes.values() if other is not node])
     damage(path, len(read(path)) // 2)
-    wait_for(lambda: "fetching a damaged replica anew" in node.log(), "it to start over")
+    wait_for(lambda: "fetching a corrupt replica again" in node.log(), "it to start over")
     cluster.wait_in_sync("t")
     wait_for(lambda: metric(node, "cairn_log_damaged") == 0, "all to be good")
     found = dict(line.split(" ") for line in lines_of(cluster, "t", "%k %s"))
@@ -255,7 +255,7 @@ def test_a_coordinator_waits_for_the_repair_of_what_it_has_to_load(clusters, byt
     leader.stop()
     found = committed_offsets(consumer, [confluent_kafka.TopicPartition("t", p) for p in range(50)])
     assert [partition.offset for partition in found] == [1000 + partition for partition in range(50)]
-    assert any("repaired damaged records" in node.log() for node in followers)
+    assert any("repaired corrupt records" in node.log() for node in followers)
     consumer.close()
 
 
@@ -271,7 +271,7 @@ def test_a_follower_that_cannot_use_what_it_gets_makes_the_leader_look(clusters,
     (tmp_path / "plan").write_text(json.dumps(plan))
     cluster.cairn("kafka-reassign-partitions", "--execute", "--reassignment-json-file", tmp_path / "plan")
     wait_for(lambda: len(cluster.partition("t")["isr"]) == 3, "the third replica to have everything")
-    assert "repaired damaged records" in leader.log()
+    assert "repaired corrupt records" in leader.log()
     check_complete(cluster, "t", writer)
 
 
@@ -290,7 +290,7 @@ def test_a_follower_does_not_believe_an_offset_that_has_rotted(clusters, tmp_pat
     cluster.cairn("kafka-reassign-partitions", "--execute", "--reassignment-json-file", tmp_path / "plan")
     wait_for(lambda: len(cluster.partition("t")["isr"]) == 3, "the third replica to have everything")
     logs = {b"".join(map(read, sorted(glob.glob(node.disks[0] + "/t-0/*.log")))) for node in (leader, newcomer)}
-    assert len(logs) == 1 and "repaired damaged records" in leader.log()
+    assert len(logs) == 1 and "repaired corrupt records" in leader.log()
     check_complete(cluster, "t", writer)
 
 
@@ -316,7 +316,7 @@ def test_a_leader_whose_records_rot_before_they_are_copied_lets_another_lead(clu
     writer.write("behind it")
     writer.finish()
     cluster.wait_in_sync("t")
-    assert "another replica should lead" in leader.log()
+    assert "another replica must take over as leader" in leader.log()
     found = [line for line in lines_of(cluster, "t", "%s") if line != "hasty"]
     assert found == [value.decode() for _, _, value in writer.acknowledged]
 
@@ -327,10 +327,10 @@ def metadata_files(node, ending):
 
 def damage_metadata(node, path, pos):
     """And waits until it has been found and mended."""
-    before = node.log().count("repaired damaged metadata")
+    before = node.log().count("repaired corrupt metadata")
     damage(path, pos)
-    wait_for(lambda: node.log().count("repaired damaged metadata") > before, "node %d to repair its metadata" % node.id)
-    assert any("metadata on disk is damaged" in line and "file=" + path in line for line in node.log().splitlines())
+    wait_for(lambda: node.log().count("repaired corrupt metadata") > before, "node %d to repair its metadata" % node.id)
+    assert any("found corrupt metadata on disk" in line and "file=" + path in line for line in node.log().splitlines())
     wait_for(lambda: metric(node, "cairn_log_damaged") == 0, "all to be good")
 
 
@@ -346,7 +346,7 @@ def test_damaged_metadata_is_mended(clusters, nodes):
         snapshot = wait_for(lambda: metadata_files(node, ".checkpoint"), "a snapshot")[-1]
         damage_metadata(node, snapshot, len(read(snapshot)) // 2)
     if nodes > 1:
-        assert "another controller should lead: metadata is damaged here" in leader.log()
+        assert "the local metadata log is corrupt; resigning as quorum leader" in leader.log()
     cluster.create("more")
     for node in cluster.nodes.values():
         node.kill()
@@ -367,7 +367,7 @@ def test_a_node_that_cannot_use_metadata_makes_the_controller_look(clusters):
     damage(path, batches(path)[-3] + 70)
     other.start()
     cluster.wait_ready()
-    wait_for(lambda: "repaired damaged metadata" in leader.log(), "the controller to repair its metadata")
+    wait_for(lambda: "repaired corrupt metadata" in leader.log(), "the controller to repair its metadata")
 
 
 def test_a_broker_that_starts_with_damaged_metadata_fetches_it_anew(clusters):
@@ -386,7 +386,7 @@ def test_a_broker_that_starts_with_damaged_metadata_fetches_it_anew(clusters):
     node.kill()
     damage(metadata_files(node, ".log")[0], 70)
     start()
-    assert "fetching damaged metadata anew" in node.log()
+    assert "the local metadata log is corrupt; fetching it again" in node.log()
     cluster.wait_in_sync("t")
 
 
@@ -410,12 +410,12 @@ def test_a_controller_that_starts_with_damaged_metadata_fetches_it_anew(clusters
     leader.kill()
     victim.start()
     for node in (victim, other):
-        wait_for(lambda: "no leader of the metadata quorum is known" in node.log(), "node %d to miss one" % node.id)
-    assert "this node has no vote until" in victim.log() and "has all metadata again" not in victim.log()
+        wait_for(lambda: "the metadata quorum has no known leader" in node.log(), "node %d to miss one" % node.id)
+    assert "This node cannot vote until" in victim.log() and "has caught up with the quorum leader again" not in victim.log()
     assert metadata_files(victim, ending + ".damaged")
     leader.start()
     cluster.wait_ready()
-    wait_for(lambda: "has all metadata again" in victim.log(), "it to have everything")
+    wait_for(lambda: "has caught up with the quorum leader again" in victim.log(), "it to have everything")
     other.kill()
     cluster.create("more", replicas=2)  # Its vote counts again.
     assert {row["topic"] for row in cluster.ask("topic", "list")} >= {"t0", "t9", "more"}
@@ -435,11 +435,11 @@ def test_a_controller_that_has_forgotten_its_promises_says_what_to_do(cluster):
     metadata = victim.disks[0] + "/__cluster_metadata-0"
     damage(metadata + "/quorum-state", 2)
     said = complaint(victim)
-    assert metadata + ": the cluster's metadata cannot be read" in said and "Remove this directory" in said
+    assert metadata + ": cannot read the cluster metadata" in said and "delete this directory" in said
     remove, add = re.findall("`cairn ([^`]*)`", said)
     shutil.rmtree(metadata)
     said = complaint(victim)  # With the id of the old directory it would vote, and for anybody.
-    assert "(it does not exist)" in said and "the meta.properties beside it" in said
+    assert "(not found)" in said and "the meta.properties next to it" in said
     os.remove(victim.disks[0] + "/meta.properties")
     cluster.cairn(*remove.split())
     victim.start()
@@ -462,7 +462,7 @@ def test_the_only_controller_gets_its_metadata_from_a_broker(clusters):
     writer = fill(cluster, "t")
     controller.kill()
     damage_middle(metadata_files(controller, ".log")[0])
-    assert "stop a broker, put a copy of its directory __cluster_metadata-0 in the place of this one, and start both" in complaint(controller)
+    assert "stop a broker, copy its __cluster_metadata-0 directory in place of this one, and start both" in complaint(controller)
     broker.stop()
     shutil.rmtree(controller.disks[0] + "/__cluster_metadata-0")
     shutil.copytree(broker.disks[0] + "/__cluster_metadata-0", controller.disks[0] + "/__cluster_metadata-0")

@@ -25,7 +25,7 @@ def test_settings_without_effect_are_altered_where_kafka_allows_it_and_named(clu
         assert done.returncode == 0, done.stderr
         assert set(re.findall(r"(\S+) is accepted, but has no effect", done.stderr)) == set(values)
         assert node.stop() == 0
-        assert set(re.findall(r'no effect here" setting=(\S+) of="%s"' % of, node.log())) == set(values)
+        assert set(re.findall(r'no effect in Cairn" setting=(\S+) of="%s"' % of, node.log())) == set(values)
         cluster.start()
         assert listed(owner) == values
         cluster.cairn("config", "unset", *values, *owner)

@@ -78,7 +78,7 @@ def test_a_slow_disk_for_metadata_halts_nobody(apart, leads):
     while time.monotonic() < end:
         cluster.cairn("config", "set", "retention.ms=%d" % time.time_ns(), "--topic", "t")
         time.sleep(1)
-    assert not any("fenced a broker" in node.log() for node in cluster.nodes.values())
+    assert not any("Fencing broker" in node.log() for node in cluster.nodes.values())
 
 
 def test_a_leader_is_elected_when_all_disks_are_slow(apart):
@@ -97,7 +97,7 @@ def test_a_leader_whose_disk_does_not_answer_is_replaced(apart):
     cluster.create("t")
 
     def reigns():
-        return {node: node.log().count("this is the active controller now") for node in cluster.nodes.values()}
+        return {node: node.log().count("Becoming the active controller") for node in cluster.nodes.values()}
 
     before, leader = reigns(), cluster.controller()
     break_disk(metadata_disk(leader), "hang")

@@ -79,7 +79,7 @@ def sealed(clusters, tmp_path):
 
 
 def users(node):
-    return re.findall('proved who it is" .*user="(.*)"', node.log())
+    return re.findall('successfully authenticated" .*user="(.*)"', node.log())
 
 
 def ask(node, certificates, *options, text=None, port=9094):
@@ -105,7 +105,7 @@ def test_a_rule_makes_the_user_of_the_certificate(secured):
     assert set(users(node)) == {"ALICE@HERE"}
     certificates.make("--user", "bob")
     assert ask(node, certificates, *certificates.client("bob"), "-L", "-m", 2)[1]
-    assert "no rule of ssl.principal.mapping.rules is meant for this certificate" in node.log()
+    assert "no rule in ssl.principal.mapping.rules maps the certificate" in node.log()
 
 
 def test_nobody_comes_in_by_the_wrong_key(secured, tmp_path):
@@ -116,8 +116,8 @@ def test_nobody_comes_in_by_the_wrong_key(secured, tmp_path):
         (9094, certificates.client(), "peer did not return a certificate"),
         (9094, other.client("alice"), "tlsv1 alert unknown ca"),
         (9094, [*certificates.client(), *other.client("alice")[4:]], "unable to get local issuer certificate"),
-        (9094, [], "the other side does not speak TLS"),
-        (9092, certificates.client("alice"), "a TLS handshake came to a listener without TLS"),
+        (9094, [], "the peer does not use TLS"),
+        (9092, certificates.client("alice"), "received a TLS handshake on a listener without TLS"),
     ]:
         def is_told():
             """Who gives up says so as well, and only one complaint a second is logged: the next try tells."""
@@ -136,7 +136,7 @@ def test_who_never_finishes_a_handshake_has_to_go(secured):
     except ConnectionError:
         pass  # He was so slow that he had to go before he said it.
     assert silent.recv(1) == b""
-    assert "it took too long" in node.log()
+    assert "the handshake timed out" in node.log()
 
 
 def test_all_that_is_in_one_piece_is_heard(secured):
@@ -221,7 +221,7 @@ def test_settings_that_make_no_sense_are_explained(clusters, tmp_path):
     for settings, complaint in [
         ([], "SSL needs a key and a certificate"),
         (["ssl.keystore.location=/nowhere"], "/nowhere"),
-        (["ssl.keystore.location=" + certificates["pipe"]], "it is no plain file"),
+        (["ssl.keystore.location=" + certificates["pipe"]], "not a regular file"),
         (["ssl.keystore.location=" + certificates["old.jks"]], "keytool -importkeystore"),
         (["ssl.keystore.location=" + certificates["empty"]], "the file is empty"),
         (["ssl.keystore.location=" + certificates["ca.crt"]], "no private key can be read"),
@@ -271,9 +271,9 @@ def test_a_new_certificate_needs_no_restart(secured, tmp_path):
         certificates.make("--host", node.host)
         second = wait_for(lambda: first != shown(node, certificates) and shown(node, certificates), "the new one")
         good = file.read_bytes()
-        for wrong, reason in [(good[:200], "no private key can be read"), ((tmp_path / "alice.pem").read_bytes(), "made for CN=alice")]:
+        for wrong, reason in [(good[:200], "no private key can be read"), ((tmp_path / "alice.pem").read_bytes(), "the new certificate is CN=alice")]:
             file.write_bytes(wrong)
-            wait_for(lambda: re.search('new keys cannot be used; the old ones stay" .*' + reason, node.log()), reason)
+            wait_for(lambda: re.search('cannot reload the TLS keystore or truststore; keeping the previous certificates" .*' + reason, node.log()), reason)
             assert shown(node, certificates) == second
         certificates.make("--host", node.host)
         wait_for(lambda: shown(node, certificates) != second, "one that is good")
@@ -347,7 +347,7 @@ def test_the_doctor_sees_a_certificate_that_ends_soon(clusters, tmp_path):
     cluster.wait_ready()
     done = subprocess.run([CAIRN, "doctor", "-o", "json", "--bootstrap-server", "%s:9094" % node.host, "--command-config",
                            certificates["alice.properties"]], stdout=subprocess.PIPE, text=True, timeout=GUARD_S)
-    assert [row["finding"] for row in json.loads(done.stdout)] == ["a certificate of broker 1 ends in 3 days"]
+    assert [row["finding"] for row in json.loads(done.stdout)] == ["a TLS certificate of broker 1 expires in 3 days"]
 
 
 def test_old_versions_and_new_beginnings_are_refused(secured):
@@ -382,8 +382,8 @@ def test_keys_that_have_changed_step_by_step_are_taken_at_once_after_a_start(sec
     (tmp_path / "both.crt").write_text((tmp_path / "ca.crt").read_text() + (tmp_path / "next" / "ca.crt").read_text())
     for number, setting in enumerate(["truststore.location=" + certificates["both.crt"], "keystore.location=" + other["server.pem"]]):
         node.cluster.cairn("kafka-configs", "--alter", "--broker", 1, "--add-config", "listener.name.ssl.ssl." + setting)
-        wait_for(lambda: node.log().count("new connections get these keys") > number, "the change")
+        wait_for(lambda: node.log().count("reloaded the TLS keystore") > number, "the change")
     node.stop()
     node.launch(node.command(os.path.join(node.directory, "server.properties")))
     node.cluster.wait_ready()
-    assert shown(node, other) and "new keys cannot be used" not in node.log()
+    assert shown(node, other) and "cannot reload the TLS keystore" not in node.log()

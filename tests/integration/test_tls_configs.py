@@ -199,7 +199,7 @@ def test_a_store_that_cannot_be_used_gets_its_cause_and_cure(pki, tmp_path):
         (pki.keystore(good), "set ssl.keystore.password"),
         (pki.keystore(good, "hunter2"), "alias 'broker' cannot be decrypted with ssl.keystore.password; set ssl.key.password"),
         (pki.keystore(good[:-30], "hunter2"), "truncated or damaged"),
-        (pki.keystore(jks("hunter2", trusted=[pki.root]), "hunter2"), "it has no private key"),
+        (pki.keystore(jks("hunter2", trusted=[pki.root]), "hunter2"), "the keystore has no private key"),
         (pki.keystore(b"\xce" * 4 + good[4:], "hunter2"), "-srcstoretype JCEKS"),
         (pki.keystore(b"0", "hunter2", keystore_type="BCFKS"), "-srcstoretype BCFKS"),
         (pki.keystore(pki.pkcs12(), "hunter2"), "ssl.keystore.password is wrong"),

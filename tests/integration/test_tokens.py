@@ -66,8 +66,8 @@ def test_a_token_speaks_for_its_owner(guarded, tmp_path):  # noqa: F811
         for mechanism in "SCRAM-SHA-256", "SCRAM-SHA-512":
             assert "t" in holder(cluster, tmp_path, token, mechanism).does("topic", "list", node=number).split()
     wrong = base64.b64encode(b"x" * 64).decode()
-    assert "does not let" in holder(cluster, tmp_path, {**token, "password": wrong}).fails("topic", "list")
-    assert "does not let" in holder(cluster, tmp_path, token, more="").fails("topic", "list"), "it is no user"
+    assert "SASL authentication failed for user" in holder(cluster, tmp_path, {**token, "password": wrong}).fails("topic", "list")
+    assert "SASL authentication failed for user" in holder(cluster, tmp_path, token, more="").fails("topic", "list"), "it is no user"
 
     program = holder(cluster, tmp_path, token)
     for command in ["create"], ["list"], ["renew", token["token"]], ["expire", token["token"]]:
@@ -80,7 +80,7 @@ def test_a_token_speaks_for_its_owner(guarded, tmp_path):  # noqa: F811
     start_again(cluster, delegation_token_secret_key=KEY)
     assert "t" in program.does("topic", "list", node=3).split()
     alice.does("token", "expire", token["token"])
-    assert "does not let" in program.fails("topic", "list", node=3)
+    assert "SASL authentication failed for user" in program.fails("topic", "list", node=3)
     assert alice.rows("token", "list") == []
     for one in cluster.nodes.values():
         assert KEY not in one.log() and token["password"] not in one.log()

@@ -107,7 +107,7 @@ def test_what_was_aborted_stays_hidden_when_an_operator_removes_indexes(clusters
         cluster.wait_ready()
         assert values(read_all(cluster, "t", **COMMITTED)) == wanted
         node.stop()
-    assert node.log().count("indexes are missing") == 1
+    assert node.log().count("index files are missing") == 1
 
 
 def test_who_took_too_long_aborts_and_goes_on(cluster):

@@ -82,10 +82,10 @@ def test_a_voter_that_lost_its_state_has_no_vote_until_it_has_heard_all_others(c
     wait_for(lambda: "has lost its quorum-state" in victim.log() or cluster.quorum(), "a word, or a leader")
     victim.kill()  # It has a file again, and must not take that for the old one.
     victim.start()
-    wait_for(lambda: "If one is gone for good" in victim.log()[seen:] or cluster.quorum(), "advice, or a leader")
+    wait_for(lambda: "If a voter is permanently lost" in victim.log()[seen:] or cluster.quorum(), "advice, or a leader")
     assert not cluster.quorum()
     away.start()
-    wait_for(lambda: "has its vote again" in victim.log(), "its vote")
+    wait_for(lambda: "can vote again" in victim.log(), "its vote")
     cluster.wait_ready()
     away.kill()
     wait_for(lambda: cluster.run("topic", "create", "u", "--replication-factor", 1).returncode == 0, "two to decide")
@@ -98,9 +98,9 @@ def test_a_voter_that_lost_its_state_keeps_no_leader_in_power(cluster):
     lose_state(victim)
     away.signal(signal.SIGSTOP)
     victim.start()
-    wait_for(lambda: "no leader of the metadata quorum is known" in leader.log(), "the leader to step down")
+    wait_for(lambda: "the metadata quorum has no known leader" in leader.log(), "the leader to step down")
     away.signal(signal.SIGCONT)
-    wait_for(lambda: "has its vote again" in victim.log(), "its vote")
+    wait_for(lambda: "can vote again" in victim.log(), "its vote")
     cluster.wait_ready()
 
 
@@ -189,7 +189,7 @@ def test_a_single_node_finds_itself_after_a_move(clusters):
     move_unawares(cluster, node)
     writer.write(b"after")
     check_complete(cluster, "t", writer)
-    assert node.log().count("not found where the quorum has it") == 1
+    assert node.log().count("not reachable at its address in the voter set") == 1
     assert addresses(cluster) == {1: home(node)}  # What others should call it, it cannot know.
 
 
@@ -215,7 +215,7 @@ def test_a_node_does_not_cling_to_a_name_that_its_certificate_lacks(clusters, tm
                                              "-subj", "/CN=only-by-number", "-addext", "subjectAltName=IP:" + node.host]))
     how.write_text("security.protocol=SSL\nssl.truststore.location=%s\n" % pem)
     address = move_unawares(cluster.start(), node, wait=False)
-    wait_for(lambda: "not found where the quorum has it" in node.log(), "it to try the machine's name")
+    wait_for(lambda: "not reachable at its address in the voter set" in node.log(), "it to try the machine's name")
     assert update(cluster, node, address, "--command-config", how, via=address) == (0, "")
     cluster.wait_ready()
 
@@ -257,14 +257,14 @@ def test_a_voter_is_not_put_where_it_is_not(clusters):
                    listener_security_protocol_map="PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,TOOLS:PLAINTEXT")
     cluster.wait_ready()
     node = cluster.nodes[1]
-    for address, complaint in ((node.host + ":1", "nobody listens"), (node.address, "listener of a broker"),
-                               (home(cluster.nodes[2]), "another node"), (home(stranger), "another cluster"),
-                               ("%s:%d" % (node.host, port), "not the first of")):
+    for address, complaint in ((node.host + ":1", "connection refused"), (node.address, "sent to a broker endpoint"),
+                               (home(cluster.nodes[2]), "a different node.id"), (home(stranger), "another cluster"),
+                               ("%s:%d" % (node.host, port), "must belong to the first listener")):
         status, said = update(cluster, node, address)
         assert status == 1 and complaint in said
     assert update(cluster, node, home(node) + "x")[0] == 2
     assert update(cluster, node, home(node)) == (0, "")
-    assert not any("a voter has moved" in node.log() for node in cluster.nodes.values())
+    assert not any("updating the address of a voter" in node.log() for node in cluster.nodes.values())
 
 
 def test_only_who_has_the_rights_of_a_node_moves_a_voter(clusters, tmp_path):
@@ -288,7 +288,7 @@ def test_the_settings_of_a_voter_count_more_than_a_command(cluster):
     leader = cluster.controller()
     for node in leader, cluster.nodes[leader.id % 3 + 1]:
         status, said = update(cluster, node, "%d:%d" % (int(ipaddress.ip_address(node.host)), CONTROLLER_PORT))  # The same, as one number.
-        assert status == 1 and "its own settings say " + home(node) in said
+        assert status == 1 and "its own config advertises " + home(node) in said
         wait_for(lambda node=node: addresses(cluster).get(node.id) == home(node), "it to be taken back")
 
 
@@ -317,9 +317,9 @@ def test_a_voter_is_replaced_by_hand(cluster):
     shutil.rmtree(victim.directory + "/data")
     victim.start()
     cluster.wait_ready()
-    wait_for(lambda: "has lost its disk and is an observer" in victim.log(), "it to say so")
-    assert not any("lost its disk" in node.log() for node in cluster.nodes.values() if node is not victim)
-    wait_for(lambda: "controller %d has lost its disk" % victim.id in cluster.run("doctor").stdout, "the doctor to see it")
+    wait_for(lambda: "so it is only an observer" in victim.log(), "it to say so")
+    assert not any("has a new directory id" in node.log() for node in cluster.nodes.values() if node is not victim)
+    wait_for(lambda: "controller %d has a new directory id" % victim.id in cluster.run("doctor").stdout, "the doctor to see it")
     assert "already" in cluster.cairn("quorum", "add", "%d@%s" % (victim.id, home(victim)), status=1)
     assert cluster.ask("quorum", "remove", victim.id)[0]["node"] == victim.id
     for i in range(100):
@@ -341,7 +341,7 @@ def test_a_majority_founds_the_cluster_when_its_id_is_given(clusters):
     for node in (cluster.nodes[1], cluster.nodes[2]):
         node.start()
     wait_for(lambda: [row["role"] for row in cluster.quorum()].count("leader") == 1, "two of three to begin")
-    wait_for(lambda: "voter 3 of the quorum has not been heard" in cluster.cairn("ready", status=1), "the third to be missed")
+    wait_for(lambda: "voter 3 has not fetched from the quorum leader yet" in cluster.cairn("ready", status=1), "the third to be missed")
     late.start()
     cluster.wait_ready()
     wait_for(lambda: [row["role"] for row in cluster.quorum()].count("voter") == 2, "the third")
@@ -390,10 +390,10 @@ def test_a_node_of_another_cluster_is_turned_away_and_keeps_its_records(clusters
     shutil.rmtree(stray.directory + "/data/__cluster_metadata-0")
     stray.start(**controllers(ours))
     ids = [cluster.ask("cluster", "describe")[0]["cluster"] for cluster in (ours, theirs)]
-    wait_for(lambda: "belongs to another cluster" in stray.log(), "the stranger to hear of it")
-    line = next(line for line in stray.log().splitlines() if "belongs to another cluster" in line)
+    wait_for(lambda: "has a different cluster id" in stray.log(), "the stranger to hear of it")
+    line = next(line for line in stray.log().splitlines() if "has a different cluster id" in line)
     assert all(id in line for id in ids) and "/data/meta.properties" in line
-    assert "turned away a node of another cluster" in ours.nodes[1].log()
+    assert "rejected a request from a node with a different cluster id" in ours.nodes[1].log()
     assert len(ours.ask("cluster", "describe")) == 1
     stray.stop()
     stray.start(**controllers(theirs))
@@ -408,7 +408,7 @@ def test_voters_that_were_given_different_clusters_name_both(clusters):
     for node, id in zip(cluster.nodes.values(), ids):
         node.start(cluster_id=id)
     told = wait_for(lambda: [line for node in cluster.nodes.values() for line in node.log().splitlines()
-                             if "belongs to another cluster" in line], "one to hear of it")
+                             if "has a different cluster id" in line], "one to hear of it")
     assert all(id in told[0] for id in ids)
 
 
@@ -417,7 +417,7 @@ def test_directories_must_be_of_one_cluster_and_no_copies(clusters):
     node = one.nodes[1]
     other.nodes[1].stop()
     data, more = node.disks[0], node.directory + "/more"
-    for source, complaint in ((other.nodes[1].disks[0], "belongs to the cluster"), (data, "is a copy of the other")):
+    for source, complaint in ((other.nodes[1].disks[0], "inconsistent cluster id"), (data, "is a copy of the other")):
         node.stop()
         shutil.copytree(source, more)
         node.start(log_dirs=data + "," + more)
@@ -431,8 +431,8 @@ def test_directories_must_be_of_one_cluster_and_no_copies(clusters):
 def test_a_lonely_controller_says_whom_it_misses(clusters):
     cluster = clusters(start=False)
     one = cluster.nodes[1].start()
-    wait_for(lambda: "no leader of the metadata quorum is known" in one.log(), "a word")
-    line = next(line for line in one.log().splitlines() if "no leader" in line)
+    wait_for(lambda: "the metadata quorum has no known leader" in one.log(), "a word")
+    line = next(line for line in one.log().splitlines() if "no known leader" in line)
     assert line.endswith(" silent=" + ",".join("%s:%d" % (cluster.nodes[n].host, CONTROLLER_PORT) for n in (2, 3)))
 
 
@@ -481,8 +481,8 @@ def test_controllers_are_replaced_for_a_long_life(clusters):
     wait_for(lambda: broker.answers() and voters(cluster) == {last.id}, "the broker to find the last one")
     cluster.create("t", replicas=1)
     last.kill()
-    wait_for(lambda: "no leader of the metadata quorum" in broker.log(), "the broker to miss it")
-    assert re.findall("no leader of the metadata quorum.* silent=(.*)", broker.log())[-1] == home(last)
+    wait_for(lambda: "the metadata quorum has no known leader" in broker.log(), "the broker to miss it")
+    assert re.findall("the metadata quorum has no known leader.* silent=(.*)", broker.log())[-1] == home(last)
 
 
 def test_no_voter_is_removed_whom_the_others_need(cluster):
@@ -495,7 +495,7 @@ def test_no_voter_is_removed_whom_the_others_need(cluster):
         fetched = {int(row[0]): int(row[4]) for row in map(str.split, said.splitlines()[1:])}
         return fetched[needed.id] - fetched[dead.id] if fetched else 0
     wait_for(lambda: silent_ms() > 2000, "the time to pass in which it counts as being there")
-    assert "Too few of the other voters" in cluster.cairn("quorum", "remove", needed.id, status=1)
+    assert "would not have a reachable majority" in cluster.cairn("quorum", "remove", needed.id, status=1)
     cluster.cairn("quorum", "remove", dead.id)
     cluster.create("t", replicas=1)
 
@@ -533,7 +533,7 @@ def test_records_outlive_a_controller_that_begins_anew_under_the_same_name(clust
     controller.kill(), broker.kill()
     shutil.rmtree(controller.disks[0])
     controller.launch(starts[0]), broker.launch(starts[1])
-    assert broker.process.wait(GUARD_S) == 1 and "contradict" in broker.log()
+    assert broker.process.wait(GUARD_S) == 1 and "diverges from metadata" in broker.log()
     shutil.rmtree(os.path.join(broker.disks[0], "__cluster_metadata-0"))  # As somebody might who wants it to start.
     broker.launch(starts[1])
     cluster.cairn("ready", "--wait", GUARD_S)

@@ -233,7 +233,7 @@ def test_a_cluster_begins_with_the_users_of_its_format(twice):
                "-S", 'SCRAM-SHA-512=[name="bob",iterations=8192,salt="YWJj",saltedpassword="%s"]' % salted, bootstrap=False, shape=shape)
         node.launch(command)
         cluster.wait_ready()
-        assert ('cannot be added" user="odd"' in node.log()) == bool(odd)
+        assert ('create it with kafka-configs" user="odd"' in node.log()) == bool(odd)
         assert comes_in(cluster, "alice", "a= z", "SCRAM-SHA-256") == comes_in(cluster, "bob", "b", "SCRAM-SHA-512") == ""
         assert "invalid credentials" in comes_in(cluster, "alice", "b", "SCRAM-SHA-256")
 

@@ -50,7 +50,7 @@ def test_java_clients_prove_who_they_are(begin, clusters, tmp_path, version):
             kcat(cluster, "-P", "-t", "t", text="%s %d\n" % (user, i))
             wait_for(lambda: "%s %d" % (user, i) in reader.out, "a record")
         if user == "bob" and version != OLD[0]:  # Those before 2.2 connect anew.
-            wait_for(lambda: re.search('proved again who it is.* user="bob"', node.log()), "a new proof")
+            wait_for(lambda: re.search('SASL re-authentication succeeded.* user="bob"', node.log()), "a new proof")
         reader.stop()
         reader.wait(None)
     assert set(users(node)) == {"CN=alice", "bob"}

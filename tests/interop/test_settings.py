@@ -22,7 +22,7 @@ def test_each_setting_of_kafka_is_known(clusters):
     inert = {name: value for name, value in theirs.items() if name in ours and "without effect" in ours[name]["scope"]}
     assert len(inert) > 100 and all(ours[name]["meaning"] for name in inert)
     node = clusters(nodes=1, broker_id=1, **inert).nodes[1]
-    assert set(re.findall(r'no effect here" setting=(\S+)', node.log())) == inert.keys()
+    assert set(re.findall(r'no effect in Cairn" setting=(\S+)', node.log())) == inert.keys()
 
 
 @pytest.mark.parametrize("name, reason", [("config.providers", "Mine.class: it is missing"), ("group.share.persister.class.name", "cannot be loaded")])

@@ -160,7 +160,7 @@ Test(config_sources, a_backslash_stays_where_only_that_works)
     EXPECT("log.dirs", "/ab");
     EXPECT("ssl.principal.mapping.rules", "RULE:CN=(\\w+)/$1/");
     EXPECT("sasl.jaas.config", PLAIN "user_a=\"hush\";");
-    EXPECT_IN(warnings, "KAFKA_SASL_JAAS_CONFIG has a backslash");
+    EXPECT_IN(warnings, "KAFKA_SASL_JAAS_CONFIG contains a backslash");
     cr_expect_null(strstr((char *)warnings.data, "hush"));
 }
 

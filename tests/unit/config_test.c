@@ -189,13 +189,13 @@ Test(config, says_what_was_meant)
         {"nod.id=7", "did you mean node.id?"},
         {"log.retension.hours=1", "did you mean log.retention.hours?"}, /* The nearest, not the first. */
         {"log.dir s=7", NULL}, /* That is log.dir with the value "s=7". */
-        {"zookeeper.connect=a:2181", "no ZooKeeper"},
-        {"qqqqqqqqqqqqqqqqqqqqqqqqqq=1", "unknown setting"},
+        {"zookeeper.connect=a:2181", "does not use ZooKeeper"},
+        {"qqqqqqqqqqqqqqqqqqqqqqqqqq=1", "unknown config"},
         {"advertised.host.name=a", "did you mean advertised.listeners?"},
         {"client.users=alice", "did you mean sasl.jaas.config?"}, /* Not super.users. */
         {"config.provider=env", "did you mean config.providers?"},
-        {"config.providers.env.class=Env", "no provider reads this"},
-        {"transaction.two.phase.commit.enable=true", "no two-phase commit"},
+        {"config.providers.env.class=Env", "unknown config provider parameter"},
+        {"transaction.two.phase.commit.enable=true", "two-phase commit is not supported"},
     };
     for (size_t i = 0; i < countof(cases); i++) {
         struct config config = {0};

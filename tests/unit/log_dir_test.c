@@ -44,7 +44,7 @@ Test(log_dir, belongs_to_one_node_for_ever)
     cr_assert_eq(log_dir_join(dir, "abc"), OK);
     log_dir_close(dir);
     cr_assert_eq(log_dir_open(disk, &quiet, "/d", 2, (struct uuid){{8}}, &dir, &why), ERR_INVALID);
-    cr_assert(says(&why, "belongs to node 1, and this is node 2"));
+    cr_assert(says(&why, "belongs to node 1, but node.id is 2"));
     dir = open_dir(disk);
     cr_assert(uuid_eq(dir->id, fresh) && strcmp(dir->cluster_id, "abc") == 0);
     log_dir_close(dir);
@@ -88,7 +88,7 @@ Test(log_dir, no_wrong_bit_makes_it_another_one)
         struct buf why = {0};
         disk_file("/d/meta.properties")->data[bit / 8] ^= (uint8_t)(1 << bit % 8);
         if (log_dir_open(disk, &(struct logger){0}, "/d", 1, UUID_ZERO, &dir, &why)) {
-            cr_assert(says(&why, "is damaged"), "bit %zu", bit);
+            cr_assert(says(&why, "is corrupt"), "bit %zu", bit);
         } else {
             cr_assert(uuid_eq(dir->id, fresh) && dir->of_voter && str_is(str_of(dir->cluster_id), "abc"),
                       "bit %zu", bit);

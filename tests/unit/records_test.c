@@ -195,7 +195,7 @@ Test(records, a_bomb_that_tells_its_size_is_not_unpacked)
     put_be32(bytes.data + 8, (uint32_t)(bytes.size - BATCH_PREFIX));
     cr_assert_eq(batch_view(bytes.data, bytes.size, &batch), OK);
     records_check(&batch, &no_rules, 1 << 20, &report);
-    cr_expect(report.error == KE_INVALID_RECORD && strstr(report.reason, "unfold"));
+    cr_expect(report.error == KE_INVALID_RECORD && strstr(report.reason, "decompressed records exceed"));
     buf_free(&bytes);
     buf_free(&record);
 }

@@ -35,7 +35,7 @@ Test(shell_log, a_reader_that_stops_does_not_stop_the_node, .timeout = 60)
     drain(ends[0], &text);
     dup2(out, STDOUT_FILENO);
     buf_put_u8(&text, 0);
-    const char *all = (char *)text.data, *missing = strstr(all, "lines are missing");
+    const char *all = (char *)text.data, *missing = strstr(all, "lines were dropped");
     cr_assert(missing && strstr(missing, "he is back"));
     size_t there = 0;
     for (const char *at = all; (at = strstr(at, " number=")); at++)

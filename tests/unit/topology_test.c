@@ -127,7 +127,7 @@ Test(topology, joined_topics_are_of_one_size)
                      "r:5 s:5 ");
     cr_assert_str_eq(
         expect(TOPOLOGY(join(part("0", "three five", "", "", ""))), STREAMS_INCORRECTLY_PARTITIONED_TOPICS),
-        "Topics that subtopology 0 joins have different numbers of partitions: three, five");
+        "Copartitioned topics of subtopology 0 have different numbers of partitions: three, five");
     expect(TOPOLOGY(part("0", "five", "", "2r", ""), join(part("1", "three", "2r", "", ""))),
            STREAMS_INCORRECTLY_PARTITIONED_TOPICS);
     cr_assert_eq(plan.missing.count, 0);
@@ -151,7 +151,7 @@ Test(topology, says_what_is_wrong_with_the_topics)
     group_world_topic("log", 2);
     cr_assert_str_eq(
         expect(TOPOLOGY(part("0", "three", "", "", "log")), STREAMS_INCORRECTLY_PARTITIONED_TOPICS),
-        "Topic log has 2 partitions, and should have 3.");
+        "Topic log has 2 partitions, but the topology requires 3.");
     subtopology parts[SUBTOPOLOGIES_MAX];
     char ids[SUBTOPOLOGIES_MAX][12];
     group_world_topic("large", TASKS_MAX / SUBTOPOLOGIES_MAX + 1);
@@ -160,7 +160,7 @@ Test(topology, says_what_is_wrong_with_the_topics)
         parts[i] = part(ids[i], "large", "", "", "");
     }
     expect(make(parts, SUBTOPOLOGIES_MAX), STREAMS_INCORRECTLY_PARTITIONED_TOPICS);
-    cr_assert_str_eq(plan.why, "The topology comes to 100500 tasks, and a group can have 100000.");
+    cr_assert_str_eq(plan.why, "The topology has 100500 tasks; the maximum for a group is 100000.");
 }
 
 /* It ended the node, and every one that loaded the group afterwards. */

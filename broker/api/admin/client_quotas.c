@@ -66,14 +66,14 @@ static int16_t check_filter(const struct describe_client_quotas_request *asked, 
     bool ip = false;
     for (int32_t i = 0; i < asked->components.count; i++) {
         struct str type = asked->components.items[i].entity_type;
-        *why = STR("Quotas are of a user, a client-id or an ip.");
+        *why = STR("The quota entity type must be user, client-id or ip.");
         if (!str_is(type, "user") && !str_is(type, "client-id") && !str_is(type, "ip"))
             return str_empty(type) ? KE_INVALID_REQUEST : KE_UNSUPPORTED_VERSION;
         ip |= str_is(type, "ip");
     }
     *why = has_twin(asked) ? STR("Duplicate filter component entity type")
            : ip && asked->components.count > 1
-               ? STR("An ip has quotas by itself, not with a user or a client-id.")
+               ? STR("An ip filter component cannot be combined with a user or client-id component.")
                : STR("");
     return why->size > 0 ? KE_INVALID_REQUEST : KE_NONE;
 }

@@ -189,7 +189,7 @@ static void describe_broker_option(struct describing *d, struct str name, bool a
 static void describe_broker_id(struct describing *d, struct describe_configs_response_result *result)
 {
     static const struct option broker_id = {
-        .name = "broker.id", .type = OPTION_INT, .doc = "Another name of node.id."};
+        .name = "broker.id", .type = OPTION_INT, .doc = "Alias of node.id."};
     begin(d, &broker_id, &result->configs.items[result->configs.count++]);
     add_synonym(d, broker_id.name, arena_printf(d->arena, "%d", d->api->runtime->id).data, SETTING_STATIC);
     add_synonym(d, broker_id.name, "-1", SETTING_DEFAULT);

@@ -76,7 +76,7 @@ static int16_t change_level(struct logger *logger, const change *asked, bool val
     if (asked->config_operation != OP_SET && (asked->config_operation != OP_DELETE || root)) {
         *why = asked->config_operation == OP_DELETE
                    ? STR("Removing the log level of the root logger is not allowed")
-                   : STR("A log level can be set or deleted, and nothing else.");
+                   : STR("A log level supports only the SET and DELETE operations.");
         return KE_INVALID_REQUEST;
     }
     if (part == log_part_count && !root) {
@@ -101,7 +101,7 @@ static int16_t change_level(struct logger *logger, const change *asked, bool val
     else
         log_part_set(logger, part, asked->config_operation == OP_SET ? &levels[level].level : NULL);
     const char *name = root ? ROOT : log_parts[part];
-    log_event(logger, LOG_INFO, "config", "another log level", "part=%s to=%s", name,
+    log_event(logger, LOG_INFO, "config", "changed the log level", "part=%s to=%s", name,
               log_level_name(log_level_of(logger, name)));
     return KE_NONE;
 }

@@ -80,7 +80,8 @@ void handle_push_telemetry(struct admin_api *api, struct request *request)
                                : telemetry_push(api->telemetry, api->view->image, &caller, &push);
     if (response->error_code == KE_TELEMETRY_TOO_LARGE && server_may_complain(api->server))
         log_event(&api->runtime->logger, LOG_WARN, "telemetry",
-                  "a client sends too many metrics at once; subscribe to fewer, or raise telemetry.max.bytes",
+                  "rejected a client metrics push that is too large; subscribe to fewer metrics or raise "
+                  "telemetry.max.bytes",
                   "peer=%s client=\"%.*s\" bytes=%d", request->conn->peer, STR_ARG(request->client_id),
                   sent->metrics.size);
     request_reply(request, response);

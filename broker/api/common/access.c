@@ -117,10 +117,9 @@ bool may_by_acls(const struct request *request, enum acl_operation operation, en
         return false;
     bool of_cluster = operation == ACL_CLUSTER_ACTION;
     log_event(&common->runtime->logger, of_cluster ? LOG_WARN : LOG_INFO, "acl",
-              of_cluster
-                  ? "refused what only nodes of the cluster may do; if this is one, its name has to stand "
-                    "in super.users of all of them"
-                  : "refused",
+              of_cluster ? "authorization failed: the principal is Denied an inter-broker operation; if it "
+                           "is a node of this cluster, add it to super.users on every node"
+                         : "authorization failed: the principal is Denied this operation",
               "principal=\"User:%.*s\" host=%.*s operation=%s resource=%s:%.*s request=%s", STR_ARG(who.user),
               STR_ARG(who.host), acl_operation_name(operation), acl_resource_name(resource), STR_ARG(name),
               wire_apis[request->key].name);
@@ -195,7 +194,7 @@ static bool obeys(struct request *request, const struct rule *rule)
         may(request, (enum acl_operation)rule->operation, (enum acl_resource)rule->resource, *name))
         return true;
     request_refuse(request, access_error((enum acl_resource)rule->resource),
-                   arena_printf(&request->arena, "User:%.*s needs the permission %s on %s %.*s.",
+                   arena_printf(&request->arena, "User:%.*s is not authorized for operation %s on %s %.*s.",
                                 STR_ARG(request_user(request)), acl_operation_name(rule->operation),
                                 acl_resource_name(rule->resource), STR_ARG(*name)));
     return false;
@@ -214,7 +213,8 @@ bool access_granted(struct request *request)
                 return false;
         }
     if (!known)
-        request_refuse(request, KE_CLUSTER_AUTHORIZATION_FAILED, STR("Nobody may do this."));
+        request_refuse(request, KE_CLUSTER_AUTHORIZATION_FAILED,
+                       STR("Cluster authorization failed: no ACL can allow this request."));
     return known;
 }
 

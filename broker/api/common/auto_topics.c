@@ -32,10 +32,9 @@ static void on_created(void *context, enum err err, void *body, struct arena *ar
             unmade_free(common);
         map_put_str(&common->unmade, topic->name, mem_copy_str(topic->error_message));
         if (server_may_complain(common->server))
-            log_event(&common->runtime->logger, LOG_WARN, "api",
-                      "cannot create a topic that a client asked for", "topic=%.*s error=%s reason=\"%.*s\"",
-                      STR_ARG(topic->name), kafka_error_name(topic->error_code),
-                      STR_ARG(topic->error_message));
+            log_event(&common->runtime->logger, LOG_WARN, "api", "automatic topic creation failed",
+                      "topic=%.*s error=%s reason=\"%.*s\"", STR_ARG(topic->name),
+                      kafka_error_name(topic->error_code), STR_ARG(topic->error_message));
     }
 }
 

@@ -32,8 +32,8 @@ static enum err unwrap(const struct wrapped *wrapped, const struct envelope_resp
         if (response->error_code != KE_UNSUPPORTED_VERSION && server_may_complain(wrapped->common->server))
             log_event(&wrapped->common->runtime->logger, LOG_WARN, "api",
                       response->error_code == KE_INVALID_REQUEST
-                          ? "the controller cannot use a client's request"
-                          : "the controller takes no requests of clients from this broker",
+                          ? "the controller rejected a forwarded client request as invalid"
+                          : "the controller does not accept forwarded client requests from this broker",
                       "error=%s", kafka_error_name(response->error_code));
         return ERR_INVALID;
     }

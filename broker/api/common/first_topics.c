@@ -47,8 +47,9 @@ enum err first_topics_check(const struct config *config, struct buf *why)
         wish topic = {0};
         if (read_item(item, &topic, &unused))
             continue;
-        buf_printf(why, "create.topics (KAFKA_CREATE_TOPICS): NAME:PARTITIONS:REPLICAS[:CLEANUP], not %.*s",
-                   STR_ARG(item));
+        buf_printf(
+            why, "create.topics (KAFKA_CREATE_TOPICS): expected NAME:PARTITIONS:REPLICAS[:CLEANUP], not %.*s",
+            STR_ARG(item));
         return ERR_INVALID;
     }
     return OK;

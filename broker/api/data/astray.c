@@ -67,7 +67,8 @@ void astray_redirect(struct astray_producers *producers, const struct request *m
         out->partitions.items[i].error_code = KE_LEADER_NOT_AVAILABLE;
         if (server_may_complain(producers->server))
             log_event(&producers->runtime->logger, LOG_INFO, "net",
-                      "a producer stays with a former leader, and is told to look anew",
+                      "a producer keeps sending to a former leader; returning LEADER_NOT_AVAILABLE to make "
+                      "it refresh its metadata",
                       "peer=%s topic=%s partition=%d", metadata->conn->peer, topic->name, i);
     }
 }

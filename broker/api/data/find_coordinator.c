@@ -22,7 +22,7 @@ static bool find(struct metadata_api *api, const struct request *request, int8_t
     const struct coordinator_kind *kind =
         type >= 0 && type < COORDINATOR_TYPES ? api->coordinators->kinds[type] : NULL;
     if (!kind) {
-        refuse(out, KE_INVALID_REQUEST, "There is no coordinator of this type.");
+        refuse(out, KE_INVALID_REQUEST, "Unknown coordinator key type.");
         return false;
     }
     static const struct {

@@ -362,8 +362,11 @@ void handle_describe_cluster(struct metadata_api *api, struct request *request)
         response->error_code = asked->endpoint_type == 1 || asked->endpoint_type == 2
                                    ? KE_MISMATCHED_ENDPOINT_TYPE
                                    : KE_UNSUPPORTED_ENDPOINT_TYPE;
-        response->error_message = controllers ? STR("This is a listener of a controller. Ask a broker's.")
-                                              : STR("This is a listener of a broker. Ask a controller's.");
+        response->error_message =
+            controllers ? STR("The request was sent to a controller endpoint, but asks for another endpoint "
+                              "type. To describe the brokers, connect to a broker listener.")
+                        : STR("The request was sent to a broker endpoint, but asks for another endpoint "
+                              "type. To describe the controllers, connect to a controller listener.");
         request_reply(request, response);
         return;
     }

@@ -251,7 +251,9 @@ static void on_guarded(struct txn_guard *guard, int16_t error)
     if (error) {
         produced_refuse(api, produced, guard_error(producing->request, error));
         if (produced->result->error_code != KE_NOT_ENOUGH_REPLICAS && server_may_complain(api->server))
-            log_event(&api->runtime->logger, LOG_INFO, "txn", "refused a first batch of a transaction",
+            log_event(&api->runtime->logger, LOG_INFO, "txn",
+                      "transaction verification failed; rejected the first batch of the transaction for this "
+                      "partition",
                       "id=\"%.*s\" partition=%d error=%s",
                       STR_ARG(((const struct produce_request *)producing->request->body)->transactional_id),
                       produced->asked->index, kafka_error_name(error));

@@ -57,7 +57,7 @@ static void create_internal_topics(struct group_api *api, struct request *reques
     for (size_t i = 0; i < plan->missing.count; i++) {
         const topology_topic *missing = plan->missing.items[i].topic;
         if (!all && !may(request, ACL_CREATE, ACL_TOPIC, missing->name)) {
-            explain(response, arena, missing->name, "the member may not create it");
+            explain(response, arena, missing->name, "the member is not authorized to create the topic");
             return;
         }
         describe_missing(missing, plan->missing.items[i].partitions, arena, &create->topics.items[i]);

@@ -39,7 +39,7 @@ static void complain(const struct request *request, const char *why)
     struct security_api *api = security_api_of(request);
     const struct conn *conn = request->conn;
     if (server_drops(api->server, DROPPED_UNPROVED))
-        log_event(&api->runtime->logger, LOG_WARN, "net", "turned away a client that did not prove who it is",
+        log_event(&api->runtime->logger, LOG_WARN, "net", "SASL authentication failed",
                   "peer=%s listener=%s user=\"%.*s\" reason=\"%s\"", conn->peer,
                   api->view->listeners.list[conn->listener].name,
                   (int)(conn->sasl->user.size < 100 ? conn->sasl->user.size : 100),
@@ -98,7 +98,7 @@ static const char *hear(struct request *request, struct str token, struct buf *a
         sasl->session_ms = sasl->session_ms > taken_ms ? sasl->session_ms - taken_ms : 1;
     sasl->end_ms = sasl->session_ms > 0 ? env_now(api->runtime->env) + sasl->session_ms : INT64_MAX;
     if (sasl->known_once)
-        log_event(&api->runtime->logger, LOG_DEBUG, "net", "a client has proved again who it is",
+        log_event(&api->runtime->logger, LOG_DEBUG, "net", "SASL re-authentication succeeded",
                   "peer=%s user=\"%.*s\"", conn->peer, STR_ARG(conn_user(conn)));
     else
         conn_set_user(conn, (struct str){(char *)sasl->user.data, (int32_t)sasl->user.size});
@@ -142,8 +142,9 @@ bool sasl_admits(struct request *request)
     }
     if (has_guessed_enough(api, request->conn)) {
         /* Without an answer: clients give up for good on an error, and he may be the guesser's neighbour. */
-        dismiss(request, NULL,
-                "too many have failed from his address: connection.failed.authentication.max.rate");
+        dismiss(
+            request, NULL,
+            "too many failed authentications from this address (connection.failed.authentication.max.rate)");
         return false;
     }
     if (request->bare) {
@@ -156,7 +157,7 @@ bool sasl_admits(struct request *request)
             return true;
         /* He guesses nothing: he may come again at once. Other nodes would wait for their answers meanwhile.
          */
-        complain(request, "his session is over");
+        complain(request, "the SASL session has expired and the client did not re-authenticate");
         request_abort(request);
         return false;
     case SASL_NEW:
@@ -168,7 +169,7 @@ bool sasl_admits(struct request *request)
             return true;
         break;
     }
-    dismiss(request, NULL, "he asks for something before he has");
+    dismiss(request, NULL, "request received before SASL authentication completed");
     return false;
 }
 
@@ -194,7 +195,8 @@ void handle_sasl_handshake(struct security_api *api, struct request *request)
         return;
     }
     response->error_code = KE_UNSUPPORTED_SASL_MECHANISM;
-    dismiss(request, response, "he wants a mechanism that this listener does not have");
+    dismiss(request, response,
+            "the requested SASL mechanism is not enabled on this listener (sasl.enabled.mechanisms)");
 }
 
 void handle_sasl_authenticate(struct security_api *api, struct request *request)

@@ -52,7 +52,8 @@ static void on_record(void *context, const struct reading *from, struct record *
     const struct record_data *sent = &trip->record;
     (void)from;
     if (trip->seen)
-        trip->fault = "Only one result was expected during this test. Does somebody else write to the topic?";
+        trip->fault =
+            "Only one result was expected during this test. Does another client write to the topic?";
     else if (!same(record->value, sent->value))
         trip->fault = "The message value read did not match the message value sent";
     else if (!same(record->key, sent->key))
