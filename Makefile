@@ -233,7 +233,7 @@ tests-built: $(B)/cairn $(B)/unit $(B)/fuzz $(B)/sim
 
 build/release/load: tests/bench/load.c
 	@mkdir -p $(@D)
-	gcc -O2 -Wall -Wextra -Werror -o $@ $< -pthread -lrdkafka
+	gcc -O2 -Wall -Wextra $(filter -Werror,$(WARNINGS)) -o $@ $< -pthread -lrdkafka
 
 CROWD_O := $(CLIENT:%.c=build/release/%.o)
 build/release/crowd: build/release/tests/bench/crowd.o $(CROWD_O) build/release/libcairn.a

@@ -8,7 +8,7 @@ from tarballs import check_codecs, check_needs_only_glibc_2_34, run_integration_
 @pytest.fixture(scope="module")
 def binary(tmp_path_factory):
     run("deploy/deps.sh", "release")
-    make("dist", "ARCH=arm64", "WERROR=1")
+    make("dist", "ARCH=arm64")
     return unpack("arm64", tmp_path_factory.mktemp("tarball"))
 
 

@@ -2,7 +2,6 @@
 import re
 import shlex
 import shutil
-import subprocess
 
 import pytest
 
@@ -42,7 +41,7 @@ def check_data_kept(debian):
 
 
 def cairn_files(debian):
-    return run("find", debian / "usr", "(", "-name", "*cairn*", "-o", "-lname", "*cairn", ")", "-printf", "%P\n").split()
+    return run("find", debian / "usr", "-regex", r".*/_?cairn\b.*", "-o", "-lname", "cairn").splitlines()
 
 
 def test_every_block_of_the_page_has_a_test():
@@ -78,6 +77,7 @@ def test_the_deb_serves_and_a_purge_keeps_the_data(debian):
     output = debian.shell(BLOCKS["Debian package"], START, "echo listed:", KAFKA_NAMES, STOP)
     check_served(output)
     assert "greetings" in output.partition("listed:")[2]
+    assert cairn_files(debian)
     assert debian.shell("stat -c '%U %a' /var/lib/cairn") == "cairn 700\n"
 
     output = debian.shell(EDIT, "dpkg --install cairn_*.deb", "systemctl enable --now cairn", "cairn ready --wait 30",
@@ -116,7 +116,7 @@ def test_the_tarball_installs_serves_and_uninstalls(debian):
 
 def test_a_clone_installs_and_serves_without_the_checkout(debian):
     """It clones the last commit, not the working tree."""
-    subprocess.run(["git", "clone", "-q", "--bare", "--depth=1", ROOT.as_uri(), debian / "srv/cairn.git"], check=True)
+    run("git", "clone", "-q", "--bare", "--depth=1", ROOT.as_uri(), debian / "srv/cairn.git")
     debian.shell("apt-get update", "export REPOSITORY=file:///srv/cairn.git",
                  "export MAKEFLAGS=" + shlex.quote("".join(OPT)), BLOCKS["From source"], network=True)
     check_served(debian.shell("mv cairn moved", "cd /", START, STOP, EDIT))
