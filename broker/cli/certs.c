@@ -60,7 +60,7 @@ static struct pair make_pair(const struct pair *signer, const char *name, const 
 {
     struct pair pair = {EVP_EC_gen("P-256"), X509_new()};
     X509 *certificate = pair.certificate;
-    uint64_t number;
+    uint64_t number = 0;
     must(pair.key && certificate && RAND_bytes((unsigned char *)&number, sizeof number) == 1,
          "cannot generate a key");
     X509_set_version(certificate, X509_VERSION_3);
