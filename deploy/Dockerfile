@@ -1,14 +1,18 @@
 # One node, in an image that holds nothing but the binary and the libraries it needs. `make image` builds it.
 # It takes the variables and mounts of Kafka's image: KAFKA_A_B=value sets a.b. See docs/containers.md.
+# The target `testcontainers` adds a shell and the start scripts that the Kafka modules of Testcontainers call.
 ARG BASE=debian:12-slim
 FROM $BASE AS build
 WORKDIR /cairn
 COPY deploy/deps.sh deploy/
 RUN deploy/deps.sh build
+RUN apt-get update && apt-get install -y --no-install-recommends busybox
 COPY . .
+# The build context has no .git.
+ARG COMMIT
 # OpenSSL loads legacy.so for PKCS#12 stores that Java 8 wrote. Compose files written for Kafka's image keep
 # their data under /tmp or /var/lib/kafka/data, and call its commands in /opt/kafka/bin.
-RUN make install DESTDIR=/image PREFIX=/usr \
+RUN make install DESTDIR=/image PREFIX=/usr ${COMMIT:+COMMIT=$COMMIT} \
     && ldd build/cairn | grep -o '/[^ ]*' | xargs cp --parents --dereference --target-directory=/image \
     && cp --parents /usr/lib/*/ossl-modules/legacy.so /image \
     && install -D -m 644 deploy/server.properties /image/usr/share/cairn/server.properties \
@@ -16,9 +20,11 @@ RUN make install DESTDIR=/image PREFIX=/usr \
     && install -d -o 1000 -g 1000 /image/var/lib/cairn /image/var/lib/kafka /image/var/lib/kafka/data \
     && mkdir -p /image/etc/kafka/secrets /image/mnt/shared/config /image/opt/kafka \
     && ln -s /usr/bin /image/opt/kafka/bin \
-    && rm -r /image/usr/lib/systemd
+    && rm -rf /image/usr/lib/systemd /image/usr/share/man /image/usr/share/bash-completion \
+        /image/usr/share/zsh /image/usr/share/fish \
+    && deploy/testcontainers/install.sh /shell
 
-FROM scratch
+FROM scratch AS node
 COPY --from=build /image /
 # While /etc/cairn/server.properties equals this copy, it only supplies defaults.
 ENV CAIRN_IMAGE_CONFIG=/usr/share/cairn/server.properties
@@ -29,3 +35,16 @@ HEALTHCHECK --interval=5s --timeout=5s --start-period=30s \
     CMD ["cairn", "ready", "--self", "--server-config", "/etc/cairn/server.properties"]
 ENTRYPOINT ["cairn"]
 CMD ["server", "/etc/cairn/server.properties"]
+
+FROM node AS testcontainers
+COPY --from=build /shell /
+WORKDIR /home/cairn
+# A test may wait for the first successful check.
+HEALTHCHECK --interval=1s --timeout=5s --start-period=60s \
+    CMD ["cairn", "ready", "--self", "--server-config", "/etc/cairn/server.properties"]
+# Modules replace the command with `sh -c ...`.
+ENTRYPOINT []
+CMD ["/etc/kafka/docker/run"]
+
+# The last stage is the default target.
+FROM node

@@ -78,5 +78,5 @@ lost=$(seq "$records" | sort | comm -23 - <(sort -u "$work/read") | wc -l)
 doubled=$(uniq -d "$work/read" | wc -l)
 compose up --detach >>"$work/log" 2>&1
 compose exec -T cairn1 cairn ready --wait 60 --brokers 3
-echo "$records records written while one of three containers was killed: $lost lost, $doubled doubled"
+echo "$records records written while one of three containers was killed: $lost lost, $doubled duplicated"
 [ "$lost" -eq 0 ] && [ "$doubled" -eq 0 ]
