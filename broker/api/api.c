@@ -1,4 +1,4 @@
-/* api.c - the table of requests, and how one gets to its handler; see api.h. */
+/* api.c - how a request gets to its handler, and ApiVersions; see api.h. */
 #include "broker/api/api.h"
 
 #include "broker/api/apis.h"

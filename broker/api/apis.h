@@ -1,7 +1,7 @@
 /*
  * apis.h - the families of handlers, side by side. For this folder and for tests.
  *
- * OWNER: the node. THREAD: the node's.
+ * OWNER: the node, on its thread.
  */
 #ifndef BROKER_API_APIS_H
 #define BROKER_API_APIS_H

@@ -2,7 +2,7 @@
  * dirs.h - a node's data directories and its metadata directory. When a data directory fails, the node
  * lives on with the others (KIP-112, KIP-858); lifecycle/dirs_report.c tells the controller.
  *
- * OWNER: the node. THREAD: the node's.
+ * OWNER: the node, on its thread.
  */
 #ifndef BROKER_CLUSTER_DIRS_H
 #define BROKER_CLUSTER_DIRS_H

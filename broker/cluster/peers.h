@@ -2,7 +2,7 @@
  * peers.h - this node as a client of other nodes: how it logs in to them, and its connections to brokers
  * for what is neither replication nor metadata, such as transaction markers.
  *
- * OWNER: the node. THREAD: the node's.
+ * OWNER: the node, on its thread.
  */
 #ifndef BROKER_CLUSTER_PEERS_H
 #define BROKER_CLUSTER_PEERS_H

@@ -2,7 +2,7 @@
  * runtime.h - what every component of a node needs: the env interface, timers, the logger, the static config,
  * and the node's id and state.
  *
- * OWNER: the node. THREAD: the node's.
+ * OWNER: the node, on its thread.
  */
 #ifndef BROKER_CLUSTER_RUNTIME_H
 #define BROKER_CLUSTER_RUNTIME_H

@@ -1,7 +1,7 @@
 /*
  * security.h - how each listener authenticates clients, and which certificates it shows.
  *
- * OWNER: the node. THREAD: the node's.
+ * OWNER: the node, on its thread.
  */
 #ifndef BROKER_CLUSTER_SECURITY_H
 #define BROKER_CLUSTER_SECURITY_H

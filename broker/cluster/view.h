@@ -4,7 +4,7 @@
  *
  * A snapshot replaces the image, so a component keeps a pointer to the view and never to the image.
  *
- * OWNER: the node. THREAD: the node's.
+ * OWNER: the node, on its thread.
  */
 #ifndef BROKER_CLUSTER_VIEW_H
 #define BROKER_CLUSTER_VIEW_H

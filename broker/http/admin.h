@@ -11,7 +11,7 @@
  *   /v1/groups                     consumer groups, how far behind they are, and why they shared anew
  *   /metrics                       numbers for Prometheus, under the names that Kafka's exporters give them
  *
- * READ ONLY. Nothing here changes anything. OWNER: the node. THREAD: the node's.
+ * READ ONLY. Nothing here changes anything. OWNER: the node, on its thread.
  */
 #ifndef BROKER_HTTP_ADMIN_H
 #define BROKER_HTTP_ADMIN_H

@@ -2,7 +2,7 @@
  * lifecycle.h - this broker's registration with the controller, its heartbeats and its controlled shutdown.
  * lifecycle.c lists the states.
  *
- * OWNER: the node. THREAD: the node's.
+ * OWNER: the node, on its thread.
  */
 #ifndef BROKER_LIFECYCLE_LIFECYCLE_H
 #define BROKER_LIFECYCLE_LIFECYCLE_H

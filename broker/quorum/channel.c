@@ -1,4 +1,4 @@
-/* channel.c - this node as a client of the active controller; see node.h. */
+/* channel.c - this node as a client of the active controller; see channel.h. */
 #include "broker/quorum/channel.h"
 
 #include "broker/cluster/peers.h"

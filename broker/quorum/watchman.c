@@ -29,7 +29,7 @@ enum { LATE_MS = 25, SLEPT_MS = 1000 };
 enum { QUESTIONS = 20, REPEATS_OPEN = 9 };
 
 struct knock {
-    struct list link; /* First: in node->knocks. */
+    struct list link; /* First: in quorum->knocks. */
     struct quorum *quorum;
     struct socket *socket;
     int32_t broker_id;

@@ -2,7 +2,7 @@
  * replication.h - what this broker asks of other nodes for its replicas: followers fetch from their
  * leaders, leaders propose ISR changes, and corrupt batches are fetched again.
  *
- * OWNER: the node. THREAD: the node's.
+ * OWNER: the node, on its thread.
  */
 #ifndef BROKER_REPLICATION_REPLICATION_H
 #define BROKER_REPLICATION_REPLICATION_H
