@@ -1,6 +1,7 @@
 """Checks that hold for the tarball of every architecture."""
 import os
 import re
+from unittest import mock
 
 from builds import ROOT, one, run
 from clients import kcat
@@ -28,9 +29,8 @@ def run_integration_tests(binary, *tests):
 
 def check_codecs(clusters, binary):
     """librdkafka, with its own codecs and CRC, reads what the binary wrote, and the other way round."""
-    cluster = clusters(nodes=1, start=False)
-    cluster.nodes[1].command = lambda properties: [binary, "server", properties]
-    cluster.start()
+    with mock.patch("cluster.CAIRN", str(binary)):
+        cluster = clusters(nodes=1)
     text = "".join(f"{n} {'aé' * (n % 900)}\n" for n in range(1000))
     for codec in CODECS:
         server = "--bootstrap-server", cluster.bootstrap
