@@ -225,9 +225,14 @@ test: ## Install missing packages, build, and run the quick tests (SUITES="unit 
 	@$(MAKE) --no-print-directory -s -j$$(nproc) tests-built
 	@tests/run.sh $(MODE) $(or $(SUITES),unit fuzz sim faults integration)
 
-.PHONY: test-long
+.PHONY: test-long test-release
 test-long: ## Run all checks of .ci/run in full
 	@LONG=1 .ci/run
+
+test-release: ## Test the packages, the image, the chart, the alert rules and the client examples (needs root; FILES="..." selects files)
+	@deploy/deps.sh
+	@$(MAKE) --no-print-directory -s -j$$(nproc) all
+	@CAIRN=build/cairn /usr/bin/python3 -m pytest -p no:cacheprovider -q --tb=short $(or $(FILES),tests/release)
 
 tests-built: $(B)/cairn $(B)/unit $(B)/fuzz $(B)/sim
 
