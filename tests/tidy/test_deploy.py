@@ -35,4 +35,4 @@ def test_install_keeps_settings_that_were_changed(tmp_path):
 def test_systemd_accepts_the_unit(tmp_path):
     unit = tmp_path / "cairn.service"
     unit.write_text((ROOT / "deploy/cairn.service").read_text().replace("/usr/local/bin/cairn", "/bin/true"))
-    assert run("systemd-analyze", "verify", unit) == ""
+    assert run("systemd-analyze", "verify", "--man=no", unit) == ""
