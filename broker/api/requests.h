@@ -6,6 +6,8 @@
 #ifndef BROKER_API_REQUESTS_H
 #define BROKER_API_REQUESTS_H
 
+#include "messages.h"
+
 #define REQUESTS(ROW)                                                                                        \
     ROW(API_PRODUCE, 3, 13, 0, ON_BROKER, handle_produce, &all->produce)                                     \
     ROW(API_FETCH, 4, 18, 4, ON_BOTH, handle_fetch, &all->fetch)                                             \
