@@ -25,7 +25,7 @@ def test_each_setting_of_kafka_is_known(clusters):
     assert set(re.findall(r'no effect in Cairn" setting=(\S+)', node.log())) == inert.keys()
 
 
-@pytest.mark.parametrize("name, reason", [("config.providers", "Mine.class: it is missing"), ("group.share.persister.class.name", "cannot be loaded")])
+@pytest.mark.parametrize("name, reason", [("config.providers", "Mine.class: not set"), ("group.share.persister.class.name", "cannot load Java classes")])
 def test_what_must_not_be_ignored_is_refused(clusters, name, reason):
     command = clusters(nodes=1, start=False).nodes[1].configure(**{name: "Mine"})
     done = subprocess.run(command, capture_output=True, text=True, timeout=GUARD_S)
