@@ -9,9 +9,10 @@ static void check_log(const struct quorum *quorum)
     verify(quorum->view->image->next_offset <= log->end_offset);
     for (size_t i = 0; i < quorum->voter_sets.count; i++) {
         const struct voter_set *set = &quorum->voter_sets.items[i];
-        verify(set->offset < log->end_offset);
         verify(set->count <= QUORUM_SERVERS_MAX);
-        verify(i == 0 || quorum->voter_sets.items[i - 1].offset < set->offset);
+        /* The first set outlives the truncation of its record, so that the node still knows the voters. */
+        verify(i == 0 || set->offset < log->end_offset);
+        verify(i <= 1 || quorum->voter_sets.items[i - 1].offset < set->offset);
     }
 }
 

@@ -156,6 +156,8 @@ static void watch_memory(const struct sight *sight)
     /* To step down may have been the last thing in a turn. */
     if (node->quorum.controller && last->decides && !leads && last->role != RAFT_LEADER)
         world_fail(sight->world, "R10", "%s leads no more, and keeps what its controller has decided", host);
+    if (node->quorum.controller && node->quorum.seen_role != RAFT_LEADER)
+        world_fail(sight->world, "R10", "%s has handled its step-down, and still has a controller", host);
     if (!node->quorum.controller && last->decides)
         compare(sight, node->view.image, "R10", "after it has led");
     /* Once in each reign, when all that it has decided is committed: nothing of an earlier one is left. */
