@@ -24,7 +24,22 @@ RUN make install DESTDIR=/image PREFIX=/usr ${COMMIT:+COMMIT=$COMMIT} \
         /image/usr/share/zsh /image/usr/share/fish \
     && deploy/testcontainers/install.sh /shell
 
-FROM scratch AS node
+FROM scratch AS testcontainers
+COPY --from=build /image /
+COPY --from=build /shell /
+ENV CAIRN_IMAGE_CONFIG=/usr/share/cairn/server.properties
+USER 1000:1000
+VOLUME /var/lib/cairn
+EXPOSE 9092
+WORKDIR /home/cairn
+# A test may wait for the first successful check.
+HEALTHCHECK --interval=1s --timeout=5s --start-period=60s \
+    CMD ["cairn", "ready", "--self", "--server-config", "/etc/cairn/server.properties"]
+# There is no entry point, since modules replace the command with `sh -c ...`.
+CMD ["/etc/kafka/docker/run"]
+
+# The last stage is the default target.
+FROM scratch
 COPY --from=build /image /
 # While /etc/cairn/server.properties equals this copy, it only supplies defaults.
 ENV CAIRN_IMAGE_CONFIG=/usr/share/cairn/server.properties
@@ -35,16 +50,3 @@ HEALTHCHECK --interval=5s --timeout=5s --start-period=30s \
     CMD ["cairn", "ready", "--self", "--server-config", "/etc/cairn/server.properties"]
 ENTRYPOINT ["cairn"]
 CMD ["server", "/etc/cairn/server.properties"]
-
-FROM node AS testcontainers
-COPY --from=build /shell /
-WORKDIR /home/cairn
-# A test may wait for the first successful check.
-HEALTHCHECK --interval=1s --timeout=5s --start-period=60s \
-    CMD ["cairn", "ready", "--self", "--server-config", "/etc/cairn/server.properties"]
-# Modules replace the command with `sh -c ...`.
-ENTRYPOINT []
-CMD ["/etc/kafka/docker/run"]
-
-# The last stage is the default target.
-FROM node
