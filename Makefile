@@ -240,6 +240,10 @@ build/release/load: tests/bench/load.c
 	@mkdir -p $(@D)
 	gcc -O2 -Wall -Wextra $(filter -Werror,$(WARNINGS)) -o $@ $< -pthread -lrdkafka
 
+build/release/generator: $(wildcard tests/bench/generator*.[ch])
+	@mkdir -p $(@D)
+	$(CC) -std=gnu11 -O2 $(WARNINGS) -I. -o $@ $(filter %.c,$^) -lssl -lcrypto -lisal
+
 CROWD_O := $(CLIENT:%.c=build/release/%.o)
 build/release/crowd: build/release/tests/bench/crowd.o $(CROWD_O) build/release/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
@@ -254,11 +258,13 @@ instructions: ## Count CPU instructions per request type and compare with the ba
 	@$(MAKE) --no-print-directory -s -j$$(nproc) build/release/instructions
 	@/usr/bin/python3 tests/bench/instructions.py build/release/instructions
 
+BENCH_TOOLS = $(if $(filter scaling threads shards,$(W)),build/release/generator,\
+	build/release/load build/release/crowd $(if $(filter none,$(PEER)),,build/interop/jars/done))
+
 .PHONY: bench
-bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none)
+bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or Cairn's threads (W=scaling ROWS=help)
 	@deploy/deps.sh bench
-	@$(MAKE) --no-print-directory -s -j$$(nproc) build/release/cairn build/release/load build/release/crowd \
-		$(if $(filter none,$(PEER)),,build/interop/jars/done)
+	@$(MAKE) --no-print-directory -s -j$$(nproc) $(if $(CAIRN),,build/release/cairn) $(BENCH_TOOLS)
 	@/usr/bin/python3 tests/bench/bench.py
 
 include tests/interop/build.mk

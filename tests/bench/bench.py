@@ -8,8 +8,7 @@ and the report says where the time went.
     W=P1,L1     some workloads only        PAIRS=3     how often each is measured
     PEER=none   Cairn alone                build/bench/ has results.csv and report.html
     W=growth    what partitions, connections, readers and old records cost, from few to many (growth.py)
-    W=threads   what 1, 2 and 4 network threads bring
-    W=shards    and as many shards (shards.py)
+    W=scaling   each thread's share of the CPU time, and one core against two (scaling.py); also W=threads, W=shards
 """
 import contextlib
 import csv
@@ -23,7 +22,7 @@ sys.path[:0] = [os.path.join(HERE, "..", "integration"), os.path.join(HERE, ".."
 
 import growth  # noqa: E402
 import machine  # noqa: E402
-import shards  # noqa: E402
+import scaling  # noqa: E402
 from cluster import ROOT, Cluster  # noqa: E402
 from report import write_report  # noqa: E402
 from targets import aim_text, verdict  # noqa: E402
@@ -123,7 +122,7 @@ def main():
     pairs, peer = int(os.environ.get("PAIRS") or 1), os.environ.get("PEER") or "kafka"
     os.makedirs(OUT, exist_ok=True)
     print(machine.describe(), flush=True)
-    tables = {"growth": growth.main, "threads": growth.threads, "shards": shards.main}
+    tables = {"growth": growth.main, "scaling": scaling.main, "threads": scaling.main, "shards": scaling.main}
     if len(wanted) == 1 and wanted[0] in tables:
         tables[wanted[0]]()
         return

@@ -38,8 +38,8 @@ TARGETS = {  # (workload, figure): (ratio, number)
 
 # What a profile cannot say of a figure that misses its aim.
 WRITING = ("Each batch is one write into new pages of the page cache, which a virtual machine may have to ask its host for. Answers "
-           "that leave together were tried and kept. A network thread and shards help several writers (make bench W=threads, "
-           "W=shards), and one client leaves no core for them. To allocate ahead (KAFKA_LOG_PREALLOCATE=true) brought no gain that "
+           "that leave together were tried and kept. More threads (num.io.threads) help several writers (make bench "
+           "W=scaling), and one client leaves no core for them. To allocate ahead (KAFKA_LOG_PREALLOCATE=true) brought no gain that "
            "stood out of the noise. Not tried: to use old segments again.")
 WAKING = ("Four processes wake each other: a record goes to the leader and to two followers, and is acknowledged on the same way. "
           "Small records travel with their answer instead of by sendfile(). Not tried: to poll before sleeping.")
