@@ -14,10 +14,12 @@ import statistics
 import sys
 
 from cluster import CAIRN
+from machine import Theft
 from scaling_run import CLIENTS, Load, Setup, measure
 
 LOOPS = (Setup("1 loop", 1), Setup("4 loops", 4))
 BUSIEST_PERCENT_MAX, CONTROL_PERCENT_MAX, CPU_RATIO_MAX = 35, 5, 1.25  # With 4 loops.
+STOLEN_PERCENT_MAX = 3
 BOUND_CORES = (8, 16, 64)
 COLUMNS = {"MB/s": 0, "kreq/s": 1, "CPU-s/GB": 3, "gen-s/GB": 3, "busiest%": 1, "control%": 1, "ser-s/GB": 3,
            "ser-s/Mreq": 2, **{f"bound{cores}": 1 for cores in BOUND_CORES}}  # With their decimals.
@@ -100,15 +102,17 @@ def ratio(runs, base_runs, column):
 
 def measure_row(load, setups, pairs, seconds):
     """Prints a line for each setup. Returns, for each setup, the figures of each run."""
-    samples = {setup: [] for setup in setups}
+    samples, theft = {setup: [] for setup in setups}, Theft()
     for pair in range(pairs):
-        for setup in setups[::-1] if pair % 2 else setups:
-            samples[setup].append(measure(load, setup, seconds))
+        for setup, sample in measure(load, setups[::-1] if pair % 2 else setups, seconds).items():
+            samples[setup].append(sample)
     runs = [[figures_of(load, sample) for sample in samples[setup]] for setup in setups]
     for setup, figures in zip(setups, runs, strict=True):
         print(f"  {setup.label:16}" + "".join(f"{median(figures, name):{len(name) + 2}.{decimals}f}"
                                               for name, decimals in COLUMNS.items()))
     print("  " + thread_shares(samples[setups[-1]]))
+    if (stolen := theft.percent()) > STOLEN_PERCENT_MAX:
+        print(f"  unreliable: the host took {stolen:.0f} % of this machine's CPU time; run the row again")
     return runs
 
 

@@ -1,4 +1,4 @@
-"""One measurement of `make bench W=scaling`: a fresh cluster, the generator, and the CPU time of each broker thread.
+"""One measurement of `make bench W=scaling`: fresh clusters, the generator, and the CPU time of each broker thread.
 
 The disk stays out of it. Consumers read the same cached records again and again. Producers write in short intervals,
 each to a new topic that is deleted before a segment rolls or the kernel writes it back. Each interval thus reuses the
@@ -8,8 +8,8 @@ such a page costs several times as much, and counts as the broker's CPU time.
 import collections
 import contextlib
 import dataclasses
+import functools
 import glob
-import itertools
 import json
 import os
 import subprocess
@@ -21,7 +21,7 @@ from machine import read
 GENERATOR = os.path.join(ROOT, "build", "release", "generator")
 CLIENTS, TLS_PORT = 8, 9094
 RECORDS = {"1k": 1, "16k": 15, "1m": 960}  # Records of 1 KiB in a batch of this size.
-WARM_UP_S, CONNECTION_WARM_UP_S, INTERVAL_S = 1, 0.05, 0.5
+MEMORY_WARM_UP_S, WARM_UP_S, CONNECTION_WARM_UP_S, INTERVAL_S = 1.5, 0.2, 0.05, 0.34
 INTERVAL_MB_MAX = {1: 1000, 3: 500}  # By replication factor. Less than a segment, and 1.5 GB of page cache at most.
 FETCHED_BYTES, FETCHED_BATCHES_MAX = 192 << 20, 4096  # Of the topic; of one partition.
 SETTINGS = {"auto.create.topics.enable": "false", "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1,
@@ -177,7 +177,7 @@ def thread_times(pid):
     return times
 
 
-def measure_interval(cluster, run, seconds, sample):
+def measure_interval(cluster, sample, seconds, run):
     pids = [node.process.pid for node in cluster.nodes.values()]
     before = [thread_times(pid) for pid in pids]
     counts = run(seconds)
@@ -196,37 +196,51 @@ def check_replicas(cluster, load, topic):
         assert len(partition["isr"]) == load.replicas, f"a replica left the ISR during the run: {partition}"
 
 
-def measure_producers(cluster, load, setup, seconds, sample):
-    """The first topic only warms up the brokers and the memory."""
-    for number in itertools.count():
-        topic = f"t{number}"
-        create_topic(cluster, load, topic)
-        with generator(cluster, load, topic, setup.generator_cpus, ("-m", str(INTERVAL_MB_MAX[load.replicas]))) as run:
-            if number == 0:
-                run(WARM_UP_S)
-            else:
-                run(CONNECTION_WARM_UP_S)
-                measure_interval(cluster, run, min(INTERVAL_S, seconds), sample)
-        check_replicas(cluster, load, topic)
-        if sample.seconds >= seconds:
-            return
-        delete_topic(cluster, topic)
+def write_topic(cluster, load, setup, topic, warm_up_s, measure_with=None):
+    create_topic(cluster, load, topic)
+    with generator(cluster, load, topic, setup.generator_cpus, ("-m", str(INTERVAL_MB_MAX[load.replicas]))) as run:
+        run(warm_up_s)
+        if measure_with:
+            measure_with(run)
+    check_replicas(cluster, load, topic)
+    delete_topic(cluster, topic)
 
 
-def measure_consumers(cluster, load, setup, seconds, sample):
-    create_topic(cluster, load, "t")
-    fill(cluster, load, "t")
-    with generator(cluster, load, "t", setup.generator_cpus) as run:
-        run(INTERVAL_S)
-        measure_interval(cluster, run, seconds, sample)
+def in_turns(samples, seconds):
+    """Yields the setups in the order A B B A A B, until each has been measured for `seconds`."""
+    order = list(samples)
+    while any(sample.seconds < seconds for sample in samples.values()):
+        yield from order
+        order.reverse()
 
 
-def measure(load, setup, seconds):
-    cluster = Cluster(load.replicas, **SETTINGS)
-    sample = Sample([collections.Counter() for _ in cluster.nodes])
-    try:
-        start_brokers(cluster, load, setup)
-        (measure_consumers if load.api == "fetch" else measure_producers)(cluster, load, setup, seconds, sample)
-        return sample
-    finally:
-        cluster.close()
+def measure_producers(clusters, load, samples, seconds):
+    """The first cluster's warm-up also warms the memory for the others."""
+    for index, (setup, cluster) in enumerate(clusters.items()):
+        write_topic(cluster, load, setup, "warm", WARM_UP_S if index else MEMORY_WARM_UP_S)
+    for number, setup in enumerate(in_turns(samples, seconds)):
+        interval = functools.partial(measure_interval, clusters[setup], samples[setup], min(INTERVAL_S, seconds))
+        write_topic(clusters[setup], load, setup, f"t{number}", CONNECTION_WARM_UP_S, interval)
+
+
+def measure_consumers(clusters, load, samples, seconds):
+    with contextlib.ExitStack() as stack:
+        runs = {}
+        for setup, cluster in clusters.items():
+            create_topic(cluster, load, "t")
+            fill(cluster, load, "t")
+            runs[setup] = stack.enter_context(generator(cluster, load, "t", setup.generator_cpus))
+            runs[setup](WARM_UP_S)
+        for setup in in_turns(samples, seconds):
+            measure_interval(clusters[setup], samples[setup], min(INTERVAL_S, seconds), runs[setup])
+
+
+def measure(load, setups, seconds):
+    """{setup: Sample}. Each setup has a cluster of its own. They take turns, so a machine whose speed drifts affects all alike."""
+    with contextlib.ExitStack() as stack:
+        clusters = {setup: stack.enter_context(contextlib.closing(Cluster(load.replicas, **SETTINGS))) for setup in setups}
+        samples = {setup: Sample([collections.Counter() for _ in range(load.replicas)]) for setup in setups}
+        for setup, cluster in clusters.items():
+            start_brokers(cluster, load, setup)
+        (measure_consumers if load.api == "fetch" else measure_producers)(clusters, load, samples, seconds)
+        return samples
