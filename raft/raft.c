@@ -265,7 +265,7 @@ void raft_on_epoch(struct raft *raft, int64_t now_ms, int32_t epoch, int32_t lea
     }
     if (epoch < raft->durable.epoch)
         return;
-    if (is_gone(raft, now_ms, epoch, leader_id))
+    if (is_gone(raft, now_ms, epoch, leader_id) || raft_suspects(raft, now_ms, epoch, leader_id))
         leader_id = -1;
     if (epoch > raft->durable.epoch)
         raft_become(raft, leader_id >= 0 ? RAFT_FOLLOWER : RAFT_UNATTACHED, epoch, leader_id, now_ms);
@@ -298,6 +298,7 @@ enum raft_verdict raft_on_begin(struct raft *raft, int64_t now_ms, int32_t leade
     raft_count_in(raft, to_directory);
     if (epoch < raft->durable.epoch)
         return RAFT_FENCED;
+    raft_on_response(raft, leader_id);
     raft_on_epoch(raft, now_ms, epoch, leader_id);
     if (raft->role == RAFT_FOLLOWER && raft->durable.leader_id == leader_id &&
         !is_gone(raft, now_ms, epoch, leader_id))

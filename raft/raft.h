@@ -93,6 +93,14 @@ struct raft_config {
     struct raft_log log;
 };
 
+/* See hang.c. */
+struct raft_hang {
+    int32_t leader_id, epoch; /* The leader that this node suspects of hanging... */
+    int64_t until_ms;         /* ...until then. */
+    int64_t delay_ms;         /* The longest recent delay... */
+    int64_t delayed_ms;       /* ...and when it was seen. */
+};
+
 struct raft {
     struct raft_config config;
     struct prng prng;
@@ -111,6 +119,7 @@ struct raft {
     /* The leader that this node has lost because he said nothing any more, since when; -1: none. */
     int32_t silent_id;
     int64_t silent_ms;
+    struct raft_hang hang;
     int64_t disk_ms; /* How long this node's disk has taken lately: see raft_on_saved(). */
     int32_t failed_elections;
     int32_t yielded_epoch; /* The last one in which it has let another ask first. */
@@ -225,6 +234,18 @@ void raft_resign(struct raft *raft, int64_t now_ms);
 
 int64_t raft_last_offset(const struct raft *raft); /* The end of its log. */
 int32_t raft_last_epoch(const struct raft *raft);  /* Of the record before that; 0: there never was one. */
+
+/* ---- hang.c ---- */
+
+enum { RAFT_PROBE_INTERVAL_MS = 80 };
+/* A response, a probe or a timer of this node was `delay_ms` late. */
+void raft_note_delay(struct raft *raft, int64_t now_ms, int64_t delay_ms);
+/* The time between two probes of the leader: RAFT_PROBE_INTERVAL_MS, or more after recent delays. */
+int64_t raft_probe_interval_ms(const struct raft *raft, int64_t now_ms);
+/* This follower's leader is reachable, and has not responded since `since_ms`. */
+void raft_on_leader_hung(struct raft *raft, int64_t now_ms, int64_t since_ms);
+void raft_on_response(struct raft *raft, int32_t from); /* Any message from that node: it does not hang. */
+bool raft_suspects(const struct raft *raft, int64_t now_ms, int32_t epoch, int32_t id);
 
 /* ---- inside raft/ ---- */
 

@@ -44,6 +44,7 @@ struct live_broker {
     bool hung;        /* Therefore it was fenced. */
     int alarms;       /* How often it was back soon... */
     int64_t alarm_ms; /* ...and when it last was. */
+    int64_t early_ms; /* See controller_expects(). */
 };
 
 struct controller {
@@ -129,6 +130,8 @@ int64_t controller_deadline(const struct controller *controller);
 
 /* ---- silence.c ---- */
 void controller_hears(struct controller *controller, int32_t id, int64_t now_ms); /* A sign of life. */
+/* Its metadata fetches come `early_ms` sooner than is usual, so it is probed that much sooner. */
+void controller_expects(struct controller *controller, int32_t id, int64_t early_ms);
 /* It has owed this very node an answer since then. */
 void controller_misses(struct controller *controller, int32_t id, int64_t since_ms);
 /* This node slept itself, or may be cut off: up to now nobody was silent. */

@@ -30,7 +30,8 @@ static int64_t patience_of(const struct controller *controller, const struct liv
 /* When there is something to do about it, if it stays silent: first to ask it, then to fence it. */
 static int64_t due_ms(const struct controller *controller, const struct live_broker *live)
 {
-    return (live->asked ? live->asked_ms : live->seen_ms) + patience_of(controller, live) / 2;
+    return (live->asked ? live->asked_ms : live->seen_ms - live->early_ms) +
+           patience_of(controller, live) / 2;
 }
 
 /* Is it expected to be heard? The controller's own broker is this very process. */
@@ -56,6 +57,13 @@ void controller_hears(struct controller *controller, int32_t id, int64_t now_ms)
     live->seen_ms = now_ms;
 }
 
+void controller_expects(struct controller *controller, int32_t id, int64_t early_ms)
+{
+    struct live_broker *live = map_get_int(&controller->live, id);
+    if (live)
+        live->early_ms = early_ms;
+}
+
 void controller_misses(struct controller *controller, int32_t id, int64_t since_ms)
 {
     struct live_broker *live = map_get_int(&controller->live, id);
@@ -63,7 +71,7 @@ void controller_misses(struct controller *controller, int32_t id, int64_t since_
         return;
     live->asked = true;
     live->seen_ms = since_ms;
-    live->asked_ms = since_ms + patience_of(controller, live) / 2;
+    live->asked_ms = since_ms - live->early_ms + patience_of(controller, live) / 2;
 }
 
 void controller_pardon(struct controller *controller, int64_t now_ms)

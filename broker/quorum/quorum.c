@@ -198,6 +198,7 @@ void quorum_on_controller_timer(struct timer *timer)
 static void forget_question(struct quorum *quorum)
 {
     bool asked = quorum->fetching || quorum->incoming;
+    leader_probe_stop(quorum);
     quorum->fetching = NULL;
     quorum->incoming = NULL;
     quorum->portion = 0;
@@ -330,6 +331,8 @@ static void start_controller(struct quorum *quorum)
                                         &quorum->runtime->logger, prng_next(&quorum->runtime->prng),
                                         env_now(quorum->runtime->env));
     quorum->controller->wall_ms = env_wall(quorum->runtime->env);
+    controller_expects(quorum->controller, quorum->raft.silent_id,
+                       leader_probe_early_ms(quorum, leader_probe_fetch_wait_ms(quorum)));
     controller_misses(quorum->controller, quorum->raft.silent_id, quorum->raft.silent_ms);
     quorum->raft.silent_id = -1; /* That was said. */
     log_event(&quorum->runtime->logger, LOG_INFO, "controller", "Becoming the active controller",
@@ -475,6 +478,8 @@ void quorum_settle(struct quorum *quorum)
         quorum_answer_fetches(quorum);
         apply_committed(quorum);
     }
+    if (quorum->runtime->timers.listened)
+        quorum_answer_overdue(quorum);
     complete_waits(quorum);
     voters_settle(quorum);
     quorum_forget_peers(quorum);

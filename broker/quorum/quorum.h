@@ -8,6 +8,7 @@
  *   quorum.c        the turn: write down, send, apply what is committed, start and end a controller
  *   quorum_rpc.c    Vote, BeginQuorumEpoch, EndQuorumEpoch and DescribeQuorum, both ways
  *   quorum_fetch.c  the follower's fetches and the leader's answers
+ *   leader_probe.c  a follower detects a leader that hangs
  *   snapshot.c      metadata as a file, so that the log can be cut; snapshot_fetch.c gets the leader's
  *   quorum_seek.c   finding the quorum again when its members were replaced meanwhile
  *   quorum_scrub.c  what of all that has rotted on the disk, or was removed
@@ -20,6 +21,7 @@
 #include "broker/net/conn.h"
 #include "broker/net/peer.h"
 #include "broker/quorum/channel.h"
+#include "broker/quorum/leader_probe.h"
 #include "broker/quorum/quorum_stats.h"
 #include "raft/raft.h"
 #include "storage/plog.h"
@@ -137,6 +139,7 @@ struct quorum {
     struct controller *controller; /* NULL: this node is not the active one. */
     struct timer controller_timer;
     struct channel channel;
+    struct leader_probe leader_probe;
     struct list knocks; /* In watchman.c. */
     struct {
         int64_t look_ms, ask_ms; /* Not before. */
@@ -221,6 +224,8 @@ void quorum_note_portion(struct quorum *quorum, int32_t bytes, int64_t asked_ms)
 /* How many bytes to ask for next; not more than that option says. */
 int32_t quorum_portion(const struct quorum *quorum, const char *most_key);
 void quorum_answer_fetches(struct quorum *quorum); /* Those that have got what they wait for. */
+/* After a short pause timers are put off (common/timers.h), but followers are already probing. */
+void quorum_answer_overdue(struct quorum *quorum);
 void quorum_drop_fetches(struct quorum *quorum);
 /* OK: what raft has promised is on disk. Otherwise nothing of it may leave: this node ends, or tries again
  * soon. */

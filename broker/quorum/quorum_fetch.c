@@ -12,7 +12,7 @@
 #include "broker/quorum/quorum.h"
 #include "common/bugs.h"
 
-enum { FETCH_WAIT_MS = 500, FRESH_MS = 3 * FETCH_WAIT_MS };
+enum { FRESH_MS = 3 * FETCH_WAIT_MS };
 enum { PORTION_MIN = 16 * 1024, PORTION_GROWTH = 4 };
 
 /* ---- the leader ---- */
@@ -123,6 +123,21 @@ void quorum_answer_fetches(struct quorum *quorum)
     }
 }
 
+void quorum_answer_overdue(struct quorum *quorum)
+{
+    if (quorum->raft.role != RAFT_LEADER || !quorum_is_fresh(quorum))
+        return;
+    int64_t now = env_now(quorum->runtime->env);
+    list_each_safe(&quorum->fetches, link) {
+        struct request *request = ((struct parked *)(void *)link)->request;
+        if (!request->conn || request->timer.at_ms > now)
+            continue;
+        answer(quorum, request, true);
+        list_unlink(link);
+        mem_free(link);
+    }
+}
+
 void quorum_drop_fetches(struct quorum *quorum)
 {
     list_each_safe(&quorum->fetches, link) {
@@ -163,8 +178,10 @@ void quorum_on_fetch(struct quorum *quorum, struct request *request)
     request->context = waiting;
     if (id >= 0)
         request->conn->broker_id = id; /* For the watchman: a follower keeps this connection all its life. */
-    if (id >= 0 && quorum->controller)
+    if (id >= 0 && quorum->controller) {
         controller_hears(quorum->controller, id, env_now(quorum->runtime->env));
+        controller_expects(quorum->controller, id, leader_probe_early_ms(quorum, asked->max_wait_ms));
+    }
     if (id >= 0 && quorum->raft.role == RAFT_LEADER)
         note_known(quorum, id, partition->high_watermark);
     /* A voter that was removed as he stood for election could never follow this leader, and nobody asks him
@@ -189,6 +206,7 @@ struct fetching {
     struct quorum_peer *from;
     int64_t offset; /* Where the log ended when it was asked. */
     int64_t asked_ms;
+    int32_t wait_ms;
 };
 
 void quorum_pause_fetching(struct quorum *quorum)
@@ -314,9 +332,15 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     const struct fetch_response *response = body;
     bool late = quorum->fetching != fetching; /* Another leader was asked meanwhile. */
     (void)arena;
+    if (!err) { /* Also from a leader that was given up too soon: the next one gets more time. */
+        int64_t now_ms = env_now(quorum->runtime->env);
+        raft_note_delay(raft, now_ms, now_ms - asked_ms - fetching->wait_ms);
+        raft_on_response(raft, leader_id);
+    }
     mem_free(fetching);
     if (late)
         return;
+    leader_probe_stop(quorum);
     quorum->fetching = NULL;
     if (!err && response->error_code == KE_INCONSISTENT_CLUSTER_ID)
         node_turned_away(quorum->log_dirs, &from->peer);
@@ -373,7 +397,9 @@ static struct quorum_peer *whom_to_ask(struct quorum *quorum)
         quorum->raft.role == RAFT_LEADER || quorum->peers.count == 0)
         return NULL; /* One who was voted out leads until that is committed. */
     struct quorum_peer *peer = quorum->peers.items[(size_t)quorum->next_server++ % quorum->peers.count];
-    return peer->id == quorum->runtime->id ? NULL : peer;
+    bool hangs =
+        raft_suspects(&quorum->raft, env_now(quorum->runtime->env), quorum->raft.durable.epoch, peer->id);
+    return peer->id == quorum->runtime->id || hangs ? NULL : peer;
 }
 
 void quorum_fetch_next(struct quorum *quorum)
@@ -392,8 +418,7 @@ void quorum_fetch_next(struct quorum *quorum)
     struct fetch_request *request = wire_new(&arena, fetch_request);
     request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
     request->replica_state.replica_id = quorum->runtime->id;
-    int32_t patience = quorum->raft.config.fetch_ms / 2; /* Or silence would look like a lost leader. */
-    request->max_wait_ms = patience < FETCH_WAIT_MS ? patience : FETCH_WAIT_MS;
+    request->max_wait_ms = leader_probe_fetch_wait_ms(quorum);
     wire_array(&arena, &request->topics, fetch_request_topic, 1);
     request->topics.items[0].topic_id = METADATA_TOPIC_ID;
     wire_array(&arena, &request->topics.items[0].partitions, fetch_request_partition, 1);
@@ -408,8 +433,10 @@ void quorum_fetch_next(struct quorum *quorum)
     partition->replica_directory_id = quorum->raft.config.directory;
     partition->high_watermark = quorum->raft.high_watermark;
     struct fetching *fetching = mem_alloc(sizeof *fetching);
-    *fetching = (struct fetching){quorum, peer, quorum->log->end_offset, env_now(quorum->runtime->env)};
+    *fetching = (struct fetching){quorum, peer, quorum->log->end_offset, env_now(quorum->runtime->env),
+                                  request->max_wait_ms};
     quorum->fetching = fetching;
+    leader_probe_start(quorum, request->max_wait_ms);
     peer_call(&peer->peer,
               &(struct call){.on_reply = on_fetched,
                              .context = fetching,
@@ -427,17 +454,20 @@ void quorum_fetch_next(struct quorum *quorum)
 static int64_t follower_fresh_ms(const struct quorum *quorum)
 {
     int64_t hang_ms = config_int(quorum->runtime->config, "broker.hang.timeout.ms");
-    return hang_ms > 2 * FETCH_WAIT_MS && hang_ms < FRESH_MS ? hang_ms : FRESH_MS;
+    int64_t early_ms = leader_probe_early_ms(quorum, leader_probe_fetch_wait_ms(quorum));
+    return hang_ms > 2 * FETCH_WAIT_MS && hang_ms < FRESH_MS ? hang_ms - early_ms : FRESH_MS;
 }
 
 bool quorum_is_fresh(const struct quorum *quorum)
 {
     const struct raft *raft = &quorum->raft;
-    int64_t now = env_now(quorum->runtime->env), since = now - FRESH_MS;
+    int64_t now = env_now(quorum->runtime->env);
     if (raft->role != RAFT_LEADER) /* What it has heard in this turn is not in its image before the end. */
         return raft->role == RAFT_FOLLOWER && now - quorum->fresh_ms < follower_fresh_ms(quorum) &&
                quorum->view->image->next_offset >= raft->high_watermark &&
                quorum->view->image->next_offset >= quorum->told_watermark;
+    /* Voters that probe may have elected another leader sooner. */
+    int64_t since = now - (leader_probe_is_enabled(quorum) ? LEADER_PROBE_SILENCE_MS : FRESH_MS);
     size_t present = 0;
     for (size_t i = 0; i < raft->voters.count; i++)
         present +=

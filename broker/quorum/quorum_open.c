@@ -479,6 +479,7 @@ void quorum_close(struct quorum *quorum)
         ((struct quorum_wait *)(void *)link)->done((struct quorum_wait *)(void *)link, false);
     }
     quorum_drop_fetches(quorum);
+    leader_probe_stop(quorum);
     quorum_scrub_stop(quorum);
     for (size_t i = 0; i < quorum->peers.count; i++) {
         peer_free(&quorum->peers.items[i]->peer);

@@ -46,6 +46,8 @@ static void on_vote_reply(void *context, enum err err, void *response, struct ar
     int64_t now = env_now(sent->quorum->runtime->env);
     bool granted = false; /* Nor by one who cannot be asked: there is no use in waiting for it. */
     (void)arena;
+    if (!err)
+        raft_on_response(raft, sent->message.to);
     if (!err && sent->message.to == raft->silent_id)
         raft->silent_id = -1; /* He is back. */
     if (!err && vote->topics.count == 1 && vote->topics.items[0].partitions.count == 1) {

@@ -180,9 +180,9 @@ def long_pause(cluster, load):
     return hang(random.choice([node for node in cluster.nodes.values() if node is not controller]))
 
 
-@fault("woken up", aim_ms=3000)
+@fault("woken up", aim_ms=1500)
 def hang_controller(cluster, load):
-    """the node that leads the quorum hangs; the others miss it after controller.quorum.fetch.timeout.ms, 2 s"""
+    """the node that leads the quorum hangs; the others probe it and elect another within a second"""
     return hang(cluster.controller())
 
 

@@ -53,9 +53,11 @@ static void put_settings(const struct machine *machine, struct buf *out)
     buf_printf(out,
                "broker.heartbeat.interval.ms=%d\nbroker.session.timeout.ms=%d\nreplica.lag.time.max.ms=%d\n",
                plan->heartbeat_ms, plan->session_ms, plan->lag_ms);
-    buf_printf(out, "broker.hang.timeout.ms=%d\n", plan->hang_ms);
-    buf_printf(out, "controller.quorum.election.timeout.ms=%d\ncontroller.quorum.fetch.timeout.ms=%d\n",
-               plan->election_ms, plan->leader_ms);
+    if (plan->hang_ms != 1200) /* Defaults stay unset: see broker/quorum/leader_probe.c. */
+        buf_printf(out, "broker.hang.timeout.ms=%d\n", plan->hang_ms);
+    if (plan->leader_ms != 2000)
+        buf_printf(out, "controller.quorum.fetch.timeout.ms=%d\n", plan->leader_ms);
+    buf_printf(out, "controller.quorum.election.timeout.ms=%d\n", plan->election_ms);
     buf_printf(out, "controller.quorum.election.backoff.max.ms=%d\nauto.create.topics.enable=false\n",
                plan->election_ms);
     buf_printf(out, "metadata.log.max.record.bytes.between.snapshots=%lld\nreplica.fetch.max.bytes=%lld\n",
