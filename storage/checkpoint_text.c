@@ -28,8 +28,12 @@ void checkpoint_text_put(const struct checkpoint_entry *entries, size_t count, s
     size_t copied = 0;
     for (size_t i = 0; i < count; i++) {
         size_t pos = lines.size;
-        buf_printf(&lines, "%s %d %lld\n", entries[i].topic, entries[i].partition,
-                   (long long)entries[i].offset);
+        buf_put(&lines, entries[i].topic, strlen(entries[i].topic));
+        buf_put_u8(&lines, ' ');
+        buf_put_decimal(&lines, entries[i].partition);
+        buf_put_u8(&lines, ' ');
+        buf_put_decimal(&lines, entries[i].offset);
+        buf_put_u8(&lines, '\n');
         if (entries[i].offset == 0)
             continue;
         buf_put_u8(&copy, MARK);

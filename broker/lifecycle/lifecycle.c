@@ -109,6 +109,7 @@ static void finish(struct registration *registration)
               (long long)registration->replicas->broker_epoch);
     raft_resign(&registration->quorum->raft, env_now(registration->runtime->env));
     registration->parting = true;
+    registration->replicas->backlog.stopping = true;
     again_in(registration, PARTING_MS);
 }
 

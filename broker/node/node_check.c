@@ -13,6 +13,7 @@ void node_check(const struct node *node)
     peers_check(&node->peers);
     security_check(&node->auth);
     quorum_check(&node->quorum);
+    backlog_check(&node->replicas);
     replication_check(&node->replication);
     lifecycle_check(&node->registration);
     api_check(node->apis);

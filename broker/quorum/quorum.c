@@ -378,6 +378,9 @@ static void complete_waits(struct quorum *quorum)
         bool committed = !lost && quorum->raft.high_watermark >= wait->offset;
         if (!lost && (!committed || (now < wait->spread_until_ms && !is_spread(quorum, wait->offset))))
             continue;
+        /* A client that creates topic after topic must not get ahead of the disk. */
+        if (committed && wait->spread_until_ms && backlog_has_work_below(quorum->replicas, wait->offset))
+            continue;
         list_unlink(link);
         wait->done(wait, committed);
     }

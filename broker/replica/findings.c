@@ -291,6 +291,7 @@ enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why
     struct finding finding = {.replicas = replicas, .trusted = true};
     list_init(&replicas->touched);
     list_init(&replicas->isr_queue);
+    backlog_init(replicas);
     scrubbing_init(replicas);
     shards_init(&replicas->shards);
     shards_configure(&replicas->shards, replicas->settings, env_cores(replicas->env));

@@ -49,22 +49,32 @@ static int64_t known_watermark(const struct log_dir *dir, const char *name, cons
     return watermark < log->end_offset ? watermark : log->end_offset;
 }
 
+/* Until partition_configure(). */
+static const struct plog_config initial_config = {.segment_bytes = 1 << 30,
+                                                  .segment_ms = INT64_MAX,
+                                                  .index_interval_bytes = 4096,
+                                                  .segment_index_bytes = 10 << 20,
+                                                  .retention_ms = -1,
+                                                  .retention_bytes = -1};
+
+struct plog *replica_open_new_log(struct disk *disk, const char *path)
+{
+    static const struct logger silent;
+    struct plog *log;
+    struct plog_how how = {.disk = disk, .logger = &silent, .dir = path, .config = &initial_config};
+    return plog_open(&how, &log) ? NULL : log;
+}
+
 struct opened_log replica_open_log(const struct log_dir *dir, const char *name, bool clean,
                                    const struct logger *logger)
 {
     char path[SEGMENT_PATH_MAX];
     struct plog *log;
     snprintf(path, sizeof path, "%s/%s", dir->path, name);
-    struct plog_config config = {.segment_bytes = 1 << 30,
-                                 .segment_ms = INT64_MAX,
-                                 .index_interval_bytes = 4096,
-                                 .segment_index_bytes = 10 << 20,
-                                 .retention_ms = -1,
-                                 .retention_bytes = -1};
     struct plog_how how = {.disk = dir->disk,
                            .logger = logger,
                            .dir = path,
-                           .config = &config,
+                           .config = &initial_config,
                            .recovery_point = log_dir_offset(dir, CHECKPOINT_RECOVERY, name, 0),
                            .start_offset = log_dir_offset(dir, CHECKPOINT_START, name, 0),
                            .clean = clean};
@@ -172,6 +182,7 @@ void partition_begin_log(struct partition *partition, bool anew)
     if (!err && is_new)
         err = replicas_forget_name(partition->replicas, dir, name);
     partition->is_new = err != OK;
+    partition->created = is_new && !partition->former;
     /* The id is there before the first record, or a crash would leave a log without an owner. */
     if (!err)
         err = dir->disk->ops->make_dir(dir->disk, path);
@@ -206,7 +217,8 @@ void partition_reopen(struct partition *partition)
     partition_tell_role(partition);
 }
 
-void partition_close(struct partition *partition)
+/* Returns its log, which the caller closes; NULL: it had none. */
+static struct plog *close_but_log(struct partition *partition)
 {
     struct replicas *replicas = partition->replicas;
     partition->role = PARTITION_IDLE;
@@ -224,11 +236,19 @@ void partition_close(struct partition *partition)
     struct partition_key key = {partition->topic_id, partition->index};
     map_remove(&replicas->partitions, &key, sizeof key);
     partition->dir->partition_count--;
-    partition_close_log(partition);
+    struct plog *log = partition_release_log(partition);
     traffic_leave(&replicas->traffics, str_of(partition->topic));
     mem_free(partition->former);
     mem_free(partition->topic);
     mem_free(partition);
+    return log;
+}
+
+void partition_close(struct partition *partition)
+{
+    struct plog *log = close_but_log(partition);
+    if (log)
+        plog_close(log);
 }
 
 enum err replicas_rename_aside(struct replicas *replicas, struct log_dir *dir, const char *name,
@@ -334,11 +354,17 @@ static void put_away(struct partition *partition, bool keep)
     snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
     if (partition->former && !keep)
         replicas_remove_later(replicas, partition->former, 0);
-    partition_close(partition);
+    struct plog *log = close_but_log(partition);
     replicas_note_gone(replicas, name);
     /* Or it would be noted again when the name comes back, each time with its syncs. */
     log_dir_forget(dir, name);
     map_remove_str(&replicas->wanted_dirs, str_of(name));
+    if (!keep && !backlog_admit(replicas)) {
+        backlog_add_deletion(replicas, dir, name, log);
+        return;
+    }
+    if (log)
+        plog_close(log);
     if (!dir->failed)
         replicas_set_aside(replicas, dir, name, keep);
 }

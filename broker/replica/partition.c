@@ -165,15 +165,23 @@ bool partition_waits_in_vain(const struct partition *partition)
            env_now(partition->replicas->env) - partition->flushing_ms > partition->replicas->lag_ms;
 }
 
-void partition_close_log(struct partition *partition)
+struct plog *partition_release_log(struct partition *partition)
 {
-    if (!partition->log)
-        return;
+    struct plog *log = partition->log;
+    if (!log)
+        return NULL;
     partition_stop_move(partition);
     compaction_leave(partition);
     scrubbing_stop_reading(partition);
-    plog_close(partition->log);
     partition->log = NULL;
+    return log;
+}
+
+void partition_close_log(struct partition *partition)
+{
+    struct plog *log = partition_release_log(partition);
+    if (log)
+        plog_close(log);
 }
 
 void partition_tell_role(struct partition *partition)

@@ -94,6 +94,7 @@ struct partition {
     bool replaced;    /* It was offline, and no disk of this process had it. */
     bool dropped;     /* Deleted or reassigned while this broker was down: see strays.h. */
     bool is_new;      /* Then it is to be begun, and not opened. */
+    bool created;     /* This process has created its directory, and it replaces no other log. */
     uint64_t number;  /* Unique: tells a job whether its partition is still the same. */
     char *topic;
     struct uuid topic_id;

@@ -35,6 +35,12 @@ struct log_dir *replicas_emptiest_dir(const struct replicas *replicas)
     return best;
 }
 
+struct log_dir *replicas_choose_dir(const struct replicas *replicas, const char *topic, int32_t index)
+{
+    struct log_dir *wanted = replicas_wanted_dir(replicas, topic, index);
+    return wanted ? wanted : replicas_emptiest_dir(replicas);
+}
+
 struct log_dir *replicas_failed_dir(const struct replicas *replicas)
 {
     for (size_t i = 0; i < replicas->dirs.count; i++)

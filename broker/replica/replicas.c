@@ -18,12 +18,23 @@ struct partition *replicas_find_named(const struct replicas *replicas, struct st
     return found ? replicas_find(replicas, found->id, index) : NULL;
 }
 
+const struct topic *replicas_assigned_topic(const struct replicas *replicas, struct uuid topic_id,
+                                            int32_t index)
+{
+    const struct topic *topic = image_topic_by_id(replicas->settings->image, topic_id);
+    return topic && index >= 0 && index < topic->partition_count &&
+                   ids_has(&topic->partitions[index].replicas, replicas->node_id)
+               ? topic
+               : NULL;
+}
+
 void replicas_free(struct replicas *replicas)
 {
     struct partition *partition;
     replicas->on_role = NULL;
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
         partition_close(partition);
+    backlog_free(replicas);
     replicas_stop_jobs(replicas);
     shards_free(&replicas->shards);
     map_free(&replicas->partitions);
@@ -54,10 +65,21 @@ static struct partition *create_missing(struct replicas *replicas, const struct 
     return partition;
 }
 
+static struct partition *create_empty(struct replicas *replicas, struct log_dir *dir,
+                                      const struct topic *topic, int32_t index, struct plog *log)
+{
+    struct partition *partition = partition_add(replicas, dir, str_of(topic->name), topic->id, index);
+    partition->replaced = ids_has(&topic->partitions[index].offline, replicas->node_id);
+    if (log)
+        partition->created = partition_take_log(partition, (struct opened_log){.log = log}) == OK;
+    else
+        partition_begin_log(partition, true);
+    return partition;
+}
+
 static struct partition *create(struct replicas *replicas, const struct topic *topic, int32_t index)
 {
-    struct log_dir *wanted = replicas_wanted_dir(replicas, topic->name, index);
-    struct log_dir *dir = wanted ? wanted : replicas_emptiest_dir(replicas),
+    struct log_dir *dir = replicas_choose_dir(replicas, topic->name, index),
                    *failed = replicas_failed_dir(replicas);
     /* What is missing after a start may lie where nobody can look: an empty log must not take its place. */
     const struct meta_partition *state = &topic->partitions[index];
@@ -68,12 +90,7 @@ static struct partition *create(struct replicas *replicas, const struct topic *t
     if (!dir)
         return NULL;
     struct partition *partition = create_missing(replicas, topic, index);
-    if (partition)
-        return partition;
-    partition = partition_add(replicas, dir, str_of(topic->name), topic->id, index);
-    partition->replaced = ids_has(&topic->partitions[index].offline, replicas->node_id);
-    partition_begin_log(partition, true);
-    return partition;
+    return partition ? partition : create_empty(replicas, dir, topic, index, NULL);
 }
 
 void partition_lead(struct partition *partition)
@@ -92,18 +109,10 @@ void partition_lead(struct partition *partition)
     isr_set(&partition->isr, &partition->state, replicas->node_id, new_epoch, env_now(replicas->env));
 }
 
-void replicas_update(struct replicas *replicas, const struct meta_partition *state)
+static void take_state(struct partition *partition, const struct meta_partition *state)
 {
-    const struct topic *topic = image_topic_by_id(replicas->settings->image, state->topic_id);
-    struct partition *partition = replicas_find(replicas, state->topic_id, state->index);
-    if (!ids_has(&state->replicas, replicas->node_id)) {
-        if (partition)
-            partition_remove(partition);
-        return;
-    }
-    if (!partition)
-        partition = create(replicas, topic, state->index);
-    if (!partition || partition->state.partition_epoch > state->partition_epoch)
+    struct replicas *replicas = partition->replicas;
+    if (partition->state.partition_epoch > state->partition_epoch)
         return;
     bool same_leader =
         partition->state.leader == state->leader && partition->state.leader_epoch == state->leader_epoch;
@@ -135,6 +144,36 @@ void replicas_update(struct replicas *replicas, const struct meta_partition *sta
     replicas->logs_untold |= !known && meta_needs_logs(state);
     if (!same_leader || renewed)
         partition_tell_role(partition);
+}
+
+void replicas_create_in(struct replicas *replicas, struct log_dir *dir, const struct topic *topic,
+                        int32_t index, struct plog *log)
+{
+    verify(replicas->settled);
+    verify(!replicas_find(replicas, topic->id, index));
+    struct partition *partition = create_empty(replicas, dir, topic, index, log);
+    take_state(partition, &topic->partitions[index]);
+    /* AlterReplicaLogDirs may have arrived since `dir` was chosen. */
+    struct log_dir *wanted = replicas_wanted_dir(replicas, topic->name, index);
+    if (wanted && wanted != dir && partition->log && !dir->failed)
+        partition_start_move(partition, wanted);
+}
+
+void replicas_update(struct replicas *replicas, const struct meta_partition *state)
+{
+    const struct topic *topic = image_topic_by_id(replicas->settings->image, state->topic_id);
+    struct partition *partition = replicas_find(replicas, state->topic_id, state->index);
+    if (!ids_has(&state->replicas, replicas->node_id)) {
+        if (partition)
+            partition_remove(partition);
+        return;
+    }
+    if (!partition && backlog_admit(replicas))
+        partition = create(replicas, topic, state->index);
+    else if (!partition)
+        backlog_add_creation(replicas, state->topic_id, state->index);
+    if (partition)
+        take_state(partition, state);
 }
 
 void replicas_topic_gone(struct replicas *replicas, const struct topic *topic)

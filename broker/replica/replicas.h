@@ -10,6 +10,7 @@
 #ifndef BROKER_REPLICA_REPLICAS_H
 #define BROKER_REPLICA_REPLICAS_H
 
+#include "broker/replica/backlog.h"
 #include "broker/replica/partition.h"
 #include "broker/replica/shards.h"
 #include "common/rate.h"
@@ -44,6 +45,15 @@ struct unclaimed { /* A directory that a start found and did not take as a repli
     struct uuid topic_id; /* Zero: it has none. Otherwise a directory of another name has the same. */
 };
 
+struct regular_pass { /* Over all partitions, once a second and in slices. */
+    size_t at;        /* For map_next(); 0: none is in progress. */
+    int64_t start_ms;
+    size_t producers;     /* Of the partitions visited so far. */
+    int checkpoints_left; /* Files that are still to be written after the last partition. */
+    bool slept;           /* The process was paused, so followers only seem to lag. */
+    bool cut_off;         /* No controller has answered for a session timeout. */
+};
+
 struct replicas {
     struct env *env;
     struct timers *timers;
@@ -55,6 +65,7 @@ struct replicas {
     VEC(struct log_dir *) dirs;
     struct log_dir *dir_apart; /* Of the metadata alone; NULL: that is in one of those. */
     struct map partitions;     /* Topic id and index -> struct partition. */
+    struct backlog backlog;
     struct traffics traffics;
     struct shards shards;
     struct list touched;
@@ -63,6 +74,7 @@ struct replicas {
         wanted_dirs;    /* "NAME-N" -> the directory where that replica should be, if anybody has said so. */
     struct map futures; /* Path -> directory: what tells of a move until it has begun anew. */
     struct timer regular, retention;
+    struct regular_pass pass;
     struct timer compaction; /* Looks for logs that should be compacted. */
     struct list compactions; /* That are under way. */
     struct scrubber scrubbers[SCRUB_KINDS];
@@ -123,6 +135,12 @@ struct partition *replicas_find_named(const struct replicas *replicas, struct st
 
 /* The metadata has a new state of a partition; the image is up to date. */
 void replicas_update(struct replicas *replicas, const struct meta_partition *state);
+/* Its topic, if the image assigns this partition to this broker; otherwise NULL. */
+const struct topic *replicas_assigned_topic(const struct replicas *replicas, struct uuid topic_id,
+                                            int32_t index);
+/* For backlog.c: adds a new replica in the state that the image has. Takes `log`; NULL: it is created. */
+void replicas_create_in(struct replicas *replicas, struct log_dir *dir, const struct topic *topic,
+                        int32_t index, struct plog *log);
 void replicas_topic_gone(struct replicas *replicas, const struct topic *topic);
 void replicas_configure(struct replicas *replicas, struct str topic); /* Null: all topics. */
 /* A broker is in service again: it may be in sync already, and would not say so twice. */
@@ -153,6 +171,8 @@ void replicas_save(struct replicas *replicas, int64_t ms);
 /* In which directory a replica should be that is here already, or comes some time (KIP-113). */
 void replicas_want_dir(struct replicas *replicas, const char *name, struct log_dir *dir);
 struct log_dir *replicas_wanted_dir(const struct replicas *replicas, const char *topic, int32_t index);
+/* For a new replica: the wanted one, or else the emptiest. NULL: all have failed. */
+struct log_dir *replicas_choose_dir(const struct replicas *replicas, const char *topic, int32_t index);
 struct log_dir *replicas_emptiest_dir(const struct replicas *replicas); /* NULL: all have failed. */
 struct log_dir *replicas_failed_dir(const struct replicas *replicas);   /* NULL: none has. */
 /* The device under a partition failed; what else is in the directory goes with it. */
@@ -185,6 +205,7 @@ bool partition_is_noted_beyond(const struct partition *partition, int64_t offset
 void replicas_note_gone(struct replicas *replicas, const char *name);
 NODISCARD enum err replicas_forget_name(struct replicas *replicas, struct log_dir *dir, const char *name);
 void replicas_remove_later(struct replicas *replicas, const char *path, int64_t delay_ms);
+void replicas_remove_garbage(struct replicas *replicas, int64_t now); /* Whatever is due. */
 void replicas_start_jobs(struct replicas *replicas);
 void replicas_stop_jobs(struct replicas *replicas);
 /* lookout.c */
@@ -228,6 +249,9 @@ struct opened_log {
  * node's own stands still. */
 struct opened_log replica_open_log(const struct log_dir *dir, const char *name, bool clean,
                                    const struct logger *logger);
+/* An empty log in the new directory `path`. On any thread, at any time. NULL: it failed; nothing is logged.
+ */
+struct plog *replica_open_new_log(struct disk *disk, const char *path);
 /* Yields its error. ERR_CORRUPT leaves the partition offline: replicas_update() says what comes of it. */
 enum err partition_take_log(struct partition *partition, struct opened_log opened);
 enum err partition_open_log(struct partition *partition); /* Both of these. */
@@ -265,6 +289,8 @@ void partition_close(struct partition *partition);
 void partition_tell_role(struct partition *partition); /* To whoever waits or works here. */
 void partition_reopen(struct partition *partition);    /* It was `waiting`. */
 void partition_close_log(struct partition *partition); /* It is offline from now on. */
+/* The same, but the caller closes the log that it returns; NULL: there was none. */
+struct plog *partition_release_log(struct partition *partition);
 /* Followers that the controller would take into the ISR. */
 void partition_able_replicas(const struct partition *partition, struct id_list *able);
 void partition_look_for_joiners(struct partition *partition);

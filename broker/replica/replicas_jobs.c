@@ -1,4 +1,4 @@
-/* replicas_jobs.c - the regular work on all partitions: flushes, checkpoints, retention, removals. */
+/* replicas_jobs.c - the regular work on all partitions: flushes, checkpoints, retention. */
 #include "broker/replica/replicas.h"
 
 #include <stdio.h>
@@ -83,109 +83,6 @@ void replicas_flush(struct replicas *replicas, struct partition *partition, bool
     replicas->env->ops->submit(replicas->env, &job->job);
 }
 
-/* ---- removing ---- */
-
-struct removal {
-    struct job job; /* First. */
-    struct replicas *replicas;
-    char *path;
-    enum err err;
-};
-
-struct names {
-    VEC(char *) list;
-};
-
-static void take_name(void *context, const char *name)
-{
-    vec_push(&((struct names *)context)->list, mem_copy_text(name, strlen(name)));
-}
-
-static void remove_work(struct job *job)
-{
-    struct removal *removal = (struct removal *)(void *)job;
-    struct disk *disk = removal->replicas->env->disk;
-    struct names names = {0};
-    /* A partition's directory has files only. */
-    removal->err = disk->ops->list(disk, removal->path, take_name, &names);
-    if (!removal->err) /* Or a power failure could give it its old name back, with half of its files. */
-        removal->err = plog_sync_parent(disk, removal->path);
-    for (size_t i = 0; i < names.list.count && !removal->err; i++) {
-        char path[SEGMENT_PATH_MAX + 256];
-        snprintf(path, sizeof path, "%s/%s", removal->path, names.list.items[i]);
-        removal->err = disk->ops->remove(disk, path);
-    }
-    for (size_t i = 0; i < names.list.count; i++)
-        mem_free(names.list.items[i]);
-    vec_free(&names.list);
-    if (!disk->ops->remove(disk, removal->path))
-        removal->err = OK;
-}
-
-/* What cannot be removed for another reason than want of a descriptor is tried again at the next start. */
-static void remove_done(struct job *job)
-{
-    enum { AGAIN_MS = 10000 };
-    struct removal *removal = (struct removal *)(void *)job;
-    if (err_may_pass(removal->err))
-        replicas_remove_later(removal->replicas, removal->path, AGAIN_MS);
-    mem_free(removal->path);
-    mem_free(removal);
-}
-
-void replicas_remove_later(struct replicas *replicas, const char *path, int64_t delay_ms)
-{
-    vec_push(&replicas->garbage, ((struct garbage){mem_copy_text(path, strlen(path)),
-                                                   env_now(replicas->env) + span_of(delay_ms)}));
-}
-
-/* One for each disk, and not that of its flushes. */
-static const void *removal_lane(const struct replicas *replicas, const char *path)
-{
-    for (size_t i = 0; i < replicas->dirs.count; i++) {
-        const struct log_dir *dir = replicas->dirs.items[i];
-        size_t size = strlen(dir->path);
-        if (strncmp(path, dir->path, size) == 0 && path[size] == '/')
-            return &dir->id;
-    }
-    return &replicas->garbage;
-}
-
-static void remove_garbage(struct replicas *replicas, int64_t now)
-{
-    size_t kept = 0;
-    for (size_t i = 0; i < replicas->garbage.count; i++) {
-        struct garbage *garbage = &replicas->garbage.items[i];
-        if (garbage->due_ms > now) {
-            replicas->garbage.items[kept++] = *garbage;
-            continue;
-        }
-        struct removal *removal = mem_zalloc(sizeof *removal);
-        /* With a topic a thousand of them come at once. */
-        removal->job = (struct job){
-            .work = remove_work, .done = remove_done, .lane = removal_lane(replicas, garbage->path)};
-        removal->replicas = replicas;
-        removal->path = garbage->path;
-        replicas->env->ops->submit(replicas->env, &removal->job);
-    }
-    replicas->garbage.count = kept;
-}
-
-void replicas_take_garbage(struct replicas *replicas, struct partition *partition)
-{
-    struct plog *log = partition->log;
-    int64_t delay = log->garbage.count ? topic_setting_int(replicas->settings, str_of(partition->topic),
-                                                           "file.delete.delay.ms")
-                                       : 0;
-    for (size_t i = 0; i < log->garbage.count; i++) {
-        /* What compaction has given up nobody ever read, and the disk may be full. */
-        bool unused = text_ends_with(log->garbage.items[i], ".cleaned.deleted");
-        replicas_remove_later(replicas, log->garbage.items[i], unused ? 0 : delay);
-        mem_free(log->garbage.items[i]);
-    }
-    log->garbage.count = 0;
-}
-
 /* ---- checkpoints ---- */
 
 /*
@@ -196,9 +93,10 @@ void replicas_take_garbage(struct replicas *replicas, struct partition *partitio
 static int64_t checkpoint_value(const struct partition *partition, enum checkpoint which)
 {
     char name[PARTITION_NAME];
-    snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
-    if (!partition->log)
+    if (!partition->log) {
+        snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
         return log_dir_offset(partition->dir, which, name, -1);
+    }
     switch (which) {
     case CHECKPOINT_RECOVERY: return partition->log->recovery_point;
     case CHECKPOINT_START: return partition->log->start_offset;
@@ -269,6 +167,22 @@ enum err replicas_checkpoint(struct replicas *replicas, bool sync)
     }
     replicas->checkpoint_due |= first != OK;
     return first;
+}
+
+/* One file of replicas_checkpoint(replicas, false) in each directory. */
+static void write_checkpoint(struct replicas *replicas, enum checkpoint which)
+{
+    entry_list entries = {0};
+    for (size_t i = 0; i < replicas->dirs.count; i++) {
+        struct log_dir *dir = replicas->dirs.items[i];
+        take_entries(replicas, dir, which, &entries);
+        enum err err = dir->failed ? OK : log_dir_checkpoint(dir, which, entries.items, entries.count, false);
+        if (which == CHECKPOINT_START)
+            dir->starts_unsaved = err || dir->failed;
+        replicas_note_failure(replicas, dir, err);
+        replicas->checkpoint_due |= err && err != ERR_IO;
+    }
+    vec_free(&entries);
 }
 
 void replicas_note_gone(struct replicas *replicas, const char *name)
@@ -400,57 +314,115 @@ static void look_for_slow_disk(const struct partition *partition, int64_t now)
               partition->index, (long long)(now - partition->flushed_ms));
 }
 
-static void each_second(struct timer *timer)
+/* An empty log has nothing to lose, and syncing thousands of new ones would hold up every other flush. */
+static bool has_files_to_sync(const struct partition *partition)
 {
-    struct replicas *replicas = container_of(timer, struct replicas, regular);
-    int64_t now = env_now(replicas->env);
-    /* Who was halted himself waits until the next time: whom he misses may have spoken long ago. */
-    bool slept = now - timer->at_ms > REGULAR_MS;
-    bool cut_off = !slept && now - replicas->answered_ms >
-                                 config_int(replicas->settings->config, "broker.session.timeout.ms");
-    struct partition *partition;
-    size_t producers = 0;
-    lookout_dirs(replicas);
-    for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
-        if (partition->waiting)
-            partition_reopen(partition);
-        replicas->offline_changed |= partition->damaged && partition_damage_is_news(partition);
-        if (!partition->log)
-            continue;
-        if (!list_empty(&partition->start_waits))
-            partition_touch(partition); /* A broker that is gone is not waited for. */
-        if (!slept) {
-            look_for_slow_disk(partition, now);
-            look_for_laggards(replicas, partition, now);
-        }
-        look_for_stuck(partition, cut_off);
-        lookout_if_written(partition, now / REGULAR_MS);
-        replicas_take_garbage(replicas, partition);
-        if (partition->former)
-            partition_judge_former(partition);
-        bool late = partition->log->recovery_point < partition->log->end_offset &&
-                    now - partition->flushed_ms >= partition->flush_after_ms;
-        if (late || partition->log->dirty.count || partition->log->behind)
-            replicas_flush(replicas, partition, partition->durable || late);
-        else if (partition->durable && partition->flushed_end < partition->log->end_offset)
-            partition_touch(partition);
-        producers += partition->log->producers.by_id.count;
-        if ((now / REGULAR_MS + partition->index) % IDLE_TURNS == 0) {
-            plog_close_idle(partition->log);
-            expiry_hurry(partition, now);
-        }
+    const struct plog *log = partition->log;
+    bool unused = partition->created && log->end_offset == 0 && log->cuts == 0;
+    return (log->dirty.count && !unused) || log->behind;
+}
+
+static void visit(struct partition *partition, struct regular_pass *pass, int64_t now)
+{
+    struct replicas *replicas = partition->replicas;
+    int64_t second = pass->start_ms / REGULAR_MS;
+    if (partition->waiting)
+        partition_reopen(partition);
+    replicas->offline_changed |= partition->damaged && partition_damage_is_news(partition);
+    if (!partition->log)
+        return;
+    if (!list_empty(&partition->start_waits))
+        partition_touch(partition); /* A broker that is gone is not waited for. */
+    if (!pass->slept) {
+        look_for_slow_disk(partition, now);
+        look_for_laggards(replicas, partition, now);
     }
-    expiry_measure(replicas, producers, now);
-    remove_garbage(replicas, now);
+    look_for_stuck(partition, pass->cut_off);
+    lookout_if_written(partition, second);
+    replicas_take_garbage(replicas, partition);
+    if (partition->former)
+        partition_judge_former(partition);
+    bool late = partition->log->recovery_point < partition->log->end_offset &&
+                now - partition->flushed_ms >= partition->flush_after_ms;
+    if (late || has_files_to_sync(partition))
+        replicas_flush(replicas, partition, partition->durable || late);
+    else if (partition->durable && partition->flushed_end < partition->log->end_offset)
+        partition_touch(partition);
+    pass->producers += partition->log->producers.by_id.count;
+    if (((uint64_t)second + partition->number) % IDLE_TURNS == 0) {
+        plog_close_idle(partition->log);
+        expiry_hurry(partition, now);
+    }
+}
+
+/* false: the pass is complete. If the map is compacted between two slices, some wait for the next pass. */
+static bool visit_slice(struct replicas *replicas, int64_t now)
+{
+    enum { VISITS_PER_STEP = 4 }; /* A visit costs far less than creating a replica. */
+    struct partition *partition;
+    struct slice slice = {0};
+    while (slice_take(&slice, replicas))
+        for (int i = 0; i < VISITS_PER_STEP; i++) {
+            if (!map_next(&replicas->partitions, &replicas->pass.at, &partition))
+                return false;
+            visit(partition, &replicas->pass, now);
+        }
+    return true;
+}
+
+/* false: some partitions are left for the next iteration. */
+static bool continue_pass(struct replicas *replicas, int64_t due_ms, int64_t now)
+{
+    struct regular_pass *pass = &replicas->pass;
+    if (pass->at == 0) {
+        *pass = (struct regular_pass){.start_ms = now};
+        lookout_dirs(replicas);
+    }
+    /* Who was halted himself waits until the next time: whom he misses may have spoken long ago. */
+    pass->slept |= now - due_ms > REGULAR_MS;
+    pass->cut_off = !pass->slept && now - replicas->answered_ms >
+                                        config_int(replicas->settings->config, "broker.session.timeout.ms");
+    if (visit_slice(replicas, now))
+        return false;
+    pass->at = 0;
+    expiry_measure(replicas, pass->producers, now);
+    replicas_remove_garbage(replicas, now);
     if (replicas->checkpoint_due &&
         now - replicas->checkpoint_ms >=
             config_int(replicas->settings->config, "replica.high.watermark.checkpoint.interval.ms")) {
         replicas->checkpoint_due = false;
         replicas->checkpoint_ms = now;
-        replicas_checkpoint(replicas, false);
-        prepare_recovery_points(replicas);
+        pass->checkpoints_left = CHECKPOINT_COUNT;
     }
-    timer_set(replicas->timers, timer, now + REGULAR_MS);
+    return true;
+}
+
+/* As many as fit into a slice. The recovery points come last, since their job syncs the log start offsets. */
+static void continue_checkpoints(struct replicas *replicas)
+{
+    struct regular_pass *pass = &replicas->pass;
+    _Static_assert(CHECKPOINT_RECOVERY == 0, "the countdown ends with the recovery points");
+    while (pass->checkpoints_left > 0) {
+        enum checkpoint which = (enum checkpoint)(--pass->checkpoints_left);
+        if (which == CHECKPOINT_RECOVERY)
+            prepare_recovery_points(replicas);
+        else
+            write_checkpoint(replicas, which);
+        if (replicas->partitions.count > (size_t)replicas->backlog.slice_max)
+            return;
+    }
+}
+
+static void each_second(struct timer *timer)
+{
+    struct replicas *replicas = container_of(timer, struct replicas, regular);
+    const struct regular_pass *pass = &replicas->pass;
+    int64_t now = env_now(replicas->env);
+    if (pass->checkpoints_left || continue_pass(replicas, timer->at_ms, now))
+        continue_checkpoints(replicas);
+    int64_t next_ms = pass->start_ms + REGULAR_MS;
+    bool is_complete = pass->at == 0 && pass->checkpoints_left == 0;
+    timer_set(replicas->timers, timer, !is_complete ? now + 1 : next_ms > now ? next_ms : now + REGULAR_MS);
 }
 
 enum { DAY_MS = 24 * 60 * 60 * 1000 };

@@ -111,21 +111,10 @@ bool strays_future_is_orphan(const struct replicas *replicas, const struct log_d
 
 /* ---- at a start ---- */
 
-/* Its topic, if the image assigns this partition to this broker. */
-static const struct topic *assigned_topic(const struct replicas *replicas, struct uuid topic_id,
-                                          int32_t index)
-{
-    const struct topic *topic = image_topic_by_id(replicas->settings->image, topic_id);
-    return topic && index >= 0 && index < topic->partition_count &&
-                   ids_has(&topic->partitions[index].replicas, replicas->node_id)
-               ? topic
-               : NULL;
-}
-
 static void note_dropped(struct replicas *replicas, struct uuid topic_id, int32_t index)
 {
     struct partition *partition = replicas_find(replicas, topic_id, index);
-    if (partition && assigned_topic(replicas, topic_id, index))
+    if (partition && replicas_assigned_topic(replicas, topic_id, index))
         partition->dropped = true;
 }
 
@@ -146,7 +135,7 @@ void strays_note_record(struct replicas *replicas, const struct meta_record *rec
 /* Of two names with the same topic id, the topic's own is the replica and the other one a copy. */
 static void prefer_own_name(struct replicas *replicas, const struct unclaimed *other)
 {
-    const struct topic *topic = assigned_topic(replicas, other->topic_id, other->index);
+    const struct topic *topic = replicas_assigned_topic(replicas, other->topic_id, other->index);
     struct partition *copy = replicas_find(replicas, other->topic_id, other->index);
     struct str name = {other->name, other->topic_size};
     if (!topic || !str_is(name, topic->name) || (copy && str_is(name, copy->topic))) {
@@ -163,7 +152,7 @@ static void prefer_own_name(struct replicas *replicas, const struct unclaimed *o
 static bool has_successor(const struct partition *partition)
 {
     const struct topic *topic = image_topic(partition->replicas->settings->image, str_of(partition->topic));
-    return topic && assigned_topic(partition->replicas, topic->id, partition->index);
+    return topic && replicas_assigned_topic(partition->replicas, topic->id, partition->index);
 }
 
 void strays_sort_out(struct replicas *replicas)
@@ -176,7 +165,7 @@ void strays_sort_out(struct replicas *replicas)
             prefer_own_name(replicas, other);
     }
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
-        if (assigned_topic(replicas, partition->topic_id, partition->index))
+        if (replicas_assigned_topic(replicas, partition->topic_id, partition->index))
             continue;
         if (has_bug(BUG_NAME_INHERITS) && has_successor(partition))
             continue;

@@ -271,6 +271,8 @@ void broker_start(struct machine *machine)
         gave_up(&broker->process, (char *)why.data);
     }
     if (!err) {
+        if (machine->world->plan.slice_max)
+            broker->node->replicas.backlog.slice_max = machine->world->plan.slice_max;
         broker->node->coordinators.last_epoch = (int16_t)machine->world->plan.last_epoch;
         broker->node->apis->produce.review_most = (size_t)machine->world->plan.unpack_max;
         broker->node->apis->produce.line.shard_bytes = (size_t)machine->world->plan.round_bytes;

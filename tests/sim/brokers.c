@@ -202,6 +202,15 @@ static void check_replicas(const struct world *world, const struct machine *mach
                        machine->host, state->partition_epoch, partition->topic, partition->index,
                        partition->state.partition_epoch);
     }
+    const struct topic *topic;
+    bool can_create = replicas_emptiest_dir(&node->replicas) != NULL;
+    for (size_t at = 0; can_create && map_next(&node->view.image->topics, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count; i++)
+            if (ids_has(&topic->partitions[i].replicas, node->runtime.id) &&
+                !replicas_find(&node->replicas, topic->id, i) &&
+                !backlog_has_creation(&node->replicas, topic->id, i))
+                world_fail(world, "M1", "%s neither has %s-%d nor is about to create it", machine->host,
+                           topic->name, i);
 }
 
 void brokers_watch(struct world *world, const struct machine *machine)

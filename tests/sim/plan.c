@@ -206,6 +206,13 @@ static void draw_cold(struct plan *plan, struct prng of)
     plan->cold_percent = prng_below(prng, 4) ? 0 : (int)PICK(5, 30, 100);
 }
 
+static void draw_slices(struct plan *plan, struct prng of)
+{
+    struct prng *prng = &of;
+    of.state ^= 0x736c696365;
+    plan->slice_max = (int)PICK(0, 1, 1, 3);
+}
+
 /* More often with transactions, which only a quarter of the seeds have. */
 static void draw_late(struct plan *plan, struct prng of)
 {
@@ -248,6 +255,7 @@ void plan_draw(struct plan *plan, struct prng *prng)
     draw_proofs(plan, *prng);
     draw_shards(plan, *prng);
     draw_cold(plan, *prng);
+    draw_slices(plan, *prng);
     draw_late(plan, *prng);
     draw_truncation(plan, *prng);
 }
@@ -311,6 +319,8 @@ void plan_print(const struct plan *plan, struct buf *out)
         buf_printf(out, "; codec=%d unpack=%lld", plan->codec, (long long)plan->unpack_max);
     if (plan->shards > 1)
         buf_printf(out, "; %d shards of %lld bytes", plan->shards, (long long)plan->round_bytes);
+    if (plan->slice_max)
+        buf_printf(out, "; slices of %d replicas", plan->slice_max);
     if (plan->takers)
         buf_printf(out, "; %d takers, lock=%d deliveries=%d", plan->takers, plan->lock_ms, plan->deliveries);
     if (plan->groups)

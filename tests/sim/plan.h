@@ -70,6 +70,8 @@ struct plan {
     int shards;          /* num.io.threads, if it is more than one... */
     int64_t round_bytes; /* ...and how much for each makes a round begin before the turn ends. */
 
+    int slice_max; /* Replicas that a node creates or deletes in one iteration; 0: the default. */
+
     int disks; /* Data directories of a node: one, or more. */
 
     bool trim; /* Records are deleted from the front: now and then by the administrator, and by these two. */
