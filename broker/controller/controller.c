@@ -3,6 +3,16 @@
 
 enum { PRODUCER_ID_BLOCK_MAX = 1000000 };
 
+static void count_look(struct controller *controller, uint64_t look, int change)
+{
+    intptr_t count = (intptr_t)map_get_int(&controller->looks, (int64_t)look) + change;
+    verify(count >= 0);
+    if (count)
+        map_put_int(&controller->looks, (int64_t)look, (void *)count);
+    else
+        map_remove_int(&controller->looks, (int64_t)look);
+}
+
 struct controller *controller_new(const struct image *image, const struct config *config, int32_t node_id,
                                   const struct logger *logger, uint64_t seed, int64_t now_ms)
 {
@@ -25,6 +35,9 @@ struct controller *controller_new(const struct image *image, const struct config
         live->wants_shutdown = broker->info.in_shutdown;
         map_put_int(&controller->live, live->id, live);
     }
+    const struct topic *topic;
+    for (size_t at = 0; map_next(&image->topics, &at, &topic);)
+        count_look(controller, topic->look, 1);
     return controller;
 }
 
@@ -38,6 +51,7 @@ void controller_free(struct controller *controller)
         mem_free(live);
     }
     map_free(&controller->live);
+    map_free(&controller->looks);
     buf_free(&controller->decided.records);
     image_free(controller->image);
     mem_free(controller);
@@ -52,6 +66,10 @@ void controller_decide(struct controller *controller, const struct meta_record *
                                                           .key = {NULL, -1},
                                                           .value = {value.data, (int32_t)value.size}});
     buf_free(&value);
+    if (record->type == META_TOPIC)
+        count_look(controller, topic_look(record->topic.name), 1);
+    if (record->type == META_TOPIC_GONE)
+        count_look(controller, image_topic_by_id(controller->image, record->topic.id)->look, -1);
     image_apply(controller->image, record);
     controller->image->next_offset++;
 }

@@ -55,6 +55,7 @@ struct controller {
     int64_t session_ms;
     int64_t hang_ms; /* broker.hang.timeout.ms; 0: only whole sessions count. */
     struct map live;
+    struct map looks;            /* topic_look() -> how many topics of the image have it. */
     struct batch_writer decided; /* Records of the operation in hand. */
     bool review_due;             /* A setting may have changed that says who may lead. */
     unsigned retired_told;       /* A bit for each setting that controller_tell_retired() has named. */

@@ -17,6 +17,8 @@ static struct topic *look_alike(const struct controller *controller, struct str 
     if (!memchr(name.data, '.', (size_t)name.size) && !memchr(name.data, '_', (size_t)name.size))
         return NULL;
     uint64_t look = topic_look(name);
+    if (!map_get_int(&controller->looks, (int64_t)look))
+        return NULL;
     for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);) {
         size_t i = 0;
         if (topic->look != look)
@@ -221,26 +223,46 @@ static void create(struct controller *controller, const struct create_topics_req
               "topic=%.*s partitions=%d replicas=%d", STR_ARG(asked->name), plan->partitions, plan->replicas);
 }
 
-/* Its settings as they will be, for clients that show what they have made. */
-static void put_configs(const struct controller *controller, const struct create_topics_request_topic *asked,
-                        struct arena *arena, struct create_topics_response_topic *result)
+/* The configs of a topic that overrides none, in the order of topic_options. */
+static struct create_topics_response_config *default_configs(const struct controller *controller,
+                                                             struct arena *arena)
 {
-    wire_array(arena, &result->configs, create_topics_response_config, (int32_t)topic_option_count);
+    struct create_topics_response_topic plain = {0};
+    wire_array(arena, &plain.configs, create_topics_response_config, (int32_t)topic_option_count);
     for (size_t i = 0; i < topic_option_count; i++) {
         const struct topic_option *option = &topic_options[i];
-        struct create_topics_response_config *out = &result->configs.items[i];
+        struct create_topics_response_config *out = &plain.configs.items[i];
         char number[NUMBER_TEXT];
         out->name = str_of(option->name);
-        out->value = STR_NULL;
-        for (int32_t own = 0; own < asked->configs.count; own++)
-            if (str_eq(asked->configs.items[own].name, out->name))
-                out->value = asked->configs.items[own].value;
-        out->config_source = SETTING_TOPIC;
-        if (out->value.size >= 0)
-            continue;
         out->value =
             arena_str(arena, str_of(topic_setting(&controller->settings, STR(""), option->name, number)));
         out->config_source = (int8_t)topic_default_source(&controller->settings, option);
+    }
+    return plain.configs.items;
+}
+
+/* Its settings as they will be, for clients that show what they have made. Topics share `defaults`. */
+static void put_configs(struct create_topics_response_config *defaults,
+                        const struct create_topics_request_topic *asked, struct arena *arena,
+                        struct create_topics_response_topic *result)
+{
+    result->configs.items = defaults;
+    result->configs.count = (int32_t)topic_option_count;
+    if (asked->configs.count <= 0)
+        return;
+    result->configs.items = arena_alloc(arena, topic_option_count * sizeof *defaults);
+    memcpy(result->configs.items, defaults, topic_option_count * sizeof *defaults);
+    for (int32_t own = 0; own < asked->configs.count; own++) {
+        const struct create_topics_request_config *config = &asked->configs.items[own];
+        const struct topic_option *option = topic_option(config->name);
+        if (!option)
+            continue;
+        struct create_topics_response_config *out = &result->configs.items[option - topic_options];
+        *out = defaults[option - topic_options];
+        if (config->value.size >= 0) {
+            out->value = config->value;
+            out->config_source = SETTING_TOPIC;
+        }
     }
 }
 
@@ -289,7 +311,6 @@ static int16_t create_topic(struct controller *controller, const struct create_t
         result->topic_config_error_code = KE_TOPIC_AUTHORIZATION_FAILED;
         return KE_NONE;
     }
-    put_configs(controller, asked, arena, result);
     result->num_partitions = plan.partitions;
     result->replication_factor = (int16_t)plan.replicas;
     return KE_NONE;
@@ -310,6 +331,7 @@ void controller_create_topics(struct controller *controller, const struct create
                               struct arena *arena, struct create_topics_response *response)
 {
     bool excessive = is_excessive(controller, request);
+    struct create_topics_response_config *defaults = default_configs(controller, arena);
     struct map times = {0}; /* How often each name is there. */
     wire_array(arena, &response->topics, create_topics_response_topic, request->topics.count);
     for (int32_t i = 0; i < request->topics.count; i++)
@@ -326,6 +348,8 @@ void controller_create_topics(struct controller *controller, const struct create
         if (result->error_code) {
             result->num_partitions = result->replication_factor = -1;
             result->configs.count = 0;
+        } else if (!result->topic_config_error_code) {
+            put_configs(defaults, &request->topics.items[i], arena, result);
         }
     }
     map_free(&times);
