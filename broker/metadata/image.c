@@ -70,8 +70,11 @@ static void apply_partition(struct image *image, const struct meta_partition *pa
     struct topic *topic = own_topic(image, partition->topic_id);
     verify(partition->index >= 0 && partition->index <= topic->partition_count);
     if (partition->index == topic->partition_count) {
-        topic->partitions = mem_grow(topic->partitions, &topic->partition_cap,
-                                     (size_t)topic->partition_count + 1, sizeof *topic->partitions);
+        size_t count = (size_t)topic->partition_count + 1;
+        if (count > topic->partition_cap) { /* Not by mem_grow(): many topics have only one partition. */
+            topic->partition_cap = 2 * count - 1;
+            topic->partitions = mem_realloc(topic->partitions, topic->partition_cap * sizeof *partition);
+        }
         topic->partition_count++;
         image->partition_count++;
     }

@@ -370,6 +370,16 @@ static bool visit_slice(struct replicas *replicas, int64_t now)
     return true;
 }
 
+/* While the backlog's job works in a log directory, writing a file there can block for as long as it does. */
+static bool is_checkpoint_due(const struct replicas *replicas, int64_t now)
+{
+    enum { POSTPONE_MS_MAX = 30000 };
+    int64_t late_ms =
+        now - replicas->checkpoint_ms -
+        span_of(config_int(replicas->settings->config, "replica.high.watermark.checkpoint.interval.ms"));
+    return replicas->checkpoint_due && late_ms >= (replicas->backlog.job ? POSTPONE_MS_MAX : 0);
+}
+
 /* false: some partitions are left for the next iteration. */
 static bool continue_pass(struct replicas *replicas, int64_t due_ms, int64_t now)
 {
@@ -387,9 +397,7 @@ static bool continue_pass(struct replicas *replicas, int64_t due_ms, int64_t now
     pass->at = 0;
     expiry_measure(replicas, pass->producers, now);
     replicas_remove_garbage(replicas, now);
-    if (replicas->checkpoint_due &&
-        now - replicas->checkpoint_ms >=
-            config_int(replicas->settings->config, "replica.high.watermark.checkpoint.interval.ms")) {
+    if (is_checkpoint_due(replicas, now)) {
         replicas->checkpoint_due = false;
         replicas->checkpoint_ms = now;
         pass->checkpoints_left = CHECKPOINT_COUNT;

@@ -12,9 +12,12 @@ struct portion {        /* What an answer has for one partition. */
 /* Mostly one of the two has heard of a new epoch a moment before the other. */
 static void try_again(struct fetched *fetched)
 {
+    /* The leader of a new partition may have thousands to create before it: see replica/backlog.h. */
+    const struct partition *partition = fetched->partition;
+    int retry_ms_max = partition->created && partition->log->end_offset == 0 ? 8 * RETRY_MS : RETRY_MS;
     fetched->retry_ms = fetched->retry_ms ? fetched->retry_ms * 2 : RETRY_FIRST_MS;
-    if (fetched->retry_ms > RETRY_MS)
-        fetched->retry_ms = RETRY_MS;
+    if (fetched->retry_ms > retry_ms_max)
+        fetched->retry_ms = retry_ms_max;
     fetched_pause(fetched, fetched->retry_ms);
 }
 

@@ -101,8 +101,8 @@ def measure(cluster: Cluster, request: Callable[[list], dict], batches: list[lis
     sent, latencies_ms = pipe.recv()
     producer.join()
     assert len(latencies_ms) == sent, "%d of %d records were acknowledged" % (len(latencies_ms), sent)
-    events = [now - then for now, then in zip(count_events(cluster), before)]
-    return dict(zip(COLUMNS, (*costs, *events, latencies_ms[sent * 99 // 100], latencies_ms[-1])))
+    events = [now - then for now, then in zip(count_events(cluster), before, strict=True)]
+    return dict(zip(COLUMNS, (*costs, *events, latencies_ms[sent * 99 // 100], latencies_ms[-1]), strict=True))
 
 
 def run(cluster: Cluster, partitions: int, per_topic: int) -> dict[str, Figures]:
