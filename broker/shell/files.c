@@ -4,6 +4,7 @@
 
 #include "broker/shell/file_cache.h"
 #include "broker/shell/lookup.h"
+#include "broker/shell/prefetch.h"
 #include "common/mem.h"
 
 #include <dirent.h>
@@ -28,6 +29,7 @@
 struct shell_file {
     struct file file; /* First. */
     struct cached_file *cached;
+    struct prefetch prefetch;
 };
 
 static enum err kind_of(int error)
@@ -57,6 +59,11 @@ static enum err err_of(int error)
 struct cached_file *shell_file_cached(struct file *file)
 {
     return ((struct shell_file *)(void *)file)->cached;
+}
+
+struct prefetch *shell_file_prefetch(struct file *file)
+{
+    return &((struct shell_file *)(void *)file)->prefetch;
 }
 
 static int acquire(struct file *file)
@@ -168,7 +175,10 @@ static bool file_peek(struct file *file, int64_t pos, void *data, size_t size)
 static bool file_is_cold(struct file *file, int64_t pos)
 {
     char byte;
-    return read_without_waiting(file, pos, &byte, 1) < 0 && errno == EAGAIN;
+    bool cold = read_without_waiting(file, pos, &byte, 1) < 0 && errno == EAGAIN;
+    if (cold)
+        shell_file_prefetch(file)->missed = true;
+    return cold;
 }
 
 static void file_reserve(struct file *file, int64_t pos, int64_t size)

@@ -78,7 +78,8 @@ void shell_host_name(struct env *env, char *name, size_t size);
 int shell_bind(const char *host, int port);
 
 /* Is this piece of a file in memory? Otherwise it is fetched, and the socket reports SOCKET_WRITE then. */
-bool shell_file_is_near(struct socket *socket, struct file *file, int64_t pos, size_t size);
+bool shell_file_is_near(struct socket *socket, struct file *file, int64_t pos, size_t size,
+                        size_t total); /* What is left to send from `pos` on; see prefetch.h. */
 
 /* crew.c */
 struct crew *crew_new(void);

@@ -1,6 +1,7 @@
 /* sockets.c - TCP behind common/env.h. */
 #define _GNU_SOURCE
 #include "broker/shell/file_cache.h"
+#include "broker/shell/prefetch.h"
 #include "broker/shell/resolver.h"
 #include "broker/shell/send_file.h"
 #include "broker/shell/shell.h"
@@ -111,21 +112,11 @@ static void note_if_unreadable(struct file *file, ssize_t got)
 
 static void warm_up(struct job *job)
 {
-    enum { PAGE = 4096 };
     struct warming *warming = (struct warming *)(void *)job;
-    int fd = file_cache_acquire(shell_file_cached(warming->file));
-    char byte;
-    warming->failed = fd < 0;
-    if (fd < 0)
-        return;
-    readahead(fd, warming->pos, warming->size);
-    for (size_t at = 0; at < warming->size + PAGE && !warming->failed; at += PAGE) {
-        ssize_t got =
-            pread(fd, &byte, 1, warming->pos + (int64_t)(at < warming->size ? at : warming->size - 1));
-        warming->failed = got != 1;
-        note_if_unreadable(warming->file, got);
-    }
-    file_cache_release(shell_file_cached(warming->file));
+    int error = prefetch_range(warming->file, warming->pos, warming->size);
+    warming->failed = error != 0;
+    if (error == EIO)
+        __atomic_store_n(&warming->file->unreadable, true, __ATOMIC_RELAXED);
 }
 
 static void warmed_up(struct job *job)
@@ -151,11 +142,12 @@ static const void *device_of(struct file *file)
 
 /* Old records may only be on the disk: then helpers fetch them, and the node serves everybody else meanwhile.
  */
-bool shell_file_is_near(struct socket *socket, struct file *file, int64_t pos, size_t size)
+bool shell_file_is_near(struct socket *socket, struct file *file, int64_t pos, size_t size, size_t total)
 {
     struct shell_socket *self = own(socket);
     if (self->warming)
         return false;
+    prefetch_on_send(self->shell->pool, file, pos, total);
     bool unreadable = self->unreadable;
     self->unreadable = false;
     if (unreadable || !(file->ops->is_cold(file, pos) || file->ops->is_cold(file, pos + (int64_t)size - 1)))
@@ -175,7 +167,7 @@ static int64_t socket_send_file(struct socket *socket, struct file *file, int64_
 {
     enum { AHEAD = 1024 * 1024 };
     size_t part = size < AHEAD ? size : AHEAD;
-    if (!shell_file_is_near(socket, file, pos, part))
+    if (!shell_file_is_near(socket, file, pos, part, size))
         return SOCKET_AGAIN;
     ssize_t sent = send_file(own(socket)->fd, shell_file_cached(file), pos, part);
     note_if_unreadable(file, sent);

@@ -364,7 +364,7 @@ static int64_t tls_send_file(struct socket *socket, struct file *file, int64_t p
     uint8_t record[RECORD_MAX];
     size_t total = 0, most = size < AHEAD_MAX ? size : AHEAD_MAX, got;
     int64_t result;
-    if (!may_write(self, &result) || !shell_file_is_near(self->below, file, pos, most))
+    if (!may_write(self, &result) || !shell_file_is_near(self->below, file, pos, most, size))
         return result;
     while (total < most) {
         size_t part = most - total < RECORD_MAX ? most - total : RECORD_MAX;
