@@ -7,6 +7,7 @@
 #include "protocol/record_iter.h"
 
 #include "protocol/kafka_error.h"
+#include "protocol/record_skim.h"
 
 enum { WINDOW = 8 * 1024 };
 static const char TOO_MUCH[] = "the decompressed records exceed the broker's size limit";
@@ -127,8 +128,8 @@ static void refuse(struct record_report *report, int16_t error, int32_t record, 
     bad->count++;
 }
 
-static void check_record(struct walker *w, const struct record_batch *batch, int32_t number,
-                         const struct record_rules *rules, struct record_report *report)
+/* Reads any record, also across windows. Sets w->broken if it is malformed. */
+static struct record_fields read_record(struct walker *w)
 {
     int64_t left = 10;
     left = next_varint(w, &left);
@@ -138,7 +139,6 @@ static void check_record(struct walker *w, const struct record_batch *batch, int
         w->broken = TOO_MUCH; /* Before all of it is unpacked, which takes its time. */
     skip(w, 1, &left);
     int64_t delta = next_number(w, &left, 64);
-    int64_t timestamp = (int64_t)((uint64_t)batch->base_timestamp + (uint64_t)delta);
     int64_t offset_delta = next_varint(w, &left);
     int64_t key = next_varint(w, &left);
     skip(w, key > 0 ? key : 0, &left);
@@ -155,14 +155,27 @@ static void check_record(struct walker *w, const struct record_batch *batch, int
         int64_t header_value = next_varint(w, &left);
         skip(w, header_value > 0 ? header_value : 0, &left);
     }
+    if (left != 0 && !w->broken)
+        w->broken = "a record is longer than its fields";
+    return (struct record_fields){.timestamp_delta = delta, .offset_delta = offset_delta, .key_size = key};
+}
+
+static void check_record(struct walker *w, const struct record_batch *batch, int32_t number,
+                         const struct record_rules *rules, struct record_report *report)
+{
+    struct record_fields fields;
+    const uint8_t *next = record_skim(w->at, w->end, &fields);
+    if (next)
+        w->at = next;
+    else
+        fields = read_record(w);
     if (w->broken)
         return;
-    if (left != 0)
-        w->broken = "a record is longer than its fields";
-    else if (offset_delta != number)
+    int64_t timestamp = (int64_t)((uint64_t)batch->base_timestamp + (uint64_t)fields.timestamp_delta);
+    if (fields.offset_delta != number)
         refuse(report, KE_INVALID_RECORD, number,
                "the offset deltas in the batch are not consecutive from 0");
-    else if (rules->keys_required && key < 0)
+    else if (rules->keys_required && fields.key_size < 0)
         refuse(report, KE_INVALID_RECORD, number, "a compacted topic requires every record to have a key");
     else if (timestamp != -1 && (timestamp < rules->min_timestamp || timestamp > rules->max_timestamp))
         refuse(report, KE_INVALID_TIMESTAMP, number,
