@@ -10,6 +10,7 @@
 #include "broker/server/log4j.h"
 #include "broker/server/settings.h"
 #include "broker/shell/file_cache.h"
+#include "broker/shell/heap.h"
 #include "broker/shell/locks.h"
 #include "broker/shell/relay.h"
 #include "broker/shell/tcp.h"
@@ -368,6 +369,7 @@ static void watch(struct process *process)
     event_add(&process->hangup, NULL);
     event_add(&process->term, NULL);
     event_add(&process->interrupt, NULL);
+    heap_raise_thresholds();
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* A write beyond `ulimit -f` fails then, and that is told. */
     process->spare_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
