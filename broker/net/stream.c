@@ -4,6 +4,7 @@
 enum { PARTS_AT_ONCE = 64, FIRST_CAP = 64 * 1024, LAST_MOST = 4 * 1024 * 1024 };
 /* Of one peer, before the others have their turn. */
 enum { READ_AT_ONCE = 128 * 1024, WRITTEN_AT_ONCE = 4 * 1024 * 1024 };
+enum { LARGE_READ_AT_ONCE = 1024 * 1024 }; /* Within a large frame, reading is only a copy. */
 enum { GATHERED_MAX = 16 * 1024 };
 
 void frame_free(struct frame *frame)
@@ -226,10 +227,14 @@ static void take_rest(struct stream *stream)
 
 static void read_all(struct stream *stream)
 {
-    size_t left = READ_AT_ONCE;
-    while (left > 0 && stream->socket && !stream->paused) {
+    size_t total = 0;
+    while (stream->socket && !stream->paused) {
         bool large = stream->partial && stream->partial->wanted - stream->partial->size > FIRST_CAP / 2 &&
                      stream->partial->cap;
+        size_t limit = large ? LARGE_READ_AT_ONCE : READ_AT_ONCE;
+        if (total >= limit)
+            return;
+        size_t left = limit - total;
         int64_t got;
         if (large) {
             got = read_into_frame(stream, left);
@@ -250,7 +255,7 @@ static void read_all(struct stream *stream)
             end(stream, ERR_CLOSED, 0);
             return;
         }
-        left -= (size_t)got;
+        total += (size_t)got;
         stream->moved += (uint64_t)got;
     }
 }

@@ -182,8 +182,9 @@ static void socket_want(struct socket *socket, int events)
     self->wanted = events;
     if (self->fd < 0 || self->connecting)
         return;
-    if (changed & SOCKET_READ)
-        await_read(self, events & SOCKET_READ);
+    /* Most pauses end in the same iteration, so on_read() removes the event only when it is in the way. */
+    if (changed & events & SOCKET_READ)
+        await_read(self, true);
     if ((changed & SOCKET_WRITE) && !self->warming)
         await_write(self, events & SOCKET_WRITE, NULL);
 }
@@ -267,7 +268,10 @@ static void on_read(evutil_socket_t fd, short what, void *context)
     struct shell_socket *self = context;
     (void)fd;
     (void)what;
-    self->socket.ready(&self->socket, SOCKET_READ);
+    if (self->wanted & SOCKET_READ)
+        self->socket.ready(&self->socket, SOCKET_READ);
+    else
+        await_read(self, false);
 }
 
 static void go_on(struct shell_socket *self);

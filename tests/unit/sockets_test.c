@@ -42,6 +42,39 @@ Test(sockets, one_that_is_reset_before_anybody_looks_was_connected)
     shell_free(&shell);
 }
 
+static void count_read(struct socket *socket, int events)
+{
+    *(int *)socket->owner += (events & SOCKET_READ) != 0;
+}
+
+Test(sockets, a_paused_socket_reports_no_data_and_does_not_keep_the_loop_awake)
+{
+    struct shell shell;
+    int pair[2], reads = 0;
+    cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
+    shell_init(&shell);
+    int idle_events = event_base_get_num_events(shell.base, EVENT_BASE_COUNT_ADDED);
+    struct socket *socket = shell_adopt(&shell, pair[0]);
+    socket->owner = &reads;
+    socket->ready = count_read;
+    socket->ops->want(socket, SOCKET_READ);
+    socket->ops->want(socket, 0);
+    cr_assert_eq(write(pair[1], "x", 1), 1);
+    shell_turn(&shell, 0);
+    cr_expect_eq(reads, 0);
+    cr_expect_eq(event_base_get_num_events(shell.base, EVENT_BASE_COUNT_ADDED), idle_events);
+    for (int expected = 1; expected <= 2;
+         expected++) { /* After the event was removed, and when it was not. */
+        socket->ops->want(socket, SOCKET_READ);
+        shell_turn(&shell, 0);
+        cr_expect_eq(reads, expected);
+        socket->ops->want(socket, 0);
+    }
+    socket->ops->close(socket);
+    close(pair[1]);
+    shell_free(&shell);
+}
+
 static int option_of(int fd, int name)
 {
     int value;
