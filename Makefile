@@ -188,7 +188,7 @@ faults: ## Inject disk errors into short scenarios, at COUNT=20 operations of ea
 
 # Of the commands, this one can be tested alone.
 UNIT_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(STATIC_ONLY),$(wildcard tests/unit/*.c broker/shell/*.c broker/server/*.c)) \
-	tests/sim/disk.c tests/bench/lab.c broker/cli/kafka/json.c broker/cli/kafka/text_file.c)
+	tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c broker/cli/kafka/json.c broker/cli/kafka/text_file.c)
 
 # The code of a test runs once, so optimising it takes longer than it saves.
 build/release/tests/unit/%_test.o: CFLAGS += -Og
@@ -202,7 +202,7 @@ $(B)/unit: $(UNIT_O) $(B)/libcairn.a
 
 # With MODE=fuzz clang's libFuzzer brings a main() that looks for new inputs; otherwise ours replays the known ones.
 FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/fuzz/*.c))
-FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/sim/disk.c tests/bench/lab.c \
+FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c \
 	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c) \
 	broker/shell/tls_name.c $(addprefix broker/cli/kafka/,json.c text_file.c dump.c dump_index.c system_records.c))
 
@@ -248,7 +248,7 @@ CROWD_O := $(CLIENT:%.c=build/release/%.o)
 build/release/crowd: build/release/tests/bench/crowd.o $(CROWD_O) build/release/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
 
-INSTRUCTIONS_O := $(patsubst %,build/release/tests/%.o,bench/instructions bench/lab bench/lab_disks sim/disk)
+INSTRUCTIONS_O := $(patsubst %,build/release/tests/%.o,bench/instructions bench/lab bench/lab_disks bench/lab_loops sim/disk)
 build/release/instructions: $(INSTRUCTIONS_O) build/release/libcairn.a
 	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
 

@@ -76,8 +76,8 @@ enum bug {
     BUG_STALE_SNAPSHOT,    /* I2: a producer snapshot beyond the truncation point survives it. */
     BUG_STALE_ABORTED,     /* I5: a transaction stays aborted after its marker was truncated. */
     BUG_HOLD_IGNORED,      /* I3: batches overtake one that a helper is still looking at. */
-    BUG_SHARD_GOES_ON,     /* I3: a shard goes on behind a batch that it had to leave to the node. */
-    BUG_LINE_OVERTAKES,    /* I3: who stood in line behind a batch goes on while a helper looks at it. */
+    BUG_POST_OVERTAKES,    /* I3: a message to another loop overtakes the one before it. */
+    BUG_POST_EPOCH_LOST,   /* P2: a read that is posted to another loop leaves its leader epoch behind. */
     BUG_GAP_ACCEPTED,      /* I4: any later sequence number is taken for the next one. */
     BUG_IDENTITY_UNSYNCED, /* S0: the file that says whose directory it is takes its place unsynced. */
     BUG_OWN_UNFLUSHED,     /* S1: with flush.messages=1 a leader counts what it has not flushed itself. */

@@ -5,8 +5,9 @@
  * and helper threads come through the tables below and through nothing else. broker/shell/ fills
  * them with Linux, tests/sim/ with a seeded world, and the node cannot tell the difference.
  *
- * THREAD: a node runs on one thread. Only `work` of a job runs elsewhere, and it may use nothing but
- * the job itself and files that the node leaves alone meanwhile; and that of a spread, while the node waits.
+ * THREAD: each event loop of a node has a thread and a struct env of its own (broker/loop/loops.h). Only
+ * `work` of a job runs elsewhere, and it may use nothing but the job itself and files that the node leaves
+ * alone meanwhile.
  */
 #ifndef COMMON_ENV_H
 #define COMMON_ENV_H
@@ -109,6 +110,7 @@ enum {
 };
 enum { SOCKET_AGAIN = -1, SOCKET_BROKEN = -2 }; /* Results of read and write besides counts. */
 
+struct env;
 struct socket;
 
 struct socket_ops {
@@ -122,6 +124,9 @@ struct socket_ops {
     void (*prefer)(struct socket *socket);
     /* How many of the packets that it has sent seem lost, modulo 2^32. It can fall. NULL: nobody counts. */
     uint32_t (*losses)(struct socket *socket);
+    /* With NULL it leaves its event loop, and reports nothing. Then another loop calls it with its own env.
+     */
+    void (*move)(struct socket *socket, struct env *to);
 };
 
 struct socket {
@@ -136,7 +141,7 @@ struct socket {
 
 struct job {
     void (*work)(struct job *job); /* On a helper thread; may block. */
-    void (*done)(struct job *job); /* Back on the node's thread. */
+    void (*done)(struct job *job); /* Back on the loop that submitted it. */
     struct job *next;              /* For the shell. */
     /*
      * An address that says what it may have to wait for, such as one disk. Only jobs with the same one are
@@ -145,15 +150,17 @@ struct job {
     const void *lane;
 };
 
-/* Work in pieces that have nothing to do with each other, for several threads at once. */
-struct spread {
-    /* Once for each piece. `thread` is below `threads`, and the same for no two calls at a time. */
-    void (*work)(struct spread *spread, size_t piece, int thread);
-    size_t pieces;
-    int threads; /* At most, with the node's own, which is number 0. */
+struct loop_body { /* What a data loop runs. */
+    /* After each batch of events. Yields when to call it again at the latest, by env_now(). */
+    int64_t (*settle)(struct loop_body *body);
 };
 
-struct env;
+struct loop_usage {
+    int64_t cpu_ns;     /* Of its thread, so far. */
+    int64_t longest_ns; /* Of its iterations in the last minute or two. */
+};
+
+enum { ENV_NO_LOOP = -1 };
 
 /* Whom a connection is meant for: it is protected as the listeners there want it. */
 enum remote {
@@ -163,9 +170,9 @@ enum remote {
     REMOTE_PORT = REMOTE_KINDS, /* Nobody: it only shows whether somebody listens. */
 };
 
-struct usage {               /* What the process costs the machine. */
-    int64_t start_ms;        /* Since 1970. */
-    int64_t cpu_ns, loop_ns; /* The latter of the node's own thread. */
+struct usage {        /* What the process costs the machine. */
+    int64_t start_ms; /* Since 1970. */
+    int64_t cpu_ns;
     int64_t resident_bytes, open_files, open_files_max;
     int64_t read_bytes, written_bytes; /* Of disks. */
 };
@@ -189,9 +196,20 @@ struct env_ops {
      * their done() is never called: what they wait for may never come. NULL: one after the other will do.
      */
     void (*finish)(struct env *env, struct job *const *jobs, size_t count, int64_t ms);
-    /* Returns when all pieces are done, in whatever order. NULL: one after the other will do. */
-    void (*spread)(struct env *env, struct spread *spread);
     int (*cores)(struct env *env); /* That the process may use. NULL: one. */
+
+    /* Data loops, numbered from 1. All NULL: there can be none. A new one is paused; NULL: it cannot start.
+     */
+    struct env *(*start_loop)(struct env *control, int number, struct loop_body *body);
+    /* job->done() runs on the loop `to`, after that of all jobs that `from` has posted to it before. */
+    void (*post)(struct env *from, struct env *to, struct job *job);
+    /* For the control loop. Returns when each of them stands still between two events. */
+    void (*pause_loops)(struct env *const *loops, size_t count);
+    void (*resume_loop)(struct env *loop);
+    int (*current_loop)(
+        struct env *env); /* Of the caller, once a loop was started: its number or ENV_NO_LOOP. */
+    /* Of the caller's loop, or a paused one. May be NULL. */
+    void (*loop_usage)(struct env *env, struct loop_usage *usage);
 };
 
 struct env {
@@ -230,13 +248,9 @@ static inline int env_cores(struct env *env)
     return env->ops->cores ? env->ops->cores(env) : 1;
 }
 
-static inline void env_spread(struct env *env, struct spread *spread)
+static inline int env_current_loop(struct env *env)
 {
-    bool alone = spread->threads == 1 || !env->ops->spread;
-    if (!alone)
-        env->ops->spread(env, spread);
-    for (size_t i = 0; alone && i < spread->pieces; i++)
-        spread->work(spread, i, 0);
+    return env->ops->current_loop ? env->ops->current_loop(env) : 0;
 }
 
 static inline int64_t env_wall(struct env *env)

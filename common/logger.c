@@ -136,6 +136,8 @@ static void put_fields(struct buf *out, bool json, const char *format, va_list a
 static bool has_room(const struct logger *logger)
 {
     enum { PER_SECOND = 50, SAVED_S = 100 };
+    if (env_current_loop(logger->env) > 0) /* What data loops log has limits of its own. */
+        return true;
     struct log_budget *budget = logger->budget;
     int64_t now = env_now(logger->env), left_out = budget->left_out;
     rate_set(&budget->rate, PER_SECOND, SAVED_S, now);

@@ -21,7 +21,6 @@
 /* clang-format off */
 const struct option inert_options[] = {
     DYNAMIC("background.threads", INT, "10", "Sizes Kafka's background thread pool. Cairn manages its background threads itself."),
-    DYNAMIC("num.replica.fetchers", INT, "1", "Replica fetchers run on the main thread."),
     INERT("queued.max.requests", INT, "500", "There is no request queue: requests are handled as they are read. See queued.max.request.bytes."),
     INERT("replication.quota.window.num", INT, "11", "The throttle applies continuously, not to an average over several windows."),
     INERT("alter.log.dirs.replication.quota.window.num", INT, "11", "The throttle applies continuously, not to an average over several windows."),

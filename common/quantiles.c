@@ -44,6 +44,16 @@ void quantiles_note(struct quantiles *quantiles, uint64_t value, int64_t now_ms)
     quantiles->sum += value;
 }
 
+void quantiles_add(struct quantiles *sum, struct quantiles *added, int64_t now_ms)
+{
+    turn(sum, now_ms);
+    turn(added, now_ms);
+    for (unsigned i = 0; i < QUANTILES_BUCKETS; i++)
+        sum->now[i] += added->now[i] + added->before[i];
+    sum->count += added->count;
+    sum->sum += added->sum;
+}
+
 uint64_t quantiles_at(struct quantiles *quantiles, double part, int64_t now_ms)
 {
     uint64_t total = 0, seen = 0;

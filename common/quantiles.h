@@ -20,6 +20,8 @@ struct quantiles {
 };
 
 void quantiles_note(struct quantiles *quantiles, uint64_t value, int64_t now_ms);
+/* To a sum that began as zeroes, all at one time. */
+void quantiles_add(struct quantiles *sum, struct quantiles *added, int64_t now_ms);
 /* 0 < part < 1. Yields 0 when there were no values lately. */
 uint64_t quantiles_at(struct quantiles *quantiles, double part, int64_t now_ms);
 

@@ -41,12 +41,13 @@ struct log_dir {
     bool clean;           /* The last process ended in order... */
     int64_t broker_epoch; /* ...under this registration; -1: not known. */
     bool failed;          /* The device failed: nothing in it is used any more. */
+    _Atomic bool failing; /* A data loop has seen it fail, and is telling the control loop. */
     bool cordoned;        /* It is to get no new replicas. */
     bool saving;          /* It is on its way to an orderly end. */
     bool preparing;       /* Its recovery points are on their way to the platter. */
     bool starts_unsaved;  /* The last checkpoints could not be written, */
     bool points_unsaved;  /* or the last with recovery points: those on disk may be too high. */
-    bool full;            /* No records are taken in until there is room again... */
+    _Atomic bool full;    /* No records are taken in until there is room again... */
     int64_t room;         /* ...for so many bytes. */
     int64_t reserve;      /* What records leave to others: see log_dir_measure(). */
     int64_t refused;      /* Bytes for which there was no room, until there is. */
@@ -86,7 +87,7 @@ NODISCARD enum err log_dir_adopt_checkpoint(struct log_dir *dir, enum checkpoint
  */
 void log_dir_measure(struct log_dir *dir);
 void log_dir_trim_ballast(struct log_dir *dir); /* Takes or drops it. Now and then, before measuring. */
-NODISCARD enum err log_dir_take_room(struct log_dir *dir, size_t size); /* ERR_FULL. For any shard. */
+NODISCARD enum err log_dir_take_room(struct log_dir *dir, size_t size); /* ERR_FULL. For any loop. */
 /*
  * For who needs some room to make more, like compaction. He stops where records do, or they would be refused
  * for him; but once they are, he may use half of what they have left, or most of the ballast. ERR_FULL: there

@@ -71,10 +71,12 @@ void log_dir_measure(struct log_dir *dir)
         free_bytes = ballast_size(dir);
     /* Once full it takes some more until there is room, or each record that is deleted would change it. */
     bool full = free_bytes <= reserve + (dir->full ? reserve / 8 : 0);
-    dir->room = free_bytes - reserve;
+    int64_t room = free_bytes - reserve;
+    __atomic_store_n(&dir->room, room, __ATOMIC_RELAXED);
     /* Records stop short of the reserve. But one giant among them does not make a disk full. */
-    full |= dir->room < dir->refused && dir->room < reserve;
-    dir->refused = full ? dir->refused : 0;
+    full |= room < __atomic_load_n(&dir->refused, __ATOMIC_RELAXED) && room < reserve;
+    if (!full)
+        __atomic_store_n(&dir->refused, 0, __ATOMIC_RELAXED);
     if (full != dir->full && !has_bug(BUG_FULL_UNTOLD))
         log_event(dir->logger, full ? LOG_ERROR : LOG_INFO, "storage",
                   full ? "a disk is full: writes to this log directory are rejected until space is freed"
@@ -98,9 +100,10 @@ enum err log_dir_take_room(struct log_dir *dir, size_t size)
 enum err log_dir_lend_room(struct log_dir *dir, int64_t size)
 {
     log_dir_measure(dir);
+    int64_t room = __atomic_load_n(&dir->room, __ATOMIC_RELAXED);
     if (dir->ballast == BALLAST_DROPPED) /* That is all there is, and it was kept for this. */
-        return size <= dir->room + dir->reserve - ballast_size(dir) / 4 ? OK : ERR_FULL;
+        return size <= room + dir->reserve - ballast_size(dir) / 4 ? OK : ERR_FULL;
     /* A leader stops just short of full when his followers get there first. */
-    bool is_tight = dir->full || dir->room <= dir->reserve / 8;
-    return size <= dir->room + (is_tight ? dir->reserve / 2 : 0) ? OK : ERR_FULL;
+    bool is_tight = dir->full || room <= dir->reserve / 8;
+    return size <= room + (is_tight ? dir->reserve / 2 : 0) ? OK : ERR_FULL;
 }

@@ -6,8 +6,10 @@
 #include "broker/api/common/envelope.h"
 #include "broker/api/common/quotas.h"
 #include "broker/api/requests.h"
+#include "broker/api/routing.h"
 #include "broker/controller/controller.h"
 #include "broker/net/forwarded.h"
+#include "broker/net/migration.h"
 #include "broker/quorum/quorum.h"
 #include "common/version.h"
 
@@ -85,23 +87,34 @@ bool api_must_wait(const struct request *last, int16_t key)
 {
     if (last->key == API_PRODUCE)
         return key != API_PRODUCE;
+    /* While it waits for other loops it is not counted, and the next ones would pass its quota too. */
+    struct api_common *common = api_common_of(last);
+    if (last->key == API_FETCH && !last->answered && !last->of_broker && common->loop->loops->started &&
+        request_quota(common, last, QUOTA_FETCH))
+        return true;
     return !last->conn->sender.id &&
            (key == API_LIST_OFFSETS || needs_controller(key) || needs_controller(last->key));
 }
 
-void api_on_request(struct request *request)
+static inline void handle(struct apis *all, const struct api *api, struct request *request)
 {
-    struct apis *all = container_of(api_common_of(request), struct apis, common);
-    const struct api *api = find_api(request->key);
-    bool from_controller = request->conn->controller, forwarded = needs_controller(request->key);
-    if (request->conn->sasl && !sasl_admits(request))
-        return;
-    if (request->key == API_API_VERSIONS && request->version > api->max) {
-        /* That is a nudge (net/nudges.h), and a pause would hold up all that stands behind it. */
-        request->of_broker = is_of_node(request);
-        handle_api_versions(all, request); /* Answers in version 0 what it could have asked. */
+    quotas_sweep(&all->common.quotas, env_now(all->common.runtime->env));
+    struct rate *rate = request->conn->controller || request->of_broker
+                            ? NULL
+                            : request_quota(&all->common, request, QUOTA_REQUEST);
+    if (!rate) {
+        api->handle(all, request);
         return;
     }
+    int64_t begin_ns = env_now_ns(all->common.runtime->env);
+    api->handle(all, request);
+    charge_time(&all->common, rate, begin_ns);
+}
+
+/* Decodes and authorizes it, and hands it to its handler, to the controller or to another loop. */
+static void admit(struct apis *all, const struct api *api, struct request *request)
+{
+    bool from_controller = request->conn->controller, forwarded = needs_controller(request->key);
     if (!api || !(api->on & (from_controller ? ON_CONTROLLER : ON_BROKER)) || request->version < api->min ||
         request->version > api->max || (request->envelope && !forwarded)) {
         complain(request,
@@ -142,16 +155,34 @@ void api_on_request(struct request *request)
         conn_prefer(request->conn);
     if (from_controller && request->conn->visit.next && is_of_node(request))
         conn_end_visit(request->conn);
-    quotas_sweep(&all->common.quotas, env_now(all->common.runtime->env));
-    struct rate *rate =
-        from_controller || request->of_broker ? NULL : request_quota(&all->common, request, QUOTA_REQUEST);
-    if (!rate) {
-        api->handle(all, request);
+    bool is_data = request->key == API_PRODUCE || request->key == API_FETCH;
+    int loop = all->common.loop->number;
+    if (all->common.loop->loops->started && is_data && !from_controller)
+        loop = route_data_request(&all->common, request);
+    if (loop == all->common.loop->number)
+        handle(all, api, request);
+    else
+        conn_migrate(request, loop);
+}
+
+void api_on_request(struct request *request)
+{
+    struct apis *all = container_of(api_common_of(request), struct apis, common);
+    const struct api *api = find_api(request->key);
+    bool is_nudge = request->key == API_API_VERSIONS && request->version > api->max;
+    bool on_control = all->common.loop->number == CONTROL_LOOP;
+    if (request->migrated && request->body) {
+        handle(all, api, request);
+    } else if (!on_control && route_needs_control(request, is_nudge)) {
+        conn_migrate(request, CONTROL_LOOP);
+    } else if (on_control && request->conn->sasl && !sasl_admits(request)) {
         return;
+    } else if (is_nudge) { /* See net/nudges.h. A pause would hold up all that stands behind it. */
+        request->of_broker = is_of_node(request);
+        handle_api_versions(all, request); /* Answers in version 0 what it could have asked. */
+    } else {
+        admit(all, api, request);
     }
-    int64_t begin_ns = env_now_ns(all->common.runtime->env);
-    api->handle(all, request);
-    charge_time(&all->common, rate, begin_ns);
 }
 
 static void handle_envelope(struct apis *all, struct request *request)

@@ -33,6 +33,12 @@ struct apis *api_new(const struct api_parts *parts);
 void api_close(struct apis *all); /* Ends the requests that wait. All connections must be closed. */
 void api_free(struct apis *all);  /* After the last call to another node has ended. */
 
+/* The same for a data loop, which has Produce and Fetch alone, and the parts that those need. */
+struct apis *api_new_for_loop(const struct api_parts *parts);
+void api_close_loop(struct apis *all);
+void api_settle_loop(struct apis *all);
+void api_check_loop(const struct apis *all);
+
 bool api_must_wait(const struct request *last, int16_t key); /* The server's callbacks. */
 void api_on_request(struct request *request);
 void api_on_closed(struct apis *all, struct conn *conn);
@@ -40,8 +46,7 @@ void api_on_closed(struct apis *all, struct conn *conn);
 void api_on_metadata(struct apis *all, const struct meta_record *record);
 void api_on_running(struct apis *all); /* The broker is unfenced. */
 void api_settle(struct apis *all);
-void api_check(const struct apis *all);    /* The invariants of each family; see node_check(). */
-bool api_has_work(const struct apis *all); /* The next turn must not wait for an event. */
+void api_check(const struct apis *all); /* The invariants of each family; see node_check(). */
 
 struct api {
     int16_t key;

@@ -17,3 +17,11 @@ void api_check(const struct apis *all)
     verify(families->admin == &all->admin);
     verify(families->security == &all->security);
 }
+
+void api_check_loop(const struct apis *all)
+{
+    verify(all->common.server->owner == &all->common);
+    verify((all->common.txn_questions.count > 0) == (all->common.txn_question_bytes > 0));
+    produce_api_check(&all->produce);
+    fetch_api_check(&all->fetch);
+}

@@ -19,6 +19,7 @@ static void wire_families(struct apis *all, const struct api_parts *parts)
 {
     all->common = (struct api_common){.runtime = parts->runtime,
                                       .view = parts->view,
+                                      .loop = parts->server->loop,
                                       .server = parts->server,
                                       .peers = parts->peers,
                                       .quorum = parts->quorum,
@@ -34,8 +35,7 @@ static void wire_families(struct apis *all, const struct api_parts *parts)
                                         .common = &all->common,
                                         .server = parts->server,
                                         .quorum = parts->quorum,
-                                        .replicas = parts->replicas,
-                                        .astray = &all->metadata.astray};
+                                        .replicas = parts->replicas};
     all->fetch = (struct fetch_api){.runtime = parts->runtime,
                                     .view = parts->view,
                                     .common = &all->common,
@@ -79,7 +79,7 @@ static void wire_families(struct apis *all, const struct api_parts *parts)
     all->metadata.astray = (struct astray_producers){.runtime = parts->runtime, .server = parts->server};
 }
 
-struct apis *api_new(const struct api_parts *parts)
+struct apis *api_new_for_loop(const struct api_parts *parts)
 {
     struct apis *all = mem_zalloc(sizeof *all);
     wire_families(all, parts);
@@ -90,43 +90,57 @@ struct apis *api_new(const struct api_parts *parts)
     parts->server->must_wait = api_must_wait;
     parts->server->on_request = api_on_request;
     parts->server->on_reply = throttle_reply;
-    parts->server->on_open = on_open;
-    parts->quorum->channel.peer.is_wanted = forward_is_wanted;
+    parts->server->loop->api = &all->common;
     produce_init(&all->produce);
     fetch_init(&all->fetch);
     offsets_init(&all->fetch);
+    return all;
+}
+
+struct apis *api_new(const struct api_parts *parts)
+{
+    struct apis *all = api_new_for_loop(parts);
+    all->produce.astray = &all->metadata.astray;
+    parts->server->on_open = on_open;
+    parts->quorum->channel.peer.is_wanted = forward_is_wanted;
     producer_ids_init(&all->txn);
     listings_init(&all->txn);
     sharing_init(&all->share);
     return all;
 }
 
+void api_close_loop(struct apis *all)
+{
+    fetch_free(&all->fetch);
+    offsets_free(&all->fetch);
+}
+
 void api_close(struct apis *all)
 {
-    line_free(&all->produce);
     fetch_free(&all->fetch);
     offsets_free(&all->fetch);
     metadata_free(&all->metadata);
-    produce_free(&all->produce);
     unmade_free(&all->common);
     seekers_free(&all->common);
     retries_free(&all->common);
     listings_free(&all->txn);
     sharing_free(&all->share);
-    quotas_free(&all->common.quotas);
 }
 
 void api_free(struct apis *all)
 {
     map_free(&all->common.txn_questions); /* Each has had its answer now, if only that there is none. */
     first_topics_free(&all->common);
+    produce_free(&all->produce);
+    quotas_free(&all->common.quotas);
     mem_free(all);
 }
 
 void api_on_closed(struct apis *all, struct conn *conn)
 {
     fetch_conn_closed(&all->fetch, conn);
-    sharing_conn_closed(&all->share, conn);
+    if (all->common.loop->number == CONTROL_LOOP)
+        sharing_conn_closed(&all->share, conn);
 }
 
 void api_on_metadata(struct apis *all, const struct meta_record *record)
@@ -141,14 +155,13 @@ void api_on_running(struct apis *all)
 
 void api_settle(struct apis *all)
 {
-    line_settle(&all->produce);
     fetch_settle(&all->fetch);
     seekers_settle(&all->common);
     listings_settle(&all->txn);
     sharing_settle(&all->share);
 }
 
-bool api_has_work(const struct apis *all)
+void api_settle_loop(struct apis *all)
 {
-    return !list_empty(&all->produce.line.batches);
+    fetch_settle(&all->fetch);
 }

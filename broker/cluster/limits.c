@@ -34,3 +34,25 @@ void limits_apply(struct cluster_view *view, struct server *server)
     admission_override(admission, broker_setting(settings, "max.connections.per.ip.overrides"));
     server_make_room(server);
 }
+
+/* On two cores a second thread gains less than the messages between the two cost. */
+int loops_wanted(const struct cluster_view *view)
+{
+    const struct settings *settings = &view->settings;
+    int64_t cores = env_cores(view->runtime->env), count = cores > 2 ? cores : 1;
+    if (broker_setting_given(settings, "num.io.threads"))
+        count = broker_setting_int(settings, "num.io.threads");
+    int64_t network = broker_setting_given(settings, "num.network.threads")
+                          ? broker_setting_int(settings, "num.network.threads")
+                          : 0;
+    count = network > count ? network : count;
+    for (int i = 0; i < view->listeners.count; i++) {
+        const struct listener *listener = &view->listeners.list[i];
+        network =
+            listener->controller ? 0 : listener_own_int(settings, listener->name, "num.network.threads", 0);
+        count = network > count ? network : count;
+    }
+    if (count < 2 || !view->runtime->env->ops->start_loop)
+        return 0;
+    return count < DATA_LOOPS_MAX ? (int)count : DATA_LOOPS_MAX;
+}

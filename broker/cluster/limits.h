@@ -9,4 +9,7 @@ struct server;
 void limits_apply(struct cluster_view *view,
                   struct server *server); /* Settings of the broker may have changed. */
 
+/* Data loops, by num.io.threads, num.network.threads and the cores; 0: the control loop does their work. */
+int loops_wanted(const struct cluster_view *view);
+
 #endif

@@ -221,7 +221,7 @@ bool coordinators_may_keep(struct coordinators *coordinators, enum lasting what,
     static const char *const names[LASTING_KINDS] = {"committed offsets", "offsets of open transactions",
                                                      "transactional ids", "partitions of share groups"};
     int64_t used = coordinators->lasting_bytes[what];
-    if (used / quarters < LEAST || used / quarters < coordinators->budget->most / 4)
+    if (used / quarters < LEAST || used / quarters < budget_whole(coordinators->budget) / 4)
         return true;
     int64_t now = env_now(coordinators->env);
     if (now >= coordinators->complain_ms) {

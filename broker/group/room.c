@@ -23,7 +23,7 @@ bool room_lacks(const struct groups *groups, size_t counted, size_t bytes)
     enum { COMPLAIN_MS = 60 * 1000 };
     if (bytes <= counted)
         return false;
-    int64_t more = (int64_t)(bytes - counted), most = coordinators->budget->most / 4;
+    int64_t more = (int64_t)(bytes - counted), most = budget_whole(coordinators->budget) / 4;
     most = most < LEAST ? LEAST : most; /* Who bounds requests tightly has groups all the same. */
     if (coordinators->told_bytes + more <= (more <= MODEST ? 2 * most : most))
         return false;

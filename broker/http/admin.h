@@ -42,7 +42,7 @@ struct admin {
     struct events events;
     struct survey own_groups; /* That this broker coordinates... */
     struct survey all_groups; /* ...and those of all brokers. */
-    struct usage seen;        /* When the metrics were asked for a while ago... */
+    int64_t seen_cpu_ns;      /* When the metrics were asked for a while ago... */
     int64_t seen_ns;          /* ...which was then. */
     double idle; /* Part of the time before that in which the node had nothing to do; -1: not known. */
     uint64_t reports;

@@ -6,6 +6,7 @@
  * made at a time, for they can be large.
  */
 #include "broker/http/admin.h"
+#include "broker/replica/ownership.h"
 #include "broker/telemetry/exposition.h"
 
 #include <stdlib.h>
@@ -209,6 +210,7 @@ static void tell_orphan(struct report *report, const struct told *told)
 
 static void tell(struct report *report, const struct told *told)
 {
+    replicas_pause_all(report->admin->replicas); /* The numbers of its topic are of several loops. */
     struct partition *partition = replicas_find(report->admin->replicas, told->topic_id, told->index);
     if (!partition)
         return;
@@ -232,6 +234,7 @@ static void tell_sums(struct report *report)
     const struct traffics *traffics = &report->admin->replicas->traffics;
     const struct topic_traffic *traffic;
     struct topic_traffic sum = traffics->gone;
+    replicas_pause_all(report->admin->replicas);
     for (size_t at = 0; map_next(&traffics->topics, &at, &traffic);)
         traffic_add(&sum, traffic);
     for (size_t i = 0; i < countof(columns); i++)
@@ -283,6 +286,7 @@ static void choose(struct report *report)
     const struct partition *partition;
     int32_t most = INT32_MAX;
     bool some = item_split(level, &name, &most);
+    replicas_pause_all(admin->replicas);
     report->by_partition = !str_is(level, "false");
     for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);)
         vec_push(&report->partitions,

@@ -1,5 +1,6 @@
 /* metrics_node.c - numbers of a node as a whole, and of the cluster; see admin.h. */
 #include "broker/http/admin.h"
+#include "broker/http/metrics_loops.h"
 #include "broker/telemetry/exposition.h"
 #include "common/version.h"
 #include "messages.h"
@@ -26,12 +27,14 @@ static void tell_process(struct admin *admin, struct buf *out)
     if (!env->ops->usage)
         return;
     env->ops->usage(env, &usage);
+    int threads;
+    int64_t loops_ns = loops_cpu_ns(admin, &threads);
     if (!admin->seen_ns) /* It began with the process. */
         admin->seen_ns = now_ns - (env_wall(env) - usage.start_ms) * NS_PER_MS - 1;
     if (now_ns - admin->seen_ns >= (int64_t)IDLE_MS * NS_PER_MS || admin->idle < 0) {
-        double busy = (double)(usage.loop_ns - admin->seen.loop_ns) / (double)(now_ns - admin->seen_ns);
-        admin->idle = busy < 1 ? 1 - busy : 0;
-        admin->seen = usage;
+        double busy = (double)(loops_ns - admin->seen_cpu_ns) / threads / (double)(now_ns - admin->seen_ns);
+        admin->idle = busy < 0 ? 1 : busy < 1 ? 1 - busy : 0;
+        admin->seen_cpu_ns = loops_ns;
         admin->seen_ns = now_ns;
     }
     metric_begin(out, "process_cpu_seconds_total", "counter", "User and system CPU time in seconds");
@@ -51,11 +54,12 @@ static void tell_process(struct admin *admin, struct buf *out)
                  "Bytes that the process has read from disk", usage.read_bytes);
     metric_gauge(out, "kafka_server_kafkaserver_linux_disk_write_bytes",
                  "Bytes that the process has written to disk", usage.written_bytes);
-    /* One thread does both: the names are those that boards know. */
+    /* The same threads do both: the names are those that boards know. */
     static const char *const idle[] = {"kafka_network_socketserver_networkprocessoravgidle_percent",
                                        "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent"};
     for (size_t i = 0; i < countof(idle); i++) {
-        metric_begin(out, idle[i], "gauge", "Fraction of time that the event loop was idle, 0 to 1");
+        metric_begin(out, idle[i], "gauge",
+                     "Fraction of time that the event loops for Produce and Fetch were idle, 0 to 1");
         metric_put_real(out, idle[i], &none, admin->idle);
     }
 }
@@ -86,8 +90,8 @@ static void tell_requests(const struct admin *admin, struct buf *out)
         &times, "kafka_network_requestmetrics_totaltimems", "summary",
         "Total request time in milliseconds, including waits; quantiles cover the last 1 to 2 minutes");
     for (int kind = 0; kind < REQUEST_KINDS; kind++) {
-        struct quantiles *taken = admin->server->times[kind];
-        if (!taken)
+        struct quantiles sum, *taken = &sum;
+        if (!loops_request_times(admin, kind, &sum))
             continue;
         labels.size = 0;
         label_kind(&labels, kind);
@@ -111,15 +115,12 @@ static void tell_requests(const struct admin *admin, struct buf *out)
 static void tell_connections(const struct admin *admin, struct buf *out)
 {
     static const char *const name = "kafka_server_socket_server_metrics_connection_count";
-    int64_t counts[LISTENERS_MAX] = {0};
-    list_each(&admin->server->conns, link)
-        counts[((const struct conn *)(void *)link)->listener]++;
     metric_begin(out, name, "gauge", "Open connections, by listener");
     for (int i = 0; i < admin->view->listeners.count; i++) {
         struct buf labels = {0};
         label_put(&labels, "listener", str_of(admin->view->listeners.list[i].name));
         label_put(&labels, "networkProcessor", STR("0"));
-        metric_put(out, name, &labels, counts[i]);
+        metric_put(out, name, &labels, loops_connections(admin, i));
         buf_free(&labels);
     }
 }
@@ -133,7 +134,7 @@ static void tell_dropped(const struct admin *admin, struct buf *out)
     for (int i = 0; i < DROPPED_KINDS; i++) {
         struct buf labels = {0};
         label_put(&labels, "reason", str_of(reasons[i]));
-        metric_put(out, name, &labels, (int64_t)admin->server->dropped[i]);
+        metric_put(out, name, &labels, (int64_t)loops_dropped(admin, (enum dropped)i));
         buf_free(&labels);
     }
 }
@@ -205,10 +206,6 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
                    replicas->records_cut);
     metric_counter(out, "cairn_log_slow_flushes_total", "Log flushes that took a second or more",
                    replicas->slow_flushes);
-    metric_gauge(out, "cairn_shards", "Number of append worker threads", replicas->shards.count);
-    metric_counter(out, "cairn_shard_rounds_total", "Passes in which the append workers were given batches",
-                   replicas->shards.rounds);
-    metric_counter(out, "cairn_shard_calls_total", "Wake-ups of append workers", replicas->shards.calls);
 }
 
 /* ---- the cluster ---- */
@@ -304,6 +301,7 @@ static void tell_for_all(const struct admin *admin, struct buf *out)
 void metrics_of_node(struct admin *admin, struct buf *out)
 {
     tell_process(admin, out);
+    metrics_of_loops(admin, out);
     tell_raft(admin, out);
     metrics_of_quorum(admin, out);
     metrics_of_dirs(admin, out);

@@ -5,6 +5,7 @@
  * is added up once for each change of the metadata, not for each look at it.
  */
 #include "broker/http/admin.h"
+#include "broker/http/metrics_loops.h"
 #include "common/printable.h"
 #include "common/version.h"
 #include "messages.h"
@@ -141,13 +142,12 @@ static void print_node(struct admin *admin, struct buf *out)
     struct topic_traffic sum = traffics->gone;
     struct usage usage = {0};
     uint64_t requests = 0;
-    size_t connections = 0;
+    struct quantiles times;
+    size_t connections = (size_t)loops_connections(admin, -1);
     for (size_t at = 0; map_next(&traffics->topics, &at, &traffic);)
         traffic_add(&sum, traffic);
     for (int i = 0; i < REQUEST_KINDS; i++)
-        requests += admin->server->times[i] ? admin->server->times[i]->count : 0;
-    list_each(&admin->server->conns, link)
-        connections++;
+        requests += loops_request_times(admin, i, &times) ? times.count : 0;
     if (admin->runtime->env->ops->usage)
         admin->runtime->env->ops->usage(admin->runtime->env, &usage);
     buf_printf(out,
@@ -163,9 +163,9 @@ static void print_node(struct admin *admin, struct buf *out)
                (long long)(usage.cpu_ns / 1000000));
     static const int16_t kinds[] = {API_PRODUCE, API_FETCH, API_METADATA};
     for (size_t i = 0; i < countof(kinds); i++) {
-        struct quantiles *times = admin->server->times[kinds[i]];
+        bool any = loops_request_times(admin, kinds[i], &times);
         buf_printf(out, "%s\"%s\":%.3f", i ? "," : "", wire_apis[kinds[i]].name,
-                   times ? (double)quantiles_at(times, 0.99, env_now(admin->runtime->env)) / 1000 : 0.0);
+                   any ? (double)quantiles_at(&times, 0.99, env_now(admin->runtime->env)) / 1000 : 0.0);
     }
     buf_printf(out, "}},");
 }

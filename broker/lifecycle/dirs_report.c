@@ -11,6 +11,7 @@
 #include "broker/controller/controller.h"
 #include "broker/lifecycle/lifecycle.h"
 #include "broker/quorum/channel.h"
+#include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 
 enum { CALL_TIMEOUT_MS = 4000 };
@@ -118,6 +119,7 @@ void dirs_report(struct registration *registration)
     struct arena arena = {0};
     struct assign_replicas_to_dirs_request *request = wire_new(&arena, assign_replicas_to_dirs_request);
     int32_t counts[NEWS_KINDS];
+    replicas_pause_all(replicas);
     replicas->offline_changed = registration->dirs_untold = false;
     request->broker_id = registration->runtime->id;
     request->broker_epoch = registration->replicas->broker_epoch;

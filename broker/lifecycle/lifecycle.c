@@ -14,6 +14,7 @@
 #include "broker/cluster/stored_configs.h"
 #include "broker/controller/controller.h"
 #include "broker/quorum/quorum.h"
+#include "broker/replica/ownership.h"
 #include "broker/replica/strays.h"
 
 enum {
@@ -39,6 +40,7 @@ static void on_registered(void *context, enum err err, void *body, struct arena 
     (void)arena;
     registration->registering = false;
     if (!err && response->error_code == KE_NONE) {
+        replicas_pause_all(registration->replicas);
         registration->replicas->broker_epoch = response->broker_epoch;
         registration->runtime->state = NODE_FENCED;
         log_event(&registration->runtime->logger, LOG_INFO, "broker", "Successfully registered broker",
@@ -154,6 +156,7 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
         registration->runtime->env->ops->random(registration->runtime->env, random, sizeof random);
         registration->runtime->incarnation = uuid_make(random);
         registration->previous_epoch = registration->replicas->broker_epoch; /* It has not lost anything. */
+        replicas_pause_all(registration->replicas);
         registration->replicas->broker_epoch = -1;
         registration->runtime->state = NODE_STARTING;
     } else if (error) {
@@ -200,6 +203,8 @@ static void tell_logs(struct registration *registration, struct arena *arena,
     size_t count = 0;
     for (size_t at = 0; map_next(&registration->replicas->partitions, &at, &partition);)
         count += is_idle(partition);
+    if (count)
+        replicas_pause_all(registration->replicas);
     request->idle_logs.items = arena_alloc(arena, count * sizeof(idle_log));
     request->idle_logs.count = 0;
     for (size_t at = 0; count && map_next(&registration->replicas->partitions, &at, &partition);)
@@ -242,11 +247,11 @@ static void report(struct registration *registration)
 static void publish(struct registration *registration)
 {
     struct topic *topic;
+    replicas_pause_all(registration->replicas);
     registration->runtime->published = true;
     stored_configs_log_all(registration->view);
     replicas_set_rates(registration->replicas);
-    shards_configure(&registration->replicas->shards, &registration->view->settings,
-                     env_cores(registration->runtime->env));
+    registration->replicas->loops->wanted = loops_wanted(registration->view);
     limits_apply(registration->view, registration->server);
     strays_sort_out(registration->replicas);
     for (size_t at = 0; map_next(&registration->view->image->topics, &at, &topic);)

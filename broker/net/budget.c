@@ -21,6 +21,15 @@ void budget_count(struct conn *conn)
     conn->counted_bytes = bytes;
 }
 
+void budget_watch(struct server *server)
+{
+    struct budget *budget = &server->budget;
+    if (timer_is_set(&budget->timer))
+        return;
+    budget->looked = false;
+    timer_set(server->timers, &budget->timer, env_now(server->env));
+}
+
 bool budget_refuses(struct conn *conn)
 {
     struct server *server = conn->server;
@@ -31,10 +40,7 @@ bool budget_refuses(struct conn *conn)
         return false;
     list_unlink(&conn->waiting);
     list_push(&budget->waiting, &conn->waiting);
-    if (!timer_is_set(&budget->timer)) {
-        budget->looked = false;
-        timer_set(server->timers, &budget->timer, env_now(server->env));
-    }
+    budget_watch(server);
     return true;
 }
 
@@ -90,10 +96,10 @@ void budget_leave(struct conn *conn)
  * Whoever waits is not read, but he can take his replies. And whoever has asked for something that takes its
  * time may wait for it, but not with more memory than others have.
  */
-static bool holds_up_others(const struct conn *conn)
+static bool holds_up_others(const struct conn *conn, int64_t count)
 {
     const struct server *server = conn->server;
-    int64_t fair = server->budget.used / (server->admission.all.count + 1);
+    int64_t fair = server->budget.used / (count + 1);
     size_t held =
         conn->in_flight ? conn->in_flight_bytes + conn->ready_bytes + stream_rest_bytes(&conn->stream) : 0;
     bool is_greedy = (int64_t)held > (fair > MODEST ? fair : MODEST);
@@ -105,9 +111,18 @@ static void look_around(struct timer *timer)
 {
     struct budget *budget = container_of(timer, struct budget, timer);
     struct server *server = container_of(budget, struct server, budget);
+    int64_t count = server->admission.all.count;
+    bool awaited = true;
+    if (budget->whole) { /* The others are on other loops. */
+        awaited =
+            __atomic_exchange_n(&budget->awaited, false, __ATOMIC_RELAXED) || !list_empty(&budget->waiting);
+        count = 0;
+        list_each(&server->conns, link)
+            count++;
+    }
     list_each_safe(&server->conns, link) {
         struct conn *conn = (struct conn *)(void *)link;
-        if (budget->looked && budget_is_short(budget) && holds_up_others(conn)) {
+        if (awaited && budget->looked && budget_is_short(budget) && holds_up_others(conn, count)) {
             if (server_drops(server, DROPPED_MEMORY))
                 log_event(server->logger, LOG_WARN, "net",
                           "closing a stalled connection: request memory is low (queued.max.request.bytes)",
@@ -118,6 +133,6 @@ static void look_around(struct timer *timer)
     }
     budget->looked = true;
     budget_settle(server);
-    if (!list_empty(&budget->waiting))
+    if (!list_empty(&budget->waiting) || (budget->whole && budget_is_short(budget))) /* Or on other loops. */
         timer_set(server->timers, timer, env_now(server->env) + LOOK_MS);
 }

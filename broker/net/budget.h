@@ -23,7 +23,11 @@ struct server;
 
 struct budget {
     int64_t most;
+    int64_t whole; /* Of all loops together, of which `most` is a share; 0: there is one loop. */
     int64_t used;
+    int64_t told_used,
+        arriving;          /* For other loops: `used` a moment ago, and what they are sending. Atomic. */
+    bool awaited;          /* A connection on another loop waits for room here. Atomic. */
     struct list waiting;   /* Connections, in order. */
     struct conn *favoured; /* Who may finish his request in spite of it all; NULL: nobody. */
     struct timer timer;    /* Looks who moves, as long as others wait... */
@@ -36,7 +40,14 @@ void budget_count(struct conn *conn);
 /* It has something to say. true: it has to wait; it hears from budget_settle(). */
 bool budget_refuses(struct conn *conn);
 void budget_settle(struct server *server); /* There may be room. */
-void budget_leave(struct conn *conn);      /* It ends. */
+void budget_watch(
+    struct server *server); /* Connections that hold memory have to keep moving, while it is short. */
+void budget_leave(struct conn *conn); /* It ends. */
+
+static inline int64_t budget_whole(const struct budget *budget)
+{
+    return budget->whole ? budget->whole : budget->most;
+}
 
 static inline bool budget_is_short(const struct budget *budget)
 {

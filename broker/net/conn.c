@@ -2,6 +2,7 @@
 #include "broker/net/conn.h"
 
 #include "broker/net/header.h"
+#include "broker/net/migration.h"
 #include "broker/sasl/sasl.h"
 #include "messages.h"
 
@@ -22,6 +23,7 @@ void server_init(struct server *server, struct env *env, struct timers *timers, 
     list_init(&server->conns);
     list_init(&server->gathered);
     list_init(&server->dead);
+    list_init(&server->draining);
     for (size_t i = 0; i < countof(server->visitors); i++)
         list_init(&server->visitors[i]);
     server->admission.reserved = -1;
@@ -49,6 +51,10 @@ void conn_update_pause(struct conn *conn)
     full |= conn->in_flight && budget_is_short(&conn->server->budget) && !conn_is_free(conn);
     full |= conn->closing || conn->waiting.next || conn_is_held(conn) || timer_is_set(&conn->pause);
     bool waits = conn->stream.put_back && conn->in_flight;
+    if (conn->migration.request) { /* A client that leaves may still expect its Produce request to count. */
+        waits = conn->in_flight > 1 && conn->migration.request->key != API_PRODUCE;
+        full |= !waits;
+    }
     conn->was_paused |= full || waits; /* The line moves too fast to be an excuse. */
     stream_pause(&conn->stream, full || waits || conn->line.next);
     if (waits || conn->stream.vigilant) /* See holds.c. */
@@ -230,7 +236,10 @@ void conn_close(struct conn *conn)
     list_unlink(&conn->gathered);
     list_unlink(&conn->line);
     budget_leave(conn);
-    senders_leave(conn);
+    list_unlink(&conn->migration.link);
+    if (conn->migration.request)
+        conn->migration.request->answered = true; /* No handler has it. */
+    conn->migration.request = NULL;
     timer_cancel(server->timers, &conn->pause);
     timer_cancel(server->timers, &conn->deadline);
     list_each_safe(&conn->requests, link) {
@@ -245,10 +254,23 @@ void conn_close(struct conn *conn)
         else if (request->impatient && timer_is_set(&request->timer))
             timer_set(server->timers, &request->timer, env_now(server->env));
     }
-    if (conn->controller)
-        conn_end_visit(conn);
-    else
-        admission_leave(&server->admission, conn->listener, str_of(conn->peer));
+    conn_set_home(conn, CONTROL_LOOP);
+    conn_bury(conn);
+}
+
+void conn_bury(struct conn *conn)
+{
+    struct server *server = conn->server;
+    struct loops *loops = server->loop ? server->loop->loops : NULL;
+    if (!conn->migration.released && !loops_on_data_loop(loops)) {
+        struct server *control = loops ? loops->control.server : server;
+        conn->migration.released = true;
+        senders_leave(control, conn);
+        if (conn->controller)
+            conn_end_visit(conn);
+        else
+            admission_leave(&control->admission, conn->listener, str_of(conn->peer));
+    }
     list_unlink(&conn->link);
     list_push(&server->dead, &conn->link);
     if (server->on_closed)
@@ -260,6 +282,10 @@ void server_reap(struct server *server)
     list_each_safe(&server->dead, link) {
         struct conn *conn = (struct conn *)(void *)link;
         list_unlink(link);
+        if (server->loop && server->loop->number != CONTROL_LOOP) {
+            conn_hand_back(conn);
+            continue;
+        }
         mem_free(conn->peer);
         mem_free(conn->local);
         mem_free(conn->user);
@@ -438,6 +464,12 @@ static void on_frame(struct stream *stream, struct frame *frame)
         request_abort(request);
         return;
     }
+    conn_handle(request);
+}
+
+void conn_handle(struct request *request)
+{
+    struct conn *conn = request->conn;
     conn->server->on_request(request);
     if (!conn->stream.socket)
         return;
@@ -455,10 +487,8 @@ static void on_ready(struct socket *socket, int events)
     if (speaks && (!turns_admit(conn) || ((events & SOCKET_READ) && budget_refuses(conn))))
         conn_update_pause(conn);
     stream_ready(&conn->stream, events);
-    if (conn->stream.head_size) {
-        conn->server->pouring |= speaks && conn->stream.partial;
+    if (conn->stream.head_size)
         deadline_for_frame(conn);
-    }
     server_flush(conn->server);
     if (conn->stream.socket)
         conn_update_pause(conn);
@@ -476,13 +506,9 @@ bool server_lets_in(struct server *server, int listener)
 
 void server_make_room(struct server *server)
 {
-    list_each_safe(&server->conns, link) {
-        struct conn *conn = (struct conn *)(void *)link;
-        if (!admission_is_crowded(&server->admission))
-            break;
-        if (!conn->controller && conn->listener != server->admission.reserved)
-            conn_close(conn);
-    }
+    for (struct conn *conn;
+         admission_is_crowded(&server->admission) && (conn = server_idlest_client(server));)
+        conn_close(conn);
 }
 
 static void begin_visit(struct conn *newcomer)

@@ -12,6 +12,7 @@
 #ifndef BROKER_NET_CONN_H
 #define BROKER_NET_CONN_H
 
+#include "broker/loop/loops.h"
 #include "broker/net/admission.h"
 #include "broker/net/budget.h"
 #include "broker/net/senders.h"
@@ -46,9 +47,10 @@ enum dropped {
 /* Fetches of followers are counted apart, behind all others. */
 enum { REQUESTS_OF_FOLLOWERS = WIRE_API_COUNT, REQUEST_KINDS };
 
-/* All connections of a node. */
+/* All connections of one event loop. Only that of the control loop uses `senders` and `admission`. */
 struct server {
     struct env *env;
+    struct loop *loop; /* NULL: there are no others. */
     struct timers *timers;
     const struct logger *logger;
     struct conn_limits limits;
@@ -63,6 +65,7 @@ struct server {
     struct list conns;                    /* The one that was used last stands at the end. */
     struct list gathered;                 /* Have answers that leave together: server_flush(). */
     struct list dead;                     /* Freed when the node's turn is over. */
+    struct list draining;                 /* About to move to another loop. */
     struct map senders;                   /* Their ids -> the conn that counts. */
     uint64_t accepted;                    /* So many connections. */
     struct admission admission;
@@ -74,9 +77,24 @@ struct server {
      */
     struct quantiles *times[REQUEST_KINDS];
     struct turns turns;
-    bool pouring;        /* In this turn somebody has sent a part of a request, and not its end. */
     int64_t complain_ms; /* Complaints are paid for until then: see server_may_complain(). */
     uint64_t dropped[DROPPED_KINDS];
+};
+
+struct migration { /* See migration.h. */
+    struct job job;
+    struct list link;        /* In server->draining. */
+    struct request *request; /* That waits for the move; NULL: none. */
+    struct server *to;
+    int64_t bytes;                 /* That it brings along. */
+    int64_t pause_ms, deadline_ms; /* Of its timers, in transit; -1: not set. */
+    bool in_transit;
+    bool superseded; /* It is closed when it arrives. */
+    bool ever;       /* It has left the control loop, which sets this, at least once. */
+    bool released;   /* The control loop counts it no more. */
+    /* For api/routing.c: its data loop, and how many requests in a row were for one other loop. */
+    int home, other;
+    int streak, moves;
 };
 
 struct conn {
@@ -111,11 +129,12 @@ struct conn {
     bool preferred;        /* See conn_prefer(). */
     bool closing;          /* Ends when all replies are sent. */
     int holds;             /* See conn_hold(). */
-    int unwritten;         /* Batches of it that wait for the shards, until conn_written(). */
+    int unwritten;         /* Batches of it that another loop is about to append, until conn_written(). */
     struct timer pause;    /* It used more than it may: it is not read before this is over. */
     struct timer deadline; /* Of its login, or of a request that has begun: see deadlines.c. */
     uint64_t due_moved;    /* Of the stream, when that was set. */
     bool was_paused;       /* Since then, so that it is not to blame. */
+    struct migration migration;
 };
 
 /* Of a request that a broker passes on for a client (KIP-590). */
@@ -139,6 +158,7 @@ struct request {
     void *body;                /* The decoded request. */
     bool of_broker;            /* No client has sent it. */
     bool bare;                 /* It is a token of SASL without a header. */
+    bool migrated;             /* Its connection has changed loops for it. */
     struct envelope *envelope; /* NULL: it has come by itself. */
     bool answered;
     bool outgrown;    /* Its answer was too large: the connection ends instead. */
@@ -168,6 +188,8 @@ void server_reap(struct server *server);  /* At the end of each turn. */
 void server_close_all(struct server *server);
 
 void conn_close(struct conn *conn);
+void conn_bury(struct conn *conn); /* It is closed: conn->server is done with it at the end of the turn. */
+void conn_handle(struct request *request); /* Hands the latest request of a connection to on_request(). */
 bool conn_is_unproved(const struct conn *conn); /* It has yet to give a password. */
 bool conn_is_free(const struct conn *conn);     /* Of a controller, or of brokers among themselves. */
 /* The name of Kafka's principal, of the type User, that the other side has proved to be; else ANONYMOUS, as

@@ -1,7 +1,7 @@
 /*
  * holds.c - a connection whose next request has to wait for earlier ones; see conn.h.
  *
- * Kafka does one thing after the other, and clients count on it. Here batches wait for the shards, a helper
+ * Kafka does one thing after the other, and clients count on it. Here batches wait for another loop, a helper
  * or other replicas, and a change of metadata for the controller: a request that may be about them is put
  * back until they are answered. If its client hangs up meanwhile it is not done, as he may have gone on
  * elsewhere; that is seen as far as stream.c reads ahead. But the end of a connection waits until its batches

@@ -1,25 +1,25 @@
 /* senders.c - see senders.h. */
-#include "broker/net/conn.h"
+#include "broker/net/migration.h"
 
 bool senders_admit(struct conn *conn, const struct sender *sender)
 {
     struct map *senders = &conn->server->senders;
     if (!sender->id || conn->sender.id) /* It need not say it twice. */
         return true;
+    if (conn->migration.ever) /* A node says it before anything that moves its connection. */
+        return true;
     struct conn *other = map_get_int(senders, (int64_t)sender->id);
     if (other && other->sender.given_up > sender->given_up)
         return false;
-    if (other) {
-        other->broker_id = -1; /* This end tells nothing of its process. */
-        conn_close(other);
-    }
+    if (other) /* This end tells nothing of its process. */
+        conn_close_anywhere(conn->server, other);
     conn->sender = *sender;
     map_put_int(senders, (int64_t)sender->id, conn);
     return true;
 }
 
-void senders_leave(struct conn *conn)
+void senders_leave(struct server *control, struct conn *conn)
 {
-    if (conn->sender.id)
-        map_remove_int(&conn->server->senders, (int64_t)conn->sender.id);
+    if (conn->sender.id && map_get_int(&control->senders, (int64_t)conn->sender.id) == conn)
+        map_remove_int(&control->senders, (int64_t)conn->sender.id);
 }

@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 struct conn;
+struct server;
 
 struct sender {
     uint64_t id;       /* Of a struct peer; 0: it does not tell. */
@@ -24,6 +25,6 @@ struct sender {
 
 /* It has said this. false: the connection is one that was given up, and nothing on it counts any more. */
 bool senders_admit(struct conn *conn, const struct sender *sender);
-void senders_leave(struct conn *conn);
+void senders_leave(struct server *control, struct conn *conn);
 
 #endif

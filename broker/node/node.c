@@ -9,8 +9,11 @@
 #include "broker/cluster/scram_fallback.h"
 #include "broker/group/group.h"
 #include "broker/http/admin.h"
+#include "broker/net/migration.h"
+#include "broker/node/data_loop.h"
 #include "broker/node/node_metadata.h"
 #include "broker/quorum/watchman.h"
+#include "broker/replica/ownership.h"
 #include "broker/share/ledger.h"
 #include "broker/txn/txn.h"
 
@@ -36,7 +39,7 @@ static bool is_informed(const struct replicas *replicas)
 static void on_role(struct replicas *replicas, struct partition *partition)
 {
     struct node *node = replicas->owner;
-    fetcher_on_role(&node->replication, partition);
+    fetcher_on_role(node->loops.at[partition->loop]->replication, partition);
     coordinators_on_role(&node->coordinators, partition);
 }
 
@@ -235,6 +238,7 @@ static void init_basics(struct node *node, struct env *env, const struct config 
     if (config_int(config, "queued.max.request.bytes") > 0)
         node->server.budget.most = config_int(config, "queued.max.request.bytes");
     node->server.on_closed = on_closed;
+    data_loops_init(node);
 }
 
 enum err node_create(struct env *env, const struct config *config, struct node **out, struct buf *why)
@@ -286,6 +290,7 @@ void node_save(struct node *node)
 {
     /* Who stops containers kills them after 10 s. To hand over what this node led has taken up to 4. */
     enum { END_MS = 9000, LEAST_MS = 1000 };
+    loops_pause_all(&node->loops); /* For good. */
     quorum_last_look(&node->quorum);
     int64_t left = node->registration.leaving_ms + END_MS - env_now(node->runtime.env);
     replicas_save(&node->replicas, left > LEAST_MS ? left : LEAST_MS);
@@ -294,9 +299,11 @@ void node_save(struct node *node)
 void node_destroy(struct node *node)
 {
     node->runtime.closing = true;
+    data_loops_close_conns(node);
     server_close_all(&node->server);
     admin_free(node->admin);
     api_close(node->apis);
+    data_loops_close(node);
     telemetry_free(&node->telemetry);
     fetchers_free(&node->replication);
     watchman_free(&node->quorum);
@@ -304,6 +311,7 @@ void node_destroy(struct node *node)
     coordinators_free(&node->coordinators);
     matches_free(&node->coordinators);
     replicas_free(&node->replicas);
+    data_loops_free(node);
     quorum_close(&node->quorum);
     channel_free(&node->quorum);
     dirs_close(&node->log_dirs);
@@ -327,7 +335,9 @@ static void settle_parts(struct node *node)
         replicas_settle(&node->replicas);
         api_settle(node->apis);
         quorum_settle(&node->quorum);
-    } while (!list_empty(&node->replicas.touched) && !node->runtime.failed);
+    } while (
+        (node->loops.started ? replicas_have_work(&node->replicas) : !list_empty(&node->replicas.touched)) &&
+        !node->runtime.failed);
     server_flush(&node->server);
 }
 
@@ -336,9 +346,12 @@ void node_settle(struct node *node)
     settle_parts(node);
     if (!node->runtime.failed && turns_go_on(&node->server))
         settle_parts(node);
-    node->server.pouring = false;
+    if (node->loops.started)
+        migration_settle(&node->server);
     server_reap(&node->server);
     admin_settle(node->admin);
+    if (node->loops.started)
+        data_loops_settle(node);
 }
 
 void node_tick(struct node *node)
@@ -349,6 +362,5 @@ void node_tick(struct node *node)
 
 int64_t node_next_ms(const struct node *node)
 {
-    return turns_wait(&node->server.turns) || api_has_work(node->apis) ? 0
-                                                                       : timers_next(&node->runtime.timers);
+    return turns_wait(&node->server.turns) ? 0 : timers_next(&node->runtime.timers);
 }

@@ -1,5 +1,6 @@
 /*
- * node.h - one member of the cluster: its components, and how they are wired. All of it runs on one thread.
+ * node.h - one member of the cluster: its components, and how they are wired. All of it runs on the control
+ * loop; data_loop.h has the components of the data loops.
  *
  * TURNS. The shell reports an event (a socket, a timer, a finished job), the node reacts, and at the end
  * of the turn node_settle() does once what the turn made necessary: watermarks, replies, metadata.
@@ -23,6 +24,7 @@ struct apis;
 
 struct node {
     struct runtime runtime;
+    struct loops loops;
     struct cluster_view view;
     struct log_dirs log_dirs;
     struct peers peers;

@@ -1,13 +1,18 @@
 /* node_check.c - the invariants of a whole node; see node.h. */
 #include "broker/api/api.h"
 #include "broker/http/admin.h"
+#include "broker/net/migration.h"
 #include "broker/node/node.h"
+#include "broker/replica/ownership.h"
 
 void node_check(const struct node *node)
 {
     verify(!node->runtime.failed);
     verify(!node->settings_due);
     runtime_check(&node->runtime);
+    loops_check(&node->loops);
+    migration_check(&node->server);
+    ownership_check(&node->replicas);
     view_check(&node->view);
     dirs_check(&node->log_dirs);
     peers_check(&node->peers);

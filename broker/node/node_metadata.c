@@ -6,6 +6,7 @@
 #include "broker/cluster/stored_configs.h"
 #include "broker/group/group.h"
 #include "broker/http/admin.h"
+#include "broker/node/data_loop.h"
 #include "broker/replica/strays.h"
 #include "broker/share/ledger.h"
 #include "common/bugs.h"
@@ -20,6 +21,7 @@ static void meet(struct node *node, const struct meta_broker *broker)
         snprintf(host, sizeof host, "%.*s", STR_ARG(broker->endpoints[i].host));
         env_meet(node->runtime.env, host);
     }
+    data_loops_on_broker(node, broker);
 }
 
 /* The shell reads the keys anew, even if the setting is the same as before: the file may be another one. */
@@ -35,6 +37,7 @@ static void configure(struct node *node)
 {
     replicas_configure(&node->replicas, STR_NULL);
     limits_apply(&node->view, &node->server);
+    data_loops_configure(node);
 }
 
 void node_take_settings(struct node *node)
@@ -52,6 +55,7 @@ static bool only_controls(const struct node *node)
 
 void node_apply(struct node *node, const struct meta_record *record)
 {
+    loops_pause_all(&node->loops);
     if (record->type != META_CONFIG || record->config.type != RESOURCE_BROKER)
         node_take_settings(node);
     struct topic *gone =
@@ -110,6 +114,7 @@ void node_adopt(struct node *node, struct image *image)
 {
     struct image *old = node->view.image;
     struct image_broker *broker;
+    loops_pause_all(&node->loops);
     node->view.image = image;
     image->topics_version = old->topics_version + 1; /* Who goes by it must not take them for the same. */
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);) {

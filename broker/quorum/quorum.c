@@ -283,9 +283,11 @@ static void apply_committed(struct quorum *quorum)
     }
     buf_free(&bytes);
     quorum->hooks.take_settings(quorum->hooks.owner);
-    quorum->view->acl_rules.known |=
-        quorum->raft.high_watermark >= 0 &&
-        (quorum->raft.role == RAFT_LEADER || quorum->view->image->next_offset >= quorum->told_watermark);
+    if (!quorum->view->acl_rules.known && quorum->raft.high_watermark >= 0 &&
+        (quorum->raft.role == RAFT_LEADER || quorum->view->image->next_offset >= quorum->told_watermark)) {
+        loops_pause_all(quorum->replicas->loops);
+        quorum->view->acl_rules.known = true;
+    }
     if (any)
         quorum->hooks.on_applied(quorum->hooks.owner);
 }

@@ -167,6 +167,7 @@ void quorum_wait_for(struct quorum *quorum, struct quorum_wait *wait, int64_t of
 
 /* Does it know what was so a moment ago? One that slept or is cut off does not know who leads meanwhile. */
 bool quorum_is_fresh(const struct quorum *quorum);
+int64_t quorum_fresh_until_ms(const struct quorum *quorum); /* If it hears nothing more. */
 
 struct quorum_server *quorum_server_of(struct quorum *quorum, int32_t id);
 struct quorum_peer *quorum_peer_of(struct quorum *quorum, int32_t id);

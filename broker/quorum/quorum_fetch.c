@@ -458,19 +458,32 @@ static int64_t follower_fresh_ms(const struct quorum *quorum)
     return hang_ms > 2 * FETCH_WAIT_MS && hang_ms < FRESH_MS ? hang_ms - early_ms : FRESH_MS;
 }
 
-bool quorum_is_fresh(const struct quorum *quorum)
+int64_t quorum_fresh_until_ms(const struct quorum *quorum)
 {
     const struct raft *raft = &quorum->raft;
-    int64_t now = env_now(quorum->runtime->env);
-    if (raft->role != RAFT_LEADER) /* What it has heard in this turn is not in its image before the end. */
-        return raft->role == RAFT_FOLLOWER && now - quorum->fresh_ms < follower_fresh_ms(quorum) &&
-               quorum->view->image->next_offset >= raft->high_watermark &&
-               quorum->view->image->next_offset >= quorum->told_watermark;
+    if (raft->role != RAFT_LEADER) { /* What it has heard in this turn is not in its image before the end. */
+        bool has_all = raft->role == RAFT_FOLLOWER &&
+                       quorum->view->image->next_offset >= raft->high_watermark &&
+                       quorum->view->image->next_offset >= quorum->told_watermark;
+        return has_all ? quorum->fresh_ms + follower_fresh_ms(quorum) : INT64_MIN;
+    }
     /* Voters that probe may have elected another leader sooner. */
-    int64_t since = now - (leader_probe_is_enabled(quorum) ? LEADER_PROBE_SILENCE_MS : FRESH_MS);
-    size_t present = 0;
-    for (size_t i = 0; i < raft->voters.count; i++)
-        present +=
-            raft->voters.items[i].id == quorum->runtime->id || raft->voters.items[i].fetched_ms >= since;
-    return present >= raft_majority(raft);
+    int64_t span_ms = leader_probe_is_enabled(quorum) ? LEADER_PROBE_SILENCE_MS : FRESH_MS,
+            until_ms = INT64_MIN;
+    for (size_t i = 0; i < raft->voters.count; i++) { /* Until a majority has not fetched for that long. */
+        bool self = raft->voters.items[i].id == quorum->runtime->id;
+        int64_t since = self ? FOR_EVER_MS : raft->voters.items[i].fetched_ms;
+        size_t present = 0;
+        for (size_t k = 0; k < raft->voters.count; k++)
+            present +=
+                raft->voters.items[k].id == quorum->runtime->id || raft->voters.items[k].fetched_ms >= since;
+        if (present >= raft_majority(raft) && since + span_ms >= until_ms)
+            until_ms = since + span_ms + 1;
+    }
+    return until_ms;
+}
+
+bool quorum_is_fresh(const struct quorum *quorum)
+{
+    return env_now(quorum->runtime->env) < quorum_fresh_until_ms(quorum);
 }

@@ -1,5 +1,6 @@
 /* quota.c - see quota.h. */
 #include "broker/quota/quota.h"
+#include "common/prng.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -118,23 +119,44 @@ void quotas_sweep(struct quotas *quotas, int64_t now_ms)
     quotas->crowd = quotas->rates.count * 2 + CROWD_MIN;
 }
 
-struct rate *quota_of(struct quotas *quotas, const struct image *image, enum quota_kind kind,
-                      const struct quota_user *asking, int64_t now_ms)
+/* Yields the limit, and in `key` who shares it. */
+static double find_quota(const struct image *image, enum quota_kind kind, const struct quota_user *asking,
+                         char text[1 + QUOTA_ENTITY_MAX], struct str *key)
 {
-    if (image->quota_count == 0)
-        return NULL;
     struct quota_user who = *asking;
     struct quota_entity sharers;
-    char text[1 + QUOTA_ENTITY_MAX];
     if (who.client_id.size > QUOTA_NAME_MAX) /* No quota has such a name, but the general ones hold. */
         who.client_id.size = QUOTA_NAME_MAX;
     if (who.user.size > QUOTA_NAME_MAX)
         who.user.size = QUOTA_NAME_MAX;
     double per_second = find_rate(image, kind, &who, &sharers);
+    text[0] = (char)kind;
+    *key = (struct str){text, per_second > 0 ? 1 + quota_entity_print(&sharers, text + 1).size : 1};
+    return per_second;
+}
+
+bool quota_hash(const struct image *image, enum quota_kind kind, const struct quota_user *who, uint64_t *hash)
+{
+    char text[1 + QUOTA_ENTITY_MAX];
+    struct str key;
+    struct prng prng = {0};
+    double per_second = find_quota(image, kind, who, text, &key);
+    for (int32_t i = 1; i < key.size; i++)
+        prng.state = prng.state * 31 + (uint8_t)text[i];
+    *hash = prng_next(&prng);
+    return per_second > 0;
+}
+
+struct rate *quota_of(struct quotas *quotas, const struct image *image, enum quota_kind kind,
+                      const struct quota_user *who, int64_t now_ms)
+{
+    if (image->quota_count == 0)
+        return NULL;
+    char text[1 + QUOTA_ENTITY_MAX];
+    struct str key;
+    double per_second = find_quota(image, kind, who, text, &key);
     if (per_second <= 0)
         return NULL;
-    text[0] = (char)kind;
-    struct str key = {text, 1 + quota_entity_print(&sharers, text + 1).size};
     struct rate *rate = map_get_str(&quotas->rates, key);
     if (!rate) {
         rate = mem_zalloc(sizeof *rate);

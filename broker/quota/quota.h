@@ -35,6 +35,9 @@ void quotas_init(struct quotas *quotas, const struct config *config);
 /* What he may use, up to date and his until quotas_sweep(); NULL: there is no limit. */
 struct rate *quota_of(struct quotas *quotas, const struct image *image, enum quota_kind kind,
                       const struct quota_user *who, int64_t now_ms);
+/* false: there is no limit. `hash` is the same for all who share it, whatever its kind. */
+bool quota_hash(const struct image *image, enum quota_kind kind, const struct quota_user *who,
+                uint64_t *hash);
 void quotas_sweep(struct quotas *quotas, int64_t now_ms); /* Forgets who was silent for long. */
 void quotas_free(struct quotas *quotas);
 

@@ -7,6 +7,7 @@
  */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/ownership.h"
 #include "common/bugs.h"
 
 static int16_t refuse(struct append_result *result, int16_t error, const char *reason)
@@ -176,13 +177,13 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
 void partition_written(struct partition *partition, const struct append_result *result)
 {
     if (result->disk == ERR_IO || result->disk == ERR_MISSING) /* As when a disk is unmounted. */
-        replicas_dir_failed(partition->replicas, partition->dir, result->disk);
+        partition_fail_dir(partition, result->disk);
     if (result->disk)
         replicas_complain(partition, result->disk);
     if (!result->size)
         return;
-    partition->traffic->bytes_in += result->size;
-    partition->traffic->records_in += (uint64_t)(result->wait_offset - result->base_offset);
+    traffic_count(&partition->traffic->bytes_in, result->size);
+    traffic_count(&partition->traffic->records_in, (uint64_t)(result->wait_offset - result->base_offset));
     partition_touch(partition);
 }
 

@@ -15,6 +15,7 @@ struct backlog_entry {
     int64_t offset; /* Of the metadata batch that caused it. */
     bool is_deletion;
     struct partition_key key; /* Of a creation. */
+    uint32_t rank;            /* Likewise: see ownership.h. */
     char *name;               /* TOPIC-N. A creation gets this and `dir` when it joins the job. */
     struct log_dir *dir;
     struct plog *log; /* That the job is to close, or has opened. */
@@ -75,13 +76,14 @@ static struct backlog_entry *add_entry(struct replicas *replicas)
     return entry;
 }
 
-void backlog_add_creation(struct replicas *replicas, struct uuid topic_id, int32_t index)
+void backlog_add_creation(struct replicas *replicas, struct uuid topic_id, int32_t index, uint32_t rank)
 {
     verify(!replicas_find(replicas, topic_id, index));
     if (backlog_has_creation(replicas, topic_id, index))
         return;
     struct backlog_entry *entry = add_entry(replicas);
     entry->key = (struct partition_key){topic_id, index};
+    entry->rank = rank;
     map_put(&replicas->backlog.creations, &entry->key, sizeof entry->key, entry);
 }
 
@@ -181,7 +183,7 @@ static void end_creation(struct replicas *replicas, struct backlog_entry *entry)
     forget_creation(&replicas->backlog, entry);
     entry->dir->partition_count--;
     if (topic) {
-        replicas_create_in(replicas, entry->dir, topic, entry->key.index, entry->log);
+        replicas_create_in(replicas, entry->dir, topic, entry->key.index, entry->rank, entry->log);
         entry->log = NULL;
     } else if (entry->changed) { /* To the front: a replica of the same name may be waiting. */
         entry->is_deletion = true;
@@ -229,7 +231,7 @@ static bool begin_creation(struct replicas *replicas, struct backlog_entry *entr
         return false;
     snprintf(name, sizeof name, "%s-%d", topic->name, entry->key.index);
     if (dir->ballast == BALLAST_DROPPED || replicas_forget_name(replicas, dir, name)) {
-        replicas_create_in(replicas, dir, topic, entry->key.index, NULL);
+        replicas_create_in(replicas, dir, topic, entry->key.index, entry->rank, NULL);
         return false;
     }
     entry->name = mem_copy_text(name, strlen(name));

@@ -50,7 +50,7 @@ void backlog_free(struct replicas *replicas);
 /* May the caller create or delete one replica at once? Then that counts towards the current slice. */
 bool backlog_admit(struct replicas *replicas);
 /* Otherwise it calls one of these. A creation that waits already keeps its place. */
-void backlog_add_creation(struct replicas *replicas, struct uuid topic_id, int32_t index);
+void backlog_add_creation(struct replicas *replicas, struct uuid topic_id, int32_t index, uint32_t rank);
 /* `name` is TOPIC-N. Takes `log`, which may be NULL. */
 void backlog_add_deletion(struct replicas *replicas, struct log_dir *dir, const char *name, struct plog *log);
 

@@ -5,6 +5,7 @@
  * time. The work goes on in pieces on helper threads; between two of them the log may change, and the pause
  * after each keeps all together below log.cleaner.io.max.bytes.per.second.
  */
+#include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 #include "storage/cleaner.h"
 
@@ -92,6 +93,8 @@ static void finish(struct compaction *compaction)
 static void go_on(struct compaction *compaction)
 {
     struct partition *partition = compaction->partition;
+    if (partition)
+        partition_pause(partition);
     if (!partition || !cleaner_next(compaction->cleaner, partition->log)) {
         finish(compaction);
         return;
@@ -179,7 +182,10 @@ static struct partition *find_dirtiest(struct replicas *replicas, struct clean_n
         struct clean_need need;
         /* One that moves is copied: what compaction takes away would be there again, and seem compacted. */
         if (!partition->log || !partition->log->config.compact || partition->compaction || partition->move ||
-            partition->compact_ms > now || partition_dirt_is_cold(partition))
+            partition->compact_ms > now)
+            continue;
+        partition_pause(partition);
+        if (partition_dirt_is_cold(partition))
             continue;
         enum err err = cleaner_look(partition->log, partition_stable_offset(partition), wall, &need);
         if (err)

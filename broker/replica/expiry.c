@@ -58,10 +58,13 @@ void expiry_measure(struct replicas *replicas, size_t producers, int64_t now)
 
 int64_t expiry_pause_ms(struct replicas *replicas, int64_t now)
 {
-    if (++replicas->producers <= PRODUCERS_MAX)
+    if (__atomic_add_fetch(&replicas->producers, 1, __ATOMIC_RELAXED) <= PRODUCERS_MAX)
         return 0;
-    replicas->newcomer_ms = (replicas->newcomer_ms > now ? replicas->newcomer_ms : now) + NEWCOMER_MS;
-    int64_t pause = replicas->newcomer_ms - now;
+    int64_t before = __atomic_load_n(&replicas->newcomer_ms, __ATOMIC_RELAXED), pause;
+    do
+        pause = (before > now ? before - now : 0) + NEWCOMER_MS;
+    while (!__atomic_compare_exchange_n(&replicas->newcomer_ms, &before, now + pause, true, __ATOMIC_RELAXED,
+                                        __ATOMIC_RELAXED));
     return pause < PAUSE_MS_MAX ? pause : PAUSE_MS_MAX;
 }
 

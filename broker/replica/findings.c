@@ -293,8 +293,6 @@ enum err replicas_init(struct replicas *replicas, bool *trusted, struct buf *why
     list_init(&replicas->isr_queue);
     backlog_init(replicas);
     scrubbing_init(replicas);
-    shards_init(&replicas->shards);
-    shards_configure(&replicas->shards, replicas->settings, env_cores(replicas->env));
     replicas->lag_ms = span_of(config_int(replicas->settings->config, "replica.lag.time.max.ms"));
     lookout_dirs(replicas);
     find_all(&finding);

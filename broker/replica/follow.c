@@ -92,8 +92,8 @@ void partition_follow(struct partition *partition, const struct intake *intake)
 {
     struct plog *log = partition->log;
     partition->old_watermark = intake->taken_size ? 0 : partition->old_watermark;
-    partition->traffic->replica_bytes_in += intake->taken_size;
-    partition->traffic->replica_records_in += (uint64_t)intake->taken_count;
+    traffic_count(&partition->traffic->replica_bytes_in, intake->taken_size);
+    traffic_count(&partition->traffic->replica_records_in, (uint64_t)intake->taken_count);
     if (intake->leader_start > log->start_offset && intake->leader_start <= log->end_offset)
         plog_cut_start(log, intake->leader_start);
     int64_t watermark =

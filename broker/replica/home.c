@@ -2,6 +2,7 @@
  */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/ownership.h"
 #include "broker/replica/strays.h"
 #include "common/bugs.h"
 #include "storage/partition_metadata.h"
@@ -17,17 +18,21 @@ struct partition *partition_add(struct replicas *replicas, struct log_dir *dir, 
                                 struct uuid topic_id, int32_t index)
 {
     struct partition *partition = mem_zalloc(sizeof *partition);
+    replicas_pause_all(replicas);
     partition->replicas = replicas;
+    partition->internal = topic_is_internal(topic);
     partition->dir = dir;
     partition->topic = mem_copy_text(topic.data, (size_t)topic.size);
     partition->topic_id = topic_id;
     partition->index = index;
     partition->traffic = traffic_join(&replicas->traffics, topic);
-    partition->number = ++replicas->next_number;
+    partition->first_number = partition->number = ++replicas->next_number;
     partition->state.leader = -1;
     list_init(&partition->waits);
     list_init(&partition->start_waits);
     list_init(&partition->watches);
+    list_init(&partition->control_waits);
+    list_init(&partition->control_watches);
     scrubbing_join(partition);
     dir->partition_count++;
     struct partition_key key = {topic_id, index};
@@ -221,15 +226,14 @@ void partition_reopen(struct partition *partition)
 static struct plog *close_but_log(struct partition *partition)
 {
     struct replicas *replicas = partition->replicas;
+    replicas_pause_all(replicas);
     partition->role = PARTITION_IDLE;
     partition->state.leader = -1;
     if (replicas->on_role)
         replicas->on_role(replicas, partition);
     partition_fail_waits(partition, KE_NOT_LEADER_OR_FOLLOWER);
-    list_each_safe(&partition->watches, link) {
-        list_unlink(link);
-        ((struct partition_watch *)(void *)link)->moved((struct partition_watch *)(void *)link, true);
-    }
+    partition_end_watches(partition);
+    list_unlink(&partition->report.link);
     list_unlink(&partition->touched);
     list_unlink(&partition->pending_isr);
     scrubbing_leave(partition);
@@ -305,6 +309,7 @@ enum err partition_change_dir(struct partition *partition, struct log_dir *dir, 
     struct replicas *replicas = partition->replicas;
     struct log_dir *left = partition->dir;
     struct plog *log;
+    replicas_pause_all(replicas);
     snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
     snprintf(path, sizeof path, "%s/%s", dir->path, name);
     replicas_note_gone(replicas, name);

@@ -4,6 +4,7 @@
  * A file that is open takes records as ever when it has been removed, or its disk unmounted. No write fails,
  * and all of them are lost: only its name tells.
  */
+#include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 
 static void look_at_dir(struct replicas *replicas, struct log_dir *dir)
@@ -48,7 +49,7 @@ void lookout_log(struct partition *partition)
     log_event(partition->replicas->logger, LOG_ERROR, "replica",
               "a log segment in use was deleted externally; marking its log directory as failed", "file=%s",
               path);
-    replicas_dir_failed(partition->replicas, partition->dir, ERR_MISSING);
+    partition_fail_dir(partition, ERR_MISSING);
 }
 
 void lookout_if_written(struct partition *partition, int64_t second)

@@ -12,6 +12,7 @@
  */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/ownership.h"
 #include "broker/replica/strays.h"
 #include "storage/partition_metadata.h"
 
@@ -116,7 +117,9 @@ static enum err take_piece(struct move *move)
     if (!err)
         err = batch_view(move->piece.data, whole, &first);
     if (!err) /* A refusal would make the disk full for all, and this move is about to give its room back. */
-        err = (int64_t)whole > move->dir->room ? ERR_FULL : log_dir_take_room(move->dir, whole);
+        err = (int64_t)whole > __atomic_load_n(&move->dir->room, __ATOMIC_RELAXED)
+                  ? ERR_FULL
+                  : log_dir_take_room(move->dir, whole);
     if (!err && first.base_offset < move->log->end_offset) /* Only part of the first one still counts. */
         err = plog_restart(move->log, first.base_offset);
     return err ? err
@@ -127,6 +130,8 @@ static void done(struct job *job)
 {
     struct move *move = (struct move *)(void *)job;
     struct file *file = move->slice.file;
+    if (move->partition)
+        partition_pause(move->partition);
     bool stopped = !move->partition, still_good = !stopped && move->cuts == move->partition->log->cuts;
     move->working = false;
     move->slice.file = NULL;
@@ -227,6 +232,7 @@ static void go_on(struct move *move)
 {
     struct plog *from = move->partition->log, *to = move->log;
     enum err err = OK;
+    partition_pause(move->partition);
     if (move->dir->failed) {
         fail(move, move->dir, ERR_IO);
         return;

@@ -1,6 +1,7 @@
 /* partition.c - watermark, waiting and waking; see partition.h. */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/ownership.h"
 #include "common/bugs.h"
 #include "common/prng.h"
 
@@ -33,15 +34,19 @@ int64_t partition_low_watermark(const struct partition *partition)
 
 void partition_touch(struct partition *partition)
 {
+    struct replicas *replicas = partition->replicas;
+    verify(!loops_exist(replicas->loops) || loops_may_use(replicas->loops, partition->loop));
     if (partition->is_touched)
         return;
     partition->is_touched = true;
-    list_push(&partition->replicas->touched, &partition->touched);
+    list_push(partition->loop ? &replicas->loops->at[partition->loop]->touched : &replicas->touched,
+              &partition->touched);
 }
 
 int16_t partition_check_leader(const struct partition *partition, int32_t leader_epoch)
 {
-    if (!partition->log)
+    verify(!partition->loop || loops_may_use(partition->replicas->loops, partition->loop));
+    if (!partition->log || (partition->failed_dir && partition->failed_dir == partition->dir))
         return KE_KAFKA_STORAGE_ERROR;
     if (leader_epoch >= 0 && leader_epoch != partition->state.leader_epoch &&
         !(leader_epoch < partition->state.leader_epoch && has_bug(BUG_OLD_EPOCH_SERVED)))
@@ -50,22 +55,42 @@ int16_t partition_check_leader(const struct partition *partition, int32_t leader
     return partition->role == PARTITION_LEADER ? KE_NONE : KE_NOT_LEADER_OR_FOLLOWER;
 }
 
-void partition_wait(struct partition *partition, struct commit_wait *wait)
+void partition_wait_in(struct list *waits, struct commit_wait *wait)
 {
-    struct list *before = partition->waits.prev;
-    while (before != &partition->waits && ((struct commit_wait *)(void *)before)->offset > wait->offset)
+    struct list *before = waits->prev;
+    while (before != waits && ((struct commit_wait *)(void *)before)->offset > wait->offset)
         before = before->prev;
     list_push(before->next, &wait->link); /* In front of the one behind it. */
+}
+
+void partition_wait(struct partition *partition, struct commit_wait *wait)
+{
+    partition_wait_in(&partition->waits, wait);
     partition_touch(partition);
+}
+
+static void fail_waits(struct list *waits, int16_t error)
+{
+    while (!list_empty(waits)) {
+        struct commit_wait *wait = (struct commit_wait *)(void *)waits->next;
+        list_unlink(&wait->link);
+        wait->done(wait, error);
+    }
+}
+
+/* May the caller use the lists that are the control loop's? If not, and they may have something, it is told.
+ */
+static bool reaches_control(struct partition *partition)
+{
+    return partition->loop == CONTROL_LOOP || (partition->observed && !partition_defers(partition));
 }
 
 void partition_fail_waits(struct partition *partition, int16_t error)
 {
-    while (!list_empty(&partition->waits)) {
-        struct commit_wait *wait = (struct commit_wait *)(void *)partition->waits.next;
-        list_unlink(&wait->link);
-        wait->done(wait, error);
-    }
+    fail_waits(&partition->waits, error);
+    if (!reaches_control(partition))
+        return;
+    fail_waits(&partition->control_waits, error);
     while (!list_empty(&partition->start_waits)) {
         struct start_wait *wait = (struct start_wait *)(void *)partition->start_waits.next;
         list_unlink(&wait->link);
@@ -87,15 +112,36 @@ static void complete_start_waits(struct partition *partition)
     }
 }
 
-static void complete_waits(struct partition *partition)
+static void complete_waits(struct partition *partition, struct list *waits)
 {
-    while (!list_empty(&partition->waits)) {
-        struct commit_wait *wait = (struct commit_wait *)(void *)partition->waits.next;
+    while (!list_empty(waits)) {
+        struct commit_wait *wait = (struct commit_wait *)(void *)waits->next;
         if (wait->offset > partition->isr.high_watermark && !has_bug(BUG_ACK_TOO_EARLY))
             return;
         list_unlink(&wait->link);
         wait->done(wait, KE_NONE);
     }
+}
+
+static void complete_control_waits(struct partition *partition)
+{
+    if (partition->loop != CONTROL_LOOP)
+        complete_waits(partition, &partition->control_waits);
+    complete_start_waits(partition);
+}
+
+static void end_watches(struct list *watches)
+{
+    list_each_safe(watches, link) {
+        list_unlink(link);
+        ((struct partition_watch *)(void *)link)->moved((struct partition_watch *)(void *)link, true);
+    }
+}
+
+void partition_end_watches(struct partition *partition)
+{
+    end_watches(&partition->watches);
+    end_watches(&partition->control_watches);
 }
 
 static void wake_watches(struct partition *partition)
@@ -116,6 +162,8 @@ static void wake_watches(struct partition *partition)
         if (visible || watch->follower)
             watch->moved(watch, more || !watch->follower);
     }
+    if (visible && partition->observed)
+        partition_wake_control(partition);
 }
 
 void partition_able_replicas(const struct partition *partition, struct id_list *able)
@@ -151,6 +199,8 @@ void partition_look_for_joiners(struct partition *partition)
         bool joins = follower->end_offset >= partition->isr.high_watermark &&
                      follower->end_offset >= partition->isr.epoch_start && follower->end_offset >= 0;
         if (!follower->member && (ids_has(&able, follower->id) ? joins : follower->proposed)) {
+            if (partition_defers(partition))
+                return;
             partition->isr_queued = true;
             list_push(&replicas->isr_queue, &partition->pending_isr);
             return;
@@ -170,6 +220,7 @@ struct plog *partition_release_log(struct partition *partition)
     struct plog *log = partition->log;
     if (!log)
         return NULL;
+    replicas_pause_all(partition->replicas);
     partition_stop_move(partition);
     compaction_leave(partition);
     scrubbing_stop_reading(partition);
@@ -190,6 +241,7 @@ void partition_tell_role(struct partition *partition)
     partition->seen_end = partition->seen_stable = -1;
     list_each_safe(&partition->watches, link) /* Readers learn at once that they have to go elsewhere. */
         ((struct partition_watch *)(void *)link)->moved((struct partition_watch *)(void *)link, true);
+    partition_wake_control(partition);
     if (replicas->on_role)
         replicas->on_role(replicas, partition);
 }
@@ -212,7 +264,10 @@ void partition_advance(struct partition *partition)
 
 void partition_settle(struct partition *partition)
 {
-    if (partition->dir->failed && partition->log) {
+    if (partition_dir_failed(partition) && partition->log) {
+        if (!partition->dir->failed || partition_defers(partition))
+            return; /* The control loop has yet to hear of it. */
+        replicas_pause_all(partition->replicas);
         partition_close_log(partition);
         partition->replicas->offline_changed = true;
         partition_tell_role(partition);
@@ -234,12 +289,17 @@ void partition_settle(struct partition *partition)
             : (unflushed > 0 || has_bug(BUG_NOTHING_FLUSHED)) && unflushed >= partition->flush_messages)
         replicas_flush(partition->replicas, partition, true);
     if (partition->role == PARTITION_LEADER) {
-        complete_waits(partition);
-        complete_start_waits(partition);
+        complete_waits(partition, &partition->waits);
+        if (reaches_control(partition))
+            complete_control_waits(partition);
     } else {
         partition_fail_waits(partition, KE_NOT_LEADER_OR_FOLLOWER);
     }
     wake_watches(partition);
+    if (partition->observed && !loops_on_data_loop(partition->replicas->loops))
+        partition->observed = !list_empty(&partition->control_waits) ||
+                              !list_empty(&partition->control_watches) ||
+                              !list_empty(&partition->start_waits);
 }
 
 static int32_t codec_level(const struct settings *settings, struct str topic, int codec)

@@ -85,6 +85,14 @@ struct warmth {
     struct cold_range read; /* and what came along with it. */
 };
 
+struct partition_report {             /* What a data loop leaves to the control loop: see ownership.h. */
+    struct list link;                 /* In loop->reported. */
+    enum err complaint;               /* For replicas_complain(). */
+    int64_t suspect_from, suspect_to; /* For partition_suspect(). */
+    bool reader_waits;                /* For scrubbing_hurry(). */
+    bool moved;                       /* For the control loop's watches. */
+};
+
 struct partition {
     struct replicas *replicas;
     struct log_dir *dir;
@@ -113,12 +121,20 @@ struct partition {
     int32_t codec_level;
     bool throttled[COPY_KINDS];
 
-    struct list waits;       /* struct commit_wait */
-    struct list start_waits; /* struct start_wait */
-    struct list watches;     /* struct partition_watch */
-    struct list touched;     /* In replicas->touched. */
+    struct list waits;                          /* struct commit_wait */
+    struct list start_waits;                    /* struct start_wait */
+    struct list watches;                        /* struct partition_watch */
+    struct list control_waits, control_watches; /* The same as above for a data loop's: see ownership.h. */
+    bool observed;         /* The control loop may have something in those two or in `start_waits`. */
+    int loop;              /* The number of its owner. */
+    int pins;              /* See partition_pin(). Atomic. */
+    uint64_t first_number; /* What `number` was at first. */
+    uint32_t rank;         /* See replicas_draw_rank()... */
+    bool ranked, internal; /* ...once the metadata has told of it. */
+    const struct log_dir *failed_dir; /* Its owner has seen this one fail: see partition_fail_dir(). */
+    struct partition_report report;
+    struct list touched; /* In replicas->touched, or its data loop's. */
     bool is_touched;
-    uint32_t stint;   /* Its place in the next round of the shards, plus one; 0: it has none. */
     int64_t seen_end; /* End of the log when watches were last woken. */
     int64_t seen_stable, seen_start;
     struct warmth warmth[WARMTH_KINDS];
@@ -158,12 +174,19 @@ int64_t partition_own_end(const struct partition *partition);
 int64_t partition_stable_offset(const struct partition *partition);
 /* Where the latest log of all living replicas begins. The leader knows. */
 int64_t partition_low_watermark(const struct partition *partition);
+/* Has its directory failed, even if only its owner knows so far? */
+static inline bool partition_dir_failed(const struct partition *partition)
+{
+    return partition->dir->failed || partition->failed_dir == partition->dir;
+}
+
 void partition_touch(struct partition *partition);
 /* Something is wrong with the records in [from, to): they are looked at soon (scrubbing.c). */
 void partition_suspect(struct partition *partition, int64_t from, int64_t to);
 /* A slice of it has not passed (storage/proof.h). Yields the error for a reader who gets nothing. */
 struct proof;
 int16_t partition_fail_proof(struct partition *partition, const struct proof *proof);
+int16_t partition_proof_error(const struct partition *partition, enum err err); /* That error alone. */
 /* Are there damaged records in its log that only come back with all the others? */
 bool partition_is_worthless(const struct partition *partition);
 
@@ -218,11 +241,12 @@ struct append_how {
 /* Takes one batch in; its header is changed in place. Yields Kafka's error code. */
 int16_t partition_append(struct partition *partition, const struct append_how *how, uint8_t *data,
                          size_t size, struct append_result *result);
-/* The same in two steps: what a shard can do, and what the node has to do afterwards, also on an error. */
+/* The same in two steps. The second follows also on an error. */
 int16_t partition_write(struct partition *partition, const struct append_how *how, uint8_t *data, size_t size,
                         struct append_result *result);
 void partition_written(struct partition *partition, const struct append_result *result);
-void partition_wait(struct partition *partition, struct commit_wait *wait);
+void partition_wait(struct partition *partition, struct commit_wait *wait); /* For its owner. */
+void partition_wait_in(struct list *waits, struct commit_wait *wait);
 
 /* ---- warming.c ---- */
 
@@ -254,6 +278,7 @@ struct read_want {
     bool full;     /* A follower without room: he only tells and hears where logs begin. */
     bool inspects; /* The node itself is going to read what he gets. */
     bool bare;     /* Without a list of aborted transactions: see partition_aborted(). */
+    bool unsent;   /* What the last read found was not sent, so asking again is no sign of damage. */
 };
 
 struct read_result {
@@ -310,7 +335,7 @@ struct intake {          /* Of what the leader has sent. */
     int64_t taken_count;
 };
 
-/* The log takes them in, which a shard can do. ERR_CORRUPT: they are damaged. */
+/* The log takes them in. ERR_CORRUPT: they are damaged. */
 NODISCARD enum err partition_copy(struct partition *partition, struct intake *intake, int64_t now_ms);
 void partition_follow(struct partition *partition, const struct intake *intake); /* If that went well. */
 

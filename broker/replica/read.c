@@ -1,6 +1,7 @@
 /* read.c - what consumers and followers get to see; see partition.h. */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/ownership.h"
 #include "common/bugs.h"
 #include "storage/proof.h"
 
@@ -102,10 +103,9 @@ static bool is_replica(const struct partition *partition, const struct read_want
 static int16_t read_error(const struct partition *partition, int64_t offset, enum err err)
 {
     bool behind = partition->role == PARTITION_FOLLOWER && offset > partition->log->end_offset;
-    return err == ERR_RANGE && behind                                   ? KE_OFFSET_NOT_AVAILABLE
-           : err == ERR_RANGE                                           ? KE_OFFSET_OUT_OF_RANGE
-           : err == ERR_CORRUPT && partition->state.replicas.count == 1 ? KE_CORRUPT_MESSAGE
-                                                                        : KE_KAFKA_STORAGE_ERROR;
+    if (err != ERR_RANGE)
+        return partition_proof_error(partition, err);
+    return behind ? KE_OFFSET_NOT_AVAILABLE : KE_OFFSET_OUT_OF_RANGE;
 }
 
 /* Scrubbing finds one place in a segment at a time. */
@@ -125,15 +125,24 @@ static void look_for_damage(struct partition *partition, int64_t offset)
     if (has_rot_beside(partition->log, offset))
         return;
     partition_suspect(partition, offset, offset + 1);
-    scrubbing_hurry(partition->replicas);
+    if (partition_defers(partition))
+        partition->report.reader_waits = true;
+    else
+        scrubbing_hurry(partition->replicas);
+}
+
+int16_t partition_proof_error(const struct partition *partition, enum err err)
+{
+    return err == ERR_CORRUPT && partition->state.replicas.count == 1 ? KE_CORRUPT_MESSAGE
+                                                                      : KE_KAFKA_STORAGE_ERROR;
 }
 
 int16_t partition_fail_proof(struct partition *partition, const struct proof *proof)
 {
     int64_t offset = proof->limit - 1; /* Any of that segment will do. */
-    int16_t error = read_error(partition, offset, proof->err);
+    int16_t error = partition_proof_error(partition, proof->err);
     if (proof->err == ERR_IO)
-        replicas_dir_failed(partition->replicas, partition->dir, proof->err);
+        partition_fail_dir(partition, proof->err);
     else
         look_for_damage(partition, offset);
     return error;
@@ -143,7 +152,7 @@ enum err partition_aborted(struct partition *partition, int64_t from, int64_t to
 {
     enum err err = has_bug(BUG_ABORTED_SHOWN) ? OK : plog_aborted(partition->log, from, to, found);
     if (err == ERR_IO)
-        replicas_dir_failed(partition->replicas, partition->dir, err);
+        partition_fail_dir(partition, err);
     return err;
 }
 
@@ -197,13 +206,14 @@ void partition_read(struct partition *partition, const struct read_want *want, i
     struct plog_want range = {want->offset, limit, want->max_bytes, want->whole_batch, careful};
     enum err err = plog_read(log, &range, &result->slice);
     if (err == ERR_IO)
-        replicas_dir_failed(partition->replicas, partition->dir, err);
+        partition_fail_dir(partition, err);
     if (!err && result->slice.size && want->committed_only && !want->bare)
         err = partition_aborted(partition, want->offset,
                                 plog_slice_end(log, want->offset, &result->slice, limit), &result->aborted);
     if (err == ERR_CORRUPT || err == ERR_MISSING)
         look_for_damage(partition, result->slice.base);
-    if (follower && result->slice.size && isr_on_given(&partition->isr, want->replica_id, want->offset))
+    if (follower && result->slice.size && !want->unsent &&
+        isr_on_given(&partition->isr, want->replica_id, want->offset))
         partition_suspect(partition, want->offset, want->offset + 1);
     if (err) {
         file_unref(result->slice.file);
@@ -274,7 +284,7 @@ int16_t partition_find_offset(struct partition *partition, const struct offset_w
     if (!err && found->offset >= 0 && found->epoch < 0)
         found->epoch = epochs_at(&log->epochs, found->offset);
     if (err == ERR_IO)
-        replicas_dir_failed(partition->replicas, partition->dir, err);
+        partition_fail_dir(partition, err);
     if (err == ERR_CORRUPT || err == ERR_MISSING)
         look_for_damage(partition, found->offset);
     if (err)

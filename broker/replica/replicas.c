@@ -1,6 +1,7 @@
 /* replicas.c - which replicas there are, and their roles, as the metadata has it; see replicas.h. */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/ownership.h"
 #include "broker/replica/strays.h"
 #include "common/bugs.h"
 
@@ -8,8 +9,10 @@
 
 struct partition *replicas_find(const struct replicas *replicas, struct uuid topic_id, int32_t index)
 {
-    struct partition_key key = {topic_id, index};
-    return map_get(&replicas->partitions, &key, sizeof key);
+    struct partition *partition = replicas_peek(replicas, topic_id, index);
+    if (partition && partition->loop != CONTROL_LOOP)
+        partition_pause(partition);
+    return partition;
 }
 
 struct partition *replicas_find_named(const struct replicas *replicas, struct str topic, int32_t index)
@@ -36,7 +39,6 @@ void replicas_free(struct replicas *replicas)
         partition_close(partition);
     backlog_free(replicas);
     replicas_stop_jobs(replicas);
-    shards_free(&replicas->shards);
     map_free(&replicas->partitions);
     map_free(&replicas->wanted_dirs);
     map_free(&replicas->futures);
@@ -109,11 +111,16 @@ void partition_lead(struct partition *partition)
     isr_set(&partition->isr, &partition->state, replicas->node_id, new_epoch, env_now(replicas->env));
 }
 
-static void take_state(struct partition *partition, const struct meta_partition *state)
+static void take_state(struct partition *partition, const struct meta_partition *state, uint32_t rank)
 {
     struct replicas *replicas = partition->replicas;
     if (partition->state.partition_epoch > state->partition_epoch)
         return;
+    if (!partition->ranked) {
+        partition->rank = rank;
+        partition->ranked = true;
+        partition_place(partition);
+    }
     bool same_leader =
         partition->state.leader == state->leader && partition->state.leader_epoch == state->leader_epoch;
     bool known = same_leader && partition->state.partition_epoch == state->partition_epoch;
@@ -147,12 +154,12 @@ static void take_state(struct partition *partition, const struct meta_partition 
 }
 
 void replicas_create_in(struct replicas *replicas, struct log_dir *dir, const struct topic *topic,
-                        int32_t index, struct plog *log)
+                        int32_t index, uint32_t rank, struct plog *log)
 {
     verify(replicas->settled);
     verify(!replicas_find(replicas, topic->id, index));
     struct partition *partition = create_empty(replicas, dir, topic, index, log);
-    take_state(partition, &topic->partitions[index]);
+    take_state(partition, &topic->partitions[index], rank);
     /* AlterReplicaLogDirs may have arrived since `dir` was chosen. */
     struct log_dir *wanted = replicas_wanted_dir(replicas, topic->name, index);
     if (wanted && wanted != dir && partition->log && !dir->failed)
@@ -163,6 +170,8 @@ void replicas_update(struct replicas *replicas, const struct meta_partition *sta
 {
     const struct topic *topic = image_topic_by_id(replicas->settings->image, state->topic_id);
     struct partition *partition = replicas_find(replicas, state->topic_id, state->index);
+    uint32_t rank = replicas_draw_rank(replicas, state);
+    replicas_pause_all(replicas);
     if (!ids_has(&state->replicas, replicas->node_id)) {
         if (partition)
             partition_remove(partition);
@@ -171,13 +180,14 @@ void replicas_update(struct replicas *replicas, const struct meta_partition *sta
     if (!partition && backlog_admit(replicas))
         partition = create(replicas, topic, state->index);
     else if (!partition)
-        backlog_add_creation(replicas, state->topic_id, state->index);
+        backlog_add_creation(replicas, state->topic_id, state->index, rank);
     if (partition)
-        take_state(partition, state);
+        take_state(partition, state, rank);
 }
 
 void replicas_topic_gone(struct replicas *replicas, const struct topic *topic)
 {
+    replicas_return_ranks(replicas, topic);
     for (int32_t i = has_bug(BUG_REPLICA_SURVIVES); i < topic->partition_count; i++) {
         struct partition *partition = replicas_find(replicas, topic->id, i);
         if (partition)
@@ -197,6 +207,7 @@ void replicas_broker_back(struct replicas *replicas, int32_t id)
 void replicas_configure(struct replicas *replicas, struct str topic)
 {
     struct partition *partition;
+    replicas_pause_all(replicas);
     if (topic.size >= 0) {
         const struct topic *known = image_topic(replicas->settings->image, topic);
         for (int32_t i = 0; known && i < known->partition_count; i++)
@@ -207,7 +218,6 @@ void replicas_configure(struct replicas *replicas, struct str topic)
     replicas_set_rates(replicas);
     if (timer_is_set(&replicas->compaction)) /* Its pause may have become shorter. */
         timer_set(replicas->timers, &replicas->compaction, env_now(replicas->env));
-    shards_configure(&replicas->shards, replicas->settings, env_cores(replicas->env));
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
         partition_configure(partition);
 }
@@ -222,6 +232,8 @@ void replicas_settle(struct replicas *replicas)
         replicas->checkpoint_due = true;
         partition_settle(partition);
     }
+    if (loops_exist(replicas->loops))
+        replicas_settle_paused(replicas);
     if (!list_empty(&replicas->isr_queue) && replicas->on_isr)
         replicas->on_isr(replicas);
     if (replicas->offline_changed && replicas->on_offline)
@@ -230,8 +242,9 @@ void replicas_settle(struct replicas *replicas)
 
 void replicas_dir_failed(struct replicas *replicas, struct log_dir *dir, enum err err)
 {
-    if (dir->failed)
+    if (dir->failed || replicas_defer_dir_failure(replicas, dir, err))
         return;
+    replicas_pause_all(replicas);
     dir->failed = true;
     if (replicas->on_dir_failed)
         replicas->on_dir_failed(replicas, dir, err);

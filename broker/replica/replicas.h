@@ -10,10 +10,10 @@
 #ifndef BROKER_REPLICA_REPLICAS_H
 #define BROKER_REPLICA_REPLICAS_H
 
+#include "broker/loop/loops.h"
 #include "broker/replica/backlog.h"
 #include "broker/replica/partition.h"
-#include "broker/replica/shards.h"
-#include "common/rate.h"
+#include "broker/replica/shared_rate.h"
 #include "common/timers.h"
 
 struct garbage { /* A renamed file or directory that waits for its removal. */
@@ -31,6 +31,7 @@ struct scrubber { /* Reads one log at a time. */
     uint64_t found_before;    /* ...and so many places were found when it last began to. */
 };
 
+enum { RANKED_LEADERS = 256 };
 enum { PARTITION_NAME = 300 }; /* Room for TOPIC-NUMBER. */
 
 struct partition_key { /* Of replicas->partitions. */
@@ -57,6 +58,7 @@ struct regular_pass { /* Over all partitions, once a second and in slices. */
 struct replicas {
     struct env *env;
     struct timers *timers;
+    struct loops *loops; /* NULL: there is only one. */
     const struct logger *logger;
     struct settings *settings; /* The node's; its image moves on. */
     int32_t node_id;
@@ -67,7 +69,7 @@ struct replicas {
     struct map partitions;     /* Topic id and index -> struct partition. */
     struct backlog backlog;
     struct traffics traffics;
-    struct shards shards;
+    uint32_t ranks[RANKED_LEADERS]; /* Partitions of the cluster by preferred leader: see ownership.h. */
     struct list touched;
     struct list isr_queue; /* Partitions whose ISR should change. */
     struct map
@@ -83,7 +85,7 @@ struct replicas {
     uint64_t records_cut;           /* From the ends of followers, as their leaders did not have them. */
     uint64_t slow_flushes;          /* That were awaited for a second or more. */
     int64_t lag_ms;
-    struct rate copying[COPY_KINDS]; /* Of the replicas that are throttled. */
+    struct shared_rate copying[COPY_KINDS]; /* Of the replicas that are throttled. */
     VEC(struct garbage) garbage;
     bool checkpoint_due; /* Something moved since the last checkpoints. */
     int64_t checkpoint_ms;
@@ -130,6 +132,7 @@ NODISCARD enum err replicas_init(struct replicas *replicas, bool *trusted, struc
 void replicas_drop_strays(struct replicas *replicas);
 void replicas_free(struct replicas *replicas);
 
+/* On the control loop these pause the owner of the partition. */
 struct partition *replicas_find(const struct replicas *replicas, struct uuid topic_id, int32_t index);
 struct partition *replicas_find_named(const struct replicas *replicas, struct str topic, int32_t index);
 
@@ -140,7 +143,7 @@ const struct topic *replicas_assigned_topic(const struct replicas *replicas, str
                                             int32_t index);
 /* For backlog.c: adds a new replica in the state that the image has. Takes `log`; NULL: it is created. */
 void replicas_create_in(struct replicas *replicas, struct log_dir *dir, const struct topic *topic,
-                        int32_t index, struct plog *log);
+                        int32_t index, uint32_t rank, struct plog *log);
 void replicas_topic_gone(struct replicas *replicas, const struct topic *topic);
 void replicas_configure(struct replicas *replicas, struct str topic); /* Null: all topics. */
 /* A broker is in service again: it may be in sync already, and would not say so twice. */
@@ -180,7 +183,7 @@ void replicas_dir_failed(struct replicas *replicas, struct log_dir *dir, enum er
 
 /* ---- for partitions ---- */
 /* Now and then, of what nobody else tells: a full disk and a broken one have their own words. */
-void replicas_complain(const struct partition *partition, enum err err);
+void replicas_complain(struct partition *partition, enum err err);
 void replicas_flush(struct replicas *replicas, struct partition *partition, bool all);
 void partition_retain(
     struct partition *partition); /* Applies retention, now or when the disk has answered. */
@@ -299,6 +302,7 @@ bool partition_waits_in_vain(const struct partition *partition);
 void partition_advance(struct partition *partition); /* A leader's watermark. Nobody is told before this: */
 void partition_settle(struct partition *partition);
 void partition_fail_waits(struct partition *partition, int16_t error);
+void partition_end_watches(struct partition *partition); /* Each is unlinked, and told. */
 void partition_configure(struct partition *partition);
 
 #endif

@@ -1,16 +1,20 @@
 /* replicas_jobs.c - the regular work on all partitions: flushes, checkpoints, retention. */
+#include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 
 #include <stdio.h>
 
 enum { REGULAR_MS = 1000, IDLE_TURNS = 64, SLOW_FLUSH_MS = 1000 };
 
-void replicas_complain(const struct partition *partition, enum err err)
+void replicas_complain(struct partition *partition, enum err err)
 {
     enum { AGAIN_MS = 10000 };
     struct replicas *replicas = partition->replicas;
     int64_t now = env_now(replicas->env);
-    if (!err_may_pass(err) || now < replicas->complain_ms || (err == ERR_FULL && partition->dir->full))
+    if (err_may_pass(err) && !(err == ERR_FULL && partition->dir->full) && partition_defers(partition))
+        partition->report.complaint = err;
+    if (!err_may_pass(err) || loops_on_data_loop(replicas->loops) || now < replicas->complain_ms ||
+        (err == ERR_FULL && partition->dir->full))
         return;
     if (err == ERR_FULL) /* It says so if the disk is. Of a quota that is used up it learns later. */
         log_dir_measure(partition->dir);
@@ -47,13 +51,13 @@ static void flush_done(struct job *job)
     plog_flush_end(partition ? partition->log : NULL, &done->flush);
     if (partition) {
         partition->flushing = false;
-        done->replicas->slow_flushes +=
-            env_now(done->replicas->env) - partition->flushing_ms >= SLOW_FLUSH_MS;
+        if (env_now(done->replicas->env) - partition->flushing_ms >= SLOW_FLUSH_MS)
+            __atomic_add_fetch(&done->replicas->slow_flushes, 1, __ATOMIC_RELAXED);
         replicas_complain(partition, err);
         if (err == ERR_MISSING && partition->log)
             lookout_log(partition);
         if (err == ERR_IO)
-            replicas_dir_failed(done->replicas, partition->dir, err);
+            partition_fail_dir(partition, err);
         else if (err)
             partition->flush_ms = env_now(done->replicas->env) + REGULAR_MS;
         else if (partition->log)
@@ -69,6 +73,8 @@ void replicas_flush(struct replicas *replicas, struct partition *partition, bool
 {
     if (partition->flushing || !partition->log || env_now(replicas->env) < partition->flush_ms)
         return;
+    if (partition->failed_dir == partition->dir) /* A failed fsync is never tried again. */
+        return;
     struct flush_job *job = mem_zalloc(sizeof *job);
     job->job = (struct job){.work = flush_work, .done = flush_done, .lane = partition->dir};
     job->replicas = replicas;
@@ -80,7 +86,7 @@ void replicas_flush(struct replicas *replicas, struct partition *partition, bool
     if (all)
         partition->flushed_ms = partition->flushing_ms;
     partition->flushing = true;
-    replicas->env->ops->submit(replicas->env, &job->job);
+    partition_env(partition)->ops->submit(partition_env(partition), &job->job);
 }
 
 /* ---- checkpoints ---- */
@@ -112,9 +118,10 @@ static void take_entries(const struct replicas *replicas, const struct log_dir *
 {
     struct partition *partition;
     entries->count = 0;
+    replicas_pause_all(replicas);
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
         int64_t value = partition->dir == dir ? checkpoint_value(partition, which) : -1;
-        if (which == CHECKPOINT_RECOVERY && value > partition->noted_point)
+        if (which == CHECKPOINT_RECOVERY && value >= 0 && value > partition->noted_point)
             partition->noted_point = value;
         if (value >= 0)
             vec_push(entries, ((struct checkpoint_entry){partition->topic, partition->index, value}));
@@ -326,6 +333,7 @@ static void visit(struct partition *partition, struct regular_pass *pass, int64_
 {
     struct replicas *replicas = partition->replicas;
     int64_t second = pass->start_ms / REGULAR_MS;
+    partition_place(partition);
     if (partition->waiting)
         partition_reopen(partition);
     replicas->offline_changed |= partition->damaged && partition_damage_is_news(partition);
@@ -384,6 +392,7 @@ static bool is_checkpoint_due(const struct replicas *replicas, int64_t now)
 static bool continue_pass(struct replicas *replicas, int64_t due_ms, int64_t now)
 {
     struct regular_pass *pass = &replicas->pass;
+    replicas_pause_all(replicas);
     if (pass->at == 0) {
         *pass = (struct regular_pass){.start_ms = now};
         lookout_dirs(replicas);
@@ -507,6 +516,7 @@ static void apply_retention(struct timer *timer)
 {
     struct replicas *replicas = container_of(timer, struct replicas, retention);
     int64_t now = env_now(replicas->env);
+    replicas_pause_all(replicas);
     look_at_clock(replicas, now);
     int64_t wall = replicas_wall(replicas);
     expiry_note_ids(replicas, now);

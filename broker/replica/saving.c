@@ -115,6 +115,8 @@ void replicas_save(struct replicas *replicas, int64_t ms)
     replicas->checkpoints++; /* What is being prepared is older. */
     for (size_t i = 0; i < replicas->dirs.count; i++) {
         struct log_dir *dir = replicas->dirs.items[i];
+        if (dir->failing) /* Its message will not arrive any more. */
+            replicas_dir_failed(replicas, dir, ERR_IO);
         if (dir->failed)
             continue;
         struct saving saving = {{.work = save_work, .done = save_done}, replicas, dir, known, OK};

@@ -6,6 +6,7 @@
  * cannot be right, that part of the log is read at once, beside all this. What is found is mended by
  * replication/mend.c. The metadata has a scrubber of its own, quorum/quorum_scrub.c.
  */
+#include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 #include "storage/scrub.h"
 
@@ -67,6 +68,8 @@ static bool go_on(struct scrubbing *scrubbing)
 {
     struct partition *partition = scrubbing->turn ? scrubbing->turn->partition : NULL;
     struct env *env = scrubbing->scrubber->replicas->env;
+    if (partition)
+        partition_pause(partition);
     if (partition && scrub_seeks_start(&scrubbing->scrub, partition->log)) {
         int64_t wait_ms = partition_cold_wait_ms(partition, partition->log->start_offset, 0);
         if (wait_ms) {
@@ -146,6 +149,7 @@ static bool begin(struct scrubber *scrubber, struct scrub_turn *turn)
     }
     if (!partition->log)
         return false;
+    partition_pause(partition);
     struct scrubbing *scrubbing = mem_zalloc(sizeof *scrubbing);
     scrubbing->job = (struct job){.work = work, .done = done};
     scrubbing->scrubber = scrubber;
@@ -178,6 +182,13 @@ void partition_suspect(struct partition *partition, int64_t from, int64_t to)
 {
     struct scrubber *scrubber = &partition->replicas->scrubbers[SCRUB_SUSPECT];
     struct scrub_turn *turn = &partition->scrub_turns[SCRUB_SUSPECT];
+    if (partition_defers(partition)) {
+        struct partition_report *report = &partition->report;
+        bool any = report->suspect_to > report->suspect_from;
+        report->suspect_from = any && report->suspect_from < from ? report->suspect_from : from;
+        report->suspect_to = any && report->suspect_to > to ? report->suspect_to : to;
+        return;
+    }
     bool waits = turn->link.next != NULL;
     partition->suspect_from = waits && partition->suspect_from < from ? partition->suspect_from : from;
     partition->suspect_to = waits && partition->suspect_to > to ? partition->suspect_to : to;

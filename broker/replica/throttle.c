@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+enum { DEBT_S = 10, DEBT_BYTES = 16 << 20 }; /* More than one answer to a follower has. */
 static const double UNLIMITED = 1e18;
 
 static const char *const rate_names[COPY_KINDS] = {"leader.replication.throttled.rate",
@@ -23,8 +24,12 @@ void replicas_set_rates(struct replicas *replicas)
 {
     for (int kind = 0; kind < COPY_KINDS; kind++) {
         const char *rate = broker_setting(replicas->settings, rate_names[kind]);
-        rate_set(&replicas->copying[kind], rate ? strtod(rate, NULL) : UNLIMITED,
-                 (double)config_int(replicas->settings->config, window_names[kind]), env_now(replicas->env));
+        double per_second = rate ? strtod(rate, NULL) : UNLIMITED;
+        /* Who is in sync does not wait, and may take too much for days. A higher rate has to help at once. */
+        struct shared_rate_limit limit = {per_second,
+                                          (double)config_int(replicas->settings->config, window_names[kind]),
+                                          per_second * DEBT_S + DEBT_BYTES};
+        shared_rate_set(&replicas->copying[kind], &limit, env_now(replicas->env));
     }
 }
 
@@ -54,19 +59,12 @@ int64_t partition_copy_wait_ms(struct partition *partition, enum copying kind, i
     struct replicas *replicas = partition->replicas;
     if (!partition->throttled[kind] || (kind != COPY_ASIDE && ids_has(&partition->state.isr, reader)))
         return 0;
-    return rate_wait_ms(&replicas->copying[kind], env_now(replicas->env));
+    return shared_rate_wait_ms(&replicas->copying[kind], env_now(replicas->env));
 }
 
 void partition_copied(struct partition *partition, enum copying kind, int64_t bytes)
 {
-    enum { DEBT_S = 10, DEBT_BYTES = 16 << 20 }; /* More than one answer to a follower has. */
     struct replicas *replicas = partition->replicas;
-    struct rate *rate = &replicas->copying[kind];
-    if (!partition->throttled[kind])
-        return;
-    rate_take(rate, (double)bytes, env_now(replicas->env));
-    /* Who is in sync does not wait, and may take too much for days. A higher rate has to help at once. */
-    double most = rate->per_second * DEBT_S + DEBT_BYTES;
-    if (rate->left < -most)
-        rate->left = -most;
+    if (partition->throttled[kind])
+        shared_rate_take(&replicas->copying[kind], (double)bytes, env_now(replicas->env));
 }

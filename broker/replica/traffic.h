@@ -24,6 +24,12 @@ struct traffics {
     struct topic_traffic gone;
 };
 
+/* The partitions of a topic are on several loops. Its numbers are read with all of them paused. */
+static inline void traffic_count(uint64_t *number, uint64_t amount)
+{
+    __atomic_add_fetch(number, amount, __ATOMIC_RELAXED);
+}
+
 struct topic_traffic *traffic_join(struct traffics *traffics, struct str topic);
 void traffic_leave(struct traffics *traffics, struct str topic);
 void traffic_add(struct topic_traffic *sum, const struct topic_traffic *traffic);

@@ -4,6 +4,7 @@
  * A partition has one helper at most for each kind of them, however many ask: so consumers that catch up keep
  * nobody else from his turn. When it comes back they look again.
  */
+#include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 
 enum { WARM_MS = 1000 };
@@ -15,6 +16,7 @@ struct warming {
     struct uuid topic_id;
     int32_t index;
     enum warmth_kind kind;
+    int loop;       /* On which the job ends. */
     int64_t sought; /* An offset or a time. */
     struct cold cold;
 };
@@ -38,9 +40,11 @@ static void wake(struct partition *partition, struct warming *warming)
         partition_retain(partition);
     if (warming->kind == WARMTH_COMPACTION && partition->log && !warming->cold.err)
         partition_dirt_is_cold(partition); /* The next round. */
-    if (warming->kind == WARMTH_READERS)
-        list_each_safe(&partition->watches, link)
-            ((struct partition_watch *)(void *)link)->moved((struct partition_watch *)(void *)link, true);
+    if (warming->kind != WARMTH_READERS)
+        return;
+    list_each_safe(&partition->watches, link)
+        ((struct partition_watch *)(void *)link)->moved((struct partition_watch *)(void *)link, true);
+    partition_wake_control(partition);
 }
 
 static void done(struct job *job)
@@ -49,7 +53,7 @@ static void done(struct job *job)
     if (warming->cold.err == ERR_IO)
         replicas_dir_failed(warming->replicas, warming->dir, ERR_IO);
     struct partition *partition = replicas_find(warming->replicas, warming->topic_id, warming->index);
-    if (partition)
+    if (partition && (warming->loop == CONTROL_LOOP || warming->loop == partition->loop))
         wake(partition, warming);
     cold_free(&warming->cold);
     mem_free(warming);
@@ -74,11 +78,13 @@ static void send_for(struct partition *partition, enum warmth_kind kind, int64_t
                                 .topic_id = partition->topic_id,
                                 .index = partition->index,
                                 .kind = kind,
+                                .loop = kind == WARMTH_READERS ? partition->loop : CONTROL_LOOP,
                                 .sought = sought,
                                 .cold = *cold};
     warmth->at_work = true;
     warmth->begun_ms = env_now(replicas->env);
-    replicas->env->ops->submit(replicas->env, &warming->job);
+    struct env *env = warming->loop ? partition_env(partition) : replicas->env;
+    env->ops->submit(env, &warming->job);
 }
 
 static bool is_cold(struct partition *partition, enum warmth_kind kind, struct cold_want want, int64_t now_ms)

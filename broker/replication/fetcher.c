@@ -1,6 +1,6 @@
 /*
- * fetcher.c - how followers get their records: one connection to each leader, one request at a time for
- * all partitions that follow it.
+ * fetcher.c - how followers get their records: a loop has one connection to each leader, or more by
+ * num.replica.fetchers, with one request at a time for all partitions on it.
  *
  * A fetch session (KIP-227) remembers the partitions, so a request names only what has changed since the
  * last one, and an idle cluster exchanges a few bytes twice a second. The next request leaves as soon as
@@ -17,10 +17,12 @@
 #include "broker/replication/fetcher.h"
 
 #include "broker/cluster/peers.h"
+#include "broker/replica/ownership.h"
 
 enum { THROTTLED_MS = 1000 }; /* At most, since the rate may change. */
 enum { MISSED_MS = 250 };     /* So long the controller may take to say what became of a leader. */
-enum { FLUSH_MS = 100 };      /* So long all partitions of a leader wait for the flush of one. */
+enum { FETCHERS_MAX = 64, ANY_LEADER = INT32_MIN };
+enum { FLUSH_MS = 100 }; /* So long all partitions of a leader wait for the flush of one. */
 
 static void fetch(struct fetcher *fetcher);
 
@@ -77,23 +79,39 @@ static void on_timer(struct timer *timer)
 static void on_lost(struct peer *peer)
 {
     struct fetcher *fetcher = container_of(peer, struct fetcher, peer);
-    if (!fetcher->missed_until_ms)
-        fetcher->missed_until_ms = env_now(fetcher->replication->runtime->env) + MISSED_MS;
+    if (fetcher->missed_until_ms)
+        return;
+    fetcher->missed_until_ms = env_now(fetcher->replication->runtime->env) + MISSED_MS;
+    __atomic_store_n(&fetcher->replication->missed_until_ms, fetcher->missed_until_ms, __ATOMIC_RELAXED);
 }
 
-static struct fetcher *fetcher_of(struct replication *replication, int32_t leader_id)
+/* The loops share the connections that num.replica.fetchers asks for, and each has at least one. */
+static int32_t number_for(const struct replication *replication, const struct partition *partition)
 {
-    struct fetcher *fetcher = map_get_int(&replication->fetchers, leader_id);
+    int64_t wanted = broker_setting_int(&replication->view->settings, "num.replica.fetchers");
+    uint32_t loops = partition->loop ? (uint32_t)loops_used(replication->loop->loops) : 1;
+    loops = loops ? loops : 1;
+    wanted = wanted < 1 ? 1 : wanted < FETCHERS_MAX ? wanted : FETCHERS_MAX;
+    return partition->internal
+               ? 0
+               : (int32_t)(partition->rank / loops % (((uint32_t)wanted + loops - 1) / loops));
+}
+
+static struct fetcher *fetcher_of(struct replication *replication, int32_t leader_id, int32_t number)
+{
+    int64_t key = (int64_t)leader_id * FETCHERS_MAX + number;
+    struct fetcher *fetcher = map_get_int(&replication->fetchers, key);
     if (!fetcher) {
         fetcher = mem_zalloc(sizeof *fetcher);
         fetcher->replication = replication;
         fetcher->leader_id = leader_id;
+        fetcher->number = number;
         fetcher->timer.fire = on_timer;
         list_init(&fetcher->due);
         list_init(&fetcher->resting);
         node_peer_init(replication->peers, &fetcher->peer, REMOTE_BROKER, "cairn-replica");
         fetcher->peer.on_lost = on_lost;
-        map_put_int(&replication->fetchers, leader_id, fetcher);
+        map_put_int(&replication->fetchers, key, fetcher);
         peer_to_broker(fetcher->replication->peers, &fetcher->peer, fetcher->leader_id);
     }
     return fetcher;
@@ -125,7 +143,8 @@ void fetcher_on_role(struct replication *replication, struct partition *partitio
         leave(partition);
     if (partition->role != PARTITION_FOLLOWER || !partition->log)
         return;
-    struct fetcher *fetcher = fetcher_of(replication, partition->state.leader);
+    struct fetcher *fetcher =
+        fetcher_of(replication, partition->state.leader, number_for(replication, partition));
     struct fetched *fetched = mem_zalloc(sizeof *fetched);
     if (!has_partitions(fetcher))
         fetcher->missed_until_ms = 0;
@@ -145,19 +164,38 @@ static bool is_missed(const struct fetcher *fetcher)
            env_now(fetcher->replication->runtime->env) < fetcher->missed_until_ms;
 }
 
+/* A data loop is paused only if it has lost a connection a moment ago. */
 bool fetchers_miss(const struct replication *replication, int32_t leader_id)
 {
-    const struct fetcher *fetcher = map_get_int(&replication->fetchers, leader_id);
-    return fetcher && is_missed(fetcher);
+    struct loops *loops = replication->loop->loops;
+    int64_t now = env_now(replication->runtime->env);
+    for (int number = 0; number <= loops->started; number++) {
+        const struct replication *other = loops->at[number]->replication;
+        const struct fetcher *fetcher;
+        if (now >= __atomic_load_n(&other->missed_until_ms, __ATOMIC_RELAXED))
+            continue;
+        loops_pause(loops, number);
+        for (size_t at = 0; map_next(&other->fetchers, &at, &fetcher);)
+            if ((leader_id == ANY_LEADER || fetcher->leader_id == leader_id) && is_missed(fetcher))
+                return true;
+    }
+    return false;
 }
 
 bool fetchers_miss_any(const struct replication *replication)
 {
-    const struct fetcher *fetcher;
-    for (size_t at = 0; map_next(&replication->fetchers, &at, &fetcher);)
-        if (is_missed(fetcher))
-            return true;
-    return false;
+    return fetchers_miss(replication, ANY_LEADER);
+}
+
+void fetchers_configure(struct replication *replication)
+{
+    struct partition *partition;
+    for (size_t at = 0; map_next(&replication->replicas->partitions, &at, &partition);) {
+        const struct fetched *fetched = partition->fetcher;
+        if (fetched && fetched->fetcher->replication == replication &&
+            fetched->fetcher->number != number_for(replication, partition))
+            fetcher_on_role(replication, partition);
+    }
 }
 
 void fetchers_readdress(struct replication *replication)
@@ -212,11 +250,9 @@ static void forget_session(struct fetcher *fetcher)
         fetched_of(link)->in_session = false;
 }
 
-static void on_fetched(void *context, enum err err, void *body, struct arena *arena)
+void fetcher_on_response(struct fetcher *fetcher, enum err err, const struct fetch_response *response)
 {
-    struct fetcher *fetcher = context;
     struct replication *replication = fetcher->replication;
-    const struct fetch_response *response = body;
     int64_t now = env_now(replication->runtime->env);
     fetcher->in_flight--;
     fetcher->answered++;
@@ -231,14 +267,24 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
                       unknown || is_news ? now : now + RETRY_MS);
         return;
     }
+    if (fetcher->missed_until_ms && replication->loop->number != CONTROL_LOOP)
+        loop_call_control(replication->loop); /* Requests there may wait for this. */
     fetcher->missed_until_ms = 0;
     if (response->session_id != fetcher->session_id)
         fetcher->session_epoch = 1;
     fetcher->session_id = response->session_id;
-    fetcher_take(fetcher, response, arena);
+    fetcher_take(fetcher, response);
     if (!response->session_id)
         forget_session(fetcher);
     fetch(fetcher);
+}
+
+static void on_fetched(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct fetcher *fetcher = context;
+    (void)arena;
+    if (fetcher->replication->runtime->closing || !fetcher_defers(fetcher, err, body))
+        fetcher_on_response(fetcher, err, body);
 }
 
 /* ---- questions ---- */

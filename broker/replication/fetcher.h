@@ -11,6 +11,8 @@ enum { RETRY_FIRST_MS = 2, RETRY_MS = 50, STORAGE_RETRY_MS = 1000 };
 struct fetcher {
     struct replication *replication;
     int32_t leader_id;
+    int32_t number;     /* Among those of this loop for that leader: see num.replica.fetchers. */
+    int deferred_count; /* Responses that wait for the control loop. */
     struct peer peer;
     struct list due, resting; /* struct fetched. Of those that rest the leader knows all there is to know. */
     int64_t broker_epoch;     /* Of this node, when they were put to rest. */
@@ -48,10 +50,16 @@ struct fetched {                  /* A partition as its leader last heard of it.
 
 void fetched_set_rest(struct fetched *fetched, bool rests);
 void fetched_pause(struct fetched *fetched, int64_t ms);
+void fetcher_on_response(struct fetcher *fetcher, enum err err, const struct fetch_response *response);
+
+/* ---- fetcher_deferred.c ---- */
+
+/* true: the control loop is going to call fetcher_on_response() with a copy. */
+bool fetcher_defers(struct fetcher *fetcher, enum err err, const struct fetch_response *response);
 
 /* ---- fetcher_answer.c ---- */
 
-/* Logs grow by it, or are cut. `arena`: that of the answer. */
-void fetcher_take(struct fetcher *fetcher, const struct fetch_response *response, struct arena *arena);
+/* Logs grow by it, or are cut. */
+void fetcher_take(struct fetcher *fetcher, const struct fetch_response *response);
 
 #endif

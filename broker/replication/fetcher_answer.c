@@ -1,13 +1,7 @@
 /* fetcher_answer.c - what a follower does with the answer of a leader: it appends, cuts back, or waits. */
+#include "broker/replica/ownership.h"
 #include "broker/replication/fetcher.h"
 #include "common/bugs.h"
-
-struct portion {        /* What an answer has for one partition. */
-    struct chore chore; /* First. */
-    struct intake intake;
-    bool copied; /* It was tried to, and this has come of it: */
-    enum err err;
-};
 
 /* Mostly one of the two has heard of a new epoch a moment before the other. */
 static void try_again(struct fetched *fetched)
@@ -23,8 +17,9 @@ static void try_again(struct fetched *fetched)
 
 static struct fetched *find(struct fetcher *fetcher, struct uuid topic_id, int32_t index)
 {
-    struct partition *partition = replicas_find(fetcher->replication->replicas, topic_id, index);
-    struct fetched *fetched = partition ? partition->fetcher : NULL;
+    struct partition *partition = replicas_peek(fetcher->replication->replicas, topic_id, index);
+    bool is_here = partition && partition->loop == fetcher->replication->loop->number;
+    struct fetched *fetched = is_here ? partition->fetcher : NULL;
     return fetched && fetched->fetcher == fetcher ? fetched : NULL;
 }
 
@@ -64,7 +59,7 @@ static bool is_awaited(const struct fetched *fetched)
     const struct partition *partition = fetched->partition;
     if (!partition->log || fetched->leader_epoch != partition->state.leader_epoch)
         return false; /* The question was asked in another epoch. */
-    if (partition->dir->failed)
+    if (partition_dir_failed(partition))
         return false; /* Perhaps just now, and its checkpoint has not come down: see lower_checkpoints(). */
     /* With two requests under way the leader will hear, or has heard, of another offset. */
     return fetched->named_in <= fetched->fetcher->answered && fetched->offset == partition->log->end_offset;
@@ -78,25 +73,13 @@ static struct intake intake_of(const struct fetch_response_partition *answer)
                            .leader_start = answer->log_start_offset};
 }
 
-static bool work(struct chore *chore, struct partition *partition, int shard)
+static enum err follow(struct partition *partition, const struct fetch_response_partition *answer)
 {
-    struct portion *portion = (struct portion *)(void *)chore;
-    (void)shard;
-    portion->copied = true;
-    portion->err = partition_copy(partition, &portion->intake, env_now(partition->replicas->env));
-    return true;
-}
-
-static enum err follow(struct partition *partition, const struct fetch_response_partition *answer,
-                       struct portion *portion)
-{
-    if (!portion->copied) {
-        portion->intake = intake_of(answer);
-        work(&portion->chore, partition, 0);
-    }
-    if (!portion->err)
-        partition_follow(partition, &portion->intake);
-    return portion->err;
+    struct intake intake = intake_of(answer);
+    enum err err = partition_copy(partition, &intake, env_now(partition->replicas->env));
+    if (!err)
+        partition_follow(partition, &intake);
+    return err;
 }
 
 static bool asks_for_cut(const struct fetch_response_partition *answer)
@@ -104,13 +87,12 @@ static bool asks_for_cut(const struct fetch_response_partition *answer)
     return answer->diverging_epoch.epoch >= 0 || answer->error_code == KE_OFFSET_OUT_OF_RANGE;
 }
 
-static void take(struct fetched *fetched, const struct fetch_response_partition *answer,
-                 struct portion *portion)
+static void take(struct fetched *fetched, const struct fetch_response_partition *answer)
 {
     struct partition *partition = fetched->partition;
     enum err err = OK;
     fetched_set_rest(fetched, false);
-    if (portion->copied ? partition->dir->failed : !is_awaited(fetched))
+    if (!is_awaited(fetched))
         return;
     if (answer->diverging_epoch.epoch >= 0 && answer->diverging_epoch.end_offset < 0) {
         try_again(fetched); /* No log ends there. */
@@ -137,7 +119,7 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
     if (!err && answer->diverging_epoch.epoch >= 0)
         err = cut_back(partition, answer->diverging_epoch.epoch, answer->diverging_epoch.end_offset);
     else if (!err && answer->error_code == KE_NONE)
-        err = follow(partition, answer, portion);
+        err = follow(partition, answer);
     if (!err) {
         partition_copied(partition, COPY_IN, answer->records.size > 0 ? answer->records.size : 0);
         /* Without a session the leader serves them in the order of the request. */
@@ -155,7 +137,7 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
               "the replica fetcher cannot replicate a partition from its leader",
               "topic=%s partition=%d error=\"%s\"", partition->topic, partition->index, err_text(err));
     if (err == ERR_IO || err == ERR_MISSING)
-        replicas_dir_failed(partition->replicas, partition->dir, err);
+        partition_fail_dir(partition, err);
     fetched_pause(fetched, STORAGE_RETRY_MS);
 }
 
@@ -195,37 +177,6 @@ static void lower_checkpoints(struct fetcher *fetcher, const struct fetch_respon
 
 /* ---- all of an answer ---- */
 
-/* Records for several partitions are written side by side. Yields a portion for each that is named. */
-static struct portion *copy_in_round(struct fetcher *fetcher, const struct fetch_response *response,
-                                     struct arena *arena)
-{
-    struct shards *shards = &fetcher->replication->replicas->shards;
-    size_t count = 0;
-    for (int32_t t = 0; t < response->topics.count; t++)
-        count += (size_t)response->topics.items[t].partitions.count;
-    if (shards->count == 1 || count < 2)
-        return NULL;
-    struct portion *portions = arena_zalloc(arena, count * sizeof *portions), *portion = portions;
-    bool cuts = false;
-    for (int32_t t = 0; t < response->topics.count; t++)
-        for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++, portion++) {
-            const struct fetch_response_partition *answer = &response->topics.items[t].partitions.items[p];
-            /* The same partition may be named again, and must not grow before it is cut. */
-            cuts |= asks_for_cut(answer);
-            if (cuts || answer->error_code || answer->records.size <= 0)
-                continue;
-            struct fetched *fetched =
-                find(fetcher, response->topics.items[t].topic_id, answer->partition_index);
-            if (!fetched || !is_awaited(fetched) || fetched->partition->stint)
-                continue;
-            portion->intake = intake_of(answer);
-            portion->chore = (struct chore){.work = work, .bytes = portion->intake.size};
-            shards_add(shards, fetched->partition, &portion->chore);
-        }
-    shards_run(shards, fetcher->replication->runtime->env);
-    return portions;
-}
-
 struct shift { /* What a restart would undo without a checkpoint. */
     bool fell; /* A log begins earlier, or is less far compacted: what is copied next would be hidden, or be
                   taken for compacted. */
@@ -233,30 +184,28 @@ struct shift { /* What a restart would undo without a checkpoint. */
 };
 
 static void take_and_compare(struct fetched *fetched, const struct fetch_response_partition *answer,
-                             struct portion *portion, struct shift *shift)
+                             struct shift *shift)
 {
     const struct partition *partition = fetched->partition;
     int64_t start = partition->log ? partition->log->start_offset : 0,
             clean = partition->log ? partition->log->clean_offset : 0;
-    take(fetched, answer, portion);
+    take(fetched, answer);
     const struct plog *log = partition->log;
     shift->fell |= log && (log->start_offset < start || log->clean_offset < clean);
     shift->rose |= log && log->start_offset > start && log->start_offset > log->segments.items[0]->base;
 }
 
-void fetcher_take(struct fetcher *fetcher, const struct fetch_response *response, struct arena *arena)
+void fetcher_take(struct fetcher *fetcher, const struct fetch_response *response)
 {
     lower_checkpoints(fetcher, response);
-    struct portion *portions = copy_in_round(fetcher, response, arena);
     struct shift shift = {0};
     for (int32_t t = 0; t < response->topics.count; t++)
         for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
             const struct fetch_response_partition *answer = &response->topics.items[t].partitions.items[p];
             struct fetched *fetched =
                 find(fetcher, response->topics.items[t].topic_id, answer->partition_index);
-            struct portion *portion = portions ? portions++ : &(struct portion){0};
             if (fetched)
-                take_and_compare(fetched, answer, portion, &shift);
+                take_and_compare(fetched, answer, &shift);
         }
     if (shift.fell || shift.rose)
         replicas_checkpoint(fetcher->replication->replicas, shift.fell);

@@ -5,6 +5,7 @@
  * nothing: whoever was proposed goes on counting until the metadata tells what became of it (P4, P7).
  */
 #include "broker/quorum/channel.h"
+#include "broker/replica/ownership.h"
 #include "broker/replication/replication.h"
 #include "messages.h"
 
@@ -100,6 +101,7 @@ void isr_report(struct replication *replication)
         struct list *link = replicas->isr_queue.next;
         struct partition *partition = container_of(link, struct partition, pending_isr);
         struct isr_proposal proposal;
+        partition_pause(partition);
         list_unlink(link);
         partition->isr_queued = false;
         if (partition->role != PARTITION_LEADER || !partition->log)

@@ -13,6 +13,7 @@
  * before anybody had a copy: no follower gets past them, and nothing would be committed any more.
  */
 #include "broker/cluster/peers.h"
+#include "broker/replica/ownership.h"
 #include "broker/replication/replication.h"
 #include "messages.h"
 #include "storage/scrub.h"
@@ -201,6 +202,7 @@ static void look_around(struct timer *timer)
     bool any = false;
     if (mender->busy)
         return;
+    replicas_pause_all(replication->replicas);
     for (size_t at = 0; map_next(&replication->replicas->partitions, &at, &partition);) {
         const struct rot *rot = find_rot(partition, now);
         any |= partition->log && partition->log->rotten.count;

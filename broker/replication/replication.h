@@ -2,7 +2,7 @@
  * replication.h - what this broker asks of other nodes for its replicas: followers fetch from their
  * leaders, leaders propose ISR changes, and corrupt batches are fetched again.
  *
- * OWNER: the node, on its thread.
+ * OWNER: an event loop. Each has one.
  */
 #ifndef BROKER_REPLICATION_REPLICATION_H
 #define BROKER_REPLICATION_REPLICATION_H
@@ -28,18 +28,21 @@ struct replication {
     struct cluster_view *view;
     struct peers *peers;
     struct replicas *replicas;
-    struct quorum *quorum; /* For its connection to the controller. */
-    struct map fetchers;   /* Leader's id -> struct fetcher. */
+    struct loop *loop;       /* A data loop's has fetchers only, for the partitions that it owns. */
+    struct quorum *quorum;   /* For its connection to the controller. */
+    struct map fetchers;     /* Leader's id and a number -> struct fetcher. */
+    int64_t missed_until_ms; /* No fetcher misses its leader after this. Atomic. */
     struct mender mender;
 };
 
 /* ---- fetcher.c ---- */
 void fetcher_on_role(struct replication *replication, struct partition *partition);
+void fetchers_configure(struct replication *replication); /* num.replica.fetchers may have changed. */
 void fetchers_free(struct replication *replication);
 /*
  * Is it likely that this leader is gone, and the controller about to say so? This node followed it, has lost
  * the connection and gets no other one. That is true for a quarter of a second at most, and not again before
- * the leader has answered.
+ * the leader has answered. For the control loop, which asks the fetchers of all loops.
  */
 bool fetchers_miss(const struct replication *replication, int32_t leader_id);
 bool fetchers_miss_any(const struct replication *replication);

@@ -11,6 +11,7 @@ static size_t check_partitions(const struct fetcher *fetcher, const struct list 
         verify(fetched->fetcher == fetcher);
         verify(fetched->rests == (list == &fetcher->resting));
         verify(partition->fetcher == fetched);
+        verify(partition->loop == fetcher->replication->loop->number);
         verify(partition->role == PARTITION_FOLLOWER);
         verify(partition->state.leader == fetcher->leader_id);
         count++;
@@ -32,7 +33,8 @@ void replication_check(const struct replication *replication)
     }
     /* Every follower with a log is fetched for, and no other partition. */
     for (size_t at = 0; map_next(&replication->replicas->partitions, &at, (void *)&partition);)
-        follower_count += partition->role == PARTITION_FOLLOWER && partition->log;
+        follower_count += partition->loop == replication->loop->number &&
+                          partition->role == PARTITION_FOLLOWER && partition->log;
     verify(fetched_count == follower_count);
     verify(
         implies(replication->mender.busy, ids_has(&replication->mender.asked, replication->mender.source)));

@@ -58,8 +58,9 @@ static void on_client_failure(void *context, struct socket *socket, const char *
 static void on_node_failure(void *context, struct socket *socket, const char *host, const char *why)
 {
     struct node *node = ((const struct lock *)context)->keys->node;
+    int loop = loops_on_data_loop(&node->loops) ? env_current_loop(node->runtime.env) : CONTROL_LOOP;
     (void)socket;
-    if (server_may_complain(&node->server))
+    if (server_may_complain(node->loops.at[loop]->server))
         log_event(&node->runtime.logger, LOG_WARN, "net", "SSL handshake failed with another node",
                   "host=%s reason=\"%s\"", host, why);
 }
@@ -194,6 +195,8 @@ static enum err put_together(const struct keys *keys, const struct map *own, str
 static enum err read_all(struct keys *keys, const struct config *config, struct buf *why)
 {
     enum err err = OK;
+    if (keys->node)
+        loops_pause_all(&keys->node->loops); /* They open connections with these. */
     for (int i = 0; i < LOCKS && !err; i++)
         if (keys->locks[i].tls)
             err = tls_load(keys->locks[i].tls, config, keys->current, why);

@@ -12,7 +12,6 @@
 #include "broker/shell/file_cache.h"
 #include "broker/shell/heap.h"
 #include "broker/shell/locks.h"
-#include "broker/shell/relay.h"
 #include "broker/shell/tcp.h"
 
 #include <arpa/inet.h>
@@ -34,16 +33,13 @@ struct door {
     struct process *process;
     int number, fd; /* The former in the node's list of listeners; -1: it leads to the admin's. */
     struct event event;
-    bool shut;              /* Whoever comes waits outside... */
-    int64_t shut_ms;        /* ...at least until then. */
-    struct tls *tls;        /* NULL: this listener has none. */
-    struct relay_pool pool; /* If it has a number of network threads of its own. */
+    bool shut;       /* Whoever comes waits outside... */
+    int64_t shut_ms; /* ...at least until then. */
+    struct tls *tls; /* NULL: this listener has none. */
 };
 
 struct process {
     struct shell shell;
-    struct relay relay;
-    struct relay_pool pool; /* For the doors that have none. */
     struct node *node;
     struct keys *keys;
     struct hosts *hosts;
@@ -118,40 +114,13 @@ static void on_admin_door(evutil_socket_t fd, short what, void *context)
     }
 }
 
-/* 0: the node's own thread looks after its clients. */
-static int network_threads(const struct process *process)
-{
-    static const char name[] = "num.network.threads";
-    const char *given = broker_setting_given(&process->node->view.settings, name);
-    if (given)
-        return atoi(given);
-    int spare = env_cores(process->node->runtime.env) - 2, most = atoi(broker_option(STR(name))->value);
-    return spare < 0 ? 0 : spare < most ? spare : most;
-}
-
-static struct relay_pool *pool_of(struct process *process, struct door *door)
-{
-    const struct listener *listener = &process->node->view.listeners.list[door->number];
-    door->pool.size =
-        (int)listener_own_int(&process->node->view.settings, listener->name, "num.network.threads", 0);
-    /* Voters among themselves need no more than a few bytes, and those at once. */
-    if (door->pool.size || listener->controller)
-        return &door->pool;
-    process->pool.size = network_threads(process);
-    return &process->pool;
-}
-
 static struct socket *adopt_client(struct process *process, struct door *door, int fd)
 {
-    struct relay_pool *pool = pool_of(process, door);
     if (process->node->view.listeners.list[door->number].controller) {
         fd = shell_prefer(fd, false);
         tcp_tune_for_node(fd);
     }
-    struct socket *socket = pool->size ? relay_adopt(&process->relay, fd, pool, door->tls) : NULL;
-    if (socket)
-        return socket;
-    socket = shell_adopt(&process->shell, fd);
+    struct socket *socket = shell_adopt(&process->shell, fd);
     return door->tls ? tls_accept(door->tls, socket) : socket;
 }
 
@@ -334,6 +303,7 @@ static void run(struct process *process)
         /* The last words, to the voters, still have to get out. */
         if (node->runtime.state == NODE_STOPPED && end_ms == INT64_MAX)
             end_ms = env_now(&process->shell.env) + 50;
+        loops_resume(&node->loops);
         int64_t next_ms = node_next_ms(node);
         shell_turn(&process->shell, end_ms == INT64_MAX ? next_ms : 0);
         int64_t now = env_now(&process->shell.env);
@@ -393,7 +363,6 @@ int cli_server(int argc, char **argv)
         err = lock_dirs(&config, &why);
     if (!err) {
         shell_init(&process.shell);
-        relay_init(&process.relay, &process.shell);
         watch(&process);
         err = keys_open(&process.shell, &config, &process.keys, &why);
     }

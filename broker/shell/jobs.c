@@ -12,6 +12,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <sys/prctl.h>
 #include <time.h>
 
 enum { THREADS_MAX = 16 };
@@ -38,6 +39,7 @@ struct job_pool {
 static void *run(void *context)
 {
     struct lane *lane = context;
+    prctl(PR_SET_NAME, "cairn-job");
     pthread_mutex_lock(&lane->lock);
     for (;;) {
         struct job *job = job_queue_take(&lane->waiting);
@@ -66,6 +68,11 @@ struct job_pool *job_pool_new(struct event_base *base, int threads)
     pool->thread_most = threads;
     mailbox_open(&pool->finished, base);
     return pool;
+}
+
+void job_pool_note_wakes(struct job_pool *pool, int64_t *woke_ns)
+{
+    pool->finished.woke_ns = woke_ns;
 }
 
 bool shell_start_thread(pthread_t *thread, void *(*run_it)(void *context), void *context)

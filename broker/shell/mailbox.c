@@ -2,6 +2,7 @@
 #include "broker/shell/mailbox.h"
 
 #include <sys/eventfd.h>
+#include <time.h>
 #include <unistd.h>
 
 void job_queue_init(struct job_queue *queue)
@@ -34,6 +35,27 @@ void mailbox_put(struct mailbox *box, struct job *job)
         eventfd_write(box->wake_fd, 1);
 }
 
+void mailbox_put_all(struct mailbox *box, struct job_queue *jobs)
+{
+    pthread_mutex_lock(&box->lock);
+    bool first = box->jobs.first == NULL;
+    *box->jobs.last = jobs->first;
+    box->jobs.last = jobs->last;
+    pthread_mutex_unlock(&box->lock);
+    job_queue_init(jobs);
+    if (first)
+        eventfd_write(box->wake_fd, 1);
+}
+
+void note_wake(int64_t *woke_ns)
+{
+    struct timespec now;
+    if (!woke_ns || *woke_ns)
+        return;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    *woke_ns = now.tv_sec * 1000000000LL + now.tv_nsec;
+}
+
 void mailbox_empty(struct mailbox *box)
 {
     pthread_mutex_lock(&box->lock);
@@ -51,6 +73,7 @@ static void on_wake(evutil_socket_t fd, short what, void *context)
 {
     eventfd_t count;
     (void)what;
+    note_wake(((struct mailbox *)context)->woke_ns);
     eventfd_read((int)fd, &count);
     mailbox_empty(context);
 }

@@ -22,15 +22,19 @@ struct mailbox {
     struct job_queue jobs;
     int wake_fd;
     struct event wake;
+    int64_t *woke_ns; /* For note_wake(); may be NULL. */
 };
 
 void job_queue_init(struct job_queue *queue);
 void job_queue_put(struct job_queue *queue, struct job *job);
 struct job *job_queue_take(struct job_queue *queue); /* NULL: it is empty. */
 
+void note_wake(int64_t *woke_ns); /* Sets it to the time, if it is 0. */
+
 void mailbox_open(struct mailbox *box, struct event_base *base);
-void mailbox_put(struct mailbox *box, struct job *job); /* From any thread. */
-void mailbox_empty(struct mailbox *box);                /* On the thread that it is for. */
+void mailbox_put(struct mailbox *box, struct job *job);            /* From any thread. */
+void mailbox_put_all(struct mailbox *box, struct job_queue *jobs); /* Leaves `jobs` empty. */
+void mailbox_empty(struct mailbox *box);                           /* On the thread that it is for. */
 void mailbox_close(struct mailbox *box);
 
 #endif

@@ -2,6 +2,8 @@
 #define _GNU_SOURCE
 #include "broker/shell/shell.h"
 
+#include "broker/shell/loop_threads.h"
+#include "broker/shell/mailbox.h"
 #include "broker/shell/resolver.h"
 #include "common/logger.h"
 #include "common/mem.h"
@@ -185,7 +187,6 @@ static void usage(struct env *env, struct usage *usage)
     getrlimit(RLIMIT_NOFILE, &files);
     *usage = (struct usage){.start_ms = ((struct shell *)(void *)env)->start_ms,
                             .cpu_ns = clock_ns(CLOCK_PROCESS_CPUTIME_ID),
-                            .loop_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID),
                             .resident_bytes = read_number("/proc/self/statm", " ") * sysconf(_SC_PAGESIZE),
                             .open_files = count_open_files(),
                             .open_files_max = (int64_t)files.rlim_cur,
@@ -198,14 +199,6 @@ static void meet(struct env *env, const char *host)
     resolver_meet(((struct shell *)(void *)env)->resolver, host);
 }
 
-static void spread_out(struct env *env, struct spread *spread)
-{
-    struct shell *shell = (struct shell *)(void *)env;
-    if (!shell->crew)
-        shell->crew = crew_new();
-    crew_spread(shell->crew, spread);
-}
-
 static int count_cores(struct env *env)
 {
     struct shell *shell = (struct shell *)(void *)env;
@@ -214,9 +207,24 @@ static int count_cores(struct env *env)
     return shell->cores;
 }
 
-static const struct env_ops env_ops = {now_ms,       wall_ms,         random_bytes, shell_connect, submit,
-                                       log_line,     shell_host_name, now_ns,       usage,         meet,
-                                       shell_finish, spread_out,      count_cores};
+static const struct env_ops env_ops = {.now_ms = now_ms,
+                                       .wall_ms = wall_ms,
+                                       .random = random_bytes,
+                                       .connect = shell_connect,
+                                       .submit = submit,
+                                       .log = log_line,
+                                       .host_name = shell_host_name,
+                                       .now_ns = now_ns,
+                                       .usage = usage,
+                                       .meet = meet,
+                                       .finish = shell_finish,
+                                       .cores = count_cores,
+                                       .start_loop = shell_start_loop,
+                                       .post = shell_post,
+                                       .pause_loops = shell_pause_loops,
+                                       .resume_loop = shell_resume_loop,
+                                       .current_loop = shell_current_loop,
+                                       .loop_usage = shell_loop_usage};
 
 static void on_alarm(evutil_socket_t fd, short what, void *context)
 {
@@ -231,13 +239,16 @@ static void on_alarm(evutil_socket_t fd, short what, void *context)
  */
 void shell_turn(struct shell *shell, int64_t until_ms)
 {
-    bool is_due = until_ms <= clock_ms(CLOCK_MONOTONIC);
+    int64_t begin_ns = clock_ns(CLOCK_MONOTONIC);
+    bool is_due = until_ms <= begin_ns / 1000000;
+    shell_end_iteration(shell, begin_ns);
     if (!is_due && (!shell->alarm_ms || until_ms < shell->alarm_ms)) {
         struct itimerspec at = {.it_value = {until_ms / 1000, until_ms % 1000 * 1000000}};
         verify(timerfd_settime(event_get_fd(&shell->alarm), TFD_TIMER_ABSTIME, &at, NULL) == 0);
         shell->alarm_ms = until_ms;
     }
     event_base_loop(shell->base, is_due ? EVLOOP_ONCE | EVLOOP_NONBLOCK : EVLOOP_ONCE);
+    note_wake(&shell->woke_ns);
 }
 
 void shell_init(struct shell *shell)
@@ -254,6 +265,7 @@ void shell_init(struct shell *shell)
     event_assign(&shell->alarm, shell->base, alarm_fd, EV_READ | EV_PERSIST, on_alarm, shell);
     event_add(&shell->alarm, NULL);
     shell->pool = job_pool_new(shell->base, DISK_THREADS);
+    job_pool_note_wakes(shell->pool, &shell->woke_ns);
     shell->resolver = resolver_new(shell, false);
 }
 
@@ -261,8 +273,6 @@ void shell_free(struct shell *shell)
 {
     if (shell->pool)
         job_pool_free(shell->pool);
-    if (shell->crew)
-        crew_free(shell->crew);
     resolver_free(shell->resolver);
     event_del(&shell->alarm);
     close(event_get_fd(&shell->alarm));

@@ -1,7 +1,7 @@
 /*
  * shell.h - Linux behind common/env.h: libevent for readiness and time, a few threads for the disk.
  *
- * The only part of the broker that knows threads, descriptors and signals. One node runs on the thread
+ * The only part of the broker that knows threads, descriptors and signals. One loop runs on the thread
  * that calls shell_turn(); jobs run on helper threads and their ends come back by an eventfd.
  */
 #ifndef BROKER_SHELL_SHELL_H
@@ -16,7 +16,7 @@
 #include <stdbool.h>
 
 struct shell;
-struct crew;
+struct exchange;
 struct job_pool;
 struct logger;
 struct resolver;
@@ -28,7 +28,7 @@ struct shell {
     struct event alarm;            /* A timer of the kernel... */
     int64_t alarm_ms;              /* ...and what it is set to; 0: nothing, or it has rung. */
     struct job_pool *pool;         /* For the disk. */
-    struct crew *crew;             /* For the shards; NULL: none was wanted yet. */
+    struct exchange *exchange;     /* With other loops (loop_threads.h); NULL: there are none. */
     struct resolver *resolver;     /* For other machines. */
     const struct logger *logger;   /* Of the node; NULL: there is none, or not yet. */
     struct tls *tls[REMOTE_KINDS]; /* For connections that are opened here; NULL: without. */
@@ -36,6 +36,8 @@ struct shell {
     int cores;                     /* 0: nobody has asked yet. */
     bool is_client;                /* A command, not a node: it has no log. */
     _Atomic int64_t lines_lost;    /* Of the log, as nobody has read them. */
+    int64_t woke_ns;               /* When this iteration began; 0: the loop waits. */
+    int64_t window, longest_ns, longest_before_ns; /* The longest iteration of this minute and of the last. */
 };
 
 void shell_init(struct shell *shell);
@@ -81,14 +83,10 @@ int shell_bind(const char *host, int port);
 bool shell_file_is_near(struct socket *socket, struct file *file, int64_t pos, size_t size,
                         size_t total); /* What is left to send from `pos` on; see prefetch.h. */
 
-/* crew.c */
-struct crew *crew_new(void);
-void crew_spread(struct crew *crew, struct spread *spread); /* Always from the same thread. */
-void crew_free(struct crew *crew);
-
 /* jobs.c */
 struct job_pool *job_pool_new(struct event_base *base, int threads); /* So many for each lane of jobs. */
 void job_pool_submit(struct job_pool *pool, struct job *job);        /* On the thread of that loop. */
+void job_pool_note_wakes(struct job_pool *pool, int64_t *woke_ns);   /* See struct mailbox. */
 void job_pool_free(struct job_pool *pool); /* Waits for what is under way and reports it. */
 void shell_finish(struct env *env, struct job *const *jobs, size_t count, int64_t ms);
 /* One that no signal disturbs. false: the machine has no room for it. */

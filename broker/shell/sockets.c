@@ -1,6 +1,7 @@
 /* sockets.c - TCP behind common/env.h. */
 #define _GNU_SOURCE
 #include "broker/shell/file_cache.h"
+#include "broker/shell/mailbox.h"
 #include "broker/shell/prefetch.h"
 #include "broker/shell/resolver.h"
 #include "broker/shell/send_file.h"
@@ -260,14 +261,27 @@ static uint32_t socket_losses(struct socket *socket)
     return tcp_losses(own(socket)->fd);
 }
 
+static void socket_move(struct socket *socket, struct env *to)
+{
+    struct shell_socket *self = own(socket);
+    verify(!self->connecting && !self->warming);
+    if (to) {
+        self->shell = (struct shell *)(void *)to;
+        event_assign(&self->read, self->shell->base, self->fd, EV_READ | EV_PERSIST, on_read, self);
+    }
+    await_read(self, to && (self->wanted & SOCKET_READ));
+    await_write(self, to && (self->wanted & SOCKET_WRITE), NULL);
+}
+
 static const struct socket_ops socket_ops = {socket_read,  socket_write,  socket_send_file, socket_want,
-                                             socket_close, socket_prefer, socket_losses};
+                                             socket_close, socket_prefer, socket_losses,    socket_move};
 
 static void on_read(evutil_socket_t fd, short what, void *context)
 {
     struct shell_socket *self = context;
     (void)fd;
     (void)what;
+    note_wake(&self->shell->woke_ns);
     if (self->wanted & SOCKET_READ)
         self->socket.ready(&self->socket, SOCKET_READ);
     else
@@ -281,6 +295,7 @@ static void on_write(evutil_socket_t fd, short what, void *context)
     struct shell_socket *self = context;
     (void)fd;
     (void)what;
+    note_wake(&self->shell->woke_ns);
     if (self->lookup) {
         go_on(self);
         return;
@@ -410,7 +425,7 @@ struct socket *shell_connect(struct env *env, const char *host, int port, enum r
     struct shell *shell = (struct shell *)(void *)env;
     struct socket *socket = connect_to(shell, host, port);
     struct tls *tls = remote < REMOTE_KINDS ? shell->tls[remote] : NULL;
-    return tls ? tls_connect(tls, socket, host) : socket;
+    return tls ? tls_connect_on(tls, socket, host, shell->base) : socket;
 }
 
 void shell_print_address(const struct sockaddr_storage *address, char text[64])

@@ -420,27 +420,39 @@ static uint32_t tls_losses(struct socket *socket)
     return below->ops->losses ? below->ops->losses(below) : 0;
 }
 
+static void tls_move(struct socket *socket, struct env *to)
+{
+    struct tls_socket *self = own(socket);
+    self->below->ops->move(self->below, to);
+    if (!to) {
+        event_del(&self->timer);
+        return;
+    }
+    event_assign(&self->timer, ((struct shell *)(void *)to)->base, -1, 0, on_timer, self);
+    if (self->rest || self->state == TLS_BROKEN)
+        report_soon(self);
+}
+
 static const struct socket_ops tls_ops = {tls_read,  tls_write,  tls_send_file, tls_want,
-                                          tls_close, tls_prefer, tls_losses};
+                                          tls_close, tls_prefer, tls_losses,    tls_move};
 
 SSL *tls_session(struct socket *socket)
 {
     return socket->ops == &tls_ops && own(socket)->state == TLS_OPEN ? own(socket)->ssl : NULL;
 }
 
-static struct socket *wrap(struct tls *tls, struct socket *below, const char *host,
-                           const struct tls_owner *owner)
+static struct socket *wrap(struct tls *tls, struct socket *below, const char *host, struct event_base *base)
 {
     struct tls_socket *self = mem_zalloc(sizeof *self);
     struct timeval limit = {tls->setup_ms / 1000, tls->setup_ms % 1000 * 1000};
     self->socket.ops = &tls_ops;
     self->tls = tls;
-    self->owner = owner;
+    self->owner = &tls->owner;
     self->below = below;
     self->host = host ? mem_copy_text(host, strlen(host)) : NULL;
     below->owner = self;
     below->ready = on_ready;
-    event_assign(&self->timer, owner->base, -1, 0, on_timer, self);
+    event_assign(&self->timer, base, -1, 0, on_timer, self);
     event_add(&self->timer, &limit);
     update(self);
     return &self->socket;
@@ -448,20 +460,16 @@ static struct socket *wrap(struct tls *tls, struct socket *below, const char *ho
 
 struct socket *tls_accept(struct tls *tls, struct socket *below)
 {
-    return wrap(tls, below, NULL, &tls->owner);
+    return wrap(tls, below, NULL, tls->owner.base);
 }
 
-struct socket *tls_accept_for(struct tls *tls, struct socket *below, const struct tls_owner *owner)
+struct socket *tls_connect_on(struct tls *tls, struct socket *below, const char *host,
+                              struct event_base *base)
 {
-    return wrap(tls, below, NULL, owner);
-}
-
-const struct tls_owner *tls_owner_of(const struct tls *tls)
-{
-    return &tls->owner;
+    return wrap(tls, below, host, base);
 }
 
 struct socket *tls_connect(struct tls *tls, struct socket *below, const char *host)
 {
-    return wrap(tls, below, host, &tls->owner);
+    return wrap(tls, below, host, tls->owner.base);
 }

@@ -70,9 +70,9 @@ bool tls_peer_times(struct socket *socket, int64_t *begin_ms, int64_t *end_ms);
 
 /* They take over the socket below. */
 struct socket *tls_accept(struct tls *tls, struct socket *below);
-/* The same on another thread, whose loop and callbacks `owner` names. It must live as long as the socket. */
-struct socket *tls_accept_for(struct tls *tls, struct socket *below, const struct tls_owner *owner);
-const struct tls_owner *tls_owner_of(const struct tls *tls);
 struct socket *tls_connect(struct tls *tls, struct socket *below, const char *host);
+/* The same on any event loop. The owner's callbacks run on the loop that has the socket. */
+struct socket *tls_connect_on(struct tls *tls, struct socket *below, const char *host,
+                              struct event_base *base);
 
 #endif

@@ -283,6 +283,9 @@ static enum err load_truststore(const struct config *config, const char *listene
     enum err err = read_store(&configs, &store, why);
     X509_STORE *trusted = SSL_CTX_get_cert_store(tls->context);
     for (size_t i = 0; i < store.certificates.count && !err; i++) {
+        /* Parses its extensions, which the handshakes of several loops would otherwise do at the same time.
+         */
+        X509_check_purpose(store.certificates.items[i], -1, 0);
         X509_STORE_add_cert(trusted, store.certificates.items[i]);
         if (tls->side == TLS_SERVER) /* Clients choose one of their certificates by it. */
             SSL_CTX_add_client_CA(tls->context, store.certificates.items[i]);

@@ -8,7 +8,7 @@
 #include <pthread.h>
 
 struct tls {
-    pthread_mutex_t lock; /* For `context`: network threads use it too. */
+    pthread_mutex_t lock; /* For `context`: data loops use it too. */
     struct tls_owner owner;
     enum tls_side side;
     char *listener; /* Whose settings count before the general ones; NULL: nobody's. */

@@ -1,13 +1,12 @@
-"""make bench W=growth: what a node's parts cost as they grow from few to many; W=threads: what more threads bring.
+"""make bench W=growth: what a node's parts cost as they grow from few to many.
 
 Each table ends with the cost of one more unit. That may fall, since there is always something that does not grow,
 but where it rises by more than half from one line to the next it is marked: that is work that nobody asked for.
 """
-import os
 import time
 
 from cluster import Cluster
-from workloads import QUEUE, READ_MUCH, Meter, Visitors, fill, load, restarted_ms, result_of, start_load, wait_idle, with_tls
+from workloads import READ_MUCH, Meter, Visitors, fill, load, restarted_ms, result_of, start_load, wait_idle
 
 
 def show(what, columns, rows):
@@ -71,34 +70,6 @@ def old_records(cluster, gigabytes):
     clean_ms = restarted_ms(cluster, lambda node: node.stop())
     load("produce", cluster, "t", 1, 100, 0)
     return clean_ms, restarted_ms(cluster, lambda node: node.kill())
-
-
-def four_writers(count, prepare=None, **settings):
-    """MB/s of four producers together, and what a GB of it costs the broker."""
-    cluster = Cluster(1, auto_create_topics_enable="false", **settings)
-    try:
-        if prepare:
-            prepare(cluster)
-        cluster.start()
-        cluster.create("t", partitions=4, replicas=1)
-        options = {"acks": 1, "linger_ms": 5, "batch_size": 65536, **QUEUE}
-        load("produce", cluster, "t", count, 1024, 0, **options)
-        meter, begin = Meter(cluster), time.monotonic()
-        for process in [start_load("produce", cluster, "t", count, 1024, 0, **options) for _ in range(4)]:
-            result_of(process)
-        megabytes = 4 * count * 1024 / 1e6
-        return megabytes / (time.monotonic() - begin), meter.used_cpu_s() / megabytes * 1000
-    finally:
-        cluster.close()
-
-
-def threads():
-    """A node decides on one thread; num.network.threads others may move the bytes of its clients."""
-    print("%-28s%14s%14s%14s%14s" % ("num.network.threads", "MB/s", "CPU-s/GB", "TLS: MB/s", "CPU-s/GB"))
-    for number in None, 1, 2, 4:
-        settings = {"num_network_threads": number} if number else {}
-        figures = four_writers(250000, **settings) + four_writers(250000, with_tls, **settings)
-        print("%-28s%14.1f%14.2f%14.1f%14.2f" % (number or "not set (%d cores)" % os.cpu_count(), *figures), flush=True)
 
 
 def main():

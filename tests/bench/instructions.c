@@ -102,12 +102,12 @@ static void produce(const char *name, const char *topic_name, int16_t acks, int 
     produce_to(name, topic_name, 1, acks, records);
 }
 
-/* One thread plays them all here: this is what rounds cost, without the waking of threads. */
-static void produce_by_shards(int shards)
+/* One thread plays them all here: this is what messages between loops cost, without the waking of threads. */
+static void produce_by_loops(int loops)
 {
     char settings[32], name[64];
-    snprintf(settings, sizeof settings, "num.io.threads=%d\n", shards);
-    snprintf(name, sizeof name, "produce 8 times 16 KiB, shards: %d", shards);
+    snprintf(settings, sizeof settings, "num.io.threads=%d\n", loops);
+    snprintf(name, sizeof name, "produce 8 times 16 KiB, loops: %d", loops);
     lab_begin_with(1, settings);
     create_topics("eight", 1, 8, 1);
     produce_to(name, "eight", 8, 1, 16);
@@ -265,8 +265,8 @@ int main(int argc, char **argv)
     create_topics("idle", 1, 1000, 3);
     produce("produce 1 KiB, three replicas, 1,000 rest", "all", -1, 1);
     lab_end();
-    for (int shards = 1; shards <= 4; shards *= 2)
-        produce_by_shards(shards);
+    for (int loops = 1; loops <= 4; loops *= 2)
+        produce_by_loops(loops);
     arena_free(&arena);
     return 0;
 }

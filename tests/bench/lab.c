@@ -27,6 +27,11 @@ static struct {
 } lab;
 bool lab_punctual;
 
+static struct place *place_of(struct env *env)
+{
+    return container_of(env, struct lab_loop, env)->place;
+}
+
 /* ---- sockets ---- */
 
 static struct tube *own(struct socket *socket)
@@ -93,10 +98,15 @@ static void tube_close(struct socket *socket)
     tube->closed = true;
 }
 
+static void tube_move(struct socket *socket, struct env *to)
+{
+    own(socket)->loop = to ? container_of(to, struct lab_loop, env)->number : ENV_NO_LOOP;
+}
+
 static struct tube *tube_new(struct place *place)
 {
-    static const struct socket_ops ops = {tube_read, tube_write, tube_send_file, tube_want, tube_close,
-                                          NULL,      NULL};
+    static const struct socket_ops ops = {tube_read,  tube_write, tube_send_file, tube_want,
+                                          tube_close, NULL,       NULL,           tube_move};
     struct tube *tube = mem_zalloc(sizeof *tube);
     tube->socket.ops = &ops;
     list_push(&place->tubes, &tube->link);
@@ -142,8 +152,9 @@ static struct socket *tube_connect(struct env *env, const char *host, int port, 
     bool known = host[0] == 'n' && host[1] > '0' && host[1] <= '0' + lab.nodes && !host[2];
     verify(known || lab.wild);
     struct place *place = &lab.places[known ? host[1] - '0' : CLIENT];
-    struct tube *near = join((struct place *)(void *)env, place), *far = near->far;
+    struct tube *near = join(place_of(env), place), *far = near->far;
     near->fresh = true;
+    tube_move(&near->socket, env);
     near->asks = env == &lab.places[CLIENT].env;
     if (known ? !place->node : !lab.stranger) {
         tube_close(&far->socket);
@@ -170,20 +181,20 @@ static int64_t now_ms(struct env *env)
 
 static int64_t wall_ms(struct env *env)
 {
-    return 1800000000000 + lab.now_ms + lab.clock_ms[(struct place *)(void *)env - lab.places];
+    return 1800000000000 + lab.now_ms + lab.clock_ms[place_of(env) - lab.places];
 }
 
 static void random_bytes(struct env *env, void *data, size_t size)
 {
     for (size_t i = 0; i < size; i++)
-        ((uint8_t *)data)[i] = (uint8_t)prng_next(&((struct place *)(void *)env)->prng);
+        ((uint8_t *)data)[i] = (uint8_t)prng_next(&place_of(env)->prng);
 }
 
 static void submit(struct env *env, struct job *job)
 {
-    struct place *place = (struct place *)(void *)env;
-    job->next = place->jobs;
-    place->jobs = job;
+    struct lab_loop *loop = container_of(env, struct lab_loop, env);
+    job->next = loop->jobs;
+    loop->jobs = job;
 }
 
 static void log_line(struct env *env, const char *line, size_t size)
@@ -194,7 +205,7 @@ static void log_line(struct env *env, const char *line, size_t size)
 
 static void host_name(struct env *env, char *name, size_t size)
 {
-    snprintf(name, size, "n%d", (int)((struct place *)(void *)env - lab.places));
+    snprintf(name, size, "n%d", (int)(place_of(env) - lab.places));
 }
 
 static const struct env_ops env_ops = {.now_ms = now_ms,
@@ -203,21 +214,14 @@ static const struct env_ops env_ops = {.now_ms = now_ms,
                                        .connect = tube_connect,
                                        .submit = submit,
                                        .log = log_line,
-                                       .host_name = host_name};
+                                       .host_name = host_name,
+                                       .start_loop = lab_start_loop,
+                                       .post = lab_post,
+                                       .pause_loops = lab_pause_loops,
+                                       .resume_loop = lab_resume_loop,
+                                       .current_loop = lab_current_loop};
 
 /* ---- turns ---- */
-
-static bool run_jobs(struct place *place)
-{
-    struct job *first = place->jobs, *next;
-    place->jobs = NULL;
-    for (struct job *job = first; job; job = next) {
-        next = job->next;
-        job->work(job);
-        job->done(job);
-    }
-    return first != NULL;
-}
 
 static bool report_tubes(struct place *place)
 {
@@ -228,6 +232,8 @@ static bool report_tubes(struct place *place)
         events &= tube->wanted | (tube->fresh ? SOCKET_WRITE : 0);
         if (tube->fresh && !tube->far)
             events = SOCKET_FAILED | SOCKET_REFUSED;
+        if (events && tube->loop != place->current_loop)
+            continue;
         tube->fresh = false;
         if (events && !tube->closed && tube->socket.ready) {
             any = true;
@@ -252,7 +258,8 @@ static bool turn(struct place *place)
     if (any)
         timers_fire(timers, lab.now_ms);
     any |= report_tubes(place);
-    any |= run_jobs(place);
+    if (place->loops[0].jobs || place->loops[0].messages)
+        any |= lab_run_jobs(&place->loops[0]);
     if (timers_next(timers) <= lab.now_ms) {
         timers_fire(timers, lab.now_ms);
         any = true;
@@ -261,6 +268,8 @@ static bool turn(struct place *place)
         node_settle(place->node);
         verify(lab.wild || !place->node->runtime.failed);
     }
+    if (place->loop_count)
+        any |= lab_turn_loops(place, lab.now_ms, report_tubes);
     reads = place->machine.disk.reads - reads;
     place->most_reads = reads > place->most_reads ? reads : place->most_reads;
     return any;
@@ -270,6 +279,8 @@ static int64_t next_ms(const struct place *place)
 {
     if (place->hangs || (place->node && place->node->runtime.failed))
         return INT64_MAX;
+    if (place->loop_count)
+        return lab_loops_next_ms(place, node_next_ms(place->node));
     return place->node ? node_next_ms(place->node) : timers_next(&lab.timers);
 }
 
@@ -310,10 +321,12 @@ void lab_turn_clock(int node, int64_t ms)
 
 void lab_kill(int node)
 {
-    while (run_jobs(&lab.places[node]))
-        ;
+    lab_end_jobs(&lab.places[node]);
     node_destroy(lab.places[node].node);
     lab.places[node].node = NULL;
+    lab.places[node].loop_count = lab.places[node].current_loop = 0;
+    list_each(&lab.places[node].tubes, link)
+        container_of(link, struct tube, link)->loop = 0;
 }
 
 void lab_stop(int node)
@@ -529,6 +542,7 @@ void lab_begin(int nodes)
         place->machine.process = &place->process;
         sim_disk_init(&place->machine.disk, &place->machine);
         place->env = (struct env){&env_ops, &place->machine.disk.disk};
+        place->loops[0].place = place;
         place->prng.state = (uint64_t)i;
         list_init(&place->tubes);
         if (lab.file)

@@ -24,6 +24,7 @@ TARGETS = {  # (workload, figure): (ratio, number)
     ("P3s", "CPU-s/GB"): (0.05, 4),
     ("C1", "MB/s"): (1.3, None),
     ("C1", "CPU-s/GB"): (0.25, None),
+    ("C2", "MB/s"): (1.1, None),
     ("L1r", "ack p50 ms"): (0.1, 0.2),
     ("L1r", "ack p99 ms"): (0.1, 0.5),
     ("L1r", "end to end p99 ms"): (0.2, None),
@@ -40,9 +41,11 @@ TARGETS = {  # (workload, figure): (ratio, number)
 WRITING = ("Each batch is one write into new pages of the page cache, which a virtual machine may have to ask its host for. Answers "
            "that leave together were tried and kept. More threads (num.io.threads) help several writers (make bench "
            "W=scaling), and one client leaves no core for them. To allocate ahead (KAFKA_LOG_PREALLOCATE=true) brought no gain that "
-           "stood out of the noise. Not tried: to use old segments again.")
+           "stood out of the noise, nor did LTO, PGO or splice(). Reusing old segments halves the cost of a large write, but "
+           "leaves valid batches behind the end of the log after a crash.")
 WAKING = ("Four processes wake each other: a record goes to the leader and to two followers, and is acknowledged on the same way. "
-          "Small records travel with their answer instead of by sendfile(). Not tried: to poll before sleeping.")
+          "Small records travel with their answer instead of by sendfile(). Polling before sleeping cost CPU time "
+          "and gained nothing on two cores.")
 TRIED = {
     "S1": "A new cluster waits for its disk some twenty times, one after the other: for its identity, two votes and the first "
           "records. Not tried: to sync the identity and the votes together.",
@@ -55,7 +58,7 @@ TRIED = {
     "F1": "No processor is the limit. A client that asks who leads a moment too early asks again after a quarter of a second "
           "(topic.metadata.refresh.fast.interval.ms); with less there, no gap was that long. F1u has the median of ten.",
     "F1h": "No processor is the limit: librdkafka gives a request up after one and a half seconds, however soon another broker leads.",
-    "F2h": "No processor is the limit: voters wait for controller.quorum.fetch.timeout.ms, two seconds as in Kafka.",
+    "F2h": "No processor is the limit: voters probe a silent controller for 640 ms before they start an election.",
 }
 
 

@@ -223,8 +223,8 @@ static void do_something(struct visit *visit)
     }
 }
 
-/* Every other input meets a node with several shards. It lives until the next call. */
-static const char *with_shards(const char *settings, size_t size)
+/* Every other input meets a node with two data loops. It lives until the next call. */
+static const char *with_loops(const char *settings, size_t size)
 {
     static char text[2000];
     snprintf(text, sizeof text, "%snum.io.threads=%zu\n", settings, 1 + size % 2);
@@ -251,7 +251,7 @@ static const char hasty[] =
 void fuzz_node(const uint8_t *data, size_t size)
 {
     struct visit visit = {.dream = {.in = cursor_of(data, size)}};
-    lab_begin_wild(with_shards(hasty, size), NULL);
+    lab_begin_wild(with_loops(hasty, size), NULL);
     verify(lab_is_up());
     for (int i = 0; i < REQUESTS_MAX && cursor_left(&visit.dream.in) > 0 && lab_is_up(); i++)
         do_something(&visit);
@@ -288,7 +288,7 @@ void fuzz_answers(const uint8_t *data, size_t size)
     answers = (struct dream){.in = cursor_of(data, size)};
     const char *settings =
         "process.roles=broker\nlisteners=PLAINTEXT://n1:9092\ncontroller.quorum.voters=2@n2:9093\n";
-    lab_begin_wild(with_shards(settings, size), answer);
+    lab_begin_wild(with_loops(settings, size), answer);
     for (int turns = 0; turns < REQUESTS_MAX && cursor_left(&answers.in) > 0 && lab_is_up(); turns++)
         lab_wait_ms(PATIENCE_MS * 10);
     lab_end();

@@ -1,6 +1,4 @@
 """Connections that other threads look after behave like all others."""
-import contextlib
-import glob
 import os
 import socket
 import struct
@@ -8,8 +6,8 @@ import struct
 import pytest
 
 from clients import Writer, check_complete
-from cluster import BROKER_PORT, CONTROLLER_PORT, GUARD_S, wait_for
-from test_limits import Peer
+from cluster import GUARD_S, wait_for
+from test_data_loops import loop_threads
 
 MEGABYTE = 1000 * 1000
 
@@ -88,38 +86,12 @@ def test_a_reader_keeps_a_segment_that_is_deleted_under_him(node):
         assert reader.makefile("rb").read(length).endswith(segment)
 
 
-def test_more_threads_for_new_connections(node):
+def test_there_are_as_many_data_loops_as_the_broker_or_a_listener_asks_for(node):
     cluster = node.cluster
-    before = threads(node)
-    cluster.cairn("config", "set", "num.network.threads=6", "--broker", 1)
-    guests = []
-
-    def more():
-        guests.append(socket.create_connection((node.host, node.port), GUARD_S))
-        return threads(node) >= before + 4
-
-    wait_for(more, "more threads")
-    for guest in guests:
-        guest.close()
-
-
-def loops_after_visits(node, port):
-    """Each network thread has an event loop, and of the others only the node's own."""
-    assert all(Peer(node, port).asks().is_answered() for _ in range(8))
-    count = 0
-    for path in glob.glob("/proc/%d/fd/*" % node.process.pid):
-        with contextlib.suppress(FileNotFoundError):
-            count += "eventpoll" in os.readlink(path)
-    return count
-
-
-def test_a_listener_has_threads_of_its_own(clusters):
-    # By the environment, which wins over the file, and has another number in some runs.
-    cluster = clusters(environment={"KAFKA_NUM_NETWORK_THREADS": "1"}, listener_name_controller_num_network_threads=2)
-    node = cluster.controller()
-    loops_after_visits(node, CONTROLLER_PORT)
-    assert loops_after_visits(node, BROKER_PORT) == 1 + 2 + 1
-    for number, whom in (3, ["--all-brokers"]), (5, ["--broker", node.id]):
-        cluster.cairn("config", "set", "listener.name.plaintext.num.network.threads=%d" % number, *whom)
-        wait_for(lambda: loops_after_visits(node, BROKER_PORT) >= 4 + number, "its own threads")
-        assert loops_after_visits(node, BROKER_PORT) == loops_after_visits(node, CONTROLLER_PORT) == 4 + number
+    cluster.create("t")
+    for setting, number, whom in (("num.network.threads", 6, ["--broker", 1]),
+                                  ("listener.name.plaintext.num.network.threads", 7, ["--all-brokers"]),
+                                  ("listener.name.plaintext.num.network.threads", 9, ["--broker", 1])):
+        cluster.cairn("config", "set", "%s=%d" % (setting, number), *whom)
+        wait_for(lambda: len(loop_threads(node)) >= number, "more data loops")
+        assert len(loop_threads(node)) == number

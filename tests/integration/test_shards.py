@@ -29,8 +29,8 @@ def test_leaders_and_followers_write_side_by_side_while_a_node_dies(clusters):
     writers = [Writer(cluster, codec, compression_codec=codec, linger_ms=20, batch_size=30000) for codec in codecs]
 
     def write_until_shared(nodes):
-        """Which batches meet in a round is up to the scheduler."""
-        before = {node: metric(node, "cairn_shard_calls_total") for node in nodes}
+        """Until the data loops of each node have run."""
+        before = {node: metric(node, "cairn_shard_rounds_total") for node in nodes}
 
         def write_more():
             for writer in writers:
@@ -39,8 +39,8 @@ def test_leaders_and_followers_write_side_by_side_while_a_node_dies(clusters):
                     writer.write(b"%07d" % number * 100, partition=number % PARTITIONS)
             for writer in writers:
                 writer.finish()
-            return all(metric(node, "cairn_shard_calls_total") > before[node] for node in nodes)
-        wait_for(write_more, "rounds with several shards")
+            return all(metric(node, "cairn_shard_rounds_total") > before[node] for node in nodes)
+        wait_for(write_more, "the data loops")
 
     write_until_shared(cluster.nodes.values())
     cluster.nodes[3].kill()
@@ -49,7 +49,8 @@ def test_leaders_and_followers_write_side_by_side_while_a_node_dies(clusters):
     cluster.wait_ready()
     for codec in codecs:
         cluster.wait_in_sync(codec)
-    assert metric(cluster.nodes[3], "cairn_shard_calls_total") > 0, "it has caught up, and no client has written since"
+    for loop in range(1, 5):
+        assert metric(cluster.nodes[3], 'cairn_loop_partitions{loop="%d"}' % loop) == PARTITIONS, "each has copied its share"
     cluster.nodes[1].kill()  # So that what node 3 has copied is read.
     for codec, writer in zip(codecs, writers):
         check_complete(cluster, codec, writer, PARTITIONS)
@@ -72,7 +73,7 @@ def test_transactions(clusters):
 
 
 @pytest.mark.parametrize("acks", [-1, 1, 0])
-def test_what_a_shard_leaves_to_helpers_keeps_its_place(clusters, acks):
+def test_what_a_loop_leaves_to_helpers_keeps_its_place(clusters, acks):
     """All comes at once. Who wants no answer does not even stay."""
     cluster = clusters(nodes=1, num_io_threads=2)
     cluster.create("t", partitions=2)
@@ -104,7 +105,7 @@ def test_who_wants_no_answer_is_let_go_when_all_is_written(clusters):
     assert len(read_all(cluster, "t")[0]) == 2
 
 
-@pytest.mark.parametrize("size", [3, 500000], ids=["by a shard", "by a helper"])
+@pytest.mark.parametrize("size", [3, 500000], ids=["by a loop", "by a helper"])
 def test_who_asks_behind_a_write_is_told_of_it(clusters, size):
     cluster = clusters(nodes=1, num_io_threads=2)
     cluster.create("t")
@@ -136,14 +137,15 @@ def test_one_request_full_of_small_bombs_holds_nobody_up(clusters, shards):
 
 
 def test_their_number_changes_without_a_restart(clusters):
-    cluster = clusters(nodes=1, num_io_threads=1)
+    cluster = clusters(nodes=1, environment={"KAFKA_NUM_IO_THREADS": "1", "KAFKA_NUM_NETWORK_THREADS": "1"})
     cluster.create("t")
     node, writer = cluster.nodes[1], Writer(cluster, "t")
-    for shards, rounds in (1, False), (3, True), (1, False):
+    for shards, on_control in (1, 1), (3, 0), (1, 1):
         cluster.cairn("config", "set", "num.io.threads=%d" % shards, "--all-brokers")
         wait_for(lambda: metric(node, "cairn_shards") == shards, "the setting")
+        wait_for(lambda: metric(node, 'cairn_loop_partitions{loop="control"}') == on_control, "the partition to move")
         before = metric(node, "cairn_shard_rounds_total")
         writer.write(b"%d" % shards)
         writer.finish()
-        assert (metric(node, "cairn_shard_rounds_total") > before) == rounds
+        assert on_control or metric(node, "cairn_shard_rounds_total") > before
     check_complete(cluster, "t", writer)

@@ -2,8 +2,10 @@
 #include "tests/sim/broker.h"
 
 #include "broker/api/apis.h"
+#include "broker/node/data_loop.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/loops.h"
 #include "tests/sim/truth.h"
 
 struct arrival {
@@ -106,8 +108,10 @@ static void put_settings(const struct machine *machine, struct buf *out)
         buf_printf(out, "log.scrub.interval.ms=%d\nlog.scrub.bytes.per.second=1000000000\n", plan->scrub_ms);
     if (plan->proves_all)
         buf_printf(out, "log.scrub.on.read=all\n");
-    if (plan->shards > 1)
-        buf_printf(out, "num.io.threads=%d\n", plan->shards);
+    if (plan->loops > 1)
+        buf_printf(out, "num.io.threads=%d\n",
+                   plan->uneven_loops && machine->number % 2 ? plan->loops - 1 : plan->loops);
+    buf_printf(out, "num.replica.fetchers=%d\n", plan->fetchers);
     if (plan->flush)
         buf_printf(out, "log.flush.interval.messages=1\n");
     if (plan->trim)
@@ -177,9 +181,12 @@ bool __wrap_turns_go_on(struct server *server);
  */
 bool __wrap_turns_go_on(struct server *server)
 {
-    struct process *process = (struct process *)(void *)server->env;
+    struct process *process = process_of(server->env);
+    int loop = process->current_loop;
+    process->current_loop = ENV_NO_LOOP;
     if (turns_wait(&server->turns) && !process->dead)
         truth_watch(process->world, process->machine);
+    process->current_loop = loop;
     return __real_turns_go_on(server);
 }
 
@@ -190,8 +197,11 @@ void __wrap_partition_close_log(struct partition *partition);
 void __wrap_partition_close_log(struct partition *partition)
 {
     struct process *process = (struct process *)(void *)partition->replicas->env;
+    int loop = process->current_loop;
+    process->current_loop = ENV_NO_LOOP;
     if (partition->log && partition->role == PARTITION_FOLLOWER && !partition->dir->failed && !process->dead)
         truth_watch_last(process->world, process->machine, partition);
+    process->current_loop = loop;
     __real_partition_close_log(partition);
 }
 
@@ -216,8 +226,11 @@ static void turn(struct process *process)
         gave_up(process, "it ended by itself");
         return;
     }
+    process->current_loop = ENV_NO_LOOP;
     truth_watch(process->world, process->machine);
     node_check(node);
+    for (int number = 1; number <= node->loops.started; number++)
+        node->loops.at[number]->api->families.produce->review_most = node->apis->produce.review_most;
     faults_watch(process->world, process->machine);
     if (node_serves_clients(node))
         open_doors(broker, false);
@@ -226,6 +239,13 @@ static void turn(struct process *process)
     process->dead = broker->end_ms && now >= broker->end_ms;
     if (process->dead)
         node_save(node);
+}
+
+static void loop_ran(struct process *process, int number, bool settled)
+{
+    truth_watch(process->world, process->machine);
+    if (settled)
+        data_loop_check(((struct broker *)(void *)process)->node->loops.at[number]);
 }
 
 static int64_t next_ms(const struct process *process)
@@ -250,7 +270,7 @@ static void destroy(struct process *process)
     mem_free(broker);
 }
 
-static const struct process_ops ops = {on_accept, turn, next_ms, destroy};
+static const struct process_ops ops = {on_accept, turn, next_ms, destroy, loop_ran};
 
 void broker_start(struct machine *machine)
 {
@@ -275,8 +295,6 @@ void broker_start(struct machine *machine)
             broker->node->replicas.backlog.slice_max = machine->world->plan.slice_max;
         broker->node->coordinators.last_epoch = (int16_t)machine->world->plan.last_epoch;
         broker->node->apis->produce.review_most = (size_t)machine->world->plan.unpack_max;
-        broker->node->apis->produce.line.shard_bytes = (size_t)machine->world->plan.round_bytes;
-        broker->node->replicas.shards.worth_bytes = 1;
         open_doors(broker, true);
     }
     buf_free(&settings);

@@ -157,7 +157,7 @@ static void destroy(struct process *process)
 
 void client_start(struct client *client, struct machine *machine, const struct client_ops *ops)
 {
-    static const struct process_ops process_ops = {NULL, turn, next_ms, destroy};
+    static const struct process_ops process_ops = {NULL, turn, next_ms, destroy, NULL};
     client->ops = ops;
     client->refresh.fire = on_refresh;
     process_start(&client->process, machine, &process_ops);

@@ -4,6 +4,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/client.h"
+#include "tests/sim/loops.h"
 #include "tests/sim/markers.h"
 
 enum { COPIES_MAX = 32 /* Of each API. */, COORDINATOR_KILLS_MAX = 3 };
@@ -247,7 +248,7 @@ static struct late_copy *add_copy(struct late *late, const struct peer *peer, co
     struct late_copy *copy = mem_zalloc(sizeof *copy);
     *copy = (struct late_copy){.key = call->key,
                                .version = call->version,
-                               .from = ((const struct process *)(const void *)peer->env)->machine->number,
+                               .from = process_of(peer->env)->machine->number,
                                .port = peer->port,
                                .sent_us = world->now_us,
                                .due_us = draw_due_us(late)};
@@ -293,7 +294,7 @@ void __wrap_peer_call(struct peer *peer, const struct call *call, const void *re
 
 void __wrap_peer_call(struct peer *peer, const struct call *call, const void *request)
 {
-    const struct process *process = (const struct process *)(const void *)peer->env;
+    const struct process *process = process_of(peer->env);
     const struct world *world = process->world;
     bool of_node = !process->dead && process->machine->number <= world->plan.nodes;
     if (of_node && call->key == API_WRITE_TXN_MARKERS)

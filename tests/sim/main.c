@@ -358,8 +358,8 @@ static bool pool_wait(struct pool *pool, struct trial *trial, struct result *res
     char name[TRIAL_TEXT];
     trial_print(trial, name);
     if (WIFSIGNALED(status))
-        fprintf(stderr, "seed %s ended with \"%s\"\n    make sim SEED=%s\n", name,
-                strsignal(WTERMSIG(status)), name);
+        fprintf(stderr, "seed %s ended with \"%s\"\n    make sim SEED=%s%s\n", name,
+                strsignal(WTERMSIG(status)), name, plan_forced());
     bool good = WIFEXITED(status) && WEXITSTATUS(status) == 0;
     pool->passed += good;
     pool->failed += !good;

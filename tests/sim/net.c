@@ -9,6 +9,7 @@
 #include "tests/sim/world.h"
 
 #include "common/crc32c.h"
+#include "tests/sim/loops.h"
 
 #include <stdio.h>
 
@@ -35,6 +36,7 @@ struct sim_socket {
     size_t got_first;
     size_t queued; /* Bytes coming and got. */
     int wanted;
+    int loop;                /* That hears of it; ENV_NO_LOOP: it is moving. */
     bool connecting, failed; /* Not connected yet; it came to nothing... */
     bool refused;            /* ...as nobody listens there. */
     bool fresh;              /* Connected, and its owner does not know yet. */
@@ -86,12 +88,13 @@ static void wake(struct sim_socket *socket)
     process_wake(socket->process, 1);
 }
 
-void net_report(struct process *process)
+void net_report(struct process *process, int loop)
 {
     struct list now;
     list_init(&now);
-    while (!list_empty(&process->ready)) {
-        struct list *link = process->ready.next;
+    list_each_safe(&process->ready, link) {
+        if (container_of(link, struct sim_socket, ready)->loop != loop)
+            continue;
         list_unlink(link);
         list_push(&now, link);
     }
@@ -110,9 +113,11 @@ void net_report(struct process *process)
     }
 }
 
-bool net_has_news(struct process *process)
+bool net_has_news(struct process *process, int loop)
 {
     list_each_safe(&process->ready, link) {
+        if (container_of(link, struct sim_socket, ready)->loop != loop)
+            continue;
         if (events_of(container_of(link, struct sim_socket, ready)))
             return true;
         list_unlink(link);
@@ -321,8 +326,14 @@ static uint32_t socket_losses(struct socket *socket)
     return own(socket)->losses;
 }
 
+static void socket_move(struct socket *socket, struct env *to)
+{
+    verify((own(socket)->loop == ENV_NO_LOOP) == (to != NULL));
+    own(socket)->loop = to ? loop_number_of(to) : ENV_NO_LOOP;
+}
+
 static const struct socket_ops socket_ops = {socket_read,  socket_write, socket_send_file, socket_want,
-                                             socket_close, NULL,         socket_losses};
+                                             socket_close, NULL,         socket_losses,    socket_move};
 
 /* ---- connecting ---- */
 
@@ -395,12 +406,13 @@ static struct machine *find_machine(struct world *world, const char *host)
 struct socket *net_connect(struct env *env, const char *host, int port, enum remote remote)
 {
     (void)remote;
-    struct process *process = (struct process *)(void *)env;
+    struct process *process = process_of(env);
     struct world *world = process->world;
     struct machine *far = find_machine(world, host);
     verify(far != NULL);
     struct sim_socket *socket = new_socket(process, far);
     socket->connecting = true;
+    socket->loop = loop_number_of(env);
     socket->port = port;
     socket->begun_us = world->now_us;
     socket->arrival.fire = on_attempt;

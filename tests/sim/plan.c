@@ -1,6 +1,7 @@
 /* plan.c - see plan.h. */
 #include "tests/sim/plan.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static int64_t pick(struct prng *prng, const int64_t *from, size_t count)
@@ -184,13 +185,28 @@ static void draw_disks(struct plan *plan, struct prng of)
     plan->faults[FAULT_DISK] = plan->min_isr > 1 && prng_below(&of, 3) == 0;
 }
 
+/* make swarm LOOPS=4. 0: each seed draws them. */
+static int forced_loops(void)
+{
+    const char *text = getenv("LOOPS");
+    return text && *text >= '1' && *text <= '4' ? *text - '0' : 0;
+}
+
+const char *plan_forced(void)
+{
+    static const char *const texts[] = {"", " LOOPS=1", " LOOPS=2", " LOOPS=3", " LOOPS=4"};
+    return texts[forced_loops()];
+}
+
 /* The odd number leaves the latest seeds of tests/sim/seeds what they were. */
-static void draw_shards(struct plan *plan, struct prng of)
+static void draw_loops(struct plan *plan, struct prng of)
 {
     struct prng *prng = &of;
     of.state ^= 0x1d22c16;
-    plan->shards = (int)PICK(1, 1, 1, 1, 2, 4);
-    plan->round_bytes = PICK(300, 1 << 20, 1 << 30);
+    plan->loops = (int)PICK(1, 1, 1, 1, 2, 4);
+    plan->loops = forced_loops() ? forced_loops() : plan->loops;
+    plan->uneven_loops = PICK(0, 0, 1);
+    plan->fetchers = (int)PICK(1, 1, 1, 1, 1, 2, 8);
 }
 
 static void draw_proofs(struct plan *plan, struct prng of)
@@ -253,7 +269,7 @@ void plan_draw(struct plan *plan, struct prng *prng)
     draw_garbage(plan, *prng);
     draw_disks(plan, *prng);
     draw_proofs(plan, *prng);
-    draw_shards(plan, *prng);
+    draw_loops(plan, *prng);
     draw_cold(plan, *prng);
     draw_slices(plan, *prng);
     draw_late(plan, *prng);
@@ -317,8 +333,9 @@ void plan_print(const struct plan *plan, struct buf *out)
                    (long long)plan->retention_ms);
     if (plan->codec)
         buf_printf(out, "; codec=%d unpack=%lld", plan->codec, (long long)plan->unpack_max);
-    if (plan->shards > 1)
-        buf_printf(out, "; %d shards of %lld bytes", plan->shards, (long long)plan->round_bytes);
+    if (plan->loops > 1 || plan->fetchers > 1)
+        buf_printf(out, "; %d loops%s, %d fetchers", plan->loops, plan->uneven_loops ? " or one less" : "",
+                   plan->fetchers);
     if (plan->slice_max)
         buf_printf(out, "; slices of %d replicas", plan->slice_max);
     if (plan->takers)

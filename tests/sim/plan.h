@@ -65,10 +65,11 @@ struct plan {
     int deliveries; /* That a record can have there. */
     int lock_ms;    /* So long a taker has it for himself. */
 
-    int codec;           /* Of what producers write. */
-    int64_t unpack_max;  /* Batches that unfold to more bytes are looked at by helpers. */
-    int shards;          /* num.io.threads, if it is more than one... */
-    int64_t round_bytes; /* ...and how much for each makes a round begin before the turn ends. */
+    int codec;          /* Of what producers write. */
+    int64_t unpack_max; /* Batches that unfold to more bytes are looked at by helpers. */
+    int loops;          /* num.io.threads... */
+    bool uneven_loops;  /* ...and every other node has one less. */
+    int fetchers;       /* num.replica.fetchers */
 
     int slice_max; /* Replicas that a node creates or deletes in one iteration; 0: the default. */
 
@@ -102,6 +103,7 @@ void plan_draw(struct plan *plan, struct prng *prng);
 /* false: this seed lacks the fault that the invariant is about, and a hunt can do without it. */
 bool plan_may_break(uint64_t seed, const char *invariant);
 void plan_print(const struct plan *plan, struct buf *out);
+const char *plan_forced(void); /* What a command needs besides the seed, to draw the same plan. */
 const char *plan_topic(int i);
 bool plan_has_topic(const char *topic); /* Others are the brokers' business. */
 bool plan_is_for_copies(const struct plan *plan, const char *topic);

@@ -1,4 +1,5 @@
 /* process.c - turns, jobs and the end of a process; see world.h. */
+#include "tests/sim/loops.h"
 #include "tests/sim/world.h"
 
 #include <stdio.h>
@@ -10,6 +11,7 @@ struct task {
     struct timer timer;
     struct process *process;
     struct job *job;
+    int loop;
     bool worked;
 };
 
@@ -17,7 +19,7 @@ struct task {
 
 static struct process *own(struct env *env)
 {
-    return (struct process *)(void *)env;
+    return process_of(env);
 }
 
 int64_t process_now_ms(const struct process *process)
@@ -87,7 +89,8 @@ static void submit(struct env *env, struct job *job)
     struct process *process = own(env);
     struct world *world = process->world;
     struct task *task = mem_zalloc(sizeof *task);
-    *task = (struct task){.timer = {.fire = on_task}, .process = process, .job = job};
+    *task = (struct task){
+        .timer = {.fire = on_task}, .process = process, .job = job, .loop = loop_number_of(env)};
     list_push(&process->tasks, &task->link);
     timer_set(&world->events, &task->timer,
               world->now_us + world_between(world, world->plan.sync_min_us, world->plan.sync_max_us) +
@@ -99,31 +102,28 @@ static void host_name(struct env *env, char *name, size_t size)
     snprintf(name, size, "%s", own(env)->machine->host);
 }
 
-/* Any piece may be the next, on any thread. That none touches what is another's is for TSan to see. */
-static void spread_out(struct env *env, struct spread *spread)
-{
-    struct world *world = own(env)->world;
-    size_t *left = mem_alloc(spread->pieces * sizeof *left);
-    for (size_t i = 0; i < spread->pieces; i++)
-        left[i] = i;
-    for (size_t count = spread->pieces; count > 0; count--) {
-        size_t *next = &left[world_draw(world, count)];
-        spread->work(spread, *next, (int)world_draw(world, (uint64_t)spread->threads));
-        *next = left[count - 1];
-    }
-    mem_free(left);
-}
+static const struct env_ops env_ops = {.now_ms = now_ms,
+                                       .wall_ms = wall_ms,
+                                       .random = random_bytes,
+                                       .connect = net_connect,
+                                       .submit = submit,
+                                       .log = log_line,
+                                       .host_name = host_name,
+                                       .now_ns = now_ns,
+                                       .start_loop = sim_start_loop,
+                                       .post = sim_post,
+                                       .pause_loops = sim_pause_loops,
+                                       .resume_loop = sim_resume_loop,
+                                       .current_loop = sim_current_loop};
 
-static const struct env_ops env_ops = {now_ms,   wall_ms,    random_bytes, net_connect, submit,
-                                       log_line, host_name,  now_ns,       NULL,        NULL,
-                                       NULL,     spread_out, NULL};
-
-static void report_jobs(struct process *process)
+/* ENV_NO_LOOP: those of all loops. */
+static void report_jobs(struct process *process, int loop)
 {
     struct list now;
     list_init(&now);
-    while (!list_empty(&process->finished)) {
-        struct list *link = process->finished.next;
+    list_each_safe(&process->finished, link) {
+        if (loop != ENV_NO_LOOP && ((struct task *)(void *)link)->loop != loop)
+            continue;
         list_unlink(link);
         list_push(&now, link);
     }
@@ -136,7 +136,29 @@ static void report_jobs(struct process *process)
     }
 }
 
+void process_report(struct process *process, int loop)
+{
+    net_report(process, loop);
+    report_jobs(process, loop);
+    sim_deliver(process, loop);
+}
+
+bool process_has_events(struct process *process, int loop)
+{
+    list_each(&process->finished, link)
+        if (((struct task *)(void *)link)->loop == loop)
+            return true;
+    return net_has_news(process, loop);
+}
+
 /* ---- the end ---- */
+
+static void end_jobs_and_messages(struct process *process)
+{
+    do
+        report_jobs(process, ENV_NO_LOOP);
+    while (sim_loops_flush(process));
+}
 
 /* Its code still gives back what it holds, but nothing of that reaches the world. */
 static void bury(struct process *process, bool power)
@@ -146,8 +168,9 @@ static void bury(struct process *process, bool power)
     world_say(world, "%s %s", machine->host, power ? "lost its power" : "ended");
     world_note(world, (uint64_t)machine->number << 8 | power);
     process->dead = true;
+    process->current_loop = ENV_NO_LOOP;
     net_drop(process, power);
-    for (report_jobs(process); !list_empty(&process->tasks); report_jobs(process)) {
+    for (end_jobs_and_messages(process); !list_empty(&process->tasks); end_jobs_and_messages(process)) {
         struct task *task = (struct task *)(void *)process->tasks.next;
         timer_cancel(&world->events, &task->timer);
         if (!task->worked)
@@ -156,7 +179,9 @@ static void bury(struct process *process, bool power)
         list_push(&process->finished, &task->link);
     }
     timer_cancel(&world->events, &process->turn);
+    struct sim_loops *loops = process->loops;
     process->ops->destroy(process);
+    sim_loops_free(loops);
     machine->process = NULL;
     machine->fuse = 0;
     machine->power_fuse = false;
@@ -242,12 +267,13 @@ static void on_turn(struct timer *timer)
         world_fail(world, "P16", "%s works in circles: %d turns, and no word from anybody", machine->host,
                    MOST_ALONE);
     /* Who was halted finds that all is late before he reads what came meanwhile. */
-    if (!machine->paused_until_us || world_draw(world, 2)) {
-        net_report(process);
-        report_jobs(process);
-    }
+    process->current_loop = 0;
+    if (!machine->paused_until_us || world_draw(world, 2))
+        process_report(process, 0);
     machine->paused_until_us = 0;
     process->ops->turn(process);
+    process->current_loop = ENV_NO_LOOP;
+    sim_loops_run(process);
     if (process->dead) {
         process_reap(machine);
         return;
@@ -257,7 +283,10 @@ static void on_turn(struct timer *timer)
     int64_t next_us = process->ops->next_ms(process);
     if (next_us != INT64_MAX)
         next_us = next_us * 1000 + machine->born_us - world->now_us;
-    if (net_has_news(process) || !list_empty(&process->finished) || next_us < 1)
+    int64_t loops_us = sim_loops_next_us(process);
+    if (loops_us != INT64_MAX && loops_us - world->now_us < next_us)
+        next_us = loops_us - world->now_us;
+    if (process_has_events(process, 0) || next_us < 1)
         next_us = 1;
     if (next_us != INT64_MAX)
         process_wake(process, next_us);
@@ -279,6 +308,8 @@ void process_start(struct process *process, struct machine *machine, const struc
     verify(machine->powered && !machine->process);
     machine->disk.disk.may_wait = machine->world->plan.cold_percent > 0;
     process->env = (struct env){&env_ops, machine->flaw.kind ? &machine->flaw.disk : &machine->disk.disk};
+    process->control.process = process;
+    process->current_loop = ENV_NO_LOOP;
     process->world = world;
     process->machine = machine;
     process->ops = ops;

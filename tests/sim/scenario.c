@@ -81,8 +81,8 @@ static void sharded(struct plan *plan)
 {
     three_nodes(plan);
     plan->partitions = 6;
-    plan->shards = 2;
-    plan->round_bytes = 1 << 20;
+    plan->loops = 2;
+    plan->fetchers = 1;
 }
 
 static void scrubbed(struct plan *plan)

@@ -89,8 +89,8 @@ void world_fail(const struct world *world, const char *invariant, const char *fo
     va_start(args, format);
     vsnprintf(what, sizeof what, format, args);
     va_end(args);
-    buf_printf(&text, "seed %s broke %s after %.3f s: %s\n    make sim SEED=%s\n", world->name, invariant,
-               (double)world->now_us / 1e6, what, world->name);
+    buf_printf(&text, "seed %s broke %s after %.3f s: %s\n    make sim SEED=%s%s\n", world->name, invariant,
+               (double)world->now_us / 1e6, what, world->name, plan_forced());
     snprintf(world->broken, INVARIANT_TEXT, "%s", invariant);
     fflush(stdout);
     /* In one piece, since others may be writing too. */

@@ -13,6 +13,7 @@
  *   faults.c   what goes wrong, and when        truth.c     what must hold; README.md names the rest
  *   main.c     one seed, or a swarm of them     heap.c      memory, quickly
  *   spoil.c    files that go bad                ghost*.c    processes that should not be
+ *   loops.c    the data loops of a process
  *   late.c     late and duplicate requests      truncation.c   a log that is truncated repeatedly
  *   scenario.c, flaw.c   a disk that fails at each of its operations, one after the other
  *
@@ -34,7 +35,10 @@
 
 enum { MACHINES_MAX = 24, DOORS_MAX = 4, HOST_TEXT = 13, INVARIANT_TEXT = 8 };
 
+enum { SIM_LOOPS_MAX = 4 };
+
 struct late;
+struct sim_loops;
 struct world;
 struct truth;
 
@@ -43,8 +47,19 @@ struct door { /* A port on which a process listens. */
     bool open;
 };
 
+struct sim_env { /* Of one event loop. */
+    struct env env;
+    struct process *process;
+    int number;
+};
+
 struct process {
-    struct env env; /* First. */
+    union { /* First. That of its control loop. */
+        struct env env;
+        struct sim_env control;
+    };
+    struct sim_loops *loops; /* See loops.h. NULL: it has no data loops. */
+    int current_loop;        /* That runs; ENV_NO_LOOP: the simulator itself does. */
     struct world *world;
     struct machine *machine;
     const struct process_ops *ops;
@@ -65,6 +80,8 @@ struct process_ops {
     void (*turn)(struct process *process); /* After the events of a turn. May set `dead`: it ends. */
     int64_t (*next_ms)(const struct process *process); /* Its next timer, by its own clock. */
     void (*destroy)(struct process *process);
+    /* A data loop has handled events, and done its deferred work if `settled`. */
+    void (*loop_ran)(struct process *process, int number, bool settled);
 };
 
 struct machine {
@@ -142,6 +159,8 @@ _Noreturn void world_fail(const struct world *world, const char *invariant, cons
 
 /* `process` stands at the head of a larger object that ops->destroy frees. */
 void process_start(struct process *process, struct machine *machine, const struct process_ops *ops);
+void process_report(struct process *process, int loop);     /* Sockets, jobs and messages. */
+bool process_has_events(struct process *process, int loop); /* Of the first two. */
 void process_wake(struct process *process, int64_t in_us);
 int64_t process_now_ms(const struct process *process);
 void process_kill(struct machine *machine); /* kill -9: the page cache stays. */
@@ -155,8 +174,8 @@ bool machine_sync_fails(struct machine *machine); /* This sync, now. */
 /* ---- net.c ---- */
 
 struct socket *net_connect(struct env *env, const char *host, int port, enum remote remote);
-void net_report(struct process *process); /* Tells each ready socket's owner. */
-bool net_has_news(struct process *process);
+void net_report(struct process *process, int loop); /* Tells each ready socket's owner. */
+bool net_has_news(struct process *process, int loop);
 void net_drop(struct process *process, bool power); /* All its connections end; without a word if `power`. */
 void net_power_on(struct machine *machine);         /* Old peers learn that it has forgotten them. */
 void net_reset_some(struct machine *machine);       /* Breaks some of its connections. */

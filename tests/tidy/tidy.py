@@ -28,7 +28,7 @@ def broker(*names):
 
 
 # Each of these sees the one before it. broker/README.md draws the levels.
-CLUSTER = DATA | broker("cluster", "net", "replica", "sasl")
+CLUSTER = DATA | broker("cluster", "loop", "net", "replica", "sasl")
 QUORUM = CLUSTER | {"raft"} | broker("controller", "quorum")
 PARTS = QUORUM | broker("coordinator", "group", "lifecycle", "quota", "replication", "share", "telemetry", "txn")
 FAMILIES = broker("api/admin", "api/data", "api/group", "api/security", "api/share", "api/txn")
@@ -46,8 +46,9 @@ MAY_SEE = {
     "broker/controller": CORE | {"broker/metadata", "broker/acl", "broker/quota", "broker/sasl", "broker/telemetry"},
     "broker/quota": {"common", "broker/metadata"},
     "broker/telemetry": CORE | {"broker/metadata"},
-    "broker/replica": DATA,
-    "broker/net": CORE | {"broker/sasl"},
+    "broker/loop": {"common"},
+    "broker/replica": DATA | {"broker/loop"},
+    "broker/net": CORE | {"broker/loop", "broker/sasl"},
     "broker/coordinator": DATA | {"broker/net", "broker/replica"},
     "broker/group": DATA | {"broker/coordinator", "broker/net", "broker/replica", "broker/share"},
     "broker/share": DATA | {"broker/coordinator", "broker/net", "broker/replica"},

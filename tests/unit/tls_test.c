@@ -2,7 +2,7 @@
  * tls_test.c - TLS over sockets that take and bring what a test wants: nothing that has come may wait for
  * ever.
  */
-#include "broker/shell/relay.h"
+#include "broker/shell/shell.h"
 #include "broker/shell/tls.h"
 #include "broker/shell/tls_parts.h"
 #include "common/prng.h"
@@ -367,7 +367,7 @@ Test(tls, half_a_piece_keeps_nobody_busy)
     cr_assert_eq(server->heard, 1000);
 }
 
-/* ---- with a network thread ---- */
+/* ---- with a real socket ---- */
 
 static SSL *stranger;
 
@@ -379,37 +379,35 @@ static bool turn_away(void *context, struct socket *socket, struct str name)
     return false;
 }
 
-/* He goes on speaking, and the other thread goes on reading. */
+/* It goes on speaking. */
 static void on_turned_away(void *context, struct socket *socket, const char *host, const char *why)
 {
     on_failure(context, socket, host, why);
     cr_assert_eq(SSL_write(stranger, "let me in", 9), 9);
-    usleep(200000);
 }
 
 Test(tls, who_is_nobody_is_not_heard)
 {
-    static struct shell shell; /* A relay and its threads last as long as the process. */
-    static struct relay relay;
+    static struct shell shell;
     static struct tls *tls;
     struct buf why = {0};
     struct talker talker = {.piece = KB};
     int fds[2];
     shell_init(&shell);
-    relay_init(&relay, &shell);
     const struct tls_owner owner = {shell.base, NULL, turn_away, on_turned_away};
     cr_assert_eq(tls_open(&world.config, "SSL", TLS_SERVER, &owner, &tls, &why), OK);
     cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
     fcntl(fds[0], F_SETFL, O_NONBLOCK);
-    static struct relay_pool pool = {.size = 1};
-    talker.socket = relay_adopt(&relay, fds[0], &pool, tls);
+    fcntl(fds[1], F_SETFL, O_NONBLOCK);
+    talker.socket = tls_accept(tls, shell_adopt(&shell, fds[0]));
     talker.socket->owner = &talker;
     talker.socket->ready = on_ready;
     want(&talker, SOCKET_READ);
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     stranger = SSL_new(context);
     SSL_set_fd(stranger, fds[1]);
-    cr_assert_eq(SSL_connect(stranger), 1);
+    while (SSL_connect(stranger) != 1)
+        event_base_loop(shell.base, EVLOOP_ONCE);
     while (!talker.broken)
         event_base_loop(shell.base, EVLOOP_ONCE);
     cr_assert_eq(talker.heard, 0);

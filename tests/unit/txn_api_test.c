@@ -52,6 +52,9 @@ static void begin(void)
     node = mem_zalloc(sizeof *node);
     node->runtime.env = &group_world.env;
     node->server.owner = &common;
+    loops_init(&node->loops, &group_world.env);
+    node->loops.control.replication = &node->replication;
+    node->replication = (struct replication){.runtime = &node->runtime, .loop = &node->loops.control};
     common = (struct api_common){.runtime = &node->runtime,
                                  .view = &node->view,
                                  .coordinators = &node->coordinators,

@@ -10,6 +10,7 @@
 #include "broker/cluster/dirs.h"
 #include "broker/cluster/security.h"
 #include "broker/controller/config_request.h"
+#include "broker/replica/ownership.h"
 #include "common/providers.h"
 
 #include <stdio.h>
@@ -111,6 +112,8 @@ static int16_t change_levels(struct admin_api *api, const resource *asked, bool 
                              struct arena *arena, struct str *why)
 {
     int16_t error = check_broker(api, asked->resource_name, arena, why);
+    if (!error && !validate_only)
+        replicas_pause_all(api->replicas); /* Data loops log by these levels too. */
     for (int pass = 0; pass < 2 && !error && !(pass && validate_only); pass++)
         for (int32_t i = 0; i < asked->configs.count && !error; i++)
             error = change_level(&api->runtime->logger, &asked->configs.items[i], pass == 0, arena, why);

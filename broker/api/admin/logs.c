@@ -3,6 +3,7 @@
 #include "broker/api/common/access.h"
 #include "broker/api/common/leader_hint.h"
 #include "broker/cluster/dirs.h"
+#include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 
 #include <stdio.h>
@@ -58,6 +59,7 @@ static void describe_dir(struct admin_api *api, const struct log_dir *dir, const
         result->error_code = KE_KAFKA_STORAGE_ERROR;
         return;
     }
+    replicas_pause_all(api->replicas);
     for (size_t at = 0; map_next(&api->replicas->partitions, &at, &partition);) {
         const struct plog *log = partition->dir == dir ? partition->log : partition_moving_to(partition, dir);
         if (log && (!wanted || map_get_int(wanted, (intptr_t)partition)))

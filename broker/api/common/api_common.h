@@ -5,7 +5,7 @@
  * A handler passes it to the functions of this folder. The components that it points to are for this folder
  * alone, apart from `runtime` and `view`; tests/tidy/tidy.py enforces that.
  *
- * OWNER: struct apis. THREAD: the node's.
+ * OWNER: struct apis. THREAD: its event loop's.
  */
 #ifndef BROKER_API_COMMON_API_COMMON_H
 #define BROKER_API_COMMON_API_COMMON_H
@@ -32,6 +32,7 @@ struct api_families {
 struct api_common {
     struct runtime *runtime;
     struct cluster_view *view;
+    struct loop *loop; /* That of a data loop has no quorum, replication or coordinators. */
     struct server *server;
     struct peers *peers;
     struct quorum *quorum;

@@ -18,6 +18,14 @@ struct rate *request_quota(struct api_common *common, const struct request *requ
     return request_quota_as(common, request, request_user(request), kind);
 }
 
+bool request_quota_hash(const struct api_common *common, const struct request *request, enum quota_kind kind,
+                        uint64_t *hash)
+{
+    struct quota_user who = {request_user(request),
+                             request->client_id.size < 0 ? STR("") : request->client_id, STR_NULL};
+    return quota_hash(common->view->image, kind, &who, hash);
+}
+
 int32_t throttle(struct api_common *common, const struct request *request, enum quota_kind kind,
                  double amount)
 {

@@ -18,6 +18,7 @@
 
 #include "broker/cluster/peers.h"
 #include "broker/coordinator/coordinator.h"
+#include "broker/replica/ownership.h"
 
 enum { CALL_MS = 5000, KEY_SIZE = 16 + 4 + 8 };
 enum {
@@ -32,6 +33,7 @@ struct question {
     struct uuid topic_id;
     int32_t partition, leader_epoch;
     size_t counted;
+    uint64_t pin; /* The partition stays on this loop meanwhile. */
     struct txn_producer_id producer;
     bool add, stale;
     struct list guards; /* In the order in which they came. */
@@ -83,7 +85,7 @@ static void count(struct question *question, size_t bytes)
 static int32_t leader_epoch_now(const struct question *question)
 {
     const struct partition *partition =
-        replicas_find(question->common->replicas, question->topic_id, question->partition);
+        replicas_peek(question->common->replicas, question->topic_id, question->partition);
     return partition ? partition->state.leader_epoch : -1;
 }
 
@@ -128,6 +130,8 @@ static void conclude(struct question *question, int16_t error)
     if (known)
         map_remove(&question->common->txn_questions, question->key, sizeof question->key);
     count(question, 0);
+    partition_unpin(replicas_peek(question->common->replicas, question->topic_id, question->partition),
+                    question->pin);
     mem_free(question->topic);
     mem_free(question->txn_id);
     mem_free(question);
@@ -195,6 +199,7 @@ void txn_guard(struct api_common *common, struct partition *partition, const str
     }
     question = mem_zalloc(sizeof *question);
     question->common = common;
+    question->pin = partition_pin(partition);
     memcpy(question->key, key, sizeof key);
     question->topic = mem_copy_text(partition->topic, strlen(partition->topic));
     question->txn_id = mem_copy_str(how->txn_id);
@@ -212,7 +217,8 @@ void txn_guard_on_marker(struct api_common *common, const struct partition *part
 {
     uint8_t key[KEY_SIZE];
     make_key(partition, producer_id, key);
-    struct question *question = map_get(&common->txn_questions, key, sizeof key);
+    const struct api_common *owner = common->loop->loops->at[partition->loop]->api;
+    struct question *question = map_get(&owner->txn_questions, key, sizeof key);
     if (question)
         question->stale = true;
 }

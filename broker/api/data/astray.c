@@ -39,11 +39,15 @@ static bool make_room(struct map *all, int64_t now_ms)
     return all->count < KEPT_MAX;
 }
 
+bool astray_may_concern(const struct request *produce)
+{
+    return produce->version <= PRODUCE_VERSION_MAX;
+}
+
 void astray_note(struct astray_producers *producers, const struct request *produce,
                  const struct meta_partition *partition)
 {
-    if (produce->version > PRODUCE_VERSION_MAX || partition->leader < 0 ||
-        partition->leader == producers->runtime->id)
+    if (!astray_may_concern(produce) || partition->leader < 0 || partition->leader == producers->runtime->id)
         return;
     int64_t now = env_now(producers->runtime->env);
     struct astray_key key = key_of(produce->conn, partition);

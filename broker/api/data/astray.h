@@ -11,6 +11,7 @@ struct astray_producers {
     struct map all;
 };
 
+bool astray_may_concern(const struct request *produce); /* Is it of a client that knows no leader epochs? */
 /* It gets NOT_LEADER_OR_FOLLOWER for this partition. */
 void astray_note(struct astray_producers *producers, const struct request *produce,
                  const struct meta_partition *partition);

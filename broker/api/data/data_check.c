@@ -5,8 +5,7 @@
 
 void produce_api_check(const struct produce_api *api)
 {
-    verify(list_empty(&api->line.batches) == (api->line.bytes == 0));
-    verify(api->reviewing >= 0 && api->reviewing <= SHARDS_MAX);
+    verify(api->reviewing >= 0 && api->reviewing <= REVIEWERS_MAX);
     /* A batch waits for a background thread only while others are busy, whose end starts it. */
     verify(implies(!list_empty(&api->reviews), api->reviewing > 0));
     list_each(&api->reviews, link) {
@@ -25,7 +24,10 @@ void fetch_api_check(const struct fetch_api *api)
         const struct fetch_session *session = container_of(link, struct fetch_session, link);
         /* A session that is not cached ends with its request, and a request that waits has a timeout. */
         verify(session->id != 0 || session->request != NULL);
-        verify(!session->request || timer_is_set(&session->request->timer));
+        verify(!session->request || session->gathering || timer_is_set(&session->request->timer));
+        list_each(&session->ready, ready)
+            verify(implies(container_of(ready, struct slot, ready)->gathered,
+                           session->gathering && session->request));
         verify(session->is_woken == (session->woken.next != NULL));
         slot_count += session->slots.count;
         cached_count += session->id != 0;

@@ -97,6 +97,7 @@ static void delete_one(struct fetch_api *api, struct deleting *deleting, struct 
         return;
     deleting->waiting++;
     list_push(&partition->start_waits, &deleted->wait.link);
+    partition->observed = true;
 }
 
 /* What was deleted must not come back with a restart. Whole segments need no checkpoint for that. */

@@ -5,49 +5,18 @@
 #include "broker/api/common/access.h"
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/common/quotas.h"
+#include "broker/api/data/fetch_posted.h"
 #include "broker/api/data/fetch_proofs.h"
 #include "broker/quorum/quorum.h"
-#include "broker/replica/replicas.h"
+#include "broker/replica/ownership.h"
 
 #include <stdlib.h>
 
-/* So long a consumer's answer waits for records that are coming from a disk, whatever his own time is. */
-enum { COLD_MS = 500 };
-
-/* One partition's part of the answer in the making. */
-struct part {
-    struct slot *slot;
-    struct topic_traffic *traffic; /* NULL: the partition is not here. */
-    struct read_result read;
-    int32_t preferred;
-    int64_t awaited_ms; /* Until when the answer waits for its disk; 0: it does not. */
-};
-
 /* ---- putting an answer together ---- */
-
-/* KIP-392: a consumer in another rack than the leader is sent to a replica in his own. */
-static int32_t preferred_replica(const struct fetch_api *api, const struct request *request,
-                                 const struct partition *partition, int64_t offset)
-{
-    const struct fetch_request *asked = request->body;
-    const char *selector = config_given(api->runtime->config, "replica.selector.class");
-    const struct meta_broker *self = image_broker(api->view->image, api->runtime->id);
-    if (!selector || !strstr(selector, "RackAware") || str_empty(asked->rack_id) || request->version < 11 ||
-        partition->role != PARTITION_LEADER || !self || str_eq(self->rack, asked->rack_id))
-        return -1;
-    for (int32_t i = 0; i < partition->isr.count; i++) {
-        const struct follower *follower = &partition->isr.followers[i];
-        const struct meta_broker *broker = image_broker(api->view->image, follower->id);
-        if (follower->member && follower->start_offset <= offset && follower->end_offset >= offset &&
-            broker && !broker->fenced && str_eq(broker->rack, asked->rack_id))
-            return follower->id;
-    }
-    return -1;
-}
 
 static struct partition *partition_of(struct fetch_api *api, const struct slot *slot)
 {
-    return replicas_find(api->replicas, slot->topic_id, slot->index);
+    return replicas_peek(api->replicas, slot->topic_id, slot->index);
 }
 
 static int16_t missing_error(const struct fetch_api *api, const struct request *request,
@@ -57,90 +26,47 @@ static int16_t missing_error(const struct fetch_api *api, const struct request *
     return topic || request->version < 13 ? absent_error(topic, slot->index) : KE_UNKNOWN_TOPIC_ID;
 }
 
-static struct read_result no_records(int16_t error)
-{
-    return (struct read_result){
-        .error = error, .high_watermark = -1, .stable_offset = -1, .start_offset = -1};
-}
-
-int32_t fetch_replica(const struct request *request)
-{
-    const struct fetch_request *asked = request->body;
-    return request->version >= 15 ? asked->replica_state.replica_id : asked->replica_id;
-}
-
-/* Copies are for brokers alone: whoever said that he is one could move the watermark (CVE-2018-1288). */
-static int16_t check_right(const struct request *request, const struct slot *slot)
-{
-    if (fetch_replica(request) < 0)
-        return check_topic_access(request, ACL_READ, slot->topic, slot->topic_id);
-    return may(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME) ? KE_NONE
-                                                                           : KE_TOPIC_AUTHORIZATION_FAILED;
-}
-
-static void read_slot(struct fetch_session *session, struct slot *slot, int32_t room, bool first,
-                      struct part *part)
-{
-    struct fetch_api *api = session->api;
-    struct request *request = session->request;
-    const struct fetch_request *asked = request->body;
-    struct partition *partition = partition_of(api, slot);
-    *part = (struct part){.slot = slot, .preferred = -1};
-    int16_t error = check_right(request, slot);
-    if (error || !partition) {
-        part->read = no_records(error ? error : missing_error(api, request, slot));
-        return;
-    }
-    part->traffic = partition->traffic;
-    part->traffic->fetches++;
-    if (!slot->watch.link.next)
-        list_push(&partition->watches, &slot->watch.link);
-    struct read_want want = {.offset = slot->offset,
-                             .leader_epoch = slot->leader_epoch,
-                             .last_epoch = slot->last_epoch,
-                             .replica_id = fetch_replica(request),
-                             .replica_epoch =
-                                 request->version >= 15 ? asked->replica_state.replica_epoch : -1,
-                             .replica_start = slot->start_offset,
-                             .max_bytes = slot->max_bytes < room ? slot->max_bytes : room,
-                             .any_replica = request->version >= 11,
-                             .committed_only = asked->isolation_level == 1,
-                             .full = session->follower && slot->max_bytes == 0};
-    want.whole_batch = first && !want.full;
-    int64_t wait_ms = session->follower ? partition_copy_wait_ms(partition, COPY_OUT, want.replica_id) : 0;
-    if (wait_ms > 0) { /* It says what it has, but gets nothing. */
-        int64_t again_ms = env_now(api->runtime->env) + wait_ms;
-        session->look_ms = again_ms < session->look_ms ? again_ms : session->look_ms;
-        want.max_bytes = 0;
-        want.whole_batch = false;
-    }
-    if (partition->codec == CODEC_ZSTD && request->version < 10)
-        part->read = no_records(KE_UNSUPPORTED_COMPRESSION_TYPE);
-    else
-        partition_read(partition, &want, env_now(api->runtime->env), &part->read);
-    /* A follower comes again at once. Who mends his log has no session, and would take no records for a no.
-     */
-    if (part->read.cold && (!session->follower || asked->session_epoch == -1))
-        part->awaited_ms = partition->warmth[WARMTH_READERS].begun_ms + COLD_MS;
-    if (session->follower && part->read.slice.size)
-        partition_copied(partition, COPY_OUT, part->read.slice.size);
-    if (!part->read.error && want.replica_id == -1)
-        part->preferred = preferred_replica(api, request, partition, slot->offset);
-    if (part->preferred >= 0) {
-        file_unref(part->read.slice.file);
-        part->read.slice = (struct plog_slice){0};
-    }
-}
-
 static void drop_parts(struct part *parts, int32_t count)
 {
     for (int32_t i = 0; i < count; i++) {
         const struct slot *slot = parts[i].slot;
-        if (parts[i].read.slice.file && slot->session->follower) /* It was not sent after all. */
-            partition_copied(partition_of(slot->session->api, slot), COPY_OUT, -parts[i].read.slice.size);
-        file_unref(parts[i].read.slice.file);
-        vec_free(&parts[i].read.aborted);
+        bool counted = parts[i].read.slice.file && slot->session->follower;
+        part_drop_records(&parts[i], counted ? partition_of(slot->session->api, slot) : NULL);
     }
+}
+
+/* false: its partition is on another loop, which has not read it for this time. */
+static bool read_slot(struct fetch_session *session, struct slot *slot, int32_t room, bool first,
+                      struct part *part)
+{
+    struct fetch_api *api = session->api;
+    struct partition *partition = partition_of(api, slot);
+    *part = (struct part){.slot = slot, .preferred = -1};
+    int16_t error = slot_check_access(slot);
+    if (error || !partition) {
+        slot->gathered = NULL;
+        part->read = read_failure(error ? error : missing_error(api, session->request, slot));
+    } else if (partition->loop == api->common->loop->number) {
+        struct part_query query = part_query_of(slot);
+        slot->gathered = NULL;
+        slot->stale = slot->crowded_out = false;
+        if (!slot->watch.link.next)
+            list_push(&partition->watches, &slot->watch.link);
+        part_read(api, partition, &query, room, first, part);
+    } else if (slot_take_gathered(slot, part)) {
+        part->traffic = partition->traffic;
+        slot->crowded_out = !first &&
+                            part->read.slice.size > (slot->max_bytes < room ? slot->max_bytes : room) &&
+                            part->read.slice.size > 0;
+        part->fills = slot->crowded_out && part->read.slice.size > room;
+        if (slot->crowded_out)
+            drop_parts(part, 1);
+    } else {
+        return false;
+    }
+    if (part->again_ms && part->again_ms < session->look_ms)
+        session->look_ms = part->again_ms;
+    return true;
 }
 
 static void fill_partition(struct arena *arena, const struct request *request, const struct part *part,
@@ -174,9 +100,11 @@ static void fill_partition(struct arena *arena, const struct request *request, c
 
 static void count_part(const struct part *part, bool follower)
 {
-    *(follower ? &part->traffic->replica_bytes_out : &part->traffic->bytes_out) +=
-        (uint64_t)part->read.slice.size;
-    part->traffic->failed_fetches += traffic_is_failure(part->read.error);
+    if (part->read.slice.size)
+        traffic_count(follower ? &part->traffic->replica_bytes_out : &part->traffic->bytes_out,
+                      (uint64_t)part->read.slice.size);
+    if (traffic_is_failure(part->read.error))
+        traffic_count(&part->traffic->failed_fetches, 1);
 }
 
 static bool same_topic(const struct part *a, const struct part *b)
@@ -215,7 +143,7 @@ static void send(struct fetch_session *session, struct request *request, struct 
         struct fetch_response_partition *out = &topic->partitions.items[topic->partitions.count++];
         fill_partition(arena, request, &parts[i], out);
         if (parts[i].read.unproved && parts[i].read.slice.size && request->conn)
-            fetch_proofs_add(&proofs, slot, &parts[i].read.slice, out);
+            fetch_proofs_add(&proofs, &parts[i], out);
         const struct meta_partition *partition =
             topic_partition(image_topic_by_id(api->view->image, slot->topic_id), slot->index);
         if (partition && request->conn &&
@@ -249,15 +177,6 @@ static bool has_news(const struct part *part, bool full)
            part->read.high_watermark != slot->told_watermark || part->read.start_offset != slot->told_start;
 }
 
-static int32_t room_for(const struct fetch_session *session)
-{
-    struct fetch_api *api = session->api;
-    const struct fetch_request *asked = session->request->body;
-    int64_t room = session->follower ? config_int(api->runtime->config, "fetch.max.bytes")
-                                     : fetch_bytes_max(api->common, session->request);
-    return asked->max_bytes < 0 ? 0 : asked->max_bytes < room ? asked->max_bytes : (int32_t)room;
-}
-
 /* Whoever had something comes after those for whom there was no room, or he would starve them. */
 static void pass_turn(const struct part *part)
 {
@@ -266,7 +185,7 @@ static void pass_turn(const struct part *part)
         return;
     list_unlink(&part->slot->ready);
     part->slot->is_ready = false;
-    if (read->more)
+    if (read->more || part->slot->stale)
         fetch_slot_ready(part->slot);
 }
 
@@ -280,13 +199,12 @@ static bool hold(struct fetch_session *session, int64_t until_ms)
     return true;
 }
 
-/* Looks at what is ready, and answers if that is enough or if the client will wait no longer. */
-static void serve(struct fetch_session *session, bool expired)
+void fetch_serve_gathered(struct fetch_session *session, bool expired)
 {
     struct fetch_api *api = session->api;
     struct request *request = session->request;
     const struct fetch_request *asked = request->body;
-    int32_t room = room_for(session);
+    int32_t room = session_room(session);
     bool full = asked->session_epoch <= 0,
          urgent = expired || asked->max_wait_ms <= 0 || session->slots.count == 0;
     urgent |= session->follower && session->id &&
@@ -305,10 +223,14 @@ static void serve(struct fetch_session *session, bool expired)
             break;
         struct slot *slot = container_of(link, struct slot, ready);
         struct part *part = &parts[count];
-        read_slot(session, slot, room - (int32_t)bytes, bytes == 0, part);
+        if (!read_slot(session, slot, room - (int32_t)bytes, bytes == 0, part)) {
+            session->look_again = true;
+            continue;
+        }
         bytes += part->read.slice.size;
         awaited_ms = part->awaited_ms > awaited_ms ? part->awaited_ms : awaited_ms;
-        urgent |= part->read.error || part->read.diverged || part->preferred >= 0 || part->read.slice.goes_on;
+        urgent |= part->read.error || part->read.diverged || part->preferred >= 0 ||
+                  part->read.slice.goes_on || part->fills;
         if (has_news(part, full)) {
             count++;
             continue;
@@ -326,14 +248,32 @@ static void serve(struct fetch_session *session, bool expired)
          * Sarama forgets the first part of a topic that stands twice in an answer. */
         drop_parts(parts, count);
         timer_set(&api->runtime->timers, &request->timer, session->look_ms);
+        if (session->look_again)
+            fetch_session_wake(session);
+        session->look_again = false;
     }
     mem_free(parts);
+}
+
+static void serve_at_once(struct fetch_session *session)
+{
+    fetch_gather_abandon(session);
+    fetch_serve_gathered(session, true);
+}
+
+void fetch_serve(struct fetch_session *session, bool expired)
+{
+    if (!session->request->conn)
+        serve_at_once(session);
+    else if (!session->api->common->loop->loops->started || !fetch_gather(session, expired))
+        fetch_serve_gathered(session, expired);
 }
 
 static void on_expired(struct timer *timer)
 {
     struct fetch_session *session = container_of(timer, struct request, timer)->context;
-    serve(session, !session->request->conn || env_now(session->api->runtime->env) >= session->expires_ms);
+    fetch_serve(session,
+                !session->request->conn || env_now(session->api->runtime->env) >= session->expires_ms);
 }
 
 void fetch_settle(struct fetch_api *api)
@@ -344,7 +284,7 @@ void fetch_settle(struct fetch_api *api)
         list_unlink(link);
         session->is_woken = false;
         if (session->request)
-            serve(session, session->request->conn == NULL);
+            fetch_serve(session, session->request->conn == NULL);
     }
 }
 
@@ -380,7 +320,7 @@ static struct fetch_session *find_session(struct fetch_api *api, struct request 
     bool anew = asked->session_epoch <= 0; /* 0 opens one, -1 wants none; both end an older one. */
     /* The client has something new to ask, or goes: its last question need not wait any longer. */
     if (session && session->request && (anew || session->epoch == asked->session_epoch)) {
-        serve(session, true);
+        serve_at_once(session);
         session = map_get_int(&api->sessions->by_id, asked->session_id); /* It may have ended with that. */
     }
     if (anew) {
@@ -399,12 +339,18 @@ static struct fetch_session *find_session(struct fetch_api *api, struct request 
     return *error ? NULL : session;
 }
 
+bool fetch_is_for_metadata(const struct request *request)
+{
+    const struct fetch_request *asked = request->body;
+    return asked->topics.count == 1 && asked->topics.items[0].partitions.count == 1 &&
+           (request->version < 13 ? str_is(asked->topics.items[0].topic, METADATA_TOPIC)
+                                  : uuid_eq(asked->topics.items[0].topic_id, METADATA_TOPIC_ID));
+}
+
 void handle_fetch(struct fetch_api *api, struct request *request)
 {
     const struct fetch_request *asked = request->body;
-    bool metadata = asked->topics.count == 1 && asked->topics.items[0].partitions.count == 1 &&
-                    (request->version < 13 ? str_is(asked->topics.items[0].topic, METADATA_TOPIC)
-                                           : uuid_eq(asked->topics.items[0].topic_id, METADATA_TOPIC_ID));
+    bool metadata = fetch_is_for_metadata(request);
     if (request->conn->controller) {
         if (!may(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME))
             refuse(request, KE_CLUSTER_AUTHORIZATION_FAILED);
@@ -441,6 +387,7 @@ void handle_fetch(struct fetch_api *api, struct request *request)
     if (is_held_back(session, request))
         return;
     session->request = request;
+    session->look_again = false;
     if (!session->id)
         request->apart_bytes = session->slots.count * SLOT_BYTES;
     session->used_ms = env_now(api->runtime->env);
@@ -448,5 +395,5 @@ void handle_fetch(struct fetch_api *api, struct request *request)
     request->context = session;
     request->timer.fire = on_expired;
     request->impatient = true;
-    serve(session, false);
+    fetch_serve(session, false);
 }

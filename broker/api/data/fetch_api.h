@@ -28,6 +28,7 @@ void handle_delete_records(struct fetch_api *api, struct request *request);
 void handle_offset_for_leader_epoch(struct fetch_api *api, struct request *request);
 
 int32_t fetch_replica(const struct request *request); /* As which broker it wants to copy; < 0: as none. */
+bool fetch_is_for_metadata(const struct request *request);
 void fetch_init(struct fetch_api *api);
 void fetch_free(struct fetch_api *api);
 void fetch_conn_closed(struct fetch_api *api, const struct conn *conn);

@@ -1,6 +1,7 @@
 /* fetch_proofs.c - see fetch_proofs.h. */
 #include "broker/api/data/fetch_proofs.h"
 
+#include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 #include "storage/proof.h"
 
@@ -31,11 +32,11 @@ static void refuse(struct fetch_response_partition *out, int16_t error)
     out->error_code = error;
 }
 
-void fetch_proofs_add(struct fetch_proofs **proofs, const struct slot *slot, const struct plog_slice *slice,
-                      struct fetch_response_partition *out)
+void fetch_proofs_add(struct fetch_proofs **proofs, struct part *read, struct fetch_response_partition *out)
 {
+    const struct slot *slot = read->slot;
     struct fetch_api *api = slot->session->api;
-    const struct partition *partition = replicas_find(api->replicas, slot->topic_id, slot->index);
+    const struct partition *partition = replicas_peek(api->replicas, slot->topic_id, slot->index);
     if (!partition || !partition->log) { /* Its disk has failed while another one was read. */
         refuse(out, KE_KAFKA_STORAGE_ERROR);
         return;
@@ -43,7 +44,12 @@ void fetch_proofs_add(struct fetch_proofs **proofs, const struct slot *slot, con
     if (!*proofs)
         *proofs = mem_zalloc(sizeof **proofs);
     struct proved part = {.topic_id = slot->topic_id, .dir = partition->dir, .out = out};
-    proof_begin(&part.proof, partition->log, slot->offset, slice);
+    if (read->proof)
+        part.proof = *read->proof;
+    else
+        proof_begin(&part.proof, partition->log, slot->offset, &read->read.slice);
+    mem_free(read->proof);
+    read->proof = NULL;
     (*proofs)->api = api;
     vec_push(&(*proofs)->parts, part);
 }
@@ -68,9 +74,11 @@ static void go_on(struct fetch_proofs *proofs)
 static void take_out_damage(struct fetch_api *api, const struct proved *part)
 {
     const struct proof *proof = &part->proof;
-    struct partition *partition = replicas_find(api->replicas, part->topic_id, part->out->partition_index);
+    struct partition *partition = replicas_peek(api->replicas, part->topic_id, part->out->partition_index);
     bool is_there = partition && partition->log && partition->dir == part->dir;
-    int16_t error = is_there ? partition_fail_proof(partition, proof) : KE_KAFKA_STORAGE_ERROR;
+    int16_t error = is_there ? partition_proof_error(partition, proof->err) : KE_KAFKA_STORAGE_ERROR;
+    if (is_there)
+        partition_post_failed_proof(api->common->loop, partition, proof);
     if (proof->good > proof->first)
         part->out->records.size = (int32_t)(proof->good - proof->first);
     else

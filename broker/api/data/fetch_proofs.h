@@ -11,14 +11,13 @@
 #ifndef BROKER_API_DATA_FETCH_PROOFS_H
 #define BROKER_API_DATA_FETCH_PROOFS_H
 
-#include "broker/api/data/fetch_sessions.h"
+#include "broker/api/data/fetch_read.h"
 #include "storage/plog.h"
 
 struct fetch_proofs;
 
-/* `slice` was read for `slot` in this turn, and stands in `out`. *proofs is NULL before the first one. */
-void fetch_proofs_add(struct fetch_proofs **proofs, const struct slot *slot, const struct plog_slice *slice,
-                      struct fetch_response_partition *out);
+/* The records of `part` stand in `out`. *proofs is NULL before the first one. */
+void fetch_proofs_add(struct fetch_proofs **proofs, struct part *part, struct fetch_response_partition *out);
 /* Takes over `proofs`, and replies, mostly later. `response` must point to nothing that ends before the
  * request. */
 void fetch_proofs_begin(struct fetch_proofs *proofs, struct request *request,

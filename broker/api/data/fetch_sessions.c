@@ -1,6 +1,7 @@
 /* fetch_sessions.c - see fetch_sessions.h. */
 #include "broker/api/data/fetch_sessions.h"
 
+#include "broker/api/data/fetch_posted.h"
 #include "broker/api/data/fetch_proofs.h"
 
 enum { EVICT_AFTER_MS = 120000 };
@@ -13,21 +14,33 @@ void fetch_slot_ready(struct slot *slot)
     list_push(&slot->session->ready, &slot->ready);
 }
 
-static void on_moved(struct partition_watch *watch, bool urgent)
+void fetch_session_wake(struct fetch_session *session)
 {
-    struct slot *slot = (struct slot *)(void *)watch;
-    struct fetch_session *session = slot->session;
-    fetch_slot_ready(slot);
-    if (urgent && session->request && !session->is_woken) {
+    if (session->request && !session->is_woken) {
         session->is_woken = true;
         list_push(&session->api->sessions->woken, &session->woken);
     }
+}
+
+void fetch_slot_wake(struct slot *slot)
+{
+    fetch_slot_ready(slot);
+    fetch_session_wake(slot->session);
+}
+
+static void on_moved(struct partition_watch *watch, bool urgent)
+{
+    struct slot *slot = (struct slot *)(void *)watch;
+    fetch_slot_ready(slot);
+    if (urgent)
+        fetch_session_wake(slot->session);
 }
 
 static void free_slot(struct slot *slot)
 {
     slot->session->api->sessions->slot_count--;
     list_unlink(&slot->watch.link);
+    slot_cancel_watch(slot);
     list_unlink(&slot->ready);
     mem_free(slot);
 }
@@ -42,6 +55,7 @@ void fetch_session_unlist(struct fetch_session *session)
 void fetch_session_free(struct fetch_session *session)
 {
     struct slot *slot;
+    fetch_gather_end(session);
     for (size_t at = 0; map_next(&session->slots, &at, &slot);)
         free_slot(slot);
     map_free(&session->slots);
@@ -49,6 +63,13 @@ void fetch_session_free(struct fetch_session *session)
     list_unlink(&session->link);
     fetch_session_unlist(session);
     mem_free(session);
+}
+
+void fetch_session_end(struct fetch_api *api, int32_t id)
+{
+    struct fetch_session *session = map_get_int(&api->sessions->by_id, id);
+    if (session && !session->request)
+        fetch_session_free(session);
 }
 
 void fetch_init(struct fetch_api *api)
@@ -193,7 +214,9 @@ struct fetch_session *fetch_session_new(struct fetch_api *api, const struct requ
     /* Only clients that go by topic ids get one to keep: names may change their meaning meanwhile. */
     if (request->version >= 13 && asked->session_epoch == 0 && make_room(session)) {
         do
-            session->id = (int32_t)(prng_next(&api->runtime->prng) & INT32_MAX);
+            session->id =
+                (int32_t)(prng_next(&api->runtime->prng) & INT32_MAX & ~(uint64_t)SESSION_LOOP_MASK) |
+                api->common->loop->number;
         while (session->id == 0 || map_get_int(&api->sessions->by_id, session->id));
         session->epoch = 1;
         map_put_int(&api->sessions->by_id, session->id, session);

@@ -5,7 +5,7 @@
  * ready slots are looked at. So a poll of ten thousand idle partitions costs nothing, and neither does a
  * follower's.
  *
- * OWNER: struct fetch_api. Nobody but fetch.c looks in here.
+ * OWNER: struct fetch_api. Only the files of Fetch look in here.
  */
 #ifndef BROKER_API_DATA_FETCH_SESSIONS_H
 #define BROKER_API_DATA_FETCH_SESSIONS_H
@@ -13,6 +13,10 @@
 #include "broker/api/data/fetch_api.h"
 #include "broker/replica/partition.h"
 #include "messages.h"
+
+struct gathered;
+struct gathering;
+struct posted_watch;
 
 struct slot {
     struct partition_watch watch; /* First. */
@@ -25,6 +29,11 @@ struct slot {
     int64_t offset, start_offset; /* The latter of a follower's log. */
     int32_t leader_epoch, last_epoch, max_bytes;
     int64_t told_watermark, told_start; /* As the client last heard them; -2: never. */
+    /* Of a partition on another loop: see fetch_posted.h. */
+    struct posted_watch *posted_watch;
+    struct gathered *gathered;
+    bool stale;       /* The partition has moved since `gathered` was read. */
+    bool crowded_out; /* What was read last did not fit into the response. */
 };
 
 struct fetch_session {
@@ -36,7 +45,9 @@ struct fetch_session {
     struct list ready; /* Slots that may have something. */
     struct list woken; /* In sessions->woken. */
     bool is_woken;
-    struct request *request; /* That waits; NULL: none. */
+    struct gathering *gathering; /* It waits for other loops; NULL: it does not. */
+    bool look_again;             /* It was woken meanwhile. */
+    struct request *request;     /* That waits; NULL: none. */
     bool follower;
     const struct conn *conn; /* Of a follower, who begins anew on the next one. */
     int64_t used_ms;
@@ -55,11 +66,25 @@ struct fetch_sessions {
     struct list proofs; /* Answers that wait: fetch_proofs.h. */
 };
 
+/* The low bits of a session's id are the number of its loop. */
+enum { SESSION_LOOP_MASK = 127 };
+
+static inline int fetch_session_loop(int32_t id)
+{
+    return id & SESSION_LOOP_MASK;
+}
+
 void fetch_slot_ready(struct slot *slot); /* It may have something. */
+void fetch_slot_wake(struct slot *slot);  /* The same, and a request that waits is looked at in this turn. */
+void fetch_session_wake(struct fetch_session *session);
+/* fetch.c: responds if there is enough, or if the client will wait no longer. */
+void fetch_serve(struct fetch_session *session, bool expired);
+void fetch_serve_gathered(struct fetch_session *session, bool expired); /* Without asking other loops. */
 
 struct fetch_session *fetch_session_new(struct fetch_api *api, const struct request *request, bool follower);
 /* From now on it ends with its request. */
 void fetch_session_unlist(struct fetch_session *session);
+void fetch_session_end(struct fetch_api *api, int32_t id); /* Unless it is unknown, or a request waits. */
 void fetch_session_free(struct fetch_session *session);
 /* A partition that the client wants from now on, or wants otherwise than before. */
 void fetch_session_put(struct fetch_session *session, struct str name, struct uuid topic_id,

@@ -3,30 +3,28 @@
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/common/quotas.h"
 #include "broker/api/data/produce_append.h"
-#include "broker/api/data/produce_line.h"
+#include "broker/api/data/produce_posted.h"
 #include "broker/api/data/produce_review.h"
 #include "broker/api/data/producing.h"
+#include "broker/replica/ownership.h"
 
 static void on_timeout(struct timer *timer)
 {
     struct request *request = container_of(timer, struct request, timer);
     struct producing *producing = request->context;
-    struct produce_api *api = produce_api_of(request);
     producing->expired = true;
     for (int32_t i = 0; i < producing->wait_count; i++) {
         struct produced *produced = &producing->waits[i];
-        /* What no helper has begun to look at would only keep them from what somebody still waits for. */
-        if (!reviewing_withdraw(produced) && !produced->wait.link.next && !produced->guard.link.next)
-            continue; /* It is done, or will come to produced_resume(). */
-        if (produced->wait.link.next) {
-            produced->result->error_code = KE_REQUEST_TIMED_OUT;
-            producing->copied--;
-        } else {
-            produced_refuse(api, produced, KE_REQUEST_TIMED_OUT);
+        if (produced->posted) {
+            produced_post_timeout(produced);
+        } else if (reviewing_withdraw(produced)) {
+            /* What no helper has begun to look at would only keep them from what somebody still waits for. */
+            produced_reject(produced, KE_REQUEST_TIMED_OUT);
+            producing->waiting--;
+        } else { /* Otherwise it is done, or will come to produced_resume(). */
+            producing->copied -= produced->wait.link.next != NULL;
+            producing->waiting -= produced_time_out(produced);
         }
-        list_unlink(&produced->wait.link);
-        list_unlink(&produced->guard.link);
-        producing->waiting--;
     }
     producing_go_on(producing);
 }
@@ -44,8 +42,8 @@ static void produce_one(struct produce_api *api, struct producing *producing, st
                         struct produce_response_partition *result)
 {
     struct partition *partition = topic_name.size > 0
-                                      ? replicas_find_named(api->replicas, topic_name, asked->index)
-                                      : replicas_find(api->replicas, topic_id, asked->index);
+                                      ? replicas_peek_named(api->replicas, topic_name, asked->index)
+                                      : replicas_peek(api->replicas, topic_id, asked->index);
     result->index = asked->index;
     result->base_offset = -1;
     if (!partition) {
@@ -71,10 +69,7 @@ static void produce_one(struct produce_api *api, struct producing *producing, st
     struct produced *produced = &producing->waits[producing->wait_count++];
     *produced = (struct produced){
         .producing = producing, .asked = asked, .result = result, .topic_id = partition->topic_id};
-    if (producing->lines_up && asked->records.size >= BATCH_HEADER)
-        line_join(produced);
-    else
-        produced_take(produced, partition);
+    produced_take(produced, partition);
 }
 
 /* An error that concerns all of it. */
@@ -103,10 +98,8 @@ void handle_produce(struct produce_api *api, struct request *request)
     int32_t partitions = 0;
     for (int32_t t = 0; t < asked->topics.count; t++)
         partitions += asked->topics.items[t].partitions.count;
-    *producing =
-        (struct producing){.request = request, .response = response, .lines_up = line_is_for(request)};
-    list_init(&producing->behind);
-    producing->waiting = producing->lined = 1; /* Until all has been handed in. */
+    *producing = (struct producing){.request = request, .response = response};
+    producing->waiting = 1; /* Until all has been handed in. */
     producing->waits = arena_zalloc(arena, (size_t)partitions * sizeof *producing->waits);
     request->context = producing;
     request->timer.fire = on_timeout; /* producing_go_on() sets the timer. */
@@ -135,20 +128,16 @@ void handle_produce(struct produce_api *api, struct request *request)
     if (asked->acks == 0)
         conn_throttle(request->conn, response->throttle_time_ms);
     producing->waiting--;
-    producing->lined--;
     producing_go_on(producing);
-    line_keep_short(api);
 }
 
 void produce_init(struct produce_api *api)
 {
     reviews_init(api);
-    line_init(api);
 }
 
 void produce_free(struct produce_api *api)
 {
     refusals_free(&api->refusals);
-    for (int i = 0; i < SHARDS_MAX; i++)
-        codec_spare_free(&api->codec_spares[i]);
+    codec_spare_free(&api->codec_spare);
 }

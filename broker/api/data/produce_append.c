@@ -3,7 +3,9 @@
 
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/data/astray.h"
+#include "broker/api/data/produce_posted.h"
 #include "broker/quorum/quorum.h"
+#include "broker/replica/ownership.h"
 
 enum { KEPT_MOST = 4096 }; /* Bytes of a request that are not worth dropping early. */
 
@@ -23,7 +25,8 @@ static void hint_leaders(struct produce_api *api, struct request *request, struc
             if (!partition)
                 continue;
             HINT_LEADER(api->common, request, partition, result, response);
-            astray_note(api->astray, request, partition);
+            if (api->astray)
+                astray_note(api->astray, request, partition);
         }
     }
 }
@@ -72,23 +75,47 @@ static void drop_records(struct producing *producing)
 void producing_go_on(struct producing *producing)
 {
     struct request *request = producing->request;
-    if (!producing->started && !producing->lined && producing->waiting) {
+    if (!producing->started && producing->waiting) {
         struct produce_api *api = producing_api(producing);
         int32_t patience_ms = request->conn ? ((const struct produce_request *)request->body)->timeout_ms : 0;
         request->impatient = true;
         timer_set(&api->runtime->timers, &request->timer, env_now(api->runtime->env) + patience_ms);
     }
-    producing->started |= !producing->lined;
+    producing->started = true;
     if (!producing->waiting)
         finish(producing);
     else if (producing->waiting == producing->copied)
         drop_records(producing);
 }
 
+static struct produce_api *owner_of(const struct produced *produced)
+{
+    return produced->posted ? produced->posted->owner : producing_api(produced->producing);
+}
+
 struct partition *produced_partition(const struct produced *produced)
 {
-    return replicas_find(producing_api(produced->producing)->replicas, produced->topic_id,
-                         produced->asked->index);
+    const struct produce_api *api = owner_of(produced);
+    struct partition *partition = replicas_peek(api->replicas, produced->topic_id, produced->asked->index);
+    return partition && partition->loop == api->common->loop->number ? partition : NULL;
+}
+
+static void begin_wait(struct produced *produced)
+{
+    if (produced->posted)
+        produced->posted->waits++;
+    else
+        produced->producing->waiting++;
+}
+
+static void end_wait(struct produced *produced)
+{
+    if (produced->posted) {
+        posted_batch_end_wait(produced);
+        return;
+    }
+    produced->producing->waiting--;
+    producing_go_on(produced->producing);
 }
 
 static void on_committed(struct commit_wait *wait, int16_t error)
@@ -98,9 +125,22 @@ static void on_committed(struct commit_wait *wait, int16_t error)
         produced->result->error_code = error;
         produced->result->base_offset = -1;
     }
-    produced->producing->waiting--;
-    produced->producing->copied--;
-    producing_go_on(produced->producing);
+    if (!produced->posted)
+        produced->producing->copied--;
+    end_wait(produced);
+}
+
+bool produced_time_out(struct produced *produced)
+{
+    if (produced->wait.link.next)
+        produced->result->error_code = KE_REQUEST_TIMED_OUT;
+    else if (produced->guard.link.next)
+        produced_refuse(owner_of(produced), produced, KE_REQUEST_TIMED_OUT);
+    else
+        return false;
+    list_unlink(&produced->wait.link);
+    list_unlink(&produced->guard.link);
+    return true;
 }
 
 /* false: the batch is not numbered, or there is no log that could tell what its number means. */
@@ -108,11 +148,19 @@ static bool view_offer(const struct produced *produced, const struct partition *
                        struct offer *offer)
 {
     const struct records *records = &produced->asked->records;
-    const struct conn *conn = produced->producing->request->conn;
+    const struct conn *conn = produced->posted ? NULL : produced->producing->request->conn;
     offer->partition = partition;
-    offer->conn = conn ? conn->number : 0;
+    offer->conn = conn ? conn->number : produced->posted ? produced->posted->conn : 0;
     return partition && partition->log && !batch_view(records->data, (size_t)records->size, &offer->batch) &&
            offer->batch.producer_id >= 0;
+}
+
+static bool is_informed(const struct produce_api *api)
+{
+    const struct loops *loops = api->common->loop->loops;
+    return api->quorum
+               ? quorum_is_fresh(api->quorum)
+               : env_now(api->runtime->env) < __atomic_load_n(&loops->informed_until_ms, __ATOMIC_RELAXED);
 }
 
 /*
@@ -128,14 +176,14 @@ void produced_refuse(struct produce_api *api, const struct produced *produced, i
         return;
     if (error != KE_OUT_OF_ORDER_SEQUENCE_NUMBER)
         refusals_note(&api->refusals, &offer, error);
-    else if (!quorum_is_fresh(api->quorum))
+    else if (!is_informed(api))
         produced->result->error_code = KE_NOT_LEADER_OR_FOLLOWER;
     else
         produced->result->error_code = refusals_explain(&api->refusals, &offer);
 }
 
-static void explain(struct arena *arena, const struct append_result *appended,
-                    struct produce_response_partition *result)
+void produced_explain(struct arena *arena, const struct append_result *appended,
+                      struct produce_response_partition *result)
 {
     result->error_message = str_of(appended->reason);
     const struct bad_records *bad = &appended->bad;
@@ -151,7 +199,7 @@ static void explain(struct arena *arena, const struct append_result *appended,
 }
 
 /* A client has one producer id, or a few in its life. Who brings ever new ones is not let fill the memory. */
-static void greet(struct produce_api *api, struct conn *conn, int64_t newcomer)
+void produced_greet(struct produce_api *api, struct conn *conn, int64_t newcomer)
 {
     if (newcomer < 0 || !conn || conn->producer_id == (uint64_t)newcomer + 1)
         return;
@@ -164,10 +212,10 @@ static bool wants_all(const struct produced *produced)
     return ((const struct produce_request *)produced->producing->request->body)->acks == -1;
 }
 
-int16_t produced_write(const struct produced *produced, struct partition *partition,
-                       struct append_result *appended)
+static int16_t produced_write(const struct produced *produced, struct partition *partition,
+                              struct append_result *appended)
 {
-    const struct produce_api *api = producing_api(produced->producing);
+    const struct produce_api *api = owner_of(produced);
     struct append_how how = {.all = wants_all(produced),
                              .now_ms = env_now(api->runtime->env),
                              .wall_ms = env_wall(api->runtime->env),
@@ -189,22 +237,28 @@ int16_t produced_write(const struct produced *produced, struct partition *partit
     return partition_write(partition, &how, data, (size_t)records->size, appended);
 }
 
-void produced_conclude(struct produced *produced, struct partition *partition, int16_t error,
-                       const struct append_result *appended)
+static void produced_conclude(struct produced *produced, struct partition *partition, int16_t error,
+                              const struct append_result *appended)
 {
     struct producing *producing = produced->producing;
     struct request *request = producing->request;
-    struct produce_api *api = producing_api(producing);
+    struct produce_api *api = owner_of(produced);
     struct produce_response_partition *result = produced->result;
     partition_written(partition, appended);
-    partition->traffic->produces++;
+    traffic_count(&partition->traffic->produces, 1);
     if (error) {
-        partition->traffic->failed_produces += traffic_is_failure(error);
-        explain(&request->arena, appended, result);
+        traffic_count(&partition->traffic->failed_produces, traffic_is_failure(error));
+        if (produced->posted)
+            produced->posted->rejected = mem_copy(appended, sizeof *appended);
+        else
+            produced_explain(&request->arena, appended, result);
         produced_refuse(api, produced, error);
         return;
     }
-    greet(api, request->conn, appended->newcomer);
+    if (produced->posted)
+        produced->posted->newcomer = appended->newcomer;
+    else
+        produced_greet(api, request->conn, appended->newcomer);
     result->base_offset = appended->base_offset;
     result->log_append_time_ms = appended->append_time;
     result->log_start_offset = appended->start_offset;
@@ -213,12 +267,13 @@ void produced_conclude(struct produced *produced, struct partition *partition, i
     produced->wait.offset = appended->wait_offset;
     produced->wait.done = on_committed;
     produced->wait.elsewhere = true;
-    producing->waiting++;
-    producing->copied++;
+    begin_wait(produced);
+    if (!produced->posted)
+        producing->copied++;
     partition_wait(partition, &produced->wait);
 }
 
-void produced_append(struct produced *produced, struct partition *partition)
+static void produced_append(struct produced *produced, struct partition *partition)
 {
     struct append_result appended;
     int16_t error = produced_write(produced, partition, &appended);
@@ -246,7 +301,7 @@ static void on_guarded(struct txn_guard *guard, int16_t error)
 {
     struct produced *produced = container_of(guard, struct produced, guard);
     struct producing *producing = produced->producing;
-    struct produce_api *api = produce_api_of(producing->request);
+    struct produce_api *api = owner_of(produced);
     struct partition *partition = produced_partition(produced);
     if (error) {
         produced_refuse(api, produced, guard_error(producing->request, error));
@@ -262,8 +317,7 @@ static void on_guarded(struct txn_guard *guard, int16_t error)
     } else {
         produced_append(produced, partition);
     }
-    producing->waiting--;
-    producing_go_on(producing);
+    end_wait(produced);
 }
 
 /* false: it belongs to no transaction. What is wrong with it, if anything, the log finds out. */
@@ -289,17 +343,17 @@ static bool adds_to_txn(const struct request *request)
     return request->version >= 12;
 }
 
-bool produced_needs_guard(const struct produced *produced, const struct partition *partition)
+static bool produced_needs_guard(const struct produced *produced, const struct partition *partition)
 {
     const struct request *request = produced->producing->request;
     struct txn_producer_id producer;
     return partition->log && view_writer(produced, &producer) &&
            (check_for_txn(request->body) ||
-            txn_guard_needed(api_common_of(request), partition, producer, !adds_to_txn(request)));
+            txn_guard_needed(owner_of(produced)->common, partition, producer, !adds_to_txn(request)));
 }
 
 /* The transaction's coordinator is asked first. */
-void produced_guard(struct produced *produced, struct partition *partition)
+static void produced_guard(struct produced *produced, struct partition *partition)
 {
     const struct request *request = produced->producing->request;
     const struct produce_request *body = request->body;
@@ -308,13 +362,58 @@ void produced_guard(struct produced *produced, struct partition *partition)
     if (produced->result->error_code)
         return;
     view_writer(produced, &how.producer);
-    const struct txn_guard *first = produced->producing->first_guard;
+    const struct txn_guard *first = produced->posted ? NULL : produced->producing->first_guard;
     if (first && (first->producer.id != how.producer.id || first->producer.epoch != how.producer.epoch)) {
         produced->result->error_code = KE_INVALID_PRODUCER_ID_MAPPING; /* A request is of one producer. */
         return;
     }
-    produced->producing->first_guard = &produced->guard;
+    if (!produced->posted)
+        produced->producing->first_guard = &produced->guard;
     produced->guard.go = on_guarded;
-    produced->producing->waiting++;
-    txn_guard(api_common_of(request), partition, &how, &produced->guard);
+    begin_wait(produced);
+    txn_guard(owner_of(produced)->common, partition, &how, &produced->guard);
+}
+
+void produced_verify_and_append(struct produced *produced, struct partition *partition)
+{
+    if (partition->role == PARTITION_LEADER && produced_needs_guard(produced, partition))
+        produced_guard(produced, partition);
+    else
+        produced_append(produced, partition);
+}
+
+/* ---- to the owner ---- */
+
+/* A request is of one transactional producer, which its owners cannot check among themselves. */
+static bool has_other_writer(struct produced *produced)
+{
+    struct producing *producing = produced->producing;
+    struct txn_producer_id writer;
+    if (check_for_txn(producing->request->body) || !view_writer(produced, &writer))
+        return false;
+    if (!producing->has_writer)
+        producing->writer = writer;
+    producing->has_writer = true;
+    return producing->writer.id != writer.id || producing->writer.epoch != writer.epoch;
+}
+
+void produced_hand_in(struct produced *produced, struct partition *partition)
+{
+    const struct loop *loop = producing_api(produced->producing)->common->loop;
+    if (loop->loops->started && partition->role == PARTITION_LEADER && has_other_writer(produced))
+        produced->result->error_code = KE_INVALID_PRODUCER_ID_MAPPING;
+    else if (partition->loop == loop->number)
+        produced_verify_and_append(produced, partition);
+    else
+        produced_post(produced, partition, KE_NONE);
+}
+
+void produced_reject(struct produced *produced, int16_t error)
+{
+    struct produce_api *api = producing_api(produced->producing);
+    struct partition *partition = replicas_peek(api->replicas, produced->topic_id, produced->asked->index);
+    if (partition && partition->loop != api->common->loop->number)
+        produced_post(produced, partition, error);
+    else
+        produced_refuse(api, produced, error);
 }

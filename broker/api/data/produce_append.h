@@ -5,17 +5,22 @@
 
 #include "broker/api/data/producing.h"
 
+/* ---- for the loop that owns the partition ---- */
+
 struct partition *produced_partition(const struct produced *produced); /* NULL: it is not here any more. */
-/* These two are for any shard. The first says whether the second would come too early. */
-bool produced_needs_guard(const struct produced *produced, const struct partition *partition);
-int16_t produced_write(const struct produced *produced, struct partition *partition,
-                       struct append_result *appended);
-void produced_conclude(struct produced *produced, struct partition *partition, int16_t error,
-                       const struct append_result *appended); /* What the node has to do after that. */
-void produced_append(struct produced *produced, struct partition *partition); /* Writes and concludes. */
-void produced_guard(struct produced *produced,
-                    struct partition *partition); /* Appends once the coordinator agrees. */
+/* The first batch of a transaction is appended once the coordinator agrees. */
+void produced_verify_and_append(struct produced *produced, struct partition *partition);
 void produced_refuse(struct produce_api *api, const struct produced *produced, int16_t error);
+bool produced_time_out(
+    struct produced *produced); /* false: it waited neither for a coordinator nor replicas. */
+
+/* ---- for the connection's loop ---- */
+
+void produced_hand_in(struct produced *produced, struct partition *partition); /* To its owner. */
+void produced_reject(struct produced *produced, int16_t error);                /* produced_refuse(), there. */
+void produced_explain(struct arena *arena, const struct append_result *appended,
+                      struct produce_response_partition *result);
+void produced_greet(struct produce_api *api, struct conn *conn, int64_t newcomer);
 /* Something of it waits no more, or all has been handed in. It may be answered, and gone, afterwards. */
 void producing_go_on(struct producing *producing);
 

@@ -10,11 +10,11 @@
 #include "broker/api/common/quotas.h"
 #include "broker/api/data/produce_append.h"
 #include "broker/api/data/producing.h"
+#include "broker/replica/ownership.h"
 
 /* What is looked at here and now: of a batch, and of all in one request. */
 enum { PACKED_MOST = 64 * 1024, UNPACKED_MOST = 256 * 1024, REQUEST_UNPACKED_MOST = 16 * 1024 * 1024 };
 enum { OPENING_BYTES = 1024 }; /* To begin with a batch takes as long as to unpack so many. */
-enum { HELPERS_LEAST = 2 };
 
 void reviews_init(struct produce_api *api)
 {
@@ -48,22 +48,22 @@ void reviewing_begin(struct produced *produced, const struct partition *partitio
     produced->reviewing = reviewing;
 }
 
-bool reviewing_is_quick(const struct produced *produced, int shard)
+bool reviewing_is_quick(const struct produced *produced)
 {
     struct reviewing *reviewing = produced->reviewing;
     struct produce_api *api = producing_api(produced->producing);
     int64_t *unpacked = &produced->producing->unpacked;
     if (!reviewing || reviewing->state != REVIEW_DUE)
         return !reviewing || reviewing->state == REVIEW_DONE;
-    if (__atomic_load_n(unpacked, __ATOMIC_RELAXED) > REQUEST_UNPACKED_MOST)
+    if (*unpacked > REQUEST_UNPACKED_MOST)
         return false;
     struct review *review = &reviewing->review;
-    review->rules.spare = &api->codec_spares[shard];
+    review->rules.spare = &api->codec_spare;
     bool done = review_work(review, api->review_most);
     review->rules.spare = NULL;
     reviewing->state = done ? REVIEW_DONE : REVIEW_TOO_LONG;
     size_t bytes = done && !review->report.error ? review_cost(review) : api->review_most;
-    __atomic_add_fetch(unpacked, (int64_t)bytes + OPENING_BYTES, __ATOMIC_RELAXED);
+    *unpacked += (int64_t)bytes + OPENING_BYTES;
     return done;
 }
 
@@ -71,8 +71,7 @@ bool reviewing_is_quick(const struct produced *produced, int shard)
 
 static void start_reviews(struct produce_api *api)
 {
-    int shards = api->replicas->shards.count, most = shards > HELPERS_LEAST ? shards : HELPERS_LEAST;
-    while (api->reviewing < most && !list_empty(&api->reviews)) {
+    while (api->reviewing < REVIEWERS_MAX && !list_empty(&api->reviews)) {
         struct reviewing *next = container_of(api->reviews.next, struct reviewing, link);
         list_unlink(&next->link);
         api->reviewing++;
@@ -90,8 +89,7 @@ static void let_others_on(struct producing *producing)
 {
     if (producing->request->conn)
         conn_release(producing->request->conn);
-    if (--producing->reviews == 0)
-        producing_api(producing)->line_call_back(producing);
+    producing->reviews--;
 }
 
 static void on_reviewed(struct job *job)
@@ -106,10 +104,7 @@ static void on_reviewed(struct job *job)
     producing->expired |= !producing->request->conn; /* What came behind it has not waited. */
     api->reviewing--;
     start_reviews(api);
-    if (producing->lines_up)
-        api->line_join(reviewing->produced);
-    else
-        produced_resume(reviewing->produced);
+    produced_resume(reviewing->produced);
     let_others_on(producing);
     producing->waiting--;
     producing_go_on(producing);
@@ -145,22 +140,21 @@ void produced_take(struct produced *produced, struct partition *partition)
     bool leads = partition->role == PARTITION_LEADER;
     if (leads)
         reviewing_begin(produced, partition);
-    bool quick = !leads || reviewing_is_quick(produced, 0);
+    bool quick = !leads || reviewing_is_quick(produced);
     if (!quick && !produced->producing->request->conn)
-        produced_refuse(producing_api(produced->producing), produced, KE_REQUEST_TIMED_OUT);
+        produced_reject(produced, KE_REQUEST_TIMED_OUT);
     else if (!quick)
         reviewing_hand_over(produced);
-    else if (leads && produced_needs_guard(produced, partition))
-        produced_guard(produced, partition);
     else
-        produced_append(produced, partition);
+        produced_hand_in(produced, partition);
 }
 
 void produced_resume(struct produced *produced)
 {
-    struct partition *partition = produced_partition(produced);
+    struct partition *partition = replicas_peek(producing_api(produced->producing)->replicas,
+                                                produced->topic_id, produced->asked->index);
     if (produced->producing->expired)
-        produced_refuse(producing_api(produced->producing), produced, KE_REQUEST_TIMED_OUT);
+        produced_reject(produced, KE_REQUEST_TIMED_OUT);
     else if (!partition)
         produced->result->error_code = KE_NOT_LEADER_OR_FOLLOWER;
     else

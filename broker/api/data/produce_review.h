@@ -10,8 +10,8 @@ void produced_take(struct produced *produced,
 void produced_resume(struct produced *produced); /* It has waited, and goes on. */
 bool reviewing_is_needless(const struct produced *produced, const struct partition *partition);
 void reviewing_begin(struct produced *produced, const struct partition *partition); /* If it needs one. */
-/* On that shard. true: its records have been looked at, or need not be. */
-bool reviewing_is_quick(const struct produced *produced, int shard);
+/* true: its records have been looked at, or need not be. */
+bool reviewing_is_quick(const struct produced *produced);
 void reviewing_hand_over(struct produced *produced);
 bool reviewing_withdraw(struct produced *produced); /* false: it does not wait for a helper to be free. */
 

@@ -1,10 +1,10 @@
 /*
- * producing.h - what the four files of Produce share.
+ * producing.h - what the files of Produce share.
  *
  * THE WAY OF A BATCH. It may have to wait at each of these places, in this order:
  *
- *     produce_line.c     for the next round of the shards, if there are several
- *     produce_review.c   for a helper, if its records take long to look at; then in line again
+ *     produce_review.c   for a helper, if its records take long to look at
+ *     produce_posted.c   for the loop that owns its partition, if that is another; the rest happens there
  *     txn_guard.c        for the coordinator, if it is the first of a transaction
  *     produce_append.c   appended, for the replicas
  *
@@ -27,10 +27,26 @@ struct reviewing {    /* A batch whose records are looked at before it is append
     int64_t begin_ns; /* When a helper got it. */
 };
 
+struct posted_batch {        /* See produce_posted.h. */
+    struct job job, timeout; /* Each goes to the owner and comes back. */
+    struct produced *produced;
+    struct produce_api *owner;
+    int from;
+    uint64_t pin, conn;
+    int16_t error;
+    /* The owner's. */
+    int waits;
+    int64_t newcomer;
+    struct append_result *rejected; /* Owned. NULL: it was not. */
+    /* The connection's loop's. */
+    bool holds_close, timed_out, is_back;
+};
+
 struct produced {            /* One partition of a request. */
     struct commit_wait wait; /* First. */
     struct txn_guard guard;
     struct reviewing *reviewing; /* NULL: it needs none of that. */
+    struct posted_batch *posted; /* NULL: its partition is on this loop. */
     struct producing *producing;
     const struct produce_request_partition *asked;
     struct produce_response_partition *result;
@@ -41,15 +57,14 @@ struct producing {
     struct request *request;
     struct produce_response *response;
     int waiting;
-    int copied;                          /* Of those that wait, so many are in the log and being copied... */
-    int lined;                           /* ...so many are in line, or `behind` another request... */
-    int reviews;                         /* ...and so many with helpers, or about to be. */
-    struct list behind;                  /* What came later on the same connection, and waits for those. */
-    int64_t unpacked;                    /* Bytes so far, other than by helpers. Shards add to it. */
+    int copied;                          /* Of those that wait, so many are in the log and being copied, */
+    int reviews;                         /* and so many with helpers, or about to be. */
+    int64_t unpacked;                    /* Bytes so far, other than by helpers. */
     const struct txn_guard *first_guard; /* NULL: none has asked a coordinator. */
     struct str user;                     /* Who pays for helpers, even if he has gone by then. */
-    bool lines_up;
-    bool started; /* All partitions have been tried. */
+    bool started;                        /* All partitions have been tried, or posted. */
+    bool has_writer; /* Of the batches that were posted, one is of this transactional producer: */
+    struct txn_producer_id writer;
     bool expired; /* It has waited too long, or the client is gone. */
     int32_t wait_count;
     struct produced *waits;

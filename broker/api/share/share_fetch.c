@@ -8,6 +8,7 @@
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/common/quotas.h"
 #include "broker/api/share/share_sessions.h"
+#include "broker/replica/ownership.h"
 
 typedef struct share_fetch_request fetch;
 
@@ -89,7 +90,7 @@ static struct share_leader *lead(const struct request *request, struct share_slo
              : partition ? share_lead(&api->sharing->leaders, id, &leader)
                          : absent_error(topic, slot->index);
     if (partition && !slot->log.link.next)
-        list_push(&partition->watches, &slot->log.link);
+        partition_watch_on_control(partition, &slot->log);
     if (leader)
         share_leader_watch(leader, &slot->share);
     return *error || leader->phase != LEADER_ACTIVE ? NULL : leader;

@@ -4,6 +4,7 @@
 #include "broker/api/common/txn_guard.h"
 #include "broker/api/txn/txn_api.h"
 #include "broker/coordinator/coordinator.h"
+#include "broker/replica/ownership.h"
 
 enum { MARKERS_MOST = 100000 }; /* That one request writes. The others have to come again. */
 
@@ -100,7 +101,7 @@ void handle_write_txn_markers(struct txn_api *api, struct request *request)
                 *marked =
                     (struct marked){{.offset = end, .done = on_committed}, marking, &result->error_code};
                 marking->waiting++;
-                partition_wait(partition, &marked->wait);
+                partition_wait_on_control(partition, &marked->wait);
             }
         }
     }

@@ -1,0 +1,224 @@
+/* data_loop.c - see data_loop.h. */
+#include "broker/node/data_loop.h"
+
+#include "broker/api/api.h"
+#include "broker/cluster/limits.h"
+#include "broker/net/migration.h"
+#include "broker/replica/ownership.h"
+
+#include <stdio.h>
+
+struct data_loop {
+    struct loop loop;
+    struct loop_body body;
+    struct runtime runtime;
+    struct server server;
+    struct peers peers;
+    struct replication replication;
+    struct apis *apis;
+};
+
+static struct data_loop *data_loop_at(const struct node *node, int number)
+{
+    return container_of(node->loops.at[number], struct data_loop, loop);
+}
+
+/* ---- iterations ---- */
+
+static void settle_parts(struct data_loop *self)
+{
+    do {
+        replicas_settle_loop(&self->loop);
+        api_settle_loop(self->apis);
+    } while (!list_empty(&self->loop.touched));
+    server_flush(&self->server);
+}
+
+static int64_t settle(struct loop_body *body)
+{
+    struct data_loop *self = container_of(body, struct data_loop, body);
+    struct timers *timers = &self->runtime.timers;
+    int64_t now = env_now(self->runtime.env);
+    self->loop.iterations++;
+    if (timers_next(timers) <= now)
+        timers_fire(timers, now);
+    settle_parts(self);
+    if (turns_go_on(&self->server))
+        settle_parts(self);
+    migration_settle(&self->server);
+    server_reap(&self->server);
+    return turns_wait(&self->server.turns) ? 0 : timers_next(timers);
+}
+
+/* ---- the start ---- */
+
+static void on_closed(struct conn *conn)
+{
+    api_on_closed(container_of(conn->server, struct data_loop, server)->apis, conn);
+}
+
+static void meet(struct env *env, const struct meta_broker *broker)
+{
+    for (int32_t i = 0; i < broker->endpoint_count; i++) {
+        char host[HOST_MAX];
+        (void)snprintf(host, sizeof host, "%.*s", STR_ARG(broker->endpoints[i].host));
+        env_meet(env, host);
+    }
+}
+
+static void wire(struct data_loop *self, struct node *node, struct env *env)
+{
+    struct runtime *runtime = &self->runtime;
+    struct buf why = {0};
+    self->peers = (struct peers){.runtime = runtime, .view = &node->view, .server = &self->server};
+    self->peers.last_sender = runtime_init(runtime, env, node->runtime.config);
+    verify(peers_open(&self->peers, &why) == OK); /* The control loop has read the same configs. */
+    server_init(&self->server, env, &runtime->timers, &runtime->logger, &node->server.limits);
+    self->server.loop = &self->loop;
+    self->server.on_closed = on_closed;
+    self->server.admission.reserved = node->server.admission.reserved;
+    self->replication = (struct replication){.runtime = runtime,
+                                             .view = &node->view,
+                                             .peers = &self->peers,
+                                             .replicas = &node->replicas,
+                                             .loop = &self->loop};
+    self->loop.server = &self->server;
+    self->loop.replication = &self->replication;
+    self->apis = api_new_for_loop(&(struct api_parts){.runtime = runtime,
+                                                      .view = &node->view,
+                                                      .server = &self->server,
+                                                      .peers = &self->peers,
+                                                      .replicas = &node->replicas});
+}
+
+/* queued.max.request.bytes: the control loop has one half, and the data loops share the other. */
+static void share_budget(struct node *node, struct data_loop *added)
+{
+    int64_t whole = budget_whole(&node->server.budget), count = added->loop.number;
+    node->server.budget.whole = whole;
+    node->server.budget.most = whole - whole / 2;
+    for (int number = 1; number <= count; number++) {
+        struct budget *budget =
+            number < count ? &data_loop_at(node, number)->server.budget : &added->server.budget;
+        budget->whole = whole;
+        budget->most = whole / 2 / count + 1;
+    }
+}
+
+static struct loop *start(struct loops *loops, int number)
+{
+    struct node *node = container_of(loops, struct node, loops);
+    struct data_loop *self = mem_zalloc(sizeof *self);
+    self->body.settle = settle;
+    struct env *env = node->runtime.env->ops->start_loop(node->runtime.env, number, &self->body);
+    if (!env) {
+        log_event(
+            &node->runtime.logger, LOG_WARN, "broker",
+            "cannot start as many data loops as num.io.threads asks for; raise the limits on open files "
+            "and threads (ulimit -n, ulimit -u)",
+            "wanted=%d started=%d", loops->wanted, loops->started);
+        mem_free(self);
+        return NULL;
+    }
+    loop_init(&self->loop, loops, number, env);
+    wire(self, node, env);
+    share_budget(node, self);
+    const struct image_broker *broker;
+    for (size_t at = 0; map_next(&node->view.image->brokers, &at, &broker);)
+        meet(env, &broker->info);
+    return &self->loop;
+}
+
+void data_loops_init(struct node *node)
+{
+    loops_init(&node->loops, node->runtime.env);
+    node->loops.start = start;
+    node->loops.control.server = &node->server;
+    node->loops.control.replication = &node->replication;
+    node->server.loop = node->replication.loop = &node->loops.control;
+    node->replicas.loops = &node->loops;
+}
+
+/* ---- what the control loop passes on ---- */
+
+/* Partitions follow within a second, each in a moment when no write is waiting on it. */
+void data_loops_configure(struct node *node)
+{
+    struct loops *loops = &node->loops;
+    loops_pause_all(loops);
+    loops->wanted = loops_wanted(&node->view);
+    for (int number = 0; number <= loops->started; number++)
+        fetchers_configure(loops->at[number]->replication);
+}
+
+void data_loops_on_broker(struct node *node, const struct meta_broker *broker)
+{
+    loops_pause_all(&node->loops);
+    for (int number = 1; number <= node->loops.started; number++) {
+        struct data_loop *self = data_loop_at(node, number);
+        meet(self->runtime.env, broker);
+        fetchers_readdress(&self->replication);
+    }
+}
+
+void data_loops_settle(struct node *node)
+{
+    struct loops *loops = &node->loops;
+    __atomic_store_n(&loops->informed_until_ms, quorum_fresh_until_ms(&node->quorum), __ATOMIC_RELAXED);
+    for (int number = 1; loops->paused_count && number <= loops->started; number++) {
+        struct data_loop *self = data_loop_at(node, number);
+        if (!self->loop.paused)
+            continue;
+        self->runtime.logger = node->runtime.logger; /* Its levels may have changed. */
+        self->runtime.logger.env = self->runtime.env;
+        self->runtime.logger.budget = NULL;
+    }
+    loops_resume(loops);
+}
+
+/* ---- the end ---- */
+
+void data_loops_close_conns(struct node *node)
+{
+    node->loops.closing = true;
+    loops_pause_all(&node->loops);
+    for (int number = 1; number <= node->loops.started; number++) {
+        data_loop_at(node, number)->runtime.closing = true;
+        server_close_all(&data_loop_at(node, number)->server);
+    }
+    loops_drain(&node->loops);
+}
+
+void data_loops_close(struct node *node)
+{
+    for (int number = 1; number <= node->loops.started; number++) {
+        struct data_loop *self = data_loop_at(node, number);
+        api_close_loop(self->apis);
+        fetchers_free(&self->replication);
+        colleagues_free(&self->peers);
+    }
+    loops_drain(&node->loops);
+}
+
+void data_loops_free(struct node *node)
+{
+    loops_drain(&node->loops);
+    for (int number = 1; number <= node->loops.started; number++) {
+        struct data_loop *self = data_loop_at(node, number);
+        peers_close(&self->peers);
+        api_free(self->apis);
+        runtime_free(&self->runtime);
+        mem_free(self);
+    }
+    node->loops.started = node->loops.paused_count = 0;
+}
+
+void data_loop_check(const struct loop *loop)
+{
+    const struct data_loop *self = container_of(loop, struct data_loop, loop);
+    verify(list_empty(&loop->touched));
+    verify(list_empty(&self->server.dead));
+    migration_check(&self->server);
+    replication_check(&self->replication);
+    api_check_loop(self->apis);
+}

@@ -1,0 +1,274 @@
+/* ownership.c - see ownership.h. */
+#include "broker/replica/ownership.h"
+#include "storage/proof.h"
+
+struct partition *replicas_peek(const struct replicas *replicas, struct uuid topic_id, int32_t index)
+{
+    struct partition_key key = {topic_id, index};
+    return map_get(&replicas->partitions, &key, sizeof key);
+}
+
+struct partition *replicas_peek_named(const struct replicas *replicas, struct str topic, int32_t index)
+{
+    const struct topic *found = image_topic(replicas->settings->image, topic);
+    return found ? replicas_peek(replicas, found->id, index) : NULL;
+}
+
+uint64_t partition_pin(struct partition *partition)
+{
+    __atomic_add_fetch(&partition->pins, 1, __ATOMIC_RELAXED);
+    return partition->first_number;
+}
+
+void partition_unpin(struct partition *partition, uint64_t pin)
+{
+    if (partition && partition->first_number == pin)
+        verify(__atomic_sub_fetch(&partition->pins, 1, __ATOMIC_RELAXED) >= 0);
+}
+
+static struct loop *loop_of(const struct partition *partition)
+{
+    return partition->replicas->loops->at[partition->loop];
+}
+
+struct env *partition_env(const struct partition *partition)
+{
+    return partition->loop == CONTROL_LOOP ? partition->replicas->env : loop_of(partition)->env;
+}
+
+void partition_pause(const struct partition *partition)
+{
+    if (partition->loop != CONTROL_LOOP)
+        loops_pause(partition->replicas->loops, partition->loop);
+}
+
+void replicas_pause_all(const struct replicas *replicas)
+{
+    loops_pause_all(replicas->loops);
+}
+
+/* ---- from a data loop to the control loop ---- */
+
+bool partition_defers(struct partition *partition)
+{
+    if (partition->loop == CONTROL_LOOP || !loops_on_data_loop(partition->replicas->loops))
+        return false;
+    struct loop *loop = loop_of(partition);
+    verify(loops_may_use(loop->loops, loop->number));
+    if (!partition->report.link.next)
+        list_push(&loop->reported, &partition->report.link);
+    loop_call_control(loop);
+    return true;
+}
+
+struct dir_failure {
+    struct job job;
+    struct replicas *replicas;
+    struct log_dir *dir;
+    enum err err;
+};
+
+static void on_dir_failure(struct job *job)
+{
+    struct dir_failure *failure = container_of(job, struct dir_failure, job);
+    replicas_dir_failed(failure->replicas, failure->dir, failure->err);
+    mem_free(failure);
+}
+
+bool replicas_defer_dir_failure(struct replicas *replicas, struct log_dir *dir, enum err err)
+{
+    if (!loops_on_data_loop(replicas->loops))
+        return false;
+    dir->failing = true;
+    struct dir_failure *failure = mem_alloc(sizeof *failure);
+    *failure = (struct dir_failure){{.done = on_dir_failure}, replicas, dir, err};
+    loop_post(replicas->loops->at[env_current_loop(replicas->env)], CONTROL_LOOP, &failure->job);
+    return true;
+}
+
+void partition_fail_dir(struct partition *partition, enum err err)
+{
+    if (partition->failed_dir == partition->dir)
+        return;
+    if (loops_on_data_loop(partition->replicas->loops))
+        partition->failed_dir = partition->dir;
+    replicas_dir_failed(partition->replicas, partition->dir, err);
+}
+
+struct failed_proof {
+    struct job job;
+    struct replicas *replicas;
+    struct partition_key key;
+    uint64_t number;
+    struct proof proof; /* Only where it failed, and why. */
+};
+
+static void on_failed_proof(struct job *job)
+{
+    struct failed_proof *failed = container_of(job, struct failed_proof, job);
+    struct partition *partition = replicas_find(failed->replicas, failed->key.id, failed->key.index);
+    if (partition && partition->number == failed->number && partition->log)
+        partition_fail_proof(partition, &failed->proof);
+    mem_free(failed);
+}
+
+void partition_post_failed_proof(struct loop *from, struct partition *partition, const struct proof *proof)
+{
+    if (partition->loop == from->number) {
+        partition_fail_proof(partition, proof);
+        return;
+    }
+    struct failed_proof *failed = mem_alloc(sizeof *failed);
+    *failed = (struct failed_proof){.job = {.done = on_failed_proof},
+                                    .replicas = partition->replicas,
+                                    .key = {partition->topic_id, partition->index},
+                                    .number = partition->number,
+                                    .proof = {.limit = proof->limit, .err = proof->err}};
+    loop_post(from, CONTROL_LOOP, &failed->job);
+}
+
+static void take_report(struct partition *partition)
+{
+    list_unlink(&partition->report.link);
+    struct partition_report report = partition->report;
+    partition->report = (struct partition_report){0};
+    if (report.complaint)
+        replicas_complain(partition, report.complaint);
+    if (report.suspect_to > report.suspect_from)
+        partition_suspect(partition, report.suspect_from, report.suspect_to);
+    if (report.reader_waits)
+        scrubbing_hurry(partition->replicas);
+    if (report.moved)
+        partition_wake_control(partition);
+    partition_touch(partition);
+}
+
+/* ---- the control loop's waits and watches ---- */
+
+void partition_wait_on_control(struct partition *partition, struct commit_wait *wait)
+{
+    partition_wait_in(partition->loop == CONTROL_LOOP ? &partition->waits : &partition->control_waits, wait);
+    partition->observed = true;
+    partition_touch(partition);
+}
+
+void partition_watch_on_control(struct partition *partition, struct partition_watch *watch)
+{
+    verify(loops_may_use(partition->replicas->loops, partition->loop));
+    list_push(partition->loop == CONTROL_LOOP ? &partition->watches : &partition->control_watches,
+              &watch->link);
+    partition->observed = true;
+}
+
+void partition_wake_control(struct partition *partition)
+{
+    if (partition->loop == CONTROL_LOOP || !partition->observed)
+        return;
+    if (partition_defers(partition)) {
+        partition->report.moved = true;
+        return;
+    }
+    list_each_safe(&partition->control_watches, link) {
+        struct partition_watch *watch = container_of(link, struct partition_watch, link);
+        watch->moved(watch, true);
+    }
+}
+
+/* ---- the end of an iteration ---- */
+
+void replicas_settle_loop(struct loop *loop)
+{
+    while (!list_empty(&loop->touched)) {
+        struct partition *partition = container_of(loop->touched.next, struct partition, touched);
+        list_unlink(&partition->touched);
+        partition->is_touched = false;
+        loop->checkpoint_due = true;
+        partition_settle(partition);
+    }
+}
+
+void replicas_settle_paused(struct replicas *replicas)
+{
+    const struct loops *loops = replicas->loops;
+    for (int number = 1; loops && loops->paused_count && number <= loops->started; number++) {
+        struct loop *loop = loops->at[number];
+        if (!loop->paused)
+            continue;
+        while (!list_empty(&loop->reported))
+            take_report(container_of(loop->reported.next, struct partition, report.link));
+        replicas_settle_loop(loop);
+        replicas->checkpoint_due |= loop->checkpoint_due;
+        loop->checkpoint_due = false;
+    }
+}
+
+bool replicas_have_work(const struct replicas *replicas)
+{
+    const struct loops *loops = replicas->loops;
+    for (int number = 1; loops && loops->paused_count && number <= loops->started; number++) {
+        const struct loop *loop = loops->at[number];
+        if (loop->paused && !(list_empty(&loop->touched) && list_empty(&loop->reported)))
+            return true;
+    }
+    return !list_empty(&replicas->touched);
+}
+
+/* ---- placement ---- */
+
+static uint32_t *ranks_of(struct replicas *replicas, const struct meta_partition *state)
+{
+    return &replicas->ranks[(uint32_t)state->replicas.ids[0] % countof(replicas->ranks)];
+}
+
+uint32_t replicas_draw_rank(struct replicas *replicas, const struct meta_partition *state)
+{
+    uint32_t *count = ranks_of(replicas, state);
+    bool first_heard = !replicas->settled || state->partition_epoch == 0;
+    return (uint32_t)state->replicas.ids[0] + (first_heard ? (*count)++ : *count + (uint32_t)state->index);
+}
+
+void replicas_return_ranks(struct replicas *replicas, const struct topic *topic)
+{
+    for (int32_t i = 0; i < topic->partition_count; i++)
+        --*ranks_of(replicas, &topic->partitions[i]);
+}
+
+static bool is_busy(const struct partition *partition)
+{
+    return partition->pins || partition->flushing || partition->warmth[WARMTH_READERS].at_work ||
+           partition->report.link.next || !list_empty(&partition->waits) ||
+           !list_empty(&partition->control_waits);
+}
+
+void partition_place(struct partition *partition)
+{
+    struct loops *loops = partition->replicas->loops;
+    if (!loops || !partition->ranked || !(loops->wanted || partition->loop))
+        return;
+    if (loops->started < loops->wanted && !partition->internal)
+        loops_start(loops);
+    int used = partition->internal ? 0 : loops_used(loops);
+    int number = used ? 1 + (int)(partition->rank % (uint32_t)used) : CONTROL_LOOP;
+    if (number == partition->loop || is_busy(partition))
+        return;
+    verify(loops_may_use(loops, partition->loop) && loops_may_use(loops, number));
+    partition_end_watches(partition);
+    list_unlink(&partition->touched);
+    partition->is_touched = false;
+    partition->loop = number;
+    partition_touch(partition);
+    if (partition->fetcher)
+        partition->replicas->on_role(partition->replicas, partition);
+}
+
+void ownership_check(const struct replicas *replicas)
+{
+    const struct partition *partition;
+    for (size_t at = 0; loops_exist(replicas->loops) && map_next(&replicas->partitions, &at, &partition);) {
+        bool waits = !list_empty(&partition->control_waits) || !list_empty(&partition->control_watches);
+        verify(partition->loop >= CONTROL_LOOP && partition->loop <= replicas->loops->started);
+        verify(partition->pins >= 0);
+        verify(implies(partition->internal, partition->loop == CONTROL_LOOP));
+        verify(implies(waits, partition->observed && partition->loop != CONTROL_LOOP));
+    }
+}
