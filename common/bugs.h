@@ -77,7 +77,7 @@ enum bug {
     BUG_STALE_ABORTED,     /* I5: a transaction stays aborted after its marker was truncated. */
     BUG_HOLD_IGNORED,      /* I3: batches overtake one that a helper is still looking at. */
     BUG_POST_OVERTAKES,    /* I3: a message to another loop overtakes the one before it. */
-    BUG_POST_EPOCH_LOST,   /* P2: a read that is posted to another loop leaves its leader epoch behind. */
+    BUG_POST_EPOCH_LOST,   /* P8: a read that is posted to another loop leaves its leader epoch behind. */
     BUG_GAP_ACCEPTED,      /* I4: any later sequence number is taken for the next one. */
     BUG_IDENTITY_UNSYNCED, /* S0: the file that says whose directory it is takes its place unsynced. */
     BUG_OWN_UNFLUSHED,     /* S1: with flush.messages=1 a leader counts what it has not flushed itself. */

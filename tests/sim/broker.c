@@ -20,6 +20,7 @@ struct broker {
     struct node *node;
     VEC(struct arrival) arrivals;
     int64_t end_ms; /* When it may end after its last words; 0: not yet. */
+    int64_t resize_ms;
 };
 
 static bool is_controller(const struct plan *plan, int number)
@@ -109,8 +110,7 @@ static void put_settings(const struct machine *machine, struct buf *out)
     if (plan->proves_all)
         buf_printf(out, "log.scrub.on.read=all\n");
     if (plan->loops > 1)
-        buf_printf(out, "num.io.threads=%d\n",
-                   plan->uneven_loops && machine->number % 2 ? plan->loops - 1 : plan->loops);
+        buf_printf(out, "num.io.threads=%d\n", plan->loops);
     buf_printf(out, "num.replica.fetchers=%d\n", plan->fetchers);
     if (plan->flush)
         buf_printf(out, "log.flush.interval.messages=1\n");
@@ -205,6 +205,17 @@ void __wrap_partition_close_log(struct partition *partition)
     __real_partition_close_log(partition);
 }
 
+/* As a change of num.io.threads would, but at another time on each node. */
+static void resize_loops(struct broker *broker, int64_t now)
+{
+    static const int counts[] = {0, 2, 3, 4};
+    struct world *world = broker->process.world;
+    if (world->plan.loops == 1 || !world->plan.uneven_loops || now < broker->resize_ms)
+        return;
+    broker->node->loops.wanted = counts[world_draw(world, countof(counts))];
+    broker->resize_ms = now + world_between(world, 500, 5000);
+}
+
 static void turn(struct process *process)
 {
     struct broker *broker = (struct broker *)(void *)process;
@@ -217,6 +228,7 @@ static void turn(struct process *process)
                       process->machine->host);
     }
     broker->arrivals.count = 0;
+    resize_loops(broker, now);
     timers_fire(&node->runtime.timers, now);
     if (!node->runtime.failed)
         node_settle(node);

@@ -334,7 +334,7 @@ void plan_print(const struct plan *plan, struct buf *out)
     if (plan->codec)
         buf_printf(out, "; codec=%d unpack=%lld", plan->codec, (long long)plan->unpack_max);
     if (plan->loops > 1 || plan->fetchers > 1)
-        buf_printf(out, "; %d loops%s, %d fetchers", plan->loops, plan->uneven_loops ? " or one less" : "",
+        buf_printf(out, "; %d loops%s, %d fetchers", plan->loops, plan->uneven_loops ? " at first" : "",
                    plan->fetchers);
     if (plan->slice_max)
         buf_printf(out, "; slices of %d replicas", plan->slice_max);

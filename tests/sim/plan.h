@@ -68,7 +68,7 @@ struct plan {
     int codec;          /* Of what producers write. */
     int64_t unpack_max; /* Batches that unfold to more bytes are looked at by helpers. */
     int loops;          /* num.io.threads... */
-    bool uneven_loops;  /* ...and every other node has one less. */
+    bool uneven_loops;  /* ...or each node changes their number now and then. */
     int fetchers;       /* num.replica.fetchers */
 
     int slice_max; /* Replicas that a node creates or deletes in one iteration; 0: the default. */
