@@ -12,6 +12,7 @@
 #include "broker/net/conn.h"
 
 struct apis;
+struct partition;
 
 /* The components that handlers work with. Each family is given those that it uses. */
 struct api_parts {
@@ -44,6 +45,7 @@ void api_on_request(struct request *request);
 void api_on_closed(struct apis *all, struct conn *conn);
 
 void api_on_metadata(struct apis *all, const struct meta_record *record);
+void api_on_partition_moved(struct apis *all, const struct partition *partition, int from_loop);
 void api_on_running(struct apis *all); /* The broker is unfenced. */
 void api_settle(struct apis *all);
 void api_check(const struct apis *all); /* The invariants of each family; see node_check(). */

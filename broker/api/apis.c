@@ -7,6 +7,7 @@
 #include "broker/api/common/quotas.h"
 #include "broker/api/common/seekers.h"
 #include "broker/quorum/quorum.h"
+#include "broker/replica/partition.h"
 
 static void on_open(struct conn *conn)
 {
@@ -146,6 +147,13 @@ void api_on_closed(struct apis *all, struct conn *conn)
 void api_on_metadata(struct apis *all, const struct meta_record *record)
 {
     metadata_on_record(&all->metadata, record);
+}
+
+void api_on_partition_moved(struct apis *all, const struct partition *partition, int from_loop)
+{
+    struct loop *const *at = all->common.loop->loops->at;
+    refusals_move(&at[from_loop]->api->families.produce->refusals,
+                  &at[partition->loop]->api->families.produce->refusals, partition);
 }
 
 void api_on_running(struct apis *all)

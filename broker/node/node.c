@@ -43,6 +43,15 @@ static void on_role(struct replicas *replicas, struct partition *partition)
     coordinators_on_role(&node->coordinators, partition);
 }
 
+static void on_moved(struct replicas *replicas, struct partition *partition, int from_loop)
+{
+    struct node *node = replicas->owner;
+    if (partition->fetcher)
+        fetcher_on_role(node->loops.at[partition->loop]->replication, partition);
+    if (partition->state.leader_epoch || partition->role != PARTITION_IDLE) /* Or it has just been opened. */
+        api_on_partition_moved(node->apis, partition, from_loop);
+}
+
 static void on_isr(struct replicas *replicas)
 {
     struct node *node = replicas->owner;
@@ -145,6 +154,7 @@ static enum err init_replicas(struct node *node, bool *trusted, struct buf *why)
     replicas->owner = node;
     replicas->is_informed = is_informed;
     replicas->on_role = on_role;
+    replicas->on_moved = on_moved;
     replicas->on_isr = on_isr;
     replicas->on_dir_failed = on_dir_failed;
     replicas->on_offline = on_offline;

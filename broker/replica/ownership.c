@@ -255,10 +255,10 @@ void partition_place(struct partition *partition)
     partition_end_watches(partition);
     list_unlink(&partition->touched);
     partition->is_touched = false;
+    int from = partition->loop;
     partition->loop = number;
     partition_touch(partition);
-    if (partition->fetcher)
-        partition->replicas->on_role(partition->replicas, partition);
+    partition->replicas->on_moved(partition->replicas, partition, from);
 }
 
 void ownership_check(const struct replicas *replicas)

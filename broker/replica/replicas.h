@@ -115,6 +115,7 @@ struct replicas {
     bool (*is_informed)(const struct replicas *replicas); /* NULL: always. */
     /* A partition became a follower of someone, or stopped being one. */
     void (*on_role)(struct replicas *replicas, struct partition *partition);
+    void (*on_moved)(struct replicas *replicas, struct partition *partition, int from_loop);
     void (*on_isr)(struct replicas *replicas); /* There is something in isr_queue. */
     void (*on_dir_failed)(struct replicas *replicas, struct log_dir *dir, enum err err);
     void (*on_offline)(struct replicas *replicas); /* offline_changed is set. */

@@ -22,7 +22,7 @@
 #include "protocol/kafka_error.h"
 
 enum { IN_FLIGHT_MAX = 5 }; /* Of an idempotent producer, for a partition. */
-enum { KEY_SIZE = 16 + 4 + 8 + 2 };
+enum { PARTITION_KEY_SIZE = 16 + 4, KEY_SIZE = PARTITION_KEY_SIZE + 8 + 2 };
 
 /* A producer has at most one for a partition: the first that it has to repeat. */
 struct refusal {
@@ -123,6 +123,23 @@ bool refusals_is_back(const struct refusals *refusals, const struct offer *offer
 {
     const struct refusal *refusal = find(refusals, offer);
     return refusal && refusal->sequence == offer->batch.base_sequence;
+}
+
+void refusals_move(struct refusals *from, struct refusals *to, const struct partition *partition)
+{
+    uint8_t prefix[KEY_SIZE];
+    struct str key;
+    struct refusal *refusal;
+    make_key(&(struct offer){.partition = partition}, prefix);
+    for (size_t at = 0; map_next_key(&from->all, &at, &key, &refusal);) {
+        if (memcmp(key.data, prefix, PARTITION_KEY_SIZE) != 0)
+            continue;
+        mem_free(map_remove_str(&to->all, key));
+        if (to->all.count == REFUSALS)
+            forget_oldest(to);
+        map_put_str(&to->all, key, refusal);
+        map_remove_str(&from->all, key);
+    }
 }
 
 void refusals_free(struct refusals *refusals)

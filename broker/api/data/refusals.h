@@ -26,6 +26,8 @@ int16_t refusals_explain(struct refusals *refusals, const struct offer *offer);
 bool refusals_await_another(const struct refusals *refusals, const struct offer *offer);
 /* It was refused before, and nothing that stands in front of it. */
 bool refusals_is_back(const struct refusals *refusals, const struct offer *offer);
+/* The partition goes to another event loop. */
+void refusals_move(struct refusals *from, struct refusals *to, const struct partition *partition);
 void refusals_free(struct refusals *refusals);
 
 #endif
