@@ -1,6 +1,8 @@
-/* loops_test.c - how many data loops a node has, and the rate that they share. */
+/* loops_test.c - how many data loops a node has, and what they share or hand over. */
+#include "broker/api/data/refusals.h"
 #include "broker/cluster/limits.h"
 #include "broker/loop/loops.h"
+#include "broker/replica/partition.h"
 #include "broker/replica/shared_rate.h"
 #include "common/rate.h"
 
@@ -79,4 +81,19 @@ Test(loops, a_shared_rate_makes_the_same_pauses_as_a_plain_one)
                       step);
         }
     }
+}
+
+Test(loops, a_rejected_batch_is_remembered_by_the_loop_that_gets_its_partition)
+{
+    struct plog log = {0};
+    struct partition moved = {.log = &log, .index = 1}, other = {.log = &log, .index = 2};
+    struct offer first = {&moved, {.producer_id = 7}, 1}, second = {&other, {.producer_id = 7}, 1};
+    struct refusals from = {0}, to = {0};
+    refusals_note(&from, &first, KE_NOT_LEADER_OR_FOLLOWER);
+    refusals_note(&from, &second, KE_NOT_LEADER_OR_FOLLOWER);
+    refusals_move(&from, &to, &moved);
+    cr_expect(refusals_is_back(&to, &first) && !refusals_is_back(&from, &first));
+    cr_expect(refusals_is_back(&from, &second) && !refusals_is_back(&to, &second));
+    refusals_free(&from);
+    refusals_free(&to);
 }
