@@ -166,6 +166,24 @@ void replicas_create_in(struct replicas *replicas, struct log_dir *dir, const st
         partition_start_move(partition, wanted);
 }
 
+/*
+ * An internal topic is not split, however long its first replicas took. FindCoordinator names this broker at
+ * once, and some clients report the NOT_COORDINATOR that they would get for a missing partition.
+ */
+static bool completes_internal_topic(const struct replicas *replicas, const struct topic *topic,
+                                     int32_t index)
+{
+    if (!topic_is_internal(str_of(topic->name)) || index >= replicas->backlog.slice_max ||
+        backlog_has_work_below(replicas, INT64_MAX))
+        return false;
+    while (index-- > 0) {
+        const struct partition *earlier = replicas_peek(replicas, topic->id, index);
+        if (earlier)
+            return earlier->number == replicas->next_number; /* It is the latest replica. */
+    }
+    return false;
+}
+
 void replicas_update(struct replicas *replicas, const struct meta_partition *state)
 {
     const struct topic *topic = image_topic_by_id(replicas->settings->image, state->topic_id);
@@ -177,7 +195,7 @@ void replicas_update(struct replicas *replicas, const struct meta_partition *sta
             partition_remove(partition);
         return;
     }
-    if (!partition && backlog_admit(replicas))
+    if (!partition && (backlog_admit(replicas) || completes_internal_topic(replicas, topic, state->index)))
         partition = create(replicas, topic, state->index);
     else if (!partition)
         backlog_add_creation(replicas, state->topic_id, state->index, rank);

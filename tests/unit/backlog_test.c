@@ -19,9 +19,11 @@ static struct {
     VEC(struct job *) jobs;
     int64_t now_ms;
     uint64_t draws;
-    int thread;      /* LOOP or JOB */
-    int renames[2];  /* Of replica directories, by thread. */
-    int ids[2];      /* partition.metadata files written, by thread. */
+    int thread;        /* LOOP or JOB */
+    int renames[2];    /* Of replica directories, by thread. */
+    int ids[2];        /* partition.metadata files written, by thread. */
+    int64_t rename_ms; /* How long each rename takes. */
+    bool internal;
     bool job_is_out; /* Of descriptors. */
 } world;
 
@@ -47,6 +49,7 @@ static enum err count_rename(struct disk *disk, const char *from, const char *to
 {
     world.renames[world.thread] += text_ends_with(to, "-delete");
     world.ids[world.thread] += text_ends_with(to, "/partition.metadata");
+    world.now_ms += world.rename_ms;
     return world.real->rename(disk, from, to);
 }
 
@@ -143,12 +146,12 @@ static void assign(uint8_t topic, int32_t index, int32_t broker, int32_t epoch)
     replicas_update(&world.replicas, &record.partition);
 }
 
-/* Every topic is called "t". */
+/* Every topic is called "t", unless it is internal. */
 static void create_topic(uint8_t topic)
 {
     struct meta_record record = {.type = META_TOPIC};
     record.topic.id = id_of(topic);
-    record.topic.name = STR("t");
+    record.topic.name = world.internal ? STR("__consumer_offsets") : STR("t");
     image_apply(world.image, &record);
     for (int32_t i = 0; i < MANY; i++)
         assign(topic, i, NODE, 0);
@@ -300,4 +303,14 @@ Test(backlog, the_regular_pass_takes_slices_and_syncs_no_empty_log)
     cr_expect_eq(world.replicas.pass.at, 0);
     for (int32_t i = 0; i < MANY; i++)
         cr_expect_eq(replicas_find(&world.replicas, id_of(1), i)->flushing_ms, 0);
+}
+
+Test(backlog, an_internal_topic_is_created_at_once_on_a_slow_disk)
+{
+    world.replicas.backlog.slice_max = 1000;
+    world.rename_ms = 10;
+    world.internal = true;
+    create_topic(1);
+    cr_expect_eq(world.replicas.partitions.count, MANY);
+    cr_expect_eq(world.ids[LOOP], MANY);
 }
