@@ -54,8 +54,6 @@ struct role { /* What kind of client lives on a machine. */
     bool (*is_done)(const struct machine *machine, struct buf *why);
     bool returns; /* It may die, and is started again. */
 };
-int64_t readers_position(const struct world *world); /* The sum of their offsets. */
-
 extern const struct role writer_role, reader_role, admin_role, member_role, taker_role;
 const struct role *client_role(const struct machine *machine);
 bool client_error_passes(int16_t error); /* What was asked for is worth another try. */

@@ -60,10 +60,9 @@ static void get_well(struct world *world)
         bool done = clients_are_done(world, &clients);
         if (truth_is_well(world, &nodes) && done)
             break;
-        /* Some plans are slow. Nothing is stuck while the logs grow, readers advance, or scrubbing is on
-         * its first way round. */
-        int64_t stored = truth_stored(world) + readers_position(world);
-        int64_t searched = rot_logs_searched(world, begun);
+        /* Some plans are slow. Nothing is stuck while the logs grow, or scrubbing is on its first way round.
+         */
+        int64_t stored = truth_stored(world), searched = rot_logs_searched(world, begun);
         if (stored > most || searched > searched_most)
             until = world->now_us + PATIENCE_US;
         most = stored > most ? stored : most;
