@@ -69,6 +69,10 @@ enum bug {
     BUG_NOTHING_FLUSHED,   /* P16: a log whose settings are not known yet is flushed again and again. */
     BUG_STALE_JOINER,      /* P17: the broker epoch of a replica that joins the ISR is not compared. */
 
+    /* Mirrors. */
+    BUG_SOURCE_UNCHECKED, /* L1: a mirror goes on after the source was truncated. */
+    BUG_SOURCE_TXN_OPEN,  /* L2: a promotion leaves the transactions of the source open. */
+    BUG_SOURCE_PRODUCERS, /* L3: a promoted partition remembers the producers of the source. */
     /* Idempotence and storage. */
     BUG_REPEAT_WRITTEN,    /* I1: what a producer sends twice is written twice. */
     BUG_PRODUCERS_UNCUT,   /* I2: a log that is cut remembers the batches that it has lost. */

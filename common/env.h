@@ -168,7 +168,18 @@ enum remote {
     REMOTE_CONTROLLER,
     REMOTE_KINDS,
     REMOTE_PORT = REMOTE_KINDS, /* Nobody: it only shows whether somebody listens. */
+    REMOTE_SOURCE,              /* A broker of another cluster: none of this node's keys is used. */
 };
+
+/* Keys and certificates for connections to another cluster, as PEM text. NULL: not set. */
+struct client_tls_settings {
+    const char *trusted; /* NULL: the system's CA certificates. */
+    const char *chain, *key, *key_password;
+    bool verify_host;
+};
+
+struct buf;
+struct client_tls;
 
 struct usage {        /* What the process costs the machine. */
     int64_t start_ms; /* Since 1970. */
@@ -183,6 +194,11 @@ struct env_ops {
     void (*random)(struct env *env, void *data, size_t size);
     /* Never fails at once: a bad name or a refused connection is reported as SOCKET_FAILED. */
     struct socket *(*connect)(struct env *env, const char *host, int port, enum remote remote);
+    /* On the control loop. NULL, also as the function: there is no TLS; `why` says what is wrong. */
+    struct client_tls *(*open_tls)(struct env *env, const struct client_tls_settings *settings,
+                                   struct buf *why);
+    void (*close_tls)(struct env *env, struct client_tls *tls); /* When its sockets are closed. */
+    struct socket *(*connect_tls)(struct env *env, const char *host, int port, struct client_tls *tls);
     void (*submit)(struct env *env, struct job *job);
     void (*log)(struct env *env, const char *line, size_t size); /* One line, without its end. */
     void (*host_name)(struct env *env, char *name, size_t size); /* By which other machines find this one. */

@@ -90,7 +90,20 @@ struct wire_api {
     const struct wire_message *request, *response;
 };
 
-enum { WIRE_API_COUNT = 95 };
+/*
+ * Cairn's own APIs follow Kafka's in the table. On the wire their keys begin at WIRE_PRIVATE_KEY, far from
+ * any that Kafka will use, and ApiVersions does not list them.
+ */
+enum { WIRE_KAFKA_API_COUNT = 95, WIRE_API_COUNT = 100, WIRE_PRIVATE_KEY = 31000 };
+
+/* From the table's number to the key on the wire, and back. */
+static inline int16_t wire_key_swap(int16_t key)
+{
+    enum { SHIFT = WIRE_PRIVATE_KEY - WIRE_KAFKA_API_COUNT };
+    if (key >= WIRE_KAFKA_API_COUNT && key < WIRE_API_COUNT)
+        return (int16_t)(key + SHIFT);
+    return (int16_t)(key >= WIRE_PRIVATE_KEY && key < WIRE_API_COUNT + SHIFT ? key - SHIFT : key);
+}
 
 /* By API key; `name` is NULL where there is none. */
 extern const struct wire_api wire_apis[WIRE_API_COUNT];

@@ -134,6 +134,7 @@ void plog_save_epochs(struct plog *log)
  */
 void plog_begin_epoch(struct plog *log, int32_t epoch)
 {
+    plog_cross_promotion(log, &log->producers, epoch, log->end_offset);
     log->epochs_stale |= epochs_note(&log->epochs, epoch, log->end_offset);
 }
 
@@ -219,8 +220,9 @@ static enum err finish_segment(struct plog *log, struct segment *segment)
 {
     struct file *file = NULL;
     enum err err = plog_save_index(log, segment);
-    if (!err)
-        err = save_producers(log, &file);
+    if (err || log->producers_provisional)
+        return err;
+    err = save_producers(log, &file);
     if (!err)
         vec_push(&log->dirty, file);
     return err;
@@ -388,6 +390,8 @@ static void note_batches(struct plog *log, struct segment *segment, const uint8_
         verify(err == OK);
         note_tail(log, &batch, segment->size);
         segment_note(segment, &batch, segment->size, log->config.index_interval_bytes);
+        if (log->config.promoted_epoch)
+            plog_cross_promotion(log, &log->producers, batch.leader_epoch, log->end_offset);
         new_epoch |= epochs_note(&log->epochs, batch.leader_epoch, batch.base_offset);
         if (batch.base_offset > log->end_offset)
             log->producers.gap_end = batch.base_offset;

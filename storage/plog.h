@@ -28,6 +28,7 @@ struct plog_config {
     double min_dirty_ratio;
     bool compact, remove; /* cleanup.policy */
     bool preallocate;
+    int32_t promoted_epoch; /* See plog_promotion.c; 0: it was never mirrored. */
 };
 
 struct tail_entry {       /* Batches that were written last, so that their readers need no index. */
@@ -60,6 +61,7 @@ struct plog {
     int64_t recovery_point; /* All below it is on the platter. */
     struct epochs epochs;
     struct producers producers;
+    bool producers_provisional;       /* Until plog_set_promotion(), if the owner sets it. */
     struct tail_entry tail[TAIL_MAX]; /* Of the last segment, oldest first. */
     int tail_count;
     VEC(struct file *) dirty; /* Complete files that wait for a flush... */
@@ -107,6 +109,9 @@ struct plog_how {
 NODISCARD enum err plog_open(const struct plog_how *how, struct plog **log);
 /* The leader's epoch begins at the end of the log. */
 void plog_begin_epoch(struct plog *log, int32_t epoch);
+/* Sets config.promoted_epoch, and loads the producers again if that changes them. */
+NODISCARD enum err plog_set_promotion(struct plog *log, int32_t epoch);
+
 /* Writes what makes the next start quick. Without it, closing is like a crash of the process. */
 NODISCARD enum err plog_save(struct plog *log);
 bool plog_is_saved(const struct plog *log); /* That is done, it is on the platter, and nothing has changed. */
@@ -254,6 +259,9 @@ static inline int64_t plog_sparse_end(const struct plog *log)
 {
     return log->gaps_end > log->clean_offset ? log->gaps_end : log->clean_offset;
 }
+
+/* plog_promotion.c: a batch of `epoch` is about to follow a log that ends at `offset`. */
+void plog_cross_promotion(const struct plog *log, struct producers *producers, int32_t epoch, int64_t offset);
 
 /* plog_doubt.c: around each sync... */
 NODISCARD enum err plog_doubt_begin(struct plog_flush *flush, struct file **note);

@@ -96,6 +96,7 @@ static enum err replay_segment(struct plog *log, struct segment *segment, int64_
     scan_init(&scan, file, pos, segment->size, false);
     while (!(err = scan_next(&scan, &batch)) && batch.base_offset < end) {
         struct ended_txn ended;
+        plog_cross_promotion(log, producers, batch.leader_epoch, batch.base_offset);
         if (producers_note(producers, &batch, 0, &ended) && ended.aborted && batch.base_offset >= index_from)
             vec_push(&segment->aborted, ((struct aborted_txn){ended.producer_id, ended.first_offset,
                                                               ended.last_offset, ended.stable_offset}));

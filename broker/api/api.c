@@ -259,7 +259,7 @@ static void handle_api_versions(struct apis *all, struct request *request)
         int32_t count = 0;
         wire_array(arena, &response->api_keys, api_versions_response_api_key, (int32_t)api_count);
         for (size_t i = 0; i < api_count; i++)
-            if (apis[i].on & here)
+            if ((apis[i].on & here) && apis[i].key < WIRE_KAFKA_API_COUNT)
                 response->api_keys.items[count++] =
                     (struct api_versions_response_api_key){apis[i].key, apis[i].advertised, apis[i].max};
         response->api_keys.count = count;

@@ -27,6 +27,7 @@ struct api_parts {
     struct replication *replication;
     struct coordinators *coordinators;
     struct telemetry *telemetry;
+    struct mirrors *mirrors;
 };
 
 /* Becomes the owner of parts->server, and sets its callbacks other than on_closed. */

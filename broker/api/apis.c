@@ -74,7 +74,8 @@ static void wire_families(struct apis *all, const struct api_parts *parts)
                                     .log_dirs = parts->log_dirs,
                                     .auth = parts->auth,
                                     .replicas = parts->replicas,
-                                    .telemetry = parts->telemetry};
+                                    .telemetry = parts->telemetry,
+                                    .mirrors = parts->mirrors};
     all->security = (struct security_api){
         .runtime = parts->runtime, .view = parts->view, .server = parts->server, .auth = parts->auth};
     all->metadata.astray = (struct astray_producers){.runtime = parts->runtime, .server = parts->server};

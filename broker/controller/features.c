@@ -6,6 +6,7 @@
  * unreadable. What a level does stands where it is read: image_feature() finds the places.
  */
 #include "broker/controller/roster.h"
+#include "broker/metadata/mirrors.h"
 
 #include <stdio.h>
 
@@ -17,6 +18,7 @@ const struct feature_range features[] = {
     {"transaction.version", 0, 2, 2},
     {"share.version", 0, 1, 1},
     {"streams.version", 0, 1, 1},
+    {CAIRN_FEATURE, 0, CAIRN_MIRRORS, 0}, /* Raised by the first use of what needs it. */
 };
 const size_t feature_count = countof(features);
 _Static_assert(countof(features) <= FEATURES_MAX, "room for a level of each");
@@ -160,6 +162,15 @@ static int32_t metadata_then(const struct controller *controller,
     return level;
 }
 
+static bool has_mirror_records(const struct image *image)
+{
+    const struct config_set *set;
+    for (size_t at = 0; map_next(&image->configs, &at, &set);)
+        if (set->type == RESOURCE_MIRROR || set->type == RESOURCE_MIRROR_TOPIC)
+            return true;
+    return false;
+}
+
 /* Null: it may change. */
 static struct str refuse(const struct controller *controller, struct voter_ids voters,
                          const struct update_features_request *request, const update *asked, int8_t how,
@@ -183,6 +194,8 @@ static struct str refuse(const struct controller *controller, struct voter_ids v
         why = arena_printf(arena, "Feature %.*s not found.", STR_ARG(name)).data;
     else if (!why && str_is(name, "metadata.version"))
         return refuse_metadata(now, level, how, arena);
+    else if (!why && str_is(name, CAIRN_FEATURE) && level < now && has_mirror_records(controller->image))
+        why = "The cluster has mirrors or topics that were mirrored, which older versions would not handle.";
     else if (!why && str_is(name, "kraft.version") && level < now)
         why = "Can't downgrade the version of this feature.";
     else if (!why && str_is(name, "eligible.leader.replicas.version") && level > 0 &&

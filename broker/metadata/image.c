@@ -165,6 +165,7 @@ static void apply_config(struct image *image, int32_t type, struct str name, str
         set->name = mem_copy_text(name.data, name.size > 0 ? (size_t)name.size : 0);
         map_put(&image->configs, at, size, set);
         image->quota_count += type == RESOURCE_QUOTA;
+        image->mirror_count += type == RESOURCE_MIRROR;
         image->broker_configs += type == RESOURCE_BROKER;
     }
     if (value.size < 0)
@@ -175,6 +176,7 @@ static void apply_config(struct image *image, int32_t type, struct str name, str
         map_remove(&image->configs, at, size);
         config_set_free(set);
         image->quota_count -= type == RESOURCE_QUOTA;
+        image->mirror_count -= type == RESOURCE_MIRROR;
         image->broker_configs -= type == RESOURCE_BROKER;
     }
 }
@@ -266,6 +268,7 @@ void image_apply(struct image *image, const struct meta_record *record)
         struct topic *topic = image_topic_by_id(image, record->topic.id);
         verify(topic != NULL);
         drop_config(image, RESOURCE_TOPIC, str_of(topic->name));
+        drop_config(image, RESOURCE_MIRROR_TOPIC, str_of(topic->name));
         remove_topic(image, record->topic.id);
         image->topics_version++;
         return;

@@ -46,7 +46,10 @@ enum resource_type {
     RESOURCE_CONTROLLER = 104,    /* The same: see controller/features.c and controller/roster.h. */
     RESOURCE_UNREGISTERED = 105,  /* The same: the disks that a broker had, see controller/brokers.c. */
     RESOURCE_SCRAM_DELETED = 106, /* The same: a user's deleted mechanisms, see cluster/scram_fallback.h. */
-    RESOURCE_CLIENT = 102,        /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
+    RESOURCE_MIRROR = 107,        /* The same: see mirrors.h. */
+    RESOURCE_MIRROR_TOPIC = 108,
+    RESOURCE_MIRROR_ACL = 109, /* The same: the ACLs that a mirror has made. */
+    RESOURCE_CLIENT = 102,     /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };
 
 #define SECRET_SALTS "salts" /* Of RESOURCE_SECRET: see sasl/sasl.h. */
@@ -69,7 +72,8 @@ struct image {
     struct acls acls;
     struct map tokens; /* Id -> struct token. */
     int64_t partition_count;
-    int64_t quota_count;    /* Entities that have quotas. */
+    int64_t quota_count; /* Entities that have quotas. */
+    int64_t mirror_count;
     int64_t broker_configs; /* Brokers, or all of them together, that have settings in here. */
     /* Rises when topics or partitions come or go, or when it may have changed who sees them. */
     uint64_t topics_version;

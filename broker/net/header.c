@@ -42,7 +42,7 @@ static bool answer_has_tags(int16_t key, int16_t version)
 void header_put(struct buf *out, const struct request_header *header)
 {
     struct str id = header->client_id;
-    buf_put_u16(out, (uint16_t)header->key);
+    buf_put_u16(out, (uint16_t)wire_key_swap(header->key));
     buf_put_u16(out, (uint16_t)header->version);
     buf_put_u32(out, (uint32_t)header->correlation_id);
     buf_put_u16(out, (uint16_t)id.size); /* -1 for none. */
@@ -53,7 +53,7 @@ void header_put(struct buf *out, const struct request_header *header)
 
 bool header_take(struct cursor *in, struct request_header *header)
 {
-    header->key = (int16_t)cursor_u16(in);
+    header->key = wire_key_swap((int16_t)cursor_u16(in));
     header->version = (int16_t)cursor_u16(in);
     header->correlation_id = (int32_t)cursor_u32(in);
     int16_t size = (int16_t)cursor_u16(in);

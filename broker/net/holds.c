@@ -53,7 +53,8 @@ bool conn_puts_back(struct conn *conn, struct frame *frame)
 {
     const struct server *server = conn->server;
     const struct request *last = container_of(conn->requests.prev, struct request, link);
-    if (!server->must_wait || (frame->size >= 2 && !server->must_wait(last, (int16_t)get_be16(frame->data))))
+    if (!server->must_wait ||
+        (frame->size >= 2 && !server->must_wait(last, wire_key_swap((int16_t)get_be16(frame->data)))))
         return false;
     stream_pause(&conn->stream, true);
     stream_put_back(&conn->stream, frame);

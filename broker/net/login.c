@@ -52,7 +52,7 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
 
 static void send_token(struct peer *peer, struct buf *token)
 {
-    const struct call call = {on_answer, peer, API_SASL_AUTHENTICATE, 2, LOGIN_MS};
+    const struct call call = {on_answer, peer, API_SASL_AUTHENTICATE, peer->authenticate_version, LOGIN_MS};
     struct sasl_authenticate_request request = {
         .auth_bytes = {token->data ? token->data : (const uint8_t *)"", (int32_t)token->size}};
     peer_greet(peer, &call, &request);

@@ -279,12 +279,14 @@ static void on_ready(struct socket *socket, int events)
 static void connect_now(struct peer *peer)
 {
     peer->gone = false;
-    struct socket *socket = peer->env->ops->connect(peer->env, peer->host, peer->port, peer->remote);
+    const struct env_ops *ops = peer->env->ops;
+    struct socket *socket = peer->tls ? ops->connect_tls(peer->env, peer->host, peer->port, peer->tls)
+                                      : ops->connect(peer->env, peer->host, peer->port, peer->remote);
     socket->owner = peer;
     socket->ready = on_ready;
     peer->stream.on_frame = on_frame;
     peer->stream.on_end = on_end;
-    stream_open(&peer->stream, socket, peer->scratch, FRAME_MAX);
+    stream_open(&peer->stream, socket, peer->scratch, peer->frame_max);
     socket->ops->want(socket, SOCKET_READ | SOCKET_WRITE);
 }
 
@@ -315,7 +317,9 @@ void peer_init(struct peer *peer, struct env *env, struct timers *timers, struct
                           .scratch = scratch,
                           .host = mem_copy_text(host, strlen(host)),
                           .port = port,
-                          .client_id = client_id};
+                          .client_id = client_id,
+                          .authenticate_version = 2,
+                          .frame_max = FRAME_MAX};
     peer->timer.fire = on_timer;
     peer->silence.fire = on_silence;
     list_init(&peer->waiting);

@@ -67,7 +67,10 @@ struct peer {
     int64_t next_try_ms;  /* No new attempt before. */
     int64_t arriving_ms;  /* When bytes last came that did not complete their answer. */
     struct login *login;  /* Borrowed. NULL: nobody asks who we are. */
-    struct scram *scram;  /* While it is at work. */
+    int16_t authenticate_version; /* Of SaslAuthenticate. */
+    struct client_tls *tls;       /* Borrowed. NULL: `remote` decides. */
+    size_t frame_max;             /* Of a response. */
+    struct scram *scram;          /* While it is at work. */
     enum greeting greeting;
     int64_t greet_again_ms; /* INT64_MAX: never. While it greets: when it last said who it is. */
     struct timer timer;     /* The next time-out. */

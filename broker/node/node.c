@@ -41,6 +41,7 @@ static void on_role(struct replicas *replicas, struct partition *partition)
     struct node *node = replicas->owner;
     fetcher_on_role(node->loops.at[partition->loop]->replication, partition);
     coordinators_on_role(&node->coordinators, partition);
+    mirrors_on_role(&node->mirrors, partition);
 }
 
 static void on_moved(struct replicas *replicas, struct partition *partition, int from_loop)
@@ -48,6 +49,8 @@ static void on_moved(struct replicas *replicas, struct partition *partition, int
     struct node *node = replicas->owner;
     if (partition->fetcher)
         fetcher_on_role(node->loops.at[partition->loop]->replication, partition);
+    if (partition->mirror.copy)
+        mirrors_on_role(&node->mirrors, partition);
     if (partition->state.leader_epoch || partition->role != PARTITION_IDLE) /* Or it has just been opened. */
         api_on_partition_moved(node->apis, partition, from_loop);
 }
@@ -109,6 +112,7 @@ static void on_running(void *owner)
 {
     struct node *node = owner;
     api_on_running(node->apis);
+    mirrors_refresh(&node->mirrors);
 }
 
 /* ---- the beginning ---- */
@@ -132,6 +136,12 @@ static void wire_components(struct node *node)
                                              .peers = &node->peers,
                                              .replicas = &node->replicas,
                                              .quorum = &node->quorum};
+    node->mirrors = (struct mirrors){.runtime = runtime,
+                                     .view = view,
+                                     .loops = &node->loops,
+                                     .peers = &node->peers,
+                                     .replicas = &node->replicas,
+                                     .quorum = &node->quorum};
     node->registration = (struct registration){.runtime = runtime,
                                                .view = view,
                                                .log_dirs = &node->log_dirs,
@@ -196,7 +206,8 @@ static struct apis *new_apis(struct node *node)
                                        .replicas = &node->replicas,
                                        .replication = &node->replication,
                                        .coordinators = &node->coordinators,
-                                       .telemetry = &node->telemetry});
+                                       .telemetry = &node->telemetry,
+                                       .mirrors = &node->mirrors});
 }
 
 static struct admin *new_admin(struct node *node)
@@ -313,6 +324,7 @@ void node_destroy(struct node *node)
     server_close_all(&node->server);
     admin_free(node->admin);
     api_close(node->apis);
+    mirrors_close(&node->mirrors);
     data_loops_close(node);
     telemetry_free(&node->telemetry);
     fetchers_free(&node->replication);

@@ -15,6 +15,7 @@
 #include "broker/cluster/security.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/lifecycle/lifecycle.h"
+#include "broker/mirror/mirrors.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replication/replication.h"
 #include "broker/telemetry/telemetry.h"
@@ -36,6 +37,7 @@ struct node {
     struct registration registration;
     struct coordinators coordinators;
     struct telemetry telemetry;
+    struct mirrors mirrors;
     struct apis *apis;
     struct admin *admin; /* Answers over HTTP. */
     bool settings_due;   /* See node_take_settings(). */

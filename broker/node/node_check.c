@@ -21,6 +21,7 @@ void node_check(const struct node *node)
     backlog_check(&node->replicas);
     replication_check(&node->replication);
     lifecycle_check(&node->registration);
+    mirrors_check(&node->mirrors);
     api_check(node->apis);
     admin_check(node->admin);
 }

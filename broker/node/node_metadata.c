@@ -106,6 +106,7 @@ void node_apply(struct node *node, const struct meta_record *record)
         default: break;
         }
         api_on_metadata(node->apis, record);
+        mirrors_on_record(&node->mirrors, record);
     }
     topic_unref(gone);
 }
@@ -145,6 +146,7 @@ void node_adopt(struct node *node, struct image *image)
         configure(node);
         node->telemetry.subscriptions.stale = true;
         fetchers_readdress(&node->replication);
+        mirrors_refresh(&node->mirrors);
     }
     image_free(old);
 }

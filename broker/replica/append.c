@@ -126,6 +126,10 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
     int16_t error = partition_check_leader(partition, -1);
     if (error)
         return error;
+    if (partition->mirror.phase != PHASE_LOCAL && !how->promotes)
+        return refuse(result, KE_POLICY_VIOLATION,
+                      "the topic is mirrored from another cluster and is read-only until `cairn mirror "
+                      "promote`");
     if (how->all && !how->internal && partition->stuck)
         return refuse(result, KE_NOT_LEADER_OR_FOLLOWER,
                       "this broker has lost contact with the cluster and may no longer be the leader");

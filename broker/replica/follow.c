@@ -1,4 +1,5 @@
 /* follow.c - taking in what the leader sent; see partition.h. */
+#include "broker/replica/mirrored.h"
 #include "broker/replica/replicas.h"
 
 /*
@@ -71,6 +72,9 @@ enum err partition_copy(struct partition *partition, struct intake *intake, int6
     int64_t end = log->end_offset;
     size_t whole;
     enum err err = find_whole(data, intake->size, partition->state.leader_epoch, &whole);
+    intake->ask_again = !err && mirrored_awaits_repeat(partition, data, whole);
+    if (intake->ask_again)
+        return OK;
     if (!err && whole)
         err = log_dir_take_room(partition->dir, whole);
     /*

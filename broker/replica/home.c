@@ -95,6 +95,7 @@ struct opened_log replica_open_log(const struct log_dir *dir, const char *name, 
         return (struct opened_log){.err = err};
     }
     int64_t compacted = log_dir_offset(dir, CHECKPOINT_CLEANER, name, 0);
+    log->producers_provisional = true;
     log->clean_offset = compacted <= log->end_offset ? compacted : 0;
     return (struct opened_log){.log = log,
                                .watermark = watermark,

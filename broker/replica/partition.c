@@ -1,6 +1,7 @@
 /* partition.c - watermark, waiting and waking; see partition.h. */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
 #include "common/bugs.h"
 #include "common/prng.h"
@@ -325,6 +326,7 @@ void partition_configure(struct partition *partition)
     const struct settings *settings = partition->replicas->settings;
     struct str topic = str_of(partition->topic);
     char number[NUMBER_TEXT];
+    mirrored_take_phase(partition);
     partition->max_message_bytes = (int32_t)topic_setting_int(settings, topic, "max.message.bytes");
     partition->keys_required = topic_setting_has(settings, topic, "cleanup.policy", "compact");
     partition->append_time =

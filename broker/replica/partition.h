@@ -11,6 +11,7 @@
 #ifndef BROKER_REPLICA_PARTITION_H
 #define BROKER_REPLICA_PARTITION_H
 
+#include "broker/metadata/mirrors.h"
 #include "broker/metadata/settings.h"
 #include "broker/replica/isr.h"
 #include "broker/replica/traffic.h"
@@ -26,6 +27,7 @@
 struct replicas;
 struct compaction;
 struct scrubbing;
+struct mirror_copy;
 struct move;
 
 /* Waits until all below `offset` is committed, or until that cannot happen here any more. */
@@ -93,6 +95,19 @@ struct partition_report {             /* What a data loop leaves to the control 
     bool moved;                       /* For the control loop's watches. */
 };
 
+struct offered_batch { /* See mirrored_awaits_repeat(). */
+    int64_t asked_end; /* The log's end then, plus one; 0: none. */
+    int64_t base_offset;
+    int32_t epoch;
+    uint32_t crc;
+};
+
+struct partition_mirror { /* See mirrored.h. */
+    enum mirror_phase phase;
+    struct offered_batch offered;
+    struct mirror_copy *copy; /* Of a leader: see mirror/copy.h. */
+};
+
 struct partition {
     struct replicas *replicas;
     struct log_dir *dir;
@@ -154,7 +169,8 @@ struct partition {
     int64_t retry_ms;          /* Not before: the controller refused a change of the ISR. */
     struct list pending_isr;   /* In the queue for the controller. */
     bool isr_queued;
-    void *fetcher;                 /* Of a follower: who fetches for it. */
+    void *fetcher; /* Of a follower: who fetches for it. */
+    struct partition_mirror mirror;
     struct compaction *compaction; /* Under way; NULL: none. */
     struct move *move;             /* To another directory; NULL: none. */
     int64_t compact_ms;            /* Not before: the last attempt failed. */
@@ -233,6 +249,7 @@ struct append_result {
 struct append_how {
     bool all;                    /* acks=all: refuse when there are too few replicas in sync. */
     bool internal;               /* The broker's own records: coordinators, end markers. */
+    bool promotes;               /* A marker that the promotion of a mirrored partition writes. */
     bool in_turn;                /* A producer of whom nothing is known may begin with it. */
     const struct review *review; /* Of this batch, if there has been one. */
     int64_t now_ms, wall_ms;
@@ -333,6 +350,7 @@ struct intake {          /* Of what the leader has sent. */
     int64_t leader_watermark, leader_start;
     size_t taken_size; /* What the log has grown by. */
     int64_t taken_count;
+    bool ask_again; /* See mirrored_awaits_repeat(). */
 };
 
 /* The log takes them in. ERR_CORRUPT: they are damaged. */

@@ -1,6 +1,7 @@
 /* read.c - what consumers and followers get to see; see partition.h. */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
 #include "common/bugs.h"
 #include "storage/proof.h"
@@ -78,7 +79,7 @@ static int16_t check_history(const struct partition *partition, const struct rea
     bool too_late = begins_too_late(partition, want);
     if (want->last_epoch < 0 && !too_late)
         return KE_NONE;
-    struct epoch_start common = epochs_end_of(&log->epochs, want->last_epoch, log->end_offset);
+    struct epoch_start common = mirrored_end_of_epoch(partition, want->last_epoch);
     if (too_late || common.epoch < 0 || want->offset < log->start_offset) {
         result->start_offset = want->replica_id >= 0 ? log->start_offset : -1;
         return KE_OFFSET_OUT_OF_RANGE;
@@ -266,6 +267,8 @@ int16_t partition_find_offset(struct partition *partition, const struct offset_w
         found->offset = limit;
         found->epoch =
             partition->state.leader_epoch; /* As in Kafka, also if that offset is of an older one. */
+        if (partition->mirror.phase == PHASE_COPYING) /* No batch will ever have that one. */
+            found->epoch = epochs_last(&log->epochs);
         break;
     case OFFSET_TIERED:
     case OFFSET_PENDING: return KE_NONE;
@@ -298,6 +301,6 @@ int16_t partition_end_of_epoch(struct partition *partition, int32_t leader_epoch
     *end = (struct epoch_start){-1, -1};
     int16_t error = partition_check_leader(partition, leader_epoch);
     if (!error)
-        *end = epochs_end_of(&partition->log->epochs, epoch, partition->log->end_offset);
+        *end = mirrored_end_of_epoch(partition, epoch);
     return error;
 }

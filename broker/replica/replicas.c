@@ -1,6 +1,7 @@
 /* replicas.c - which replicas there are, and their roles, as the metadata has it; see replicas.h. */
 #include "broker/replica/replicas.h"
 
+#include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/strays.h"
 #include "common/bugs.h"
@@ -106,7 +107,8 @@ void partition_lead(struct partition *partition)
             return;
         partition->isr.epoch_start = partition->log->end_offset;
         partition->old_watermark = 0;
-        plog_begin_epoch(partition->log, partition->state.leader_epoch);
+        if (partition->mirror.phase != PHASE_COPYING)
+            plog_begin_epoch(partition->log, partition->state.leader_epoch);
     }
     isr_set(&partition->isr, &partition->state, replicas->node_id, new_epoch, env_now(replicas->env));
 }
@@ -127,6 +129,7 @@ static void take_state(struct partition *partition, const struct meta_partition 
     const struct meta_partition before = partition->state;
     bool renewed = false;
     partition->state = *state;
+    mirrored_take_phase(partition);
     if (known && partition->role == PARTITION_LEADER) {
         /* A snapshot tells it again. What this leader has proposed since may have been accepted, and counts.
          */

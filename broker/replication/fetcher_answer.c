@@ -73,11 +73,14 @@ static struct intake intake_of(const struct fetch_response_partition *answer)
                            .leader_start = answer->log_start_offset};
 }
 
-static enum err follow(struct partition *partition, const struct fetch_response_partition *answer)
+static enum err follow(struct fetched *fetched, const struct fetch_response_partition *answer)
 {
+    struct partition *partition = fetched->partition;
     struct intake intake = intake_of(answer);
     enum err err = partition_copy(partition, &intake, env_now(partition->replicas->env));
-    if (!err)
+    if (intake.ask_again)
+        fetched->offset = -1; /* So the next request names it, and only its response counts. */
+    else if (!err)
         partition_follow(partition, &intake);
     return err;
 }
@@ -119,7 +122,7 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
     if (!err && answer->diverging_epoch.epoch >= 0)
         err = cut_back(partition, answer->diverging_epoch.epoch, answer->diverging_epoch.end_offset);
     else if (!err && answer->error_code == KE_NONE)
-        err = follow(partition, answer);
+        err = follow(fetched, answer);
     if (!err) {
         partition_copied(partition, COPY_IN, answer->records.size > 0 ? answer->records.size : 0);
         /* Without a session the leader serves them in the order of the request. */

@@ -27,7 +27,7 @@ static const struct wire_message *find_message(struct str name)
     for (size_t i = 0; i < countof(data_messages); i++)
         if (str_is(name, data_messages[i]->name))
             return data_messages[i];
-    for (size_t i = 0; i < WIRE_API_COUNT; i++) {
+    for (size_t i = 0; i < WIRE_KAFKA_API_COUNT; i++) {
         if (wire_apis[i].name && str_is(name, wire_apis[i].request->name))
             return wire_apis[i].request;
         if (wire_apis[i].name && str_is(name, wire_apis[i].response->name))

@@ -30,7 +30,7 @@ def broker(*names):
 # Each of these sees the one before it. broker/README.md draws the levels.
 CLUSTER = DATA | broker("cluster", "loop", "net", "replica", "sasl")
 QUORUM = CLUSTER | {"raft"} | broker("controller", "quorum")
-PARTS = QUORUM | broker("coordinator", "group", "lifecycle", "quota", "replication", "share", "telemetry", "txn")
+PARTS = QUORUM | broker("coordinator", "group", "lifecycle", "mirror", "quota", "replication", "share", "telemetry", "txn")
 FAMILIES = broker("api/admin", "api/data", "api/group", "api/security", "api/share", "api/txn")
 # The commands see the formats and the pure algorithms of the broker, and no component of a node.
 CLIENT = DATA | broker("client", "config", "group", "net", "sasl", "shell")
@@ -59,6 +59,7 @@ MAY_SEE = {
     "broker/quorum": QUORUM,
     "broker/replication": QUORUM,
     "broker/lifecycle": QUORUM,
+    "broker/mirror": QUORUM,
     "broker/http": PARTS,
     "broker/api/common": PARTS,
     **{family: PARTS | broker("api/common") for family in FAMILIES},

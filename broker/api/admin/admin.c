@@ -9,6 +9,7 @@
 #include "broker/api/common/access.h"
 #include "broker/api/common/quotas.h"
 #include "broker/controller/controller.h"
+#include "broker/controller/mirrors.h"
 #include "broker/quorum/quorum.h"
 
 enum { SPREAD_MS = 3000, PRODUCER_ID_BLOCK = 1000 };
@@ -173,6 +174,8 @@ static struct voter_ids voters_of(const struct controller_api *api, struct arena
 ADMIN_HANDLER(update_features, update_features_response, true,
               controller_update_features(controller, voters_of(api, arena), request->body, request->version,
                                          arena, response))
+ADMIN_HANDLER(alter_mirror, alter_mirror_response, true,
+              controller_alter_mirror(controller, voters_of(api, arena), request->body, arena, response))
 ADMIN_HANDLER(unregister_broker, unregister_broker_response, true,
               response->error_code = controller_unregister(
                   controller, ((const struct unregister_broker_request *)request->body)->broker_id))
@@ -245,6 +248,16 @@ void handle_assign_replicas_to_dirs(struct controller_api *api, struct request *
     struct controller *controller = controller_now(api);
     REFUSE_WITHOUT_CONTROLLER()
     controller_assign_dirs(controller, request->body, &request->arena, response);
+    reply_when_committed(api, request, response, false);
+}
+
+void handle_update_mirror(struct controller_api *api, struct request *request)
+{
+    struct update_mirror_response *response = wire_new(&request->arena, update_mirror_response);
+    struct controller *controller = controller_now(api);
+    REFUSE_WITHOUT_CONTROLLER()
+    controller->allowance = (struct allowance){0};
+    controller_update_mirror(controller, request->body, &request->arena, response);
     reply_when_committed(api, request, response, false);
 }
 

@@ -12,6 +12,7 @@ struct admin_api {
     struct listener_auth *auth;
     struct replicas *replicas;
     struct telemetry *telemetry;
+    struct mirrors *mirrors;
 };
 
 static inline struct admin_api *admin_api_of(const struct request *request)
@@ -26,6 +27,7 @@ void handle_describe_client_quotas(struct admin_api *api, struct request *reques
 void handle_describe_producers(struct admin_api *api, struct request *request);
 void handle_get_telemetry_subscriptions(struct admin_api *api, struct request *request);
 void handle_push_telemetry(struct admin_api *api, struct request *request);
+void handle_describe_mirrors(struct admin_api *api, struct request *request);
 void handle_list_config_resources(struct admin_api *api, struct request *request);
 
 /* ---- local_configs.c ---- */

@@ -65,7 +65,7 @@ static int16_t move_start(struct fetch_api *api, struct str topic, int32_t index
     int16_t error = partition_check_leader(partition, -1);
     if (error)
         return error;
-    if (!partition->log->config.remove)
+    if (!partition->log->config.remove || partition->mirror.phase != PHASE_LOCAL)
         return KE_POLICY_VIOLATION;
     if (*offset == -1)
         *offset = partition->isr.high_watermark;

@@ -39,6 +39,9 @@ static int16_t write_marker(struct txn_api *api, struct partition *partition,
                             const struct write_txn_markers_request_marker *marker, int64_t *end)
 {
     int16_t error = partition_check_leader(partition, -1);
+    *end = 0;
+    if (!error && partition->mirror.phase != PHASE_LOCAL) /* It has refused the records, too. */
+        return KE_NONE;
     if (!error)
         error =
             producers_check_marker(&partition->log->producers, marker->producer_id, marker->producer_epoch,

@@ -43,7 +43,7 @@ static int16_t newest(int16_t key)
 static void print_versions(const struct api_versions_response *response)
 {
     const char *between = "(\n\t";
-    for (int16_t key = 0; key < WIRE_API_COUNT; key++) {
+    for (int16_t key = 0; key < WIRE_KAFKA_API_COUNT; key++) {
         const struct api_versions_response_api_key *found = NULL;
         for (int32_t i = 0; i < response->api_keys.count; i++)
             if (response->api_keys.items[i].api_key == key)

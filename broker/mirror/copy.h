@@ -1,0 +1,140 @@
+/*
+ * copy.h - how the leader of a mirrored partition gets its records. For this folder alone.
+ *
+ *     LOCATE    Metadata: is it the same cluster and topic, and who leads?            copy_locate.c
+ *       v
+ *     CHECK     ListOffsets, OffsetForLeaderEpoch: does the source continue this log?  copy_check.c
+ *       v
+ *     COMPARE   Fetch from the last batch here: is the source's the same?              copy_fetch.c
+ *       v
+ *     FETCH     Fetch from the end, and append.
+ *
+ * Any error leads back to LOCATE, after a pause. From CHECK and FETCH a copy may leave a cut to the control
+ * loop (copy_tasks.c), or fail: then it only follows the source's end offset, until an operator resumes it.
+ *
+ * FLOW CONTROL. At most two responses are uncommitted, so the followers stay in sync and a partition below
+ * min.insync.replicas stops.
+ *
+ * A copier has the copies of one mirror on one loop. A lane has those of them with the same source leader,
+ * and one round of requests in flight.
+ */
+#ifndef BROKER_MIRROR_COPY_H
+#define BROKER_MIRROR_COPY_H
+
+#include "broker/mirror/mirrors.h"
+#include "broker/replica/mirrored.h"
+
+enum copy_step { STEP_LOCATE, STEP_CHECK, STEP_COMPARE, STEP_FETCH };
+
+enum copy_cut {
+    CUT_NONE,
+    CUT_TO_START, /* The source begins after this log's end. */
+    CUT_TAIL,     /* The source has lost what this log has from `cut_offset` on. */
+    CUT_ALL,      /* Tombstones may have been missed. */
+};
+
+enum { POLL_MS = 1000 }; /* A copy that does not fetch asks for the source's end so often. */
+
+struct copy_answers { /* Of one round of CHECK. */
+    int64_t start, end;
+    struct epoch_start epoch_end; /* {-1, -1}: the source does not tell. */
+    int16_t error;
+    bool checks; /* Otherwise only the end was asked for. */
+};
+
+struct mirror_copy {
+    struct list link;      /* In its lane, or in copier->unlocated. */
+    struct list in_mirror; /* In mirror->copies. */
+    struct partition_watch watch;
+    struct partition *partition;
+    struct mirror *mirror;
+    struct copier *copier;
+    struct lane *lane; /* NULL in LOCATE. */
+    enum copy_step step;
+    struct uuid source_id; /* Zero: the source has no topic ids. */
+    int32_t source_epoch;  /* Of its leader; -1: it does not tell. */
+    int64_t source_start, source_end;
+    uint64_t round;    /* In which it was asked for last; 0: no response counts. */
+    int64_t asked_end; /* The log's end at that time. */
+    bool out_of_range; /* The source has said so of that offset. */
+    struct copy_answers answers;
+    int64_t retry_ms, backoff_ms;
+    int64_t window_end;      /* It fetches when the high watermark has reached this. */
+    int64_t heard_ms;        /* When `source_end` was told. */
+    int64_t caught_up_ms;    /* When the log last had all of the source's. */
+    int64_t fetched_ms;      /* Of the last response to a fetch; INT64_MIN: this leader has had none. */
+    int64_t uncompacted_end; /* See struct source_batches. */
+    enum copy_cut cut;
+    int64_t cut_offset;
+    int32_t wanted_epoch;    /* It does not fetch before the partition has this leader epoch. */
+    bool awaits_all;         /* Nor before all replicas have fetched in it. */
+    bool failed;             /* As the metadata has it. */
+    char *notes[NOTE_KINDS]; /* That the metadata does not have yet. */
+    char *problem;
+};
+
+struct lane {
+    struct copier *copier;
+    int32_t broker_id;
+    struct list copies; /* Those that got records last stand at the end. */
+    struct timer timer;
+    uint64_t round;
+    int calls;           /* In flight. */
+    int64_t asked_ms;    /* Of the last fetch. */
+    int64_t next_ms;     /* No round begins before. */
+    int64_t progress_ms; /* When a response last had records. */
+    bool counted;        /* In mirror->lane_count. */
+};
+
+struct copier {
+    struct mirror *mirror;
+    struct loop *loop;
+    struct source *source;
+    struct list unlocated;
+    struct map lanes;        /* Source broker id -> struct lane. */
+    struct map by_source_id; /* Source topic id -> our topic's id, as long as the copier lives. */
+    struct timer timer;      /* The next Metadata request. */
+    uint64_t rounds, locate_round;
+    bool locating, closing;
+};
+
+/* ---- copy.c ---- */
+
+/* All loops are paused for these four. */
+void copy_create(struct mirror *mirror, struct partition *partition);
+void copy_free(struct mirror_copy *copy);
+void copy_restart(struct mirror_copy *copy); /* From LOCATE, on the partition's loop. */
+void copier_free(struct copier *copier);     /* Its copies stay, until copy_restart(). */
+
+int64_t copier_now(const struct copier *copier);
+/* Does this broker lead it, with a log, and is it still copied from the source? */
+bool copy_is_attached(const struct mirror_copy *copy);
+/* Paused, failed, or waiting for the control loop or the controller. */
+bool copy_is_stopped(const struct mirror_copy *copy);
+/* The copy that a response of this round names, by either key. NULL: there is none, or it has moved on. */
+struct mirror_copy *copy_find(const struct copier *copier, uint64_t round, struct str topic,
+                              struct uuid source_id, int32_t index);
+void copy_join(struct mirror_copy *copy, int32_t broker_id);                     /* From LOCATE to CHECK. */
+void copy_retry(struct mirror_copy *copy, const char *format, ...) PRINTF(2, 3); /* To LOCATE. */
+void copy_retry_error(struct mirror_copy *copy, const char *request, int16_t error);
+void copy_fail(struct mirror_copy *copy, const char *format, ...) PRINTF(2, 3);
+void copy_note(struct mirror_copy *copy, enum mirror_note kind, struct str text);
+void copy_set_problem(struct mirror_copy *copy, const char *text); /* NULL: none. */
+void copy_take_source_end(struct mirror_copy *copy, int64_t end);
+void copy_want_epoch(struct mirror_copy *copy, int32_t source_epoch); /* One above it, unless it has. */
+void copy_want_cut(struct mirror_copy *copy, enum copy_cut cut, int64_t offset);
+void lane_wake(struct lane *lane, int64_t at_ms);
+void lane_end_call(struct lane *lane); /* At the end of each callback. */
+
+/* ---- one step each. The last two yield false if there was nothing to ask. ---- */
+
+void copier_locate(struct copier *copier);
+bool lane_check(struct lane *lane);
+bool lane_fetch(struct lane *lane);
+
+/* ---- on the control loop ---- */
+
+void mirrors_wake(struct mirrors *mirrors, struct loop *from); /* From any loop: there is work for a pass. */
+bool copies_do_tasks(struct mirrors *mirrors);                 /* true: some are left. */
+
+#endif

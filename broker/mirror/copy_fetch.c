@@ -1,0 +1,342 @@
+/*
+ * copy_fetch.c - COMPARE and FETCH: a consumer's Fetch with read_uncommitted, which brings all committed
+ * batches and markers; see copy.h.
+ *
+ * It uses no fetch session, so each request names all partitions. Many idle ones are asked for less often.
+ */
+#include "broker/mirror/copy.h"
+
+#include "common/bugs.h"
+#include "protocol/kafka_error.h"
+
+enum { FETCH_BY_NAME = 12, FETCH_BY_ID = 13 }; /* The highest versions used. */
+enum { WAIT_MS = 500, HELD_WAIT_MS = 5, BUSY_MS = 1000, COLD_MS = 10, THROTTLE_MS_MAX = 30000 };
+enum { BYTES_MIN = 1024, PARTITION_BYTES = 1 << 20, SMALL_RESPONSE = 64 * 1024, PARTITIONS_PER_MS = 100 };
+enum { ABSENCE_MS_MIN = 4 * WAIT_MS };
+
+static struct mirror_copy *copy_of(struct list *link)
+{
+    return container_of(link, struct mirror_copy, link);
+}
+
+/* ---- COMPARE ---- */
+
+static bool is_uncompacted(const struct record_batch *batch)
+{
+    return batch->count == batch->last_offset_delta + 1 && !(batch->attributes & BATCH_DELETE_HORIZON);
+}
+
+/* Compaction, on either side, changes the records of a batch but not its place or its producer. */
+static bool is_same_batch(const struct record_batch *ours, const struct record_batch *theirs)
+{
+    if (ours->count == 0 && ours->producer_id < 0) /* It may only mark the end of a gap. */
+        return batch_next_offset(ours) == batch_next_offset(theirs);
+    return ours->base_offset == theirs->base_offset && ours->last_offset_delta == theirs->last_offset_delta &&
+           (theirs->leader_epoch < 0 || ours->leader_epoch == theirs->leader_epoch) &&
+           ours->producer_id == theirs->producer_id &&
+           (!is_uncompacted(ours) || !is_uncompacted(theirs) || ours->crc == theirs->crc);
+}
+
+/* false: the response is of no further use. */
+static bool compare(struct mirror_copy *copy, const struct records *records)
+{
+    struct plog *log = copy->partition->log;
+    struct record_batch ours, theirs;
+    struct buf bytes = {0};
+    if (batch_view(records->data, (size_t)records->size, &theirs) || !batch_crc_ok(&theirs) ||
+        batch_next_offset(&theirs) < log->end_offset)
+        return true; /* It stays in this step; what is wrong with the batch is told by the append. */
+    if (theirs.base_offset >= log->end_offset || log->start_offset == log->end_offset) {
+        copy->step = STEP_FETCH; /* One side has removed that batch. */
+        return true;
+    }
+    struct plog_want last = {log->end_offset - 1, log->end_offset, BATCH_HEADER, true, false};
+    enum err err = plog_read_into(log, &last, &bytes);
+    if (!err)
+        err = batch_view(bytes.data, bytes.size, &ours);
+    bool same = !err && (is_same_batch(&ours, &theirs) || has_bug(BUG_SOURCE_UNCHECKED));
+    buf_free(&bytes);
+    if (err)
+        copy_retry(copy, "cannot read the last batch of this replica: %s", err_text(err));
+    else if (!same)
+        copy_fail(
+            copy,
+            "the source has other records at offset %lld: it was truncated, or the topic was created again "
+            "there. Promote it with --force, or delete it here",
+            (long long)log->end_offset - 1);
+    else
+        copy->step = STEP_FETCH;
+    return same;
+}
+
+/* ---- FETCH ---- */
+
+/* A new leader goes by when its log was last written. */
+static int64_t absence_ms(const struct mirror_copy *copy)
+{
+    const struct plog *log = copy->partition->log;
+    struct file *file;
+    if (copy->fetched_ms != INT64_MIN)
+        return copier_now(copy->copier) - copy->fetched_ms;
+    if (segment_file(log->segments.items[plog_segment_at(log, log->end_offset - 1)], false, &file))
+        return INT64_MAX;
+    return env_wall(copy->copier->loop->env) - file->ops->changed_ms(file);
+}
+
+/* After delete.retention.ms the source may have removed tombstones and markers that were never copied. */
+static void note_absence(struct mirror_copy *copy, int64_t source_end)
+{
+    const struct plog *log = copy->partition->log;
+    if (log->config.compact && log->start_offset < log->end_offset) {
+        int64_t absence = absence_ms(copy);
+        if (absence > log->config.delete_retention_ms && absence > ABSENCE_MS_MIN)
+            copy->uncompacted_end = source_end;
+    }
+    copy->fetched_ms = copier_now(copy->copier);
+}
+
+/* false: it does not go on fetching. */
+static bool take_stop(struct mirror_copy *copy, const struct source_batches *batches)
+{
+    long long end = copy->partition->log->end_offset;
+    switch (batches->stop) {
+    case SOURCE_TAKEN: return true;
+    case SOURCE_NEW_EPOCH: copy_want_epoch(copy, batches->epoch); break;
+    case SOURCE_COMPACTED: copy_want_cut(copy, CUT_ALL, copy->source_start); break;
+    case SOURCE_CORRUPT: copy_retry(copy, "the source sent a corrupt batch at offset %lld", end); break;
+    case SOURCE_NOT_WRITTEN: copy_retry(copy, "cannot write the log: %s", err_text(batches->err)); break;
+    case SOURCE_OLD_FORMAT:
+        copy_fail(
+            copy,
+            "the source has records in message format v0 or v1 at offset %lld, which Cairn does not store. "
+            "Delete them there and resume the mirror, or copy this topic with MirrorMaker",
+            end);
+        break;
+    case SOURCE_OTHER_LOG:
+        copy_fail(copy,
+                  "the source's batch at offset %lld does not continue this log: the topic was truncated or "
+                  "created again there. Promote it with --force, or delete it here",
+                  end);
+        break;
+    }
+    return false;
+}
+
+static void take_records(struct mirror_copy *copy, const struct fetch_response_partition *answer)
+{
+    struct partition *partition = copy->partition;
+    int64_t end = partition->log->end_offset;
+    /* The frame is ours to change. */
+    struct source_batches batches = {.data = (uint8_t *)(uintptr_t)answer->records.data,
+                                     .size = answer->records.size > 0 ? (size_t)answer->records.size : 0,
+                                     .limit = answer->high_watermark};
+    if (batches.size && copy->step == STEP_COMPARE && !compare(copy, &answer->records))
+        return;
+    note_absence(copy, answer->high_watermark);
+    batches.uncompacted_end = copy->uncompacted_end;
+    if (copy->step == STEP_COMPARE)
+        batches.limit = 0;
+    if (batches.size)
+        mirrored_append(partition, &batches, copier_now(copy->copier));
+    if (answer->log_start_offset > copy->source_start)
+        copy->source_start = answer->log_start_offset;
+    copy_take_source_end(copy, answer->high_watermark);
+    if (batches.taken_size) {
+        __atomic_add_fetch(&copy->mirror->bytes_copied, batches.taken_size, __ATOMIC_RELAXED);
+        copy->window_end = end;
+        copy->lane->progress_ms = copy->fetched_ms;
+        list_unlink(&copy->link);
+        list_push(&copy->lane->copies, &copy->link);
+    }
+    if (!take_stop(copy, &batches))
+        return;
+    if (batches.size && !batches.taken_size && copy->step == STEP_COMPARE) {
+        copy_retry(copy, "the source sent no valid batch for offset %lld", (long long)end - 1);
+        return;
+    }
+    if (copy->step == STEP_FETCH)
+        mirrored_follow_start(partition, copy->source_start);
+    copy->backoff_ms = 0;
+    if (copy->problem)
+        copy_set_problem(copy, NULL);
+}
+
+static void take_partition(struct mirror_copy *copy, const struct fetch_response_partition *answer)
+{
+    copy->round = 0;
+    if (copy_is_stopped(copy) || copy->asked_end != copy->partition->log->end_offset)
+        return;
+    copy->out_of_range = answer->error_code == KE_OFFSET_OUT_OF_RANGE;
+    if (answer->error_code)
+        copy_retry_error(copy, "Fetch", answer->error_code);
+    else if (answer->diverging_epoch.epoch >= 0)
+        copy_retry(copy, "the source reports that its log differs from this one");
+    else if (answer->high_watermark < 0 || answer->log_start_offset > answer->high_watermark)
+        copy_retry(copy, "the source does not tell the offsets of the partition");
+    else
+        take_records(copy, answer);
+}
+
+/* Yields the bytes of its records. */
+static int64_t take_response(struct lane *lane, const struct fetch_response *response, int64_t *partitions)
+{
+    int64_t bytes = 0;
+    for (int32_t t = 0; t < response->topics.count; t++) {
+        const struct fetch_response_topic *topic = &response->topics.items[t];
+        *partitions += topic->partitions.count;
+        for (int32_t p = 0; p < topic->partitions.count; p++) {
+            const struct fetch_response_partition *answer = &topic->partitions.items[p];
+            struct mirror_copy *copy =
+                copy_find(lane->copier, lane->round, topic->topic, topic->topic_id, answer->partition_index);
+            bytes += answer->records.size > 0 ? answer->records.size : 0;
+            if (copy)
+                take_partition(copy, answer);
+        }
+    }
+    return bytes;
+}
+
+static void on_fetched(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct lane *lane = context;
+    struct mirror *mirror = lane->copier->mirror;
+    const struct fetch_response *response = body;
+    (void)arena;
+    if (lane->copier->closing)
+        return;
+    int64_t now = copier_now(lane->copier), partitions = 0, progress_ms = lane->progress_ms;
+    if (err || response->error_code) {
+        list_each_safe(&lane->copies, link)
+            if (copy_of(link)->round == lane->round && err)
+                copy_retry(copy_of(link), "%s", source_problem(lane->copier->source));
+            else if (copy_of(link)->round == lane->round)
+                copy_retry_error(copy_of(link), "Fetch", response->error_code);
+        lane_end_call(lane);
+        return;
+    }
+    lane->progress_ms = INT64_MIN;
+    int64_t bytes = take_response(lane, response, &partitions);
+    if (mirror->rate_limit >= 0)
+        shared_rate_take(&mirror->rate, (double)bytes, now);
+    lane->next_ms = now + (bytes < SMALL_RESPONSE ? partitions / PARTITIONS_PER_MS : 0);
+    if (lane->progress_ms == INT64_MIN) { /* A source that answers at once with nothing is not hammered. */
+        lane->progress_ms = progress_ms;
+        lane->next_ms += now - lane->asked_ms < HELD_WAIT_MS ? HELD_WAIT_MS : 0;
+    }
+    if (response->throttle_time_ms > 0)
+        lane->next_ms +=
+            response->throttle_time_ms < THROTTLE_MS_MAX ? response->throttle_time_ms : THROTTLE_MS_MAX;
+    lane_end_call(lane);
+}
+
+/* ---- requests ---- */
+
+/* A follower that has not fetched from this leader may still have to truncate. */
+static bool followers_keep_up(struct mirror_copy *copy)
+{
+    const struct isr *isr = &copy->partition->isr;
+    for (int32_t i = 0; i < isr->count; i++)
+        if ((isr->followers[i].member || copy->awaits_all) && isr->followers[i].end_offset < 0)
+            return false;
+    copy->awaits_all = false;
+    return isr->high_watermark >= copy->window_end || isr->high_watermark == copy->partition->log->end_offset;
+}
+
+static bool is_ready(struct mirror_copy *copy, int64_t now, bool *held)
+{
+    struct partition *partition = copy->partition;
+    if (copy->step < STEP_COMPARE || !copy_is_attached(copy) || copy_is_stopped(copy))
+        return false;
+    bool ready = followers_keep_up(copy) && !partition->dir->full &&
+                 !(copy->step == STEP_COMPARE && partition->log->start_offset < partition->log->end_offset &&
+                   partition_is_cold(partition, partition->log->end_offset - 1, BATCH_HEADER, now));
+    *held |= !ready;
+    return ready;
+}
+
+static int32_t request_bytes(const struct mirror *mirror)
+{
+    int64_t lanes = __atomic_load_n(&mirror->lane_count, __ATOMIC_RELAXED);
+    int64_t bytes = mirror->fetch_bytes / (lanes > 4 ? lanes : 4);
+    if (mirror->rate_limit >= 0 && mirror->rate_limit / 4 / (lanes > 1 ? lanes : 1) < bytes)
+        bytes = mirror->rate_limit / 4 / (lanes > 1 ? lanes : 1);
+    return (int32_t)(bytes > BYTES_MIN ? bytes : BYTES_MIN);
+}
+
+static void put_partition(struct mirror_copy *copy, struct fetch_request_partition *out, int32_t max_bytes)
+{
+    const struct plog *log = copy->partition->log;
+    bool compares = copy->step == STEP_COMPARE;
+    copy->asked_end = log->end_offset;
+    out->partition = copy->partition->index;
+    out->current_leader_epoch = copy->source_epoch;
+    out->fetch_offset = log->end_offset - compares;
+    out->last_fetched_epoch =
+        compares || copy->source_epoch < 0 || has_bug(BUG_SOURCE_UNCHECKED) ? -1 : epochs_last(&log->epochs);
+    out->partition_max_bytes = max_bytes;
+}
+
+/* Neighbours of one topic share an entry. Yields the highest version that can name them all. */
+static int16_t put_partitions(struct lane *lane, int32_t count, struct arena *arena,
+                              struct fetch_request *request)
+{
+    struct fetch_request_partition *next = wire_make(arena, &fetch_request_partition_schema, count);
+    struct fetch_request_topic *topic = NULL;
+    int32_t share =
+        request->max_bytes / count > PARTITION_BYTES ? request->max_bytes / count : PARTITION_BYTES;
+    int16_t version = FETCH_BY_ID;
+    wire_array(arena, &request->topics, fetch_request_topic, count);
+    request->topics.count = 0;
+    list_each(&lane->copies, link) {
+        struct mirror_copy *copy = copy_of(link);
+        if (copy->round != lane->round)
+            continue;
+        if (!topic || !str_is(topic->topic, copy->partition->topic)) {
+            topic = &request->topics.items[request->topics.count++];
+            topic->topic = arena_str(arena, str_of(copy->partition->topic));
+            topic->topic_id = copy->source_id;
+            topic->partitions.items = next;
+            topic->partitions.count = 0;
+        }
+        topic->partitions.count++;
+        put_partition(copy, next++, share < request->max_bytes ? share : request->max_bytes);
+        if (uuid_is_zero(copy->source_id))
+            version = FETCH_BY_NAME;
+    }
+    return version;
+}
+
+bool lane_fetch(struct lane *lane)
+{
+    const struct mirror *mirror = lane->copier->mirror;
+    int64_t now = copier_now(lane->copier);
+    int64_t throttled_ms = mirror->rate_limit >= 0 ? shared_rate_wait_ms(&mirror->rate, now) : 0;
+    int32_t count = 0;
+    bool held = false;
+    if (throttled_ms > 0) {
+        lane_wake(lane, now + throttled_ms);
+        return false;
+    }
+    list_each(&lane->copies, link)
+        if (is_ready(copy_of(link), now, &held)) {
+            copy_of(link)->round = lane->round;
+            count++;
+        }
+    /* One that is held would otherwise wait for the long poll of the others. */
+    int32_t wait_ms = !held ? WAIT_MS : now - lane->progress_ms < BUSY_MS ? HELD_WAIT_MS : WAIT_MS / 5;
+    if (count == 0) {
+        lane_wake(lane, now + (wait_ms > COLD_MS ? wait_ms : COLD_MS));
+        return false;
+    }
+    struct arena arena = {0};
+    struct fetch_request *request = wire_new(&arena, fetch_request);
+    request->max_wait_ms = wait_ms;
+    request->min_bytes = 1;
+    request->max_bytes = request_bytes(mirror);
+    int16_t version = put_partitions(lane, count, &arena, request);
+    lane->calls++;
+    lane->asked_ms = now;
+    source_call(lane->copier->source, lane->broker_id,
+                &(struct call){on_fetched, lane, API_FETCH, version, SOURCE_TIMEOUT_MS}, 4, &arena, request);
+    return true;
+}

@@ -1,0 +1,70 @@
+/*
+ * mirrored.h - a partition whose records come from another cluster.
+ *
+ * Its leader appends the source's batches as they are, and adds no epoch of its own to the log. So a follower
+ * may have a later epoch than a new leader, and a leader epoch does not tell who wrote a batch.
+ *
+ * INVARIANTS (mirrored_check). No batch has an epoch above the partition's leader epoch.
+ * THREAD: the partition's loop, unless said otherwise.
+ */
+#ifndef BROKER_REPLICA_MIRRORED_H
+#define BROKER_REPLICA_MIRRORED_H
+
+#include "broker/replica/partition.h"
+
+/* Takes its phase from the metadata, after its state has changed or its log was opened. Control loop. */
+void mirrored_take_phase(struct partition *partition);
+
+/* Like epochs_end_of(), but an epoch after the log's last one is known to end where the log does. */
+struct epoch_start mirrored_end_of_epoch(const struct partition *partition, int32_t epoch);
+
+/*
+ * For a follower. The leader sends from its file at the last moment, and may have truncated and refilled it
+ * by then, which the epochs do not show here. So a response that begins with a new epoch or after a gap
+ * counts only when the next request brings the same. true: this one does not count.
+ */
+bool mirrored_awaits_repeat(struct partition *partition, const uint8_t *data, size_t size);
+
+/* ---- for the leader ---- */
+
+enum source_stop {
+    SOURCE_TAKEN,       /* All whole batches were appended. */
+    SOURCE_NEW_EPOCH,   /* The next one has an epoch above the partition's. */
+    SOURCE_COMPACTED,   /* Records were removed below `uncompacted_end`. */
+    SOURCE_CORRUPT,     /* The CRC or the offsets of the next one are wrong. */
+    SOURCE_OLD_FORMAT,  /* It has message format v0 or v1. */
+    SOURCE_OTHER_LOG,   /* It overlaps this log's end, or its epoch is below the last one. */
+    SOURCE_NOT_WRITTEN, /* See `err`. */
+};
+
+struct source_batches {
+    uint8_t *data; /* The last batch may be cut short. One without an epoch gets that of the one before it. */
+    size_t size;
+    int64_t limit;           /* The source's high watermark. */
+    int64_t uncompacted_end; /* See SOURCE_COMPACTED; 0: gaps are fine everywhere. */
+    /* The result: */
+    enum source_stop stop;
+    int32_t epoch; /* Of SOURCE_NEW_EPOCH. */
+    enum err err;
+    size_t taken_size;
+};
+
+/* Batches that end at the log's end or before it are skipped. */
+void mirrored_append(struct partition *partition, struct source_batches *batches, int64_t now_ms);
+
+/* Moves the log start offset towards the source's, as far as the log is committed. */
+void mirrored_follow_start(struct partition *partition, int64_t source_start);
+
+/*
+ * Cuts the log back to `offset`, committed or not; with `restart` all of it goes, and it continues there. The
+ * followers do the same at their next fetch. Control loop, after mirrored_prepare_cut() and a checkpoint.
+ */
+void mirrored_prepare_cut(struct partition *partition, int64_t offset, bool restart);
+NODISCARD enum err mirrored_cut(struct partition *partition, int64_t offset, bool restart);
+
+/* Appends an abort marker for the oldest open transaction of a detached partition. Yields Kafka's error. */
+int16_t mirrored_abort_txn(struct partition *partition);
+
+void mirrored_check(const struct partition *partition);
+
+#endif

@@ -1,0 +1,50 @@
+/*
+ * plog_promotion.c - a log that was mirrored forgets the source's producers when it gets its own.
+ *
+ * WHY. Both clusters count producer ids from 0, so a new record could pass for a duplicate of a mirrored one.
+ * The ids cannot be rewritten, because the CRC covers them. So all producers are forgotten before the first
+ * batch of config.promoted_epoch or later, on append and in replay. No transaction is open there.
+ *
+ * That epoch is in the metadata, which a node reads after it has opened its logs. Until then the state of the
+ * producers is provisional, and no snapshot is made of it.
+ */
+#include "common/bugs.h"
+#include "storage/plog.h"
+
+void plog_cross_promotion(const struct plog *log, struct producers *producers, int32_t epoch, int64_t offset)
+{
+    int32_t promoted = log->config.promoted_epoch;
+    if (!promoted || epoch < promoted || epochs_at(&log->epochs, offset - 1) >= promoted ||
+        has_bug(BUG_SOURCE_PRODUCERS))
+        return;
+    struct producer *producer;
+    /* Where the records before `offset` are deleted, their epoch is unknown and may be a later one. */
+    for (size_t at = 0; map_next(&producers->by_id, &at, &producer);)
+        if (producer->txn_first_offset < 0)
+            mem_free(map_remove_int(&producers->by_id, producer->id));
+    producers->forgotten_end = 0;
+}
+
+enum err plog_set_promotion(struct plog *log, int32_t epoch)
+{
+    bool is_news = epoch != log->config.promoted_epoch;
+    log->config.promoted_epoch = epoch;
+    /* Did the replay at the start pass the promotion? */
+    if (is_news && epochs_at(&log->epochs, log->end_offset - 1) >= epoch &&
+        epochs_at(&log->epochs, log->producers.from - 1) < epoch && log->producers.from < log->end_offset) {
+        struct producers producers = {.ends_known = true};
+        enum err err = plog_replay_producers(log, log->end_offset, INT64_MAX, &producers);
+        if (err) {
+            producers_clear(&producers);
+            log->config.promoted_epoch = 0;
+            return err;
+        }
+        producers.ends_known = false;
+        for (size_t i = 0; i < log->producers.unreplicated.count; i++)
+            vec_push(&producers.unreplicated, log->producers.unreplicated.items[i]);
+        producers_clear(&log->producers);
+        log->producers = producers;
+    }
+    log->producers_provisional = false;
+    return OK;
+}
