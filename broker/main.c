@@ -11,6 +11,10 @@
 
 #define OF_WHAT "[--topic NAME]... [--group NAME]... [--transaction ID]... [--cluster] [--prefix]"
 
+#define MIRROR_SETTINGS                                                                               \
+    "NAME [--source HOST:PORT] [--source-config FILE] [--topics REGEX] [--throttle BYTES] [--config " \
+    "KEY=VALUE]... [--wait SECONDS]"
+
 const struct command commands[] = {
     {"server", NULL, "FILE [--override KEY=VALUE]...",
      "Run a broker, a controller or both, configured by the properties file FILE"},
@@ -90,6 +94,22 @@ const struct command commands[] = {
      "Plan a partition reassignment that balances the brokers; --execute runs it, --cancel cancels it;\n"
      "      --exclude-broker moves all replicas off a broker; --throttle limits replication in bytes per "
      "second"},
+    {"mirror create", cli_mirror_create, MIRROR_SETTINGS,
+     "Copy topics, configs, ACLs and group offsets from the Kafka or Cairn cluster at --source, at the same\n"
+     "      offsets; FILE is a client.properties for it; --throttle limits each broker in bytes per second"},
+    {"mirror alter", cli_mirror_alter, MIRROR_SETTINGS " [--unset KEY]...",
+     "Change a mirror's settings, which docs/mirroring.md lists; FILE replaces all its security settings"},
+    {"mirror list", cli_mirror_list, "", "List mirrors with their state and total lag"},
+    {"mirror describe", cli_mirror_describe, "[NAME]",
+     "Show a mirror's settings and problems, and each partition's lag in records and in seconds"},
+    {"mirror pause", cli_mirror_pause, "NAME", "Stop copying; the topics stay read-only"},
+    {"mirror resume", cli_mirror_resume, "NAME", "Continue a paused mirror, and retry its failed partitions"},
+    {"mirror promote", cli_mirror_promote, "NAME [TOPIC...] [--force] [--deny-writes] [--timeout SECONDS]",
+     "Copy up to the source's end, then open the topics for producers; --force does not wait for the "
+     "source;\n"
+     "      --deny-writes first adds an ACL at the source that stops its producers"},
+    {"mirror delete", cli_mirror_delete, "NAME [--force] [--timeout SECONDS]",
+     "Delete a mirror and keep its promoted topics; --force first promotes the others by force"},
     {"cluster describe", cli_cluster_describe, "", "Show the brokers and the version that each one runs"},
     {"quorum describe", cli_quorum_describe, "",
      "Show the voters and observers of the metadata quorum, and their lag"},

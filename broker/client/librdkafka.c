@@ -143,3 +143,11 @@ const char *librdkafka_mechanism(const struct librdkafka_keys *keys)
 {
     return value_of(keys, "sasl.mechanisms");
 }
+
+void librdkafka_free(struct librdkafka_keys *keys)
+{
+    char *value;
+    for (size_t at = 0; map_next(&keys->values, &at, &value);)
+        mem_free(value);
+    map_free(&keys->values);
+}

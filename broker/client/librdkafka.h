@@ -15,6 +15,7 @@ struct librdkafka_keys { /* All zero at first. */
 
 bool librdkafka_knows(const char *name);
 void librdkafka_take(struct librdkafka_keys *keys, const char *name, const char *value);
+void librdkafka_free(struct librdkafka_keys *keys);
 
 /* Fills in the trust store and the key store, where `config` has none. */
 NODISCARD enum err librdkafka_apply_tls(const struct librdkafka_keys *keys, struct config *config,

@@ -115,7 +115,7 @@ static int16_t check_settings(const struct alteration *self)
         const struct alter_mirror_request_config *config = &self->request->configs.items[i];
         const struct mirror_option *option = mirror_option(config->name);
         if (!option)
-            buf_printf(&why, "a mirror has no setting %.*s; `cairn mirror --help` says where they are listed",
+            buf_printf(&why, "a mirror has no setting %.*s; docs/mirroring.md lists the settings",
                        config->name.size < 200 ? config->name.size : 200, config->name.data);
         else if (config->value.size >= 0)
             mirror_option_check(option, config->value, &why);

@@ -1,0 +1,204 @@
+/* mirror_promote.c - `cairn mirror promote|delete`. The brokers do the promotion; the command only waits. */
+#include "broker/cli/cli.h"
+#include "broker/cli/mirror_view.h"
+#include "broker/cli/table.h"
+#include "broker/client/cluster.h"
+#include "broker/client/terminal.h"
+
+#include <stdio.h>
+
+enum { TIMEOUT_SECONDS = 300, TIMEOUT_SECONDS_MAX = 7 * 86400, REPORT_FIRST_MS = 1000, REPORT_MS = 5000 };
+
+struct promotion {
+    struct client *client;
+    struct alter_mirror_request request;
+    struct map topics; /* Those that it promotes, as keys. */
+    struct mirror_view view;
+    struct arena arena;
+    int64_t timeout_ms;
+};
+
+static bool covers(const struct promotion *self, const struct describe_mirrors_response_topic *topic)
+{
+    return map_get_str(&self->topics, topic->name) != NULL;
+}
+
+static struct str describe_wait(const struct viewed_partition *partition, struct arena *arena)
+{
+    if (viewed_problem(partition).size > 0)
+        return viewed_problem(partition);
+    if (!viewed_has_lag(partition))
+        return STR("the source has not told its end offset");
+    if (partition->status->lag_records > 0)
+        return arena_printf(arena, "%lld records are not copied yet; stop the producers at the source",
+                            (long long)partition->status->lag_records);
+    if (!partition->status->settled)
+        return STR("a transaction is open, or the replicas here have not caught up");
+    return STR_NULL;
+}
+
+/* Null: all topics are promoted. */
+static struct str find_wait(struct promotion *self)
+{
+    struct arena *arena = &self->view.arena;
+    if (!self->view.mirrors.count)
+        return STR("no broker describes the mirror");
+    const struct viewed_mirror *mirror = &self->view.mirrors.items[0];
+    struct str reason = STR_NULL;
+    int32_t waiting = 0;
+    for (int32_t i = 0; i < mirror->partition_count; i++) {
+        const struct viewed_partition *partition = &mirror->partitions[i];
+        /* A leader that still reports it has not learnt of the promotion, and refuses producers. */
+        if (!covers(self, partition->topic) || (viewed_is_promoted(partition) && !partition->status))
+            continue;
+        waiting++;
+        struct str own = reason.size < 0 ? describe_wait(partition, arena) : STR_NULL;
+        if (own.size > 0)
+            reason = arena_printf(arena, "%.*s-%d: %.*s", STR_ARG(partition->topic->name), partition->index,
+                                  STR_ARG(own));
+    }
+    if (reason.size < 0 && mirror->about->problems.count > 0)
+        reason = mirror->about->problems.items[0];
+    if (reason.size < 0)
+        reason = STR("checking that the source's end offsets stay the same, and copying group offsets");
+    return waiting ? arena_printf(arena, "%d partition%s; %.*s", waiting, waiting == 1 ? "" : "s",
+                                  STR_ARG(reason))
+                   : STR_NULL;
+}
+
+static bool await_promotion(struct promotion *self)
+{
+    const char *name = self->request.name.data;
+    int64_t begin = client_now(self->client), report_ms = begin + REPORT_FIRST_MS;
+    for (;; cluster_pause(self->client, MIRROR_POLL_MS)) {
+        mirror_view_load(&self->view, self->client, name);
+        if (client_complain("the promotion goes on, but cannot be watched", STR(""), self->view.error,
+                            STR_NULL))
+            return false;
+        struct str wait = find_wait(self);
+        int64_t now = client_now(self->client);
+        if (wait.size < 0)
+            return true;
+        if (now - begin >= self->timeout_ms) {
+            fprintf(stderr,
+                    "cairn: timed out waiting for %.*s\ncairn: the promotion goes on in the brokers. `cairn "
+                    "mirror describe %s` shows it%s\n",
+                    TERMINAL_ARG(wait), name,
+                    self->request.force ? "" : "; --force ends it without the records that are not copied");
+            return false;
+        }
+        if (now >= report_ms) {
+            fprintf(stderr, "Waiting for %.*s\n", TERMINAL_ARG(wait));
+            report_ms = now + REPORT_MS;
+        }
+    }
+}
+
+static int32_t warn_of(struct promotion *self, const struct describe_mirrors_response_topic *topic,
+                       enum mirror_note kind)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < topic->notes.count; i++) {
+        const struct describe_mirrors_response_note *note = &topic->notes.items[i];
+        if (!str_is(note->kind, mirror_note_name(kind)))
+            continue;
+        struct str words = mirror_note_explain(note, &self->arena);
+        fprintf(stderr, "cairn: warning: %.*s-%d: %.*s\n", TERMINAL_ARG(topic->name), note->partition,
+                TERMINAL_ARG(words));
+        count++;
+    }
+    return count;
+}
+
+/* The counts are of partitions. */
+static void report(struct promotion *self, struct table *table)
+{
+    const struct describe_mirrors_response_mirror *about =
+        self->view.mirrors.count ? self->view.mirrors.items[0].about : NULL;
+    for (int32_t i = 0; about && i < about->topics.count; i++) {
+        const struct describe_mirrors_response_topic *topic = &about->topics.items[i];
+        if (!covers(self, topic))
+            continue;
+        table_text(table, topic->name);
+        table_text(table, topic->state);
+        table_int(table, topic->partition_count);
+        table_int(table, warn_of(self, topic, NOTE_MISSING));
+        table_int(table, warn_of(self, topic, NOTE_ABORTED));
+        warn_of(self, topic, NOTE_GAP);
+    }
+}
+
+static bool promote(struct promotion *self, struct table *table)
+{
+    const struct alter_mirror_response *response = mirror_change(self->client, &self->request, &self->arena);
+    if (!response)
+        return false;
+    for (int32_t i = 0; i < response->topics.count; i++)
+        map_put_str(&self->topics, response->topics.items[i], self);
+    bool done = await_promotion(self);
+    report(self, table);
+    if (done && self->request.force)
+        fprintf(stderr, "cairn: warning: a forced promotion does not wait for the source, so records and "
+                        "group offsets that were written there last may be missing\n");
+    return done;
+}
+
+static struct promotion promotion_open(const struct args *args)
+{
+    int64_t timeout_ms = 1000 * arg_int(args, "--timeout", TIMEOUT_SECONDS, 0, TIMEOUT_SECONDS_MAX);
+    return (struct promotion){.client = mirror_client_open(args),
+                              .request = {.name = str_of(arg_operand(args, &(int){0})),
+                                          .action = MIRROR_PROMOTE,
+                                          .force = arg_flag(args, "--force"),
+                                          .deny_writes = arg_flag(args, "--deny-writes")},
+                              .timeout_ms = timeout_ms};
+}
+
+static void promotion_close(struct promotion *self)
+{
+    map_free(&self->topics);
+    mirror_view_free(&self->view);
+    arena_free(&self->arena);
+    client_close(self->client);
+}
+
+#define PROMOTED_COLUMNS "topic state partitions with_missing_records with_aborted_transactions"
+
+int cli_mirror_promote(const struct args *args)
+{
+    if (arg_flag(args, "--force") && arg_flag(args, "--deny-writes")) {
+        fprintf(stderr,
+                "cairn: --deny-writes cannot be used with --force, which does not wait for the source\n");
+        return 2;
+    }
+    struct promotion self = promotion_open(args);
+    struct table table = table_of(args, PROMOTED_COLUMNS);
+    int at = 0;
+    self.request.topics.items = arena_alloc(&self.arena, (size_t)args->argc * sizeof(struct str));
+    arg_operand(args, &at);
+    for (const char *topic; (topic = arg_operand(args, &at));)
+        self.request.topics.items[self.request.topics.count++] = str_of(topic);
+    bool done = promote(&self, &table);
+    if (done || table.cells.count)
+        table_print(&table);
+    promotion_close(&self);
+    return !done;
+}
+
+int cli_mirror_delete(const struct args *args)
+{
+    struct promotion self = promotion_open(args);
+    struct table promoted = table_of(args, PROMOTED_COLUMNS), table = table_of(args, "name");
+    bool done = !self.request.force || promote(&self, &promoted);
+    struct alter_mirror_request request = {.name = self.request.name, .action = MIRROR_DELETE};
+    if (!done && promoted.cells.count)
+        fprintf(stderr, "cairn: the mirror is not deleted; run this command again\n");
+    done = done && mirror_change(self.client, &request, &self.arena);
+    promoted.json = false; /* Frees it without printing. */
+    table_print_if_json(&promoted);
+    if (done)
+        table_text(&table, request.name);
+    table_print_if_json(&table);
+    promotion_close(&self);
+    return !done;
+}
