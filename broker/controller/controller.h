@@ -200,6 +200,11 @@ void controller_delete_topics(struct controller *controller, const struct delete
 void controller_create_partitions(struct controller *controller,
                                   const struct create_partitions_request *request, struct arena *arena,
                                   struct create_partitions_response *response);
+/* One topic of such a request, without authorization, and also if it is mirrored. */
+int16_t controller_add_partitions(struct controller *controller,
+                                  const struct create_partitions_request *request,
+                                  const struct create_partitions_request_topic *asked, struct arena *arena,
+                                  struct str *message);
 struct placement {
     int32_t first, partitions; /* Which partitions of a topic. */
     int32_t replicas;          /* Of each; not more than there are brokers. */

@@ -109,7 +109,6 @@ void controller_update_mirror(struct controller *controller, const struct update
 {
     const struct meta_broker *broker = image_broker(controller->image, request->broker_id);
     const struct config_set *mirror = image_mirror(controller->image, request->name);
-    (void)arena;
     if (!broker || broker->epoch != request->broker_epoch)
         response->error_code = KE_STALE_BROKER_EPOCH;
     else if (!mirror || !uuid_eq(mirror_id(mirror), request->mirror_id))
@@ -118,6 +117,7 @@ void controller_update_mirror(struct controller *controller, const struct update
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
     if (response->error_code)
         return;
+    controller_sync_mirror(controller, request, arena, response);
     /* What does not fit into this batch is sent again. */
     for (int32_t i = 0; i < request->partitions.count && !controller_is_full(controller); i++)
         take_report(controller, request, &request->partitions.items[i]);
@@ -125,4 +125,5 @@ void controller_update_mirror(struct controller *controller, const struct update
         detach(controller, request->name, request->detach.items[i]);
     for (int32_t i = 0; i < request->open.count && !controller_is_full(controller); i++)
         open_topic(controller, request->name, request->open.items[i]);
+    response->metadata_offset = controller->image->next_offset;
 }

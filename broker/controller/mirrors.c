@@ -217,7 +217,7 @@ static int16_t pause_or_resume(const struct alteration *self, const struct confi
 static void promote_topic(const struct alteration *self, struct str name)
 {
     struct mirrored_topic topic = image_mirrored_topic(self->controller->image, name);
-    if (topic.detached_epoch)
+    if (topic.promoted_epoch) /* A detached one can still be forced: the source may have died since. */
         return;
     controller_set_mirror_key(self->controller, RESOURCE_MIRROR_TOPIC, name, STR(MIRRORED_KEY_PROMOTE),
                               self->request->force || topic.forced ? STR("forced") : STR("planned"));

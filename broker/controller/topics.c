@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/metadata/mirrors.h"
+
 /* What one request creates has to fit into one piece of the metadata log, and into memory. */
 enum { PARTITIONS_PER_REQUEST_MAX = 10000 };
 enum { FILE_NAME_MAX = 255 };
@@ -446,13 +448,12 @@ void controller_delete_topics(struct controller *controller, const struct delete
     map_free(&deletions.ids);
 }
 
-static int16_t add_partitions(struct controller *controller, const struct create_partitions_request *request,
-                              const struct create_partitions_request_topic *asked, struct arena *arena,
-                              struct str *message)
+int16_t controller_add_partitions(struct controller *controller,
+                                  const struct create_partitions_request *request,
+                                  const struct create_partitions_request_topic *asked, struct arena *arena,
+                                  struct str *message)
 {
     const struct topic *topic = image_topic(controller->image, asked->name);
-    if (!controller_may(controller, ACL_ALTER, ACL_TOPIC, asked->name))
-        return KE_TOPIC_AUTHORIZATION_FAILED;
     if (!topic)
         return refuse(message, KE_UNKNOWN_TOPIC_OR_PARTITION,
                       STR("This server does not host this topic-partition."));
@@ -505,6 +506,21 @@ static int16_t add_partitions(struct controller *controller, const struct create
     for (int32_t i = 0; i < more && !request->validate_only; i++)
         decide_partition(controller, id, old + i, &placed[i]);
     return KE_NONE;
+}
+
+static int16_t add_partitions(struct controller *controller, const struct create_partitions_request *request,
+                              const struct create_partitions_request_topic *asked, struct arena *arena,
+                              struct str *message)
+{
+    if (!controller_may(controller, ACL_ALTER, ACL_TOPIC, asked->name))
+        return KE_TOPIC_AUTHORIZATION_FAILED;
+    struct mirrored_topic mirrored = {0};
+    if (image_topic(controller->image, asked->name))
+        mirrored = image_mirrored_topic(controller->image, asked->name);
+    if (mirrored_is_read_only(&mirrored))
+        return refuse(message, KE_POLICY_VIOLATION,
+                      STR("The topic is mirrored. Add the partitions at the source, or promote it first."));
+    return controller_add_partitions(controller, request, asked, arena, message);
 }
 
 void controller_create_partitions(struct controller *controller,

@@ -81,6 +81,13 @@ int32_t mirror_sync_broker(const struct image *image)
     return lowest;
 }
 
+void mirror_acl_key(const struct acl *acl, struct buf *key)
+{
+    buf_printf(key, "%d %d %d %d %d:%.*s %d:%.*s %.*s", acl->resource, acl->pattern, acl->operation,
+               acl->permission, acl->name.size, STR_ARG(acl->name), acl->principal.size,
+               STR_ARG(acl->principal), STR_ARG(acl->host));
+}
+
 /* ---- topics ---- */
 
 struct mirrored_topic image_mirrored_topic(const struct image *image, struct str topic)

@@ -80,6 +80,9 @@ enum mirror_state mirror_state(const struct config_set *mirror);
 /* The broker that copies topics, configs, ACLs and group offsets, and drives promotions; -1: none is up. */
 int32_t mirror_sync_broker(const struct image *image);
 
+/* Appends the key under which RESOURCE_MIRROR_ACL lists an ACL that the mirror has made. */
+void mirror_acl_key(const struct acl *acl, struct buf *key);
+
 /* ---- topics ---- */
 
 struct mirrored_topic {

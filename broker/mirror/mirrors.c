@@ -2,6 +2,7 @@
 #include "broker/mirror/mirrors.h"
 
 #include "broker/mirror/copy.h"
+#include "broker/mirror/sync.h"
 #include "broker/replica/ownership.h"
 
 enum { TASKS_MS = 100 }; /* Between passes, while some task is left. */
@@ -48,6 +49,7 @@ static struct mirror_copy *copy_of(struct list *link)
 
 static void disconnect(struct mirror *mirror)
 {
+    sync_disconnect(mirror);
     for (size_t number = 0; number < countof(mirror->copiers); number++)
         if (mirror->copiers[number])
             copier_free(mirror->copiers[number]);
@@ -61,6 +63,7 @@ static void mirror_free(struct mirror *mirror)
     list_each_safe(&mirror->copies, link)
         copy_free(copy_of(link));
     disconnect(mirror);
+    sync_free(mirror);
     map_remove_str(&mirror->mirrors->by_name, str_of(mirror->name));
     buf_free(&mirror->connection);
     mem_free(mirror->name);
@@ -157,6 +160,7 @@ static void review_mirrors(struct mirrors *mirrors)
         mirror = map_get_str(&mirrors->by_name, str_of(set->name));
         mirror = mirror ? mirror : mirror_new(mirrors, set);
         mirror_configure(mirror, set);
+        sync_review(mirror, set);
         for (size_t next = 0; (topic = image_next_mirrored(image, str_of(set->name), &next));)
             review_topic(mirror, topic);
     }
@@ -213,6 +217,8 @@ void mirrors_check(const struct mirrors *mirrors)
 {
     struct mirror *mirror;
     verify(mirrors->reports >= 0);
+    for (size_t at = 0; map_next(&mirrors->by_name, &at, &mirror);)
+        sync_check(mirror);
     for (size_t at = 0; map_next(&mirrors->by_name, &at, &mirror);)
         list_each(&mirror->copies, link) {
             const struct mirror_copy *copy = copy_of(link);

@@ -21,6 +21,7 @@
 
 struct copier;
 struct quorum;
+struct sync;
 
 struct mirror {
     struct mirrors *mirrors;
@@ -28,6 +29,7 @@ struct mirror {
     struct uuid id;
     struct buf connection; /* The settings that `access` was made from. */
     struct source_access *access;
+    struct sync *sync; /* NULL: this is not the sync broker. Only the control loop uses it. */
     bool paused, may_truncate;
     int64_t rate_limit, fetch_bytes; /* The first is -1 without a limit. */
     struct shared_rate rate;
@@ -57,6 +59,15 @@ void mirrors_refresh(struct mirrors *mirrors); /* Any of the metadata may have c
 void mirrors_on_role(struct mirrors *mirrors, struct partition *partition);
 void mirrors_close(struct mirrors *mirrors); /* While the loops are still there. */
 void mirrors_check(const struct mirrors *mirrors);
+
+/* ---- sync.c, for the control loop. Only the broker that mirror_sync_broker() names has anything to say.
+ * ---- */
+
+/* Topics, configs, offsets and ACLs were all copied once, since the start or the last change of settings. */
+bool mirror_is_synced(const struct mirror *mirror);
+/* What keeps any of them or a promotion from going on. Yields how many texts there are; they are in `arena`.
+ */
+int32_t mirror_problems(const struct mirror *mirror, struct arena *arena, struct str **texts);
 
 /* ---- status.c, for the control loop ---- */
 

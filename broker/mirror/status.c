@@ -71,6 +71,16 @@ static void put_notes(const struct mirrored_topic *mirrored, struct arena *arena
         }
 }
 
+/* Where the source's records end: the abort markers of a promotion come after them. */
+static int64_t copied_end(const struct partition *partition, const struct mirrored_topic *mirrored)
+{
+    const struct plog *log = partition->log;
+    for (size_t i = 0; mirrored->detached_epoch && i < log->epochs.list.count; i++)
+        if (log->epochs.list.items[i].epoch >= mirrored->detached_epoch)
+            return log->epochs.list.items[i].offset;
+    return log->end_offset;
+}
+
 static void put_topic(const struct mirrors *mirrors, const struct topic *topic, struct arena *arena,
                       struct describe_mirrors_response_topic *out)
 {
@@ -87,20 +97,21 @@ static void put_topic(const struct mirrors *mirrors, const struct topic *topic, 
         struct copy_status status;
         if (!partition || !mirror_status(mirrors, partition, &status))
             continue;
-        out->partitions.items[out->partitions.count++] =
-            (struct describe_mirrors_response_partition){.index = i,
-                                                         .state = str_of(mirror_state_name(status.state)),
-                                                         .problem = str_of(status.problem),
-                                                         .leader_epoch = partition->state.leader_epoch,
-                                                         .last_epoch = epochs_last(&partition->log->epochs),
-                                                         .start_offset = partition->log->start_offset,
-                                                         .end_offset = partition->log->end_offset,
-                                                         .high_watermark = partition->isr.high_watermark,
-                                                         .source_end_offset = status.source_end,
-                                                         .lag_records = status.lag_records,
-                                                         .lag_ms = status.lag_ms,
-                                                         .verified = status.verified,
-                                                         .settled = status.settled};
+        out->partitions.items[out->partitions.count++] = (struct describe_mirrors_response_partition){
+            .index = i,
+            .state = str_of(mirror_state_name(status.state)),
+            .problem = str_of(status.problem),
+            .leader_epoch = partition->state.leader_epoch,
+            .last_epoch = epochs_last(&partition->log->epochs),
+            .start_offset = partition->log->start_offset,
+            .end_offset = partition->log->end_offset,
+            .high_watermark = partition->isr.high_watermark,
+            .source_end_offset = status.source_end,
+            .lag_records = status.lag_records,
+            .lag_ms = status.lag_ms,
+            .verified = status.verified,
+            .settled = status.settled,
+            .copied_end_offset = copied_end(partition, &mirrored)};
     }
 }
 
@@ -129,6 +140,11 @@ static void put_mirror(const struct mirrors *mirrors, const struct config_set *s
     out->state = str_of(mirror_state_name(mirror_state(set)));
     out->source_cluster_id = str_of(map_get_str(&set->values, STR(MIRROR_KEY_CLUSTER)));
     out->sync_broker_id = mirror_sync_broker(image);
+    const struct mirror *mirror = map_get_str(&mirrors->by_name, out->name);
+    if (mirror && uuid_eq(mirror->id, mirror_id(set))) {
+        out->synced = mirror_is_synced(mirror);
+        out->problems.count = mirror_problems(mirror, arena, &out->problems.items);
+    }
     put_configs(set, arena, out);
     for (size_t at = 0; image_next_mirrored(image, out->name, &at);)
         count++;
