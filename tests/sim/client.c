@@ -3,6 +3,7 @@
 
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
+#include "tests/sim/mirror.h"
 
 #include <stdio.h>
 
@@ -117,6 +118,11 @@ const struct role *client_role(const struct machine *machine)
 {
     const struct plan *plan = &machine->world->plan;
     int client = machine->number - plan->nodes;
+    int before_source = plan->clients - plan->source_brokers - client;
+    if (plan->source_brokers && before_source < 2)
+        return before_source < 0 ? &source_broker_role
+               : before_source   ? &mirror_admin_role
+                                 : &mirror_writer_role;
     if (client > plan->clients - plan->takers)
         return &taker_role;
     return client <= plan->producers                       ? &writer_role

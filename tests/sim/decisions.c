@@ -63,6 +63,15 @@ static void check_epochs(const struct step *step)
     if (next->partition_epoch != old->partition_epoch + 1)
         world_fail(step->decisions->world, "P8", "%s: partition epoch %d follows on %d", step->name,
                    next->partition_epoch, old->partition_epoch);
+    /* The epoch of a mirrored partition overtakes the source's, and a promotion gives one to a whole topic.
+     */
+    const struct image *image = step->decisions->image;
+    struct mirrored_topic mirrored =
+        image_mirrored_topic(image, str_of(image_topic_by_id(image, next->topic_id)->name));
+    bool may_jump =
+        mirrored.set && (!mirrored.promoted_epoch || next->leader_epoch == mirrored.promoted_epoch);
+    if (rise > 1 && may_jump && next->leader == old->leader)
+        return;
     if (rise != 1 && (rise != 0 || next->leader != old->leader))
         world_fail(step->decisions->world, "P8", "%s: leader %d in epoch %d follows on leader %d in epoch %d",
                    step->name, next->leader, next->leader_epoch, old->leader, old->leader_epoch);

@@ -3,6 +3,7 @@
  * nodes must have the same metadata (R6) and all replicas the same bytes (P10).
  */
 #include "tests/sim/broker.h"
+#include "tests/sim/mirror.h"
 #include "tests/sim/truth.h"
 
 #include "common/crc32c.h"
@@ -86,7 +87,8 @@ static void compare_replica(struct world *world, const struct machine *machine,
     log_walk_init(&walk, machine, partition->log, partition->log->start_offset);
     for (int64_t next = partition->log->start_offset; log_walk_next(&walk);
          next = batch_next_offset(&walk.batch))
-        truth_read(world, place, next, &walk.batch, machine->host);
+        if (walk.batch.leader_epoch >= mirror_own_epoch(world, partition->topic))
+            truth_read(world, place, next, &walk.batch, machine->host);
 }
 
 static void describe_followers(struct world *world, const struct topic *topic,

@@ -472,15 +472,14 @@ static int report(const struct pool *pool)
 
 static int run_swarm(struct pool *pool, int limit)
 {
-    struct trial next = {.seed = (uint64_t)time(NULL) * 1000, .scenario = -1}, trial;
+    uint64_t next = (uint64_t)time(NULL) * 1000;
+    struct trial trial;
     struct result result;
     for (double start = seconds(); seconds() - start < limit || pool->busy;) {
-        if (pool->busy < pool->cores && seconds() - start < limit) {
-            pool_start(pool, &next, false);
-            next.seed++;
-        } else {
+        if (pool->busy < pool->cores && seconds() - start < limit)
+            pool_start(pool, &(struct trial){.seed = plan_seed(next++, NULL), .scenario = -1}, false);
+        else
             pool_wait(pool, &trial, &result);
-        }
     }
     return report(pool);
 }
@@ -494,7 +493,8 @@ static uint64_t run_first(struct pool *pool, uint64_t count, const char *hunted)
     for (;;) {
         if (next.seed <= count && !found && pool->busy < pool->cores) {
             if (!hunted || plan_may_break(next.seed, hunted))
-                pool_start(pool, &next, false);
+                pool_start(pool, &(struct trial){.seed = plan_seed(next.seed, hunted), .scenario = -1},
+                           false);
             next.seed++;
         } else if (!pool->busy) {
             return found;
@@ -530,7 +530,8 @@ static int run_hunt(struct pool *pool, uint64_t count, const char *invariant)
         return hunt_untold(pool);
     uint64_t seed = run_first(pool, count, invariant);
     if (seed)
-        printf("%s found by seed %llu\n", invariant, (unsigned long long)seed);
+        printf("%s found by seed %s%llu\n", invariant, seed & SEED_MIRROR ? "m" : "",
+               (unsigned long long)(seed & ~SEED_MIRROR));
     else
         printf("%s not found by %d seeds, of which %d failed in other ways\n", invariant,
                pool->passed + pool->failed, pool->failed);

@@ -276,6 +276,30 @@ void plan_draw(struct plan *plan, struct prng *prng)
     draw_truncation(plan, *prng);
 }
 
+/* The other load shrinks to one topic with one producer and one reader. */
+void plan_add_mirror(struct plan *plan, struct prng *prng)
+{
+    plan->groups = plan->members = plan->copiers = plan->takers = 0;
+    plan->streams = plan->counts = false;
+    plan->topics = plan->partitions = plan->producers = plan->readers = 1;
+    plan->pause_ms = 300;
+    plan->truncation_seed = 0;
+    plan->source_brokers = (int)PICK(1, 2, 3);
+    plan->clients = 5 + plan->source_brokers; /* With two admin clients and the mirror's producers. */
+    plan->compact = !plan->trim && prng_below(prng, 2);
+    plan->admin = prng_below(prng, 2);
+    plan->chaos_ms = (int)PICK(20000, 40000);
+    plan->fault_ms = (int)PICK(300, 300, 1000);
+}
+
+/* make swarm MIRRORS=1 gives every seed a mirror. */
+uint64_t plan_seed(uint64_t number, const char *hunted)
+{
+    const char *forced = getenv("MIRRORS");
+    bool mirrors = hunted ? *hunted == 'L' : forced && *forced ? *forced != '0' : number % 6 == 0;
+    return mirrors ? number | SEED_MIRROR : number;
+}
+
 const char *plan_topic(int i)
 {
     static const char *const names[TOPICS_MAX] = {"t0", "t1", "t2", "t3"};
@@ -322,6 +346,8 @@ void plan_print(const struct plan *plan, struct buf *out)
         buf_printf(out, "; compacted with %d keys every %d ms", plan->keys, plan->cleaner_ms);
     if (plan->cold_percent)
         buf_printf(out, "; %d %% cold", plan->cold_percent);
+    if (plan->source_brokers)
+        buf_printf(out, "; mirrors from %d brokers", plan->source_brokers);
     if (plan->late_seed)
         buf_printf(out, "; late requests");
     if (plan->uneven)

@@ -94,12 +94,20 @@ struct plan {
     bool reregisters;         /* The run ends with late_reregister(). */
     uint64_t truncation_seed; /* Of the random stream of truncation.h; 0: that is left out. */
 
+    int source_brokers; /* Of the cluster that is mirrored, the last machines; 0: there is none. */
+
     int chaos_ms; /* How long things go wrong... */
     int fault_ms; /* ...and how often, on average; 0: never by chance. */
     bool faults[FAULT_COUNT];
 };
 
+/* A seed with this bit has a mirror. It is written "m7", so that no other seed's plan depends on mirrors. */
+#define SEED_MIRROR ((uint64_t)1 << 63)
+
 void plan_draw(struct plan *plan, struct prng *prng);
+void plan_add_mirror(struct plan *plan, struct prng *prng);
+/* The seed that a swarm runs for `number`. `hunted`: an invariant, or NULL. */
+uint64_t plan_seed(uint64_t number, const char *hunted);
 /* false: this seed lacks the fault that the invariant is about, and a hunt can do without it. */
 bool plan_may_break(uint64_t seed, const char *invariant);
 void plan_print(const struct plan *plan, struct buf *out);

@@ -3,6 +3,7 @@
 
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
+#include "tests/sim/mirror.h"
 
 #include <stdio.h>
 
@@ -214,7 +215,15 @@ static void check_replay(const struct world *world, const struct machine *machin
     int64_t committed = truth_end(world, watched->place);
     bool complete =
         !world->plan.compact && watched->log->start_offset == 0 && !rot_was_in(world, watched->place);
-    replay_check(world, machine, watched->log, watched->gaps);
+    const struct topic *topic = image_topic_by_id(brokers_image(world), watched->place.topic_id);
+    int32_t own_epoch = topic ? mirror_own_epoch(world, topic->name) : 0;
+    /*
+     * A log forgets the source's producers once its node has the promotion in its metadata. The source may
+     * delete the beginning of a transaction.
+     */
+    if (own_epoch == INT32_MAX || own_epoch == watched->log->config.promoted_epoch)
+        replay_check(world, machine, watched->log,
+                     watched->gaps || (own_epoch && watched->log->start_offset > 0));
     if (world->plan.copiers && complete)
         replay_check_txns(machine, watched->log, committed > watermark ? committed : watermark);
 }
@@ -233,6 +242,8 @@ static void watch_partition(const struct world *world, const struct machine *mac
     if (opened) {
         watched->place = (struct place){partition->topic_id, partition->index};
         watched->gaps = world->plan.compact || topic_is_internal(str_of(partition->topic));
+        if (mirror_own_epoch(world, partition->topic))
+            watched->gaps = source_has_gaps(world, partition->topic);
         note_opened(world, machine, watched);
     }
     if (opened || watched->changes != log->cuts + log->swaps || (leads && !watched->leads))
@@ -289,7 +300,8 @@ void platter_restart(struct world *world, const struct machine *machine)
     /* In a turn that nobody saw it may have dropped all its records, as the leader's begin behind them. */
     for (size_t i = 0; machine->blown && i < platter->former.count; i++) {
         const char *topic = truth_topic(world, platter->former.items[i].place);
-        if (world->plan.trim || (topic && strcmp(topic, "__share_group_state") == 0))
+        if (world->plan.trim ||
+            (topic && (strcmp(topic, "__share_group_state") == 0 || mirror_own_epoch(world, topic))))
             platter->former.items[i].log = NULL;
     }
     platter->logs.count = 0;

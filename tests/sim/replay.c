@@ -91,8 +91,11 @@ void replay_check(const struct world *world, const struct machine *machine, cons
     struct log_walk walk;
     log_walk_init(&walk, machine, log, log->start_offset);
     while (log_walk_next(&walk))
-        if (walk.batch.producer_id >= 0)
+        if (walk.batch.producer_id >= 0 && walk.batch.leader_epoch >= log->config.promoted_epoch)
             note_batch(&all, &walk.batch);
+    if (log->config.promoted_epoch && !all.count)
+        return; /* It forgets the source's producers with its first batch after the promotion, at the latest.
+                 */
     for (size_t i = 0; i < all.count; i++) {
         const char *lacking =
             find_lacking(producers_find(&log->producers, all.items[i].id), &all.items[i], gaps);

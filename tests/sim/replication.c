@@ -3,6 +3,7 @@
 
 #include "tests/sim/broker.h"
 #include "tests/sim/decisions.h"
+#include "tests/sim/mirror.h"
 
 enum { EPOCHS_KEPT = 4 };
 
@@ -98,6 +99,8 @@ static void check_joiner(const struct look *look, const struct follower *followe
     const struct partition *leader = look->partition, *replica = replica_of(look, follower);
     int64_t needed = leader->isr.high_watermark > leader->isr.epoch_start ? leader->isr.high_watermark
                                                                           : leader->isr.epoch_start;
+    if (mirror_cut_is_pending(look->world, look->history) && needed > look->history->end)
+        needed = look->history->end;
     if (follower->broker_epoch < 0)
         world_fail(look->world, "P6", "%s: %s proposes n%d, which has not fetched in this epoch",
                    look->history->name, look->machine->host, follower->id);
@@ -192,6 +195,8 @@ static void check_leader(const struct look *look, const struct sighting *was, co
                    host, (long long)is->watermark, look->partition->state.isr.count);
     if (is->watermark > was->watermark)
         check_maximal_isr(look);
+    if (look->partition->mirror.phase == PHASE_COPYING && look->history->mirrored)
+        return; /* What it appends is the source's: see mirror.h. */
     if (is->end > was->end && is->epoch_count && is->epochs[0].epoch != is->leader_epoch)
         world_fail(look->world, "P8", "%s: %s leads in epoch %d, and writes in epoch %d", name, host,
                    is->leader_epoch, is->epochs[0].epoch);

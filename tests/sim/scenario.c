@@ -242,7 +242,9 @@ static const char *const kinds[FLAW_KINDS] = {"none", "device", "full", "scarce"
 bool trial_parse(const char *text, struct trial *trial)
 {
     char *end;
-    *trial = (struct trial){.seed = strtoull(text, &end, 10), .scenario = -1};
+    bool mirrors = text[0] == 'm' && text[1] >= '0' && text[1] <= '9';
+    *trial = (struct trial){.seed = strtoull(text + mirrors, &end, 10) | (mirrors ? SEED_MIRROR : 0),
+                            .scenario = -1};
     if (end != text)
         return true;
     size_t size = strcspn(text, ":");
@@ -264,7 +266,8 @@ bool trial_parse(const char *text, struct trial *trial)
 void trial_print(const struct trial *trial, char text[TRIAL_TEXT])
 {
     if (trial->scenario < 0)
-        snprintf(text, TRIAL_TEXT, "%llu", (unsigned long long)trial->seed);
+        snprintf(text, TRIAL_TEXT, "%s%llu", trial->seed & SEED_MIRROR ? "m" : "",
+                 (unsigned long long)(trial->seed & ~SEED_MIRROR));
     else
         snprintf(text, TRIAL_TEXT, "%s:%s%s:%lld", scenarios[trial->scenario].name, kinds[trial->kind],
                  trial->lasts ? "+" : "", (long long)trial->at);

@@ -8,6 +8,7 @@
 #include "tests/sim/late.h"
 #include "tests/sim/ledger.h"
 #include "tests/sim/markers.h"
+#include "tests/sim/mirror.h"
 #include "tests/sim/platter.h"
 #include "tests/sim/quorum.h"
 #include "tests/sim/replication.h"
@@ -38,6 +39,7 @@ void truth_init(struct world *world)
     brokers_init(world);
     platter_init(world);
     markers_init(world);
+    mirror_begin(world);
 }
 
 static void free_history(struct history *history)
@@ -72,6 +74,7 @@ void truth_free(struct world *world)
     brokers_free(world);
     platter_free(world);
     markers_free(world);
+    mirror_end(world);
     shares_free(world);
     takings_free(world);
     void *next;
@@ -97,7 +100,8 @@ static struct history *history_of(struct world *world, const struct partition *p
         snprintf(history->name, sizeof history->name, "%s-%d", partition->topic, partition->index);
         snprintf(history->topic, sizeof history->topic, "%s", partition->topic);
         history->place = place;
-        history->compacted = partition->keys_required;
+        history->mirrored = source_topic(world, str_of(partition->topic)) != NULL;
+        history->compacted = partition->keys_required && !history->mirrored;
         map_put(&world->truth->partitions, &place, sizeof place, history);
     }
     return history;
@@ -290,7 +294,7 @@ static void watch_partition(struct world *world, struct machine *machine, const 
         note_leader(world, machine, history, partition->state.leader_epoch, partition->log->end_offset);
     else
         history->leads[machine->number] = -1;
-    if (watermark != seen)
+    if (history->mirrored ? mirror_watch(world, machine, partition, history) : watermark != seen)
         agree(world, machine, partition->log, history, watermark, leads || led >= 0);
     replication_watch(world, machine, partition, history);
     if (leads && watermark >= partition->isr.epoch_start)
@@ -319,7 +323,8 @@ void truth_watch_last(struct world *world, struct machine *machine, const struct
 {
     struct history *history = find_history(world, partition->topic_id, partition->index);
     int64_t watermark = partition->isr.high_watermark;
-    if (history && history->leads[machine->number] >= 0 && watermark != history->agreed[machine->number])
+    if (history && history->leads[machine->number] >= 0 && watermark != history->agreed[machine->number] &&
+        (!history->mirrored || mirror_watch(world, machine, partition, history)))
         agree(world, machine, partition->log, history, watermark, true);
 }
 

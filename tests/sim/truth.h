@@ -50,6 +50,7 @@ struct history {
     VEC(size_t) open;                 /* Batches whose transactions have not ended; see ledger.h. */
     VEC(struct copy) copies;
     size_t settled; /* Of them. */
+    bool mirrored;  /* `batches` has only what was produced after the promotion; see mirror.h. */
     bool compacted;
     VEC(struct keyed) records; /* Of a compacted one; see keys.h. */
     VEC(int64_t) latest;
@@ -98,10 +99,11 @@ struct truth {
     struct reign reigns[MACHINES_MAX + 1]; /* By the machine that the id is named after. */
     struct map takings;                    /* See takings.h. */
     int lost_takings;
-    struct map progress;      /* How far each partition was copied; see ledger.h. */
-    struct brokers *brokers;  /* See brokers.h. */
-    struct platter *platters; /* By machine; see platter.h. */
-    struct markers *markers;  /* See markers.h. */
+    struct map progress;         /* How far each partition was copied; see ledger.h. */
+    struct brokers *brokers;     /* See brokers.h. */
+    struct platter *platters;    /* By machine; see platter.h. */
+    struct markers *markers;     /* See markers.h. */
+    struct mirror_truth *mirror; /* See mirror.h. */
     struct spot rot;
     VEC(struct place) rotted; /* Wherever that was the case. */
 };

@@ -14,6 +14,8 @@ void world_init(struct world *world, const struct trial *trial, bool trace)
         plan_draw(&world->plan, &world->prng);
     else
         scenario_plan(&scenarios[trial->scenario], &world->plan);
+    if (trial->seed & SEED_MIRROR)
+        plan_add_mirror(&world->plan, &world->prng);
     world->machine_count = world->plan.nodes + world->plan.clients;
     verify(world->machine_count <= MACHINES_MAX);
     for (int i = 1; i <= world->machine_count; i++) {

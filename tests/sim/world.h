@@ -15,6 +15,7 @@
  *   spoil.c    files that go bad                ghost*.c    processes that should not be
  *   loops.c    the data loops of a process
  *   late.c     late and duplicate requests      truncation.c   a log that is truncated repeatedly
+ *   source*.c  a Kafka cluster to mirror        mirror*.c   its clients, and what must hold
  *   scenario.c, flaw.c   a disk that fails at each of its operations, one after the other
  *
  * DEATH IN THE MIDDLE OF A TURN. A fuse can freeze a process at any of its disk operations. What the code
@@ -39,6 +40,7 @@ enum { SIM_LOOPS_MAX = 4 };
 
 struct late;
 struct sim_loops;
+struct source_cluster;
 struct world;
 struct truth;
 
@@ -130,9 +132,10 @@ struct world {
     int machine_count;
     struct link links[MACHINES_MAX + 1][MACHINES_MAX + 1];
     struct truth *truth;
-    struct late *late; /* See late.h; NULL: no request is late. */
-    char *broken;      /* Where world_fail() leaves the invariant's id for the parent process. */
-    uint64_t hash;     /* Of all that happened so far. */
+    struct late *late;             /* See late.h; NULL: no request is late. */
+    struct source_cluster *source; /* See source.h; NULL: nothing is mirrored. */
+    char *broken;                  /* Where world_fail() leaves the invariant's id for the parent process. */
+    uint64_t hash;                 /* Of all that happened so far. */
     uint64_t turns, packets;
     bool trace;
     struct timer fault, heal; /* In faults.c. */
