@@ -51,6 +51,9 @@ enum mirror_action { /* Of AlterMirror. */
                      MIRROR_DELETE,
 };
 
+/* In CommitMirrorOffsets: a group's offset at the source, beside the one that the sender delivered last. */
+enum offset_change { OFFSET_FIRST_SEEN, OFFSET_UNCHANGED, OFFSET_MOVED };
+
 enum mirror_phase {
     PHASE_LOCAL,    /* An ordinary partition, perhaps a promoted one. */
     PHASE_COPYING,  /* Only the mirror appends. */

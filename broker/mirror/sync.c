@@ -427,12 +427,3 @@ void sync_check(const struct mirror *mirror)
             task->kind->check(task);
     }
 }
-
-/* Group offsets and ACLs are not copied yet. */
-static void copy_nothing(struct sync_task *task)
-{
-    (void)task;
-}
-const struct sync_kind sync_offsets_kind = {"consumer.offset.sync.enable", "consumer.offset.sync.ms",
-                                            copy_nothing, NULL, NULL};
-const struct sync_kind sync_acls_kind = {"acl.sync.enable", "acl.sync.ms", copy_nothing, NULL, NULL};

@@ -145,6 +145,13 @@ void sync_ask_metadata(struct sync_task *task, const struct str *topics, int32_t
 const struct source_topic *sync_source_of(const struct sync_task *task, struct str name,
                                           const struct mirrored_topic *mirrored);
 
+static inline int32_t sync_broker_id(struct str key) /* Of a key of source_brokers. */
+{
+    int64_t id;
+    memcpy(&id, key.data, sizeof id);
+    return (int32_t)id;
+}
+
 typedef struct describe_mirrors_response_partition leader_status;
 void sync_ask_leaders(struct sync_task *task, const struct topic *topic); /* Each broker once a round. */
 /* NULL: the leader that the metadata names has not told it in its present epoch. */

@@ -363,11 +363,9 @@ static void ask_ends(struct sync_task *task)
     void *unused;
     ((struct promotions *)task->state)->asked_ms = sync_now(task);
     for (size_t at = 0; map_next_key(&task->source_brokers, &at, &key, &unused);) {
-        int64_t id;
-        memcpy(&id, key.data, sizeof id);
-        ask_broker_ends(task, (int32_t)id, READ_UNCOMMITTED);
+        ask_broker_ends(task, sync_broker_id(key), READ_UNCOMMITTED);
         if (task->job == SYNC_PLANNED)
-            ask_broker_ends(task, (int32_t)id, READ_COMMITTED);
+            ask_broker_ends(task, sync_broker_id(key), READ_COMMITTED);
     }
     task->next = ask_leaders;
 }

@@ -59,7 +59,7 @@ MAY_SEE = {
     "broker/quorum": QUORUM,
     "broker/replication": QUORUM,
     "broker/lifecycle": QUORUM,
-    "broker/mirror": QUORUM,
+    "broker/mirror": QUORUM | broker("coordinator"),
     "broker/http": PARTS,
     "broker/api/common": PARTS,
     **{family: PARTS | broker("api/common") for family in FAMILIES},

@@ -45,6 +45,7 @@ static const struct rule {
     {API_REMOVE_RAFT_VOTER, ACL_ALTER, ACL_CLUSTER, NULL},
     {API_ALTER_MIRROR, ACL_ALTER, ACL_CLUSTER, NULL},
     {API_DESCRIBE_MIRRORS, ACL_DESCRIBE, ACL_CLUSTER, NULL},
+    {API_COMMIT_MIRROR_OFFSETS, ACL_CLUSTER_ACTION, ACL_CLUSTER, NULL},
     {API_UPDATE_MIRROR, ACL_CLUSTER_ACTION, ACL_CLUSTER, NULL},
     {API_VOTE, ACL_CLUSTER_ACTION, ACL_CLUSTER, NULL},
     {API_BEGIN_QUORUM_EPOCH, ACL_CLUSTER_ACTION, ACL_CLUSTER, NULL},
@@ -193,6 +194,9 @@ static bool obeys(struct request *request, const struct rule *rule)
         rule->name ? field_of(wire_apis[request->key].request, request->version, rule->name, request->body)
                    : &ACL_CLUSTER_NAME;
     verify(name != NULL);
+    /* The sync broker of a mirror asks the leaders, and a broker may have no other right. */
+    if (request->key == API_DESCRIBE_MIRRORS && may_quietly(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, *name))
+        return true;
     if (name->size < 0 ||
         may(request, (enum acl_operation)rule->operation, (enum acl_resource)rule->resource, *name))
         return true;

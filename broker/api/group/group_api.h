@@ -18,6 +18,7 @@ static inline struct group_api *group_api_of(const struct request *request)
 
 void handle_offset_commit(struct group_api *api, struct request *request);
 void handle_offset_fetch(struct group_api *api, struct request *request);
+void handle_commit_mirror_offsets(struct group_api *api, struct request *request);
 void handle_join_group(struct group_api *api, struct request *request);
 void handle_heartbeat(struct group_api *api, struct request *request);
 void handle_leave_group(struct group_api *api, struct request *request);

@@ -1,0 +1,210 @@
+/*
+ * mirror_offsets.c - CommitMirrorOffsets: the source's group offsets, from the sync broker of a mirror.
+ *
+ * The sender may be outdated, so the coordinator decides. It writes only for topics that are not promoted and
+ * for groups without members. A group may have moved here before the promotion and be empty for a moment, so
+ * an offset is lowered only if the group has moved at the source, or has never had members here.
+ */
+#include "broker/api/common/auto_topics.h"
+#include "broker/api/common/group_lookup.h"
+#include "broker/api/group/group_api.h"
+#include "broker/group/group.h"
+#include "broker/metadata/mirrors.h"
+
+struct delivery {
+    struct group_api *api;
+    const struct commit_mirror_offsets_request *body;
+    struct map shards; /* That the response waits for, by partition. */
+};
+
+/* NULL: the mirror does not copy this partition. */
+static const struct topic *mirrored_partition(const struct delivery *self, struct uuid id, int32_t index)
+{
+    const struct image *image = self->api->view->image;
+    const struct topic *topic = image_topic_by_id(image, id);
+    if (!topic_partition(topic, index))
+        return NULL;
+    struct mirrored_topic mirrored = image_mirrored_topic(image, str_of(topic->name));
+    return mirrored_is_read_only(&mirrored) && str_is(self->body->name, mirrored.mirror) ? topic : NULL;
+}
+
+static bool takes_offsets(const struct group *group)
+{
+    return !group->share && group_is_empty(group);
+}
+
+static bool needs_write(const struct delivery *self, const struct group *group,
+                        const struct group_offset *before,
+                        const struct commit_mirror_offsets_request_offset *sent)
+{
+    const struct runtime *runtime = self->api->runtime;
+    bool moved = sent->change == OFFSET_MOVED, unused = group_epoch(group) == 0;
+    if (!before || sent->offset > before->offset)
+        return true;
+    if (sent->offset < before->offset)
+        return moved || (unused && sent->change == OFFSET_FIRST_SEEN);
+    bool differs = sent->leader_epoch != before->leader_epoch || !str_is(sent->metadata, before->metadata);
+    /* Written again in good time, so that it does not expire while the source has it. */
+    return (differs && (moved || unused)) ||
+           env_wall(runtime->env) - before->commit_ms >=
+               config_int(runtime->config, "offsets.retention.minutes") * 60000 / 2;
+}
+
+static void commit(struct group *group, const struct topic *topic,
+                   const struct commit_mirror_offsets_request_offset *sent)
+{
+    group_commit(group, &(struct commit){.topic = str_of(topic->name),
+                                         .topic_id = topic->id,
+                                         .partition = sent->index,
+                                         .offset = sent->offset,
+                                         .leader_epoch = sent->leader_epoch,
+                                         .metadata = sent->metadata,
+                                         .expire_ms = -1,
+                                         .producer_id = -1});
+}
+
+static int16_t take_offset(const struct delivery *self, struct group *group,
+                           const struct commit_mirror_offsets_request_offset *sent)
+{
+    struct shard *shard = group->groups->shard;
+    const struct topic *topic = mirrored_partition(self, sent->topic_id, sent->index);
+    if (!topic_partition(image_topic_by_id(self->api->view->image, sent->topic_id), sent->index))
+        return KE_UNKNOWN_TOPIC_ID;
+    if (sent->offset < 0 || sent->metadata.size > INT16_MAX || str_has_nul(sent->metadata))
+        return KE_INVALID_REQUEST;
+    const struct group_offset *before =
+        topic ? group_committed(group, str_of(topic->name), sent->index) : NULL;
+    if (!topic || !needs_write(self, group, before, sent))
+        return KE_NONE;
+    bool grows = !before || (size_t)sent->metadata.size > strlen(before->metadata);
+    if (coordinator_batch_is_full(shard))
+        return KE_INVALID_COMMIT_OFFSET_SIZE;
+    if (grows && !coordinators_may_keep(shard->coordinators, LASTING_OFFSETS, 1))
+        return KE_COORDINATOR_NOT_AVAILABLE;
+    commit(group, topic, sent);
+    return KE_NONE;
+}
+
+static int16_t take_group(struct delivery *self, const struct commit_mirror_offsets_request_group *sent)
+{
+    struct groups *groups;
+    int16_t error = str_has_nul(sent->group_id) ? KE_INVALID_GROUP_ID
+                                                : find_groups(self->api->common, sent->group_id, &groups);
+    if (error)
+        return error;
+    struct group *group = group_find(groups, sent->group_id);
+    if (group && !takes_offsets(group))
+        return KE_NON_EMPTY_GROUP;
+    if (!coordinator_writable(groups->shard) || (!group && !group_has_room(groups, sent->group_id)))
+        return KE_COORDINATOR_NOT_AVAILABLE;
+    map_put_int(&self->shards, groups->shard->partition->index, groups->shard);
+    group = group_make(groups, sent->group_id);
+    for (int32_t i = 0; i < sent->offsets.count && !error; i++)
+        error = take_offset(self, group, &sent->offsets.items[i]);
+    group_drop_if_new(group);
+    return error;
+}
+
+/* ---- after a partition was truncated: all groups, whether the source has them or not ---- */
+
+struct end_key {
+    struct uuid topic_id;
+    int32_t index;
+};
+
+static int16_t lower_group(const struct delivery *self, struct group *group, const struct map *ends)
+{
+    const struct group_offset *offset;
+    VEC(struct commit_mirror_offsets_request_offset) lowered = {0};
+    for (size_t at = 0; map_next(&group->offsets, &at, &offset);) {
+        const struct topic *topic = image_topic(self->api->view->image, str_of(offset->topic));
+        struct end_key key = {topic ? topic->id : UUID_ZERO, offset->partition};
+        const struct commit_mirror_offsets_request_end *end = map_get(ends, &key, sizeof key);
+        if (end && offset->offset > end->offset && group_committed(group, str_of(offset->topic), end->index))
+            vec_push(&lowered,
+                     ((struct commit_mirror_offsets_request_offset){.topic_id = end->topic_id,
+                                                                    .index = end->index,
+                                                                    .offset = end->offset,
+                                                                    .leader_epoch = -1,
+                                                                    .metadata = str_of(offset->metadata),
+                                                                    .change = OFFSET_MOVED}));
+    }
+    int16_t error = KE_NONE;
+    for (size_t i = 0; i < lowered.count && !error; i++)
+        error = take_offset(self, group, &lowered.items[i]);
+    vec_free(&lowered);
+    return error;
+}
+
+static int16_t lower_shard(struct delivery *self, int32_t index, const struct map *ends)
+{
+    struct shard *shard = map_get_int(&self->api->coordinators->shards[COORDINATOR_GROUP], index);
+    struct group *group;
+    int16_t error = KE_NONE;
+    if (!shard || shard->loading || shard->lost || !coordinator_writable(shard))
+        return KE_COORDINATOR_NOT_AVAILABLE;
+    if (map_put_int(&self->shards, index, shard))
+        return KE_NONE;
+    const struct groups *groups = shard->state;
+    for (size_t at = 0; !error && map_next(&groups->by_id, &at, &group);)
+        if (takes_offsets(group))
+            error = lower_group(self, group, ends);
+    return error;
+}
+
+static int16_t lower_all(struct delivery *self)
+{
+    const struct commit_mirror_offsets_request *body = self->body;
+    struct map ends = {0};
+    int16_t error = KE_NONE;
+    for (int32_t i = 0; i < body->ends.count; i++) {
+        struct end_key key = {body->ends.items[i].topic_id, body->ends.items[i].index};
+        if (mirrored_partition(self, key.topic_id, key.index))
+            map_put(&ends, &key, sizeof key, &body->ends.items[i]);
+    }
+    for (int32_t i = 0; ends.count && i < body->shards.count && !error; i++)
+        error = lower_shard(self, body->shards.items[i], &ends);
+    map_free(&ends);
+    return error;
+}
+
+static int16_t check_sender(struct group_api *api, const struct commit_mirror_offsets_request *body)
+{
+    const struct image *image = api->view->image;
+    const struct config_set *mirror = image_mirror(image, body->name);
+    if (!mirror || !uuid_eq(mirror_id(mirror), body->mirror_id))
+        return KE_RESOURCE_NOT_FOUND;
+    if (body->broker_id != mirror_sync_broker(image))
+        return KE_STALE_BROKER_EPOCH;
+    if (!image_topic(image, str_of(group_kind.topic))) {
+        struct str name = str_of(group_kind.topic);
+        create_missing_topics(api->common, NULL, &name, 1);
+        return KE_COORDINATOR_NOT_AVAILABLE;
+    }
+    /* With old metadata a promoted topic would pass for a mirrored one. */
+    return replicas_are_informed(api->coordinators->replicas) ? KE_NONE : KE_COORDINATOR_NOT_AVAILABLE;
+}
+
+void handle_commit_mirror_offsets(struct group_api *api, struct request *request)
+{
+    const struct commit_mirror_offsets_request *body = request->body;
+    struct commit_mirror_offsets_response *response =
+        wire_new(&request->arena, commit_mirror_offsets_response);
+    struct delivery self = {.api = api, .body = body};
+    response->error_code = check_sender(api, body);
+    if (!response->error_code)
+        response->error_code = lower_all(&self);
+    if (!response->error_code) {
+        response->group_errors.count = body->groups.count;
+        response->group_errors.items =
+            arena_alloc(&request->arena, (size_t)body->groups.count * sizeof(int16_t));
+        for (int32_t i = 0; i < body->groups.count; i++)
+            response->group_errors.items[i] = take_group(&self, &body->groups.items[i]);
+    }
+    struct shard **shards = arena_alloc(&request->arena, (self.shards.count + 1) * sizeof(struct shard *));
+    int32_t count = 0;
+    for (size_t at = 0; map_next(&self.shards, &at, &shards[count]);)
+        count++;
+    map_free(&self.shards);
+    coordinator_reply_all(shards, count, request, response);
+}
