@@ -118,6 +118,11 @@ const struct command commands[] = {
     {"quorum update", cli_quorum_update, "ID@HOST:PORT",
      "Update the address of a voter whose own config has no host name; connects to the controller listeners"},
     {"quorum remove", cli_quorum_remove, "ID", "Remove a voter from the metadata quorum"},
+    {"import", cli_import,
+     "FILE [--to NEW_DIR] [--dry-run] [--plan DIR] [--log-dir OLD=NEW]... [--lost-controller ID]... "
+     "[--override KEY=VALUE]...",
+     "Import a stopped Apache Kafka node, whose server.properties is FILE, into NEW_DIR; Kafka's files stay\n"
+     "      unchanged; in a cluster, first run it on each controller with --plan and without --to"},
     {"certs dev", cli_certs_dev, "[--dir DIR] [--host HOST]... [--user NAME]...",
      "Generate keys, certificates and config files for testing TLS and SASL"},
     {"completion", cli_completion, "SHELL",
@@ -139,6 +144,8 @@ static const struct {
      "it kills processes of the local cluster in --dir; use `cairn drill watch` for other clusters"},
     {"certs dev", "--bootstrap-server --command-config",
      "it does not connect to a cluster; use --host to give the brokers' host names"},
+    {"import", "--bootstrap-server --command-config",
+     "it reads the files of a stopped node; use `cairn mirror` for a running cluster"},
     {"completion", "-o", "it prints a script"},
     {"version", "--bootstrap-server --command-config", "it prints the version of this binary"},
     {"help", "--bootstrap-server --command-config -o", "it prints text"},

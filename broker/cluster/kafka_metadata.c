@@ -100,8 +100,9 @@ enum err kafka_metadata_refuse(struct disk *disk, const char *dir, struct buf *w
     buf_printf(
         why,
         "%s is cluster metadata of Apache Kafka, which Cairn cannot use. Nothing was changed, so Kafka "
-        "can start here again. Set log.dirs and metadata.log.dir to empty directories and copy the "
-        "topics over the network. If no Kafka cluster needs it any more, move %s away instead; replicas "
+        "can start here again. To take it over, run `cairn import server.properties --to NEW_DIR`; for "
+        "a new cluster, set log.dirs and metadata.log.dir to empty directories. If no Kafka cluster needs it "
+        "any more, move %s away instead; replicas "
         "of topics that Cairn does not know are then kept as *-stray",
         *search.found ? search.found : search.dir, search.dir);
     return ERR_INVALID;

@@ -231,6 +231,7 @@ void quorum_drop_fetches(struct quorum *quorum);
 /* OK: what raft has promised is on disk. Otherwise nothing of it may leave: this node ends, or tries again
  * soon. */
 NODISCARD enum err quorum_save_state(struct quorum *quorum);
+struct buf quorum_state_text(const struct raft *raft); /* What it writes. The caller frees it. */
 /*
  * Writes the state down if that is due. false: it could not be done, and nothing may leave that builds on it.
  * Who leads lets others do it meanwhile.

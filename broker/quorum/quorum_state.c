@@ -30,7 +30,7 @@ static void complain(struct quorum *quorum, enum err err)
               "file=%s/quorum-state error=\"%s\"", quorum->dir, err_text(err));
 }
 
-static struct buf state_text(const struct raft *raft)
+struct buf quorum_state_text(const struct raft *raft)
 {
     char id[UUID_TEXT];
     struct buf text = {0};
@@ -57,7 +57,7 @@ enum err quorum_save_state(struct quorum *quorum)
 {
     struct raft *raft = &quorum->raft;
     char path[SEGMENT_PATH_MAX];
-    struct buf text = state_text(raft);
+    struct buf text = quorum_state_text(raft);
     int64_t begun_ms = env_now(quorum->runtime->env);
     state_path(quorum, "", path);
     quorum->saves++;
@@ -127,7 +127,7 @@ static void renew_if_due(struct quorum *quorum)
     *renewal = (struct renewal){.job = {.work = renewal_work, .done = renewal_done, .lane = quorum},
                                 .quorum = quorum,
                                 .disk = env->disk,
-                                .text = state_text(raft),
+                                .text = quorum_state_text(raft),
                                 .flushed = raft->flushed_offset,
                                 .saves = quorum->saves};
     state_path(quorum, ".next", renewal->path);

@@ -34,6 +34,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"certificate", fuzz_certificate}, /* Names in certificates. */
     {"keystore", fuzz_keystore},       /* JKS and PEM stores. */
     {"acl", fuzz_acl},                 /* Bindings: names, prefixes, hosts and nets. */
+    {"import", fuzz_import},           /* Apache Kafka's metadata log; plan files. */
     {"dump", fuzz_dump},               /* Any file of a partition, for kafka-dump-log. */
     {"json", fuzz_json},               /* Files for Kafka's commands. */
 };

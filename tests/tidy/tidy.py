@@ -69,11 +69,12 @@ MAY_SEE = {
     "broker/client": CLIENT,
     "broker/cli": CLI,
     "broker/cli/kafka": CLI,
+    "broker/cli/migrate": CLI | broker("quorum", "quota"),
     "broker": broker("cli", "cli/kafka", "client", "server"),
 }
 FREE = ("tests/", "protocol/gen/")           # Tests see everything; the schema compiler runs at build time.
 PROTOBUF = {"broker/metadata/meta_codec.c", "broker/telemetry/figures.c"}
-OUTER = broker("shell", "client", "server", "cli", "cli/kafka")       # May know the operating system.
+OUTER = broker("shell", "client", "server", "cli", "cli/kafka", "cli/migrate")       # May know the operating system.
 SYSTEM = re.compile(r"event2/|pthread|threads\.h|openssl/|unistd|fcntl|dirent|signal\.h|sys/(?!uio)|netdb|"
                     r"netinet|arpa|poll\.h")
 

@@ -1,0 +1,76 @@
+/* import.c - `cairn import`; see import.h. */
+#include "broker/cli/migrate/import.h"
+
+#include "broker/cli/cli.h"
+
+#include <signal.h>
+#include <stdio.h>
+
+static bool check_options(const struct import *import)
+{
+    const char *to = arg_text(import->args, "--to", NULL), *value, *wrong = NULL;
+    for (int at = 0; (value = arg_next(import->args, "--override", &at));)
+        wrong = strchr(value, '=') && *value != '=' ? wrong : "--override needs KEY=VALUE";
+    for (int at = 0; (value = arg_next(import->args, "--log-dir", &at));)
+        wrong = strchr(value, '=') && !text_ends_with(value, "=") ? wrong : "--log-dir needs OLD=NEW";
+    for (int at = 0; (value = arg_next(import->args, "--lost-controller", &at));)
+        arg_number("--lost-controller", value, 0, INT32_MAX);
+    if ((to && !*to) || (import->plan_dir && !*import->plan_dir))
+        wrong = "the name of a directory is empty";
+    if (!to && !import->plan_dir && !import->dry_run)
+        wrong = "--to NEW_DIR is missing";
+    if (wrong)
+        fprintf(stderr, "cairn: %s\nusage: cairn import %s\n", wrong, import->args->usage);
+    return !wrong;
+}
+
+/* Only reads. */
+static void check_all(struct import *import)
+{
+    if (!import_config_read(import) || !import_source_open(import))
+        return;
+    import_target_place(import);
+    import_choice_make(import);
+    import_config_convert(import);
+    import_source_survey(import);
+    if (import->has_target)
+        import_target_check_space(import);
+}
+
+static void import_free(struct import *import)
+{
+    import_plan_free(&import->plan);
+    findings_free(&import->findings);
+    config_free(&import->config);
+    draft_free(&import->draft);
+    map_free(&import->changes);
+    buf_free(&import->text);
+    buf_free(&import->new_text);
+    vec_free(&import->dirs);
+    arena_free(&import->arena);
+}
+
+int cli_import(const struct args *args)
+{
+    int at = 0;
+    const char *to = arg_text(args, "--to", NULL);
+    struct import import = {.args = args,
+                            .file = arg_operand(args, &at),
+                            .plan_dir = arg_text(args, "--plan", NULL),
+                            .dry_run = arg_flag(args, "--dry-run"),
+                            .has_target = to != NULL};
+    if (!check_options(&import))
+        return 2;
+    /* Records, credentials and passwords may have been protected by any directory above the originals. */
+    umask(S_IRWXG | S_IRWXO);
+    signal(SIGXFSZ, SIG_IGN); /* The write fails instead, and is reported. */
+    import.new_dir = to ? import_resolve(&import.arena, to) : "NEW_DIR";
+    check_all(&import);
+    bool good = import.findings.refusals.count == 0;
+    if (good && !import.dry_run)
+        good = to ? import_target_write(&import) : import_choice_save(&import);
+    verify(good == (import.findings.refusals.count == 0));
+    import_report(&import);
+    import_free(&import);
+    return good ? 0 : 1;
+}

@@ -1,0 +1,132 @@
+/*
+ * import.h - `cairn import`: one stopped node of Apache Kafka becomes a Cairn node in new directories.
+ *
+ *   import.c          the command: checks, then writes, then the report
+ *   import_config.c   Kafka's server.properties, and Cairn's
+ *   import_source.c   Kafka's directories: identity, locks, replicas
+ *   import_choice.c   the metadata that this node starts with; see import_plan.h
+ *   import_target.c   the new directories: where they may be, and the order of writes
+ *   import_walk.c     which files are carried
+ *   import_copy.c     reflinks and copies, progress, repeating
+ *   import_report.c   text and JSON
+ *
+ * INVARIANTS. Kafka's directories are only opened for reading. Nothing is written while there is a refusal.
+ * NEW_DIR/server.properties exists only while everything else is complete and on disk.
+ *
+ * A function that checks adds to `findings`. One that writes returns false after adding a refusal.
+ */
+#ifndef BROKER_CLI_MIGRATE_IMPORT_H
+#define BROKER_CLI_MIGRATE_IMPORT_H
+
+#include "broker/cli/args.h"
+#include "broker/cli/migrate/import_plan.h"
+#include "common/providers.h"
+
+#include <sys/stat.h>
+
+/* Longer ones would not leave room for the names of partitions and segments. */
+enum { IMPORT_DIR_MAX = 600 };
+
+#define CLEAN_SHUTDOWN_FILE ".kafka_cleanshutdown"
+#define METADATA_PARTITION METADATA_TOPIC "-0"
+
+struct import_dir {
+    const char *source, *target; /* Absolute, without links. */
+    struct uuid id;
+    bool has_data, has_metadata;
+    int64_t needed_bytes; /* Of disk space, for a copy. */
+    int64_t name_count;   /* Files and directories to create. */
+    const char *sample;   /* A file that is not empty; NULL: there is none. */
+    uint64_t fingerprint; /* Of the names, sizes and times of the files that are carried. */
+};
+
+struct import {
+    const struct args *args;
+    const char *file;     /* Kafka's server.properties. */
+    const char *new_dir;  /* Absolute; "NEW_DIR" without --to. */
+    const char *plan_dir; /* NULL: not given. */
+    bool dry_run, has_target;
+    struct arena arena;
+    struct findings findings;
+
+    struct buf text;    /* Of `file`. */
+    struct draft draft; /* Its lines, then the overrides. */
+    struct config config;
+    struct map changes; /* Key -> its value in the new file. */
+    struct buf new_text;
+    int32_t node_id;
+    struct roles roles;
+
+    VEC(struct import_dir) dirs;
+    const char *cluster_id;
+    bool lacks_replicas; /* That the metadata counts on, so the node must not claim a clean shutdown. */
+
+    struct import_plan plan; /* plan.image NULL: there is none. */
+    const char *plan_file;   /* That was written. */
+
+    int64_t replica_count, bytes; /* To carry. */
+    int64_t cloned_bytes, copied_bytes, kept_bytes;
+    int64_t progress_ms;
+};
+
+/* ---- import_config.c ---- */
+
+bool import_config_read(struct import *import); /* false: nothing else can be checked. */
+/* A path of Kafka's configs as an absolute one. NULL, and a refusal: it is not found. */
+const char *import_config_find(struct import *import, const char *key, struct str path);
+void import_config_convert(struct import *import); /* Makes and checks `new_text`. */
+
+/* ---- import_source.c ---- */
+
+bool import_source_open(struct import *import); /* false: nothing else can be checked. */
+void import_source_survey(struct import *import);
+bool import_source_is_unchanged(struct import *import); /* Since the survey. */
+
+/* ---- import_choice.c ---- */
+
+void import_choice_make(struct import *import); /* Sets `plan`. Without --to it is this node's own. */
+bool import_choice_save(struct import *import); /* Writes the plan file. */
+
+/* ---- import_target.c ---- */
+
+/* The absolute path without links that `path` has, or would have once it is created. */
+const char *import_resolve(struct arena *arena, const char *path);
+/* Adds a refusal if writing to `path` would change Kafka's directories. */
+bool import_target_is_outside(struct import *import, const char *path);
+void import_target_place(struct import *import); /* Sets and checks each `target`. */
+void import_target_check_space(struct import *import);
+bool import_target_write(struct import *import);
+/* Adds "cannot VERB PATH: errno" and returns false. */
+bool import_failed(struct import *import, const char *verb, const char *path);
+
+/* ---- import_walk.c ---- */
+
+enum import_entry {
+    ENTRY_PARTITION, /* Its files follow. */
+    ENTRY_FILE,
+    ENTRY_LEFT, /* Not carried, though it may be of value. */
+};
+
+/* `name` is relative to dir->source. false ends the walk. */
+typedef bool import_visitor(struct import *import, struct import_dir *dir, enum import_entry kind,
+                            const char *name, const struct stat *found);
+bool import_walk(struct import *import, struct import_dir *dir, import_visitor *visit);
+bool import_is_partition(const char *name);
+bool import_is_checkpoint(const char *name);
+
+/* ---- import_copy.c ---- */
+
+/* An earlier run has copied the file, and it has not changed since. */
+bool import_copy_is_done(const char *target, const struct stat *source);
+/* Can `file` be cloned into the existing directory `dir`? Leaves no trace. */
+bool import_copy_can_clone(const char *file, const char *dir);
+bool import_copy_dir(struct import *import, struct import_dir *dir);
+/* Removes the directory's entries for which `goes` is true. It may be missing. */
+bool import_remove_entries(struct import *import, const char *dir,
+                           bool (*goes)(const void *context, const char *name), const void *context);
+
+/* ---- import_report.c ---- */
+
+void import_report(const struct import *import);
+
+#endif
