@@ -43,6 +43,39 @@ struct epoch_start mirrored_end_of_epoch(const struct partition *partition, int3
     return (struct epoch_start){last >= 0 ? last : epoch, log->end_offset};
 }
 
+/* Is no batch left from `offset` up to `end`? false also if the log cannot be read. */
+static bool is_gap(struct plog *log, int64_t offset, int64_t end)
+{
+    struct record_batch batch;
+    struct buf bytes = {0};
+    struct plog_want first = {offset, log->end_offset, BATCH_HEADER, true, false};
+    bool gap = !plog_read_into(log, &first, &bytes) && !batch_view(bytes.data, bytes.size, &batch) &&
+               batch.base_offset >= end;
+    buf_free(&bytes);
+    return gap;
+}
+
+int64_t mirrored_common_end(const struct partition *partition, const struct read_want *want,
+                            int64_t epoch_end)
+{
+    struct plog *log = partition->log;
+    int64_t low = log->start_offset, high = want->offset - 1;
+    bool is_sources = partition->mirror.phase != PHASE_LOCAL || want->last_epoch < log->config.promoted_epoch;
+    if (!is_sources || want->replica_id < 0 || high < low || high >= epoch_end ||
+        epoch_end == log->end_offset ||
+        isr_counts_on(&partition->isr, want->replica_id, want->replica_epoch) ||
+        !is_gap(log, high, epoch_end))
+        return epoch_end;
+    while (low < high) {
+        int64_t middle = low + (high - low) / 2;
+        if (is_gap(log, middle, epoch_end))
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return low;
+}
+
 bool mirrored_awaits_repeat(struct partition *partition, const uint8_t *data, size_t size)
 {
     const struct plog *log = partition->log;
@@ -96,9 +129,8 @@ static enum err bridge_gap(struct partition *partition, const struct record_batc
         struct batch_meta meta = BATCH_META_NONE;
         struct batch_writer writer = {.base_timestamp = -1, .max_timestamp = -1};
         int64_t gap = next->base_offset - log->end_offset;
-        int32_t last = epochs_last(&log->epochs);
         meta.base_offset = log->end_offset + (gap < SPAN_MAX ? gap : SPAN_MAX) - 1;
-        meta.leader_epoch = last >= 0 ? last : next->leader_epoch;
+        meta.leader_epoch = next->leader_epoch; /* The last one may have ended earlier at the source. */
         batch_finish(&writer, &meta, &bytes);
         err = append_run(partition, bytes.data, bytes.size, now_ms);
         buf_free(&bytes);

@@ -19,6 +19,14 @@ void mirrored_take_phase(struct partition *partition);
 struct epoch_start mirrored_end_of_epoch(const struct partition *partition, int32_t epoch);
 
 /*
+ * Up to where a follower's log can be the same as this one, if its last epoch ends at `epoch_end` here. The
+ * source's compaction may have removed the first batches of the next epoch, which then began earlier than the
+ * list says. So a follower whose log ends in the gap before that epoch truncates to the start of the gap.
+ */
+int64_t mirrored_common_end(const struct partition *partition, const struct read_want *want,
+                            int64_t epoch_end);
+
+/*
  * For a follower. The leader sends from its file at the last moment, and may have truncated and refilled it
  * by then, which the epochs do not show here. So a response that begins with a new epoch or after a gap
  * counts only when the next request brings the same. true: this one does not count.

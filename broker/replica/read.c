@@ -84,6 +84,7 @@ static int16_t check_history(const struct partition *partition, const struct rea
         result->start_offset = want->replica_id >= 0 ? log->start_offset : -1;
         return KE_OFFSET_OUT_OF_RANGE;
     }
+    common.offset = mirrored_common_end(partition, want, common.offset);
     if (is_beyond_checking(partition, want))
         common.offset = want->replica_start;
     result->diverged =

@@ -3,6 +3,7 @@
 
 #include "broker/loop/loops.h"
 
+enum { UNREAD_MAX = 10000 };
 enum { US_PER_MS = 1000, HOP_US = 100, HELD_UP_US = 20000 };
 enum { HELD_UP_PER_MILLE = 10, SKIPPED_PER_MILLE = 250, UNSETTLED_PER_MILLE = 100 };
 
@@ -22,6 +23,7 @@ struct sim_loop {
     struct channel from[SIM_LOOPS_MAX + 1];
     int64_t next_ms, held_until_us;
     bool paused, unsettled;
+    int unread; /* Iterations since it has read its sockets. */
 };
 
 struct sim_loops {
@@ -175,8 +177,12 @@ static void run_loop(struct process *process, int number)
     struct sim_loop *loop = &process->loops->at[number];
     verify(!loop->paused);
     process->current_loop = number;
-    /* A thread reads its sockets only after it has finished the iteration in which it was paused. */
-    if (!loop->unsettled) {
+    /*
+     * A thread reads its sockets only after it has finished the iteration in which it was paused. Here each
+     * iteration follows one of the control loop, which may pause it every time; a real one would be asleep.
+     */
+    if (!loop->unsettled || ++loop->unread > UNREAD_MAX) {
+        loop->unread = 0;
         process_report(process, number);
         loop->unsettled = world_chance(world, UNSETTLED_PER_MILLE);
     } else {

@@ -18,6 +18,8 @@ struct mirrored_partition {
 
 struct mirror_truth {
     struct mirrored_partition partitions[SOURCE_TOPICS][SOURCE_PARTITIONS];
+    struct mirrored_topic topics[SOURCE_TOPICS]; /* As the committed metadata has them... */
+    int64_t topics_at;                           /* ...up to this offset. */
     bool may_truncate;
 };
 
@@ -62,6 +64,15 @@ bool mirror_may_truncate(const struct world *world)
     return world->truth->mirror->may_truncate;
 }
 
+static struct mirrored_topic committed_state(const struct world *world, const struct source_topic *topic)
+{
+    struct mirror_truth *truth = world->truth->mirror;
+    for (int i = 0; truth->topics_at != world->truth->metadata.end && i < world->source->topic_count; i++)
+        truth->topics[i] = image_mirrored_topic(brokers_image(world), str_of(world->source->topics[i].name));
+    truth->topics_at = world->truth->metadata.end;
+    return truth->topics[topic - world->source->topics];
+}
+
 int32_t mirror_own_epoch(const struct world *world, const char *topic)
 {
     if (!source_topic(world, str_of(topic)))
@@ -87,7 +98,7 @@ static struct replica replica_of(struct world *world, const struct machine *mach
         partition,
         &topic->partitions[partition->index],
         &world->truth->mirror->partitions[topic - world->source->topics][partition->index],
-        image_mirrored_topic(brokers_image(world), str_of(topic->name))};
+        committed_state(world, topic)};
 }
 
 static _Noreturn void fail(const struct replica *replica, const char *invariant, const char *what,

@@ -249,7 +249,9 @@ static void watch_partition(const struct world *world, const struct machine *mac
     if (opened || watched->changes != log->cuts + log->swaps || (leads && !watched->leads))
         check_replay(world, machine, watched, watermark);
     note_flushed(world, machine, watched, log->recovery_point);
-    if (world->plan.flush && leads && watermark > watched->watermark)
+    /* A mirror that skips to its source's start offset commits no record by that. */
+    bool skips = partition->mirror.phase == PHASE_COPYING && watermark == log->start_offset;
+    if (world->plan.flush && leads && watermark > watched->watermark && !skips)
         check_committed(world, partition, watched->gaps);
     watched->changes = log->cuts + log->swaps;
     watched->leads = leads;
