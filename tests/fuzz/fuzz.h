@@ -47,6 +47,9 @@ void fuzz_node(const uint8_t *data, size_t size);
 void fuzz_answers(const uint8_t *data, size_t size);
 void fuzz_admin(const uint8_t *data, size_t size);
 void fuzz_startup(const uint8_t *data, size_t size);
+/* mirror.c */
+void fuzz_mirror(const uint8_t *data, size_t size);
+void fuzz_mirror_settings(const uint8_t *data, size_t size);
 /* texts.c */
 void fuzz_principal(const uint8_t *data, size_t size);
 void fuzz_certificate(const uint8_t *data, size_t size);

@@ -212,7 +212,7 @@ static void change_setting(struct visit *visit, uint8_t how)
 /* These have the keys that Kafka 4 has given up. */
 static void do_something(struct visit *visit)
 {
-    uint8_t how = cursor_u8(&visit->dream.in), key = cursor_u8(&visit->dream.in) % WIRE_API_COUNT;
+    uint8_t how = cursor_u8(&visit->dream.in), key = cursor_u8(&visit->dream.in) % WIRE_KAFKA_API_COUNT;
     visit->dream.items = 0;
     switch (key) {
     case 4: pass_time(visit, how); break;

@@ -28,6 +28,8 @@ const struct fuzz_target fuzz_targets[] = {
     {"raft", fuzz_raft},               /* What members of the quorum tell each other, in any order. */
     {"node", fuzz_node},               /* Requests of all kinds to a living node, one after the other. */
     {"answers", fuzz_answers},         /* A broker whose controller and colleagues say anything. */
+    {"mirror", fuzz_mirror},           /* A mirror whose source cluster says anything. */
+    {"mirror_settings", fuzz_mirror_settings},
     {"startup", fuzz_startup},         /* What a node finds of the cluster's metadata when it starts. */
     {"admin", fuzz_admin},             /* HTTP to a living node. */
     {"principal", fuzz_principal},     /* ssl.principal.mapping.rules */
