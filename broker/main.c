@@ -123,6 +123,11 @@ const struct command commands[] = {
      "[--override KEY=VALUE]...",
      "Import a stopped Apache Kafka node, whose server.properties is FILE, into NEW_DIR; Kafka's files stay\n"
      "      unchanged; in a cluster, first run it on each controller with --plan and without --to"},
+    {"export", cli_export,
+     "FILE [--to NEW_DIR] [--dry-run] [--plan DIR] [--log-dir OLD=NEW]... [--lost-controller ID]... "
+     "[--override KEY=VALUE]...",
+     "Export a stopped node, whose server.properties is FILE, into NEW_DIR for Apache Kafka 4.3; its files\n"
+     "      stay unchanged; in a cluster, first run it on each controller with --plan and without --to"},
     {"certs dev", cli_certs_dev, "[--dir DIR] [--host HOST]... [--user NAME]...",
      "Generate keys, certificates and config files for testing TLS and SASL"},
     {"completion", cli_completion, "SHELL",
@@ -146,6 +151,7 @@ static const struct {
      "it does not connect to a cluster; use --host to give the brokers' host names"},
     {"import", "--bootstrap-server --command-config",
      "it reads the files of a stopped node; use `cairn mirror` for a running cluster"},
+    {"export", "--bootstrap-server --command-config", "it reads the files of a stopped node"},
     {"completion", "-o", "it prints a script"},
     {"version", "--bootstrap-server --command-config", "it prints the version of this binary"},
     {"help", "--bootstrap-server --command-config -o", "it prints text"},

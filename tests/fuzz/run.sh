@@ -31,7 +31,7 @@ note_spent() (
 export ASAN_OPTIONS=malloc_context_size=2
 TIMEFORMAT='%0U + %0S'
 # A batch may unpack to the size of the largest request, 100 MiB: who unpacks anything has room and time for that.
-unpacking='batch unpack telemetry log compaction follow coordinator metadata startup node answers dump import'
+unpacking='batch unpack telemetry log compaction follow coordinator metadata startup node answers dump import export'
 failures=0
 printf '%-14s %10s %8s %7s %9s %7s\n' target runs seconds inputs failures 'in all'
 for target in "${targets[@]}"; do

@@ -31,6 +31,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"mirror", fuzz_mirror},           /* A mirror whose source cluster says anything. */
     {"mirror_settings", fuzz_mirror_settings},
     {"startup", fuzz_startup},         /* What a node finds of the cluster's metadata when it starts. */
+    {"export", fuzz_export},           /* The same, for `cairn export`. */
     {"admin", fuzz_admin},             /* HTTP to a living node. */
     {"principal", fuzz_principal},     /* ssl.principal.mapping.rules */
     {"certificate", fuzz_certificate}, /* Names in certificates. */

@@ -20,7 +20,8 @@ static bool check_options(const struct import *import)
     if (!to && !import->plan_dir && !import->dry_run)
         wrong = "--to NEW_DIR is missing";
     if (wrong)
-        fprintf(stderr, "cairn: %s\nusage: cairn import %s\n", wrong, import->args->usage);
+        fprintf(stderr, "cairn: %s\nusage: cairn %s %s\n", wrong, import->direction->command,
+                import->args->usage);
     return !wrong;
 }
 
@@ -37,7 +38,7 @@ static void check_all(struct import *import)
         import_target_check_space(import);
 }
 
-static void import_free(struct import *import)
+void import_free(struct import *import)
 {
     import_plan_free(&import->plan);
     findings_free(&import->findings);
@@ -50,27 +51,43 @@ static void import_free(struct import *import)
     arena_free(&import->arena);
 }
 
-int cli_import(const struct args *args)
+int import_run(struct import *import)
 {
+    const struct args *args = import->args;
     int at = 0;
     const char *to = arg_text(args, "--to", NULL);
-    struct import import = {.args = args,
-                            .file = arg_operand(args, &at),
-                            .plan_dir = arg_text(args, "--plan", NULL),
-                            .dry_run = arg_flag(args, "--dry-run"),
-                            .has_target = to != NULL};
-    if (!check_options(&import))
+    import->file = arg_operand(args, &at);
+    import->plan_dir = arg_text(args, "--plan", NULL);
+    import->dry_run = arg_flag(args, "--dry-run");
+    import->has_target = to != NULL;
+    if (!check_options(import))
         return 2;
     /* Records, credentials and passwords may have been protected by any directory above the originals. */
     umask(S_IRWXG | S_IRWXO);
     signal(SIGXFSZ, SIG_IGN); /* The write fails instead, and is reported. */
-    import.new_dir = to ? import_resolve(&import.arena, to) : "NEW_DIR";
-    check_all(&import);
-    bool good = import.findings.refusals.count == 0;
-    if (good && !import.dry_run)
-        good = to ? import_target_write(&import) : import_choice_save(&import);
-    verify(good == (import.findings.refusals.count == 0));
-    import_report(&import);
-    import_free(&import);
+    import->new_dir = to ? import_resolve(&import->arena, to) : "NEW_DIR";
+    import->direction->check_all(import);
+    bool good = import->findings.refusals.count == 0;
+    if (good && !import->dry_run)
+        good = to ? import_target_write(import) : import_choice_save(import);
+    verify(good == (import->findings.refusals.count == 0));
+    import_report(import);
     return good ? 0 : 1;
+}
+
+int cli_import(const struct args *args)
+{
+    static const struct import_direction from_kafka = {.command = "import",
+                                                       .source = "Kafka",
+                                                       .target = "Cairn",
+                                                       .start = "cairn server",
+                                                       .plan_ending = ".plan",
+                                                       .check_all = check_all,
+                                                       .read_own = import_choice_read_kafka,
+                                                       .was_started_on = import_target_was_started_on,
+                                                       .complete = import_target_complete};
+    struct import import = {.direction = &from_kafka, .args = args};
+    int status = import_run(&import);
+    import_free(&import);
+    return status;
 }

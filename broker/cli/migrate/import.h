@@ -40,7 +40,26 @@ struct import_dir {
     uint64_t fingerprint; /* Of the names, sizes and times of the files that are carried. */
 };
 
+struct import;
+
+/* What differs between `cairn import` and `cairn export` (export.h), which share the rest. */
+struct import_direction {
+    const char *command, *source, *target; /* For messages: "import", "Kafka", "Cairn". */
+    const char *start;                     /* The command that takes the new server.properties. */
+    const char *plan_ending; /* Of plan files, so that those of one direction never count in the other. */
+    void (*check_all)(struct import *import); /* Only reads. */
+    /* Makes `own` of the metadata log in `dir`. What goes wrong goes to `findings`, and `own` stays empty. */
+    void (*read_own)(struct import *import, const char *dir, struct findings *findings,
+                     struct import_plan *own);
+    /* Is this entry of a log directory, or of its `partition`, left out without a word? May be NULL. */
+    bool (*skips)(struct import *import, const struct import_dir *dir, const char *partition,
+                  const char *name);
+    bool (*was_started_on)(struct import *import, const char *dir); /* Has a node used this new directory? */
+    bool (*complete)(struct import *import); /* After the copy: the metadata, and last meta.properties. */
+};
+
 struct import {
+    const struct import_direction *direction;
     const struct args *args;
     const char *file;     /* Kafka's server.properties. */
     const char *new_dir;  /* Absolute; "NEW_DIR" without --to. */
@@ -69,12 +88,18 @@ struct import {
     int64_t progress_ms;
 };
 
+/* ---- import.c ---- */
+
+int import_run(struct import *import); /* `direction` and `args` are set. Returns the exit status. */
+void import_free(struct import *import);
+
 /* ---- import_config.c ---- */
 
 bool import_config_read(struct import *import); /* false: nothing else can be checked. */
 /* A path of Kafka's configs as an absolute one. NULL, and a refusal: it is not found. */
 const char *import_config_find(struct import *import, const char *key, struct str path);
-void import_config_convert(struct import *import); /* Makes and checks `new_text`. */
+void import_config_change_directories(struct import *import); /* In `changes`. */
+void import_config_convert(struct import *import);            /* Makes and checks `new_text`. */
 
 /* ---- import_source.c ---- */
 
@@ -84,6 +109,8 @@ bool import_source_is_unchanged(struct import *import); /* Since the survey. */
 
 /* ---- import_choice.c ---- */
 
+void import_choice_read_kafka(struct import *import, const char *dir, struct findings *findings,
+                              struct import_plan *own);
 void import_choice_make(struct import *import); /* Sets `plan`. Without --to it is this node's own. */
 bool import_choice_save(struct import *import); /* Writes the plan file. */
 
@@ -96,6 +123,8 @@ bool import_target_is_outside(struct import *import, const char *path);
 void import_target_place(struct import *import); /* Sets and checks each `target`. */
 void import_target_check_space(struct import *import);
 bool import_target_write(struct import *import);
+bool import_target_was_started_on(struct import *import, const char *dir);
+bool import_target_complete(struct import *import);
 /* Adds "cannot VERB PATH: errno" and returns false. */
 bool import_failed(struct import *import, const char *verb, const char *path);
 

@@ -12,7 +12,9 @@
 
 static const char *plan_path(struct import *import, int32_t id)
 {
-    return arena_printf(&import->arena, "%s/controller-%d.plan", import->plan_dir, id).data;
+    return arena_printf(&import->arena, "%s/controller-%d%s", import->plan_dir, id,
+                        import->direction->plan_ending)
+        .data;
 }
 
 /* ---- this node's own log ---- */
@@ -72,16 +74,21 @@ static const struct voters_record *voters_of(struct import *import, const struct
     return voters;
 }
 
-/* What goes wrong goes to `findings`, and `own` stays empty. */
-static void read_own(struct import *import, struct findings *findings, struct import_plan *own)
+static const char *metadata_dir(struct import *import)
 {
     const char *dir = NULL;
-    struct kafka_metadata metadata;
-    struct buf why = {0};
     for (size_t i = 0; i < import->dirs.count; i++)
         if (import->dirs.items[i].has_metadata)
             dir = arena_printf(&import->arena, "%s/" METADATA_PARTITION, import->dirs.items[i].source).data;
     verify(dir != NULL);
+    return dir;
+}
+
+void import_choice_read_kafka(struct import *import, const char *dir, struct findings *findings,
+                              struct import_plan *own)
+{
+    struct kafka_metadata metadata;
+    struct buf why = {0};
     kafka_metadata_init(&metadata);
     enum err err = access(dir, F_OK) == 0 ? import_log_read(&metadata, &shell_disk, dir, &why) : OK;
     const struct voters_record *voters = err ? NULL : voters_of(import, &metadata);
@@ -147,7 +154,8 @@ static void read_plan(void *context, const char *name)
     const char *path = arena_printf(&import->arena, "%s/%s", import->plan_dir, name).data;
     struct import_plan plan = {0};
     struct buf bytes = {0};
-    if (strncmp(name, "controller-", strlen("controller-")) != 0 || !text_ends_with(name, ".plan"))
+    if (strncmp(name, "controller-", strlen("controller-")) != 0 ||
+        !text_ends_with(name, import->direction->plan_ending))
         return;
     enum err err = plog_read_file(&shell_disk, path, &bytes);
     if (err) {
@@ -191,12 +199,13 @@ static void ask_for_plans(struct import *import, const char *controllers)
     findings_refuse(&import->findings,
                     "all nodes must start from the same metadata, and the plan files of these controllers "
                     "are missing: %s\n"
-                    "  1. Stop all Kafka nodes. Then, on each controller:\n"
-                    "       cairn import %s --plan %s\n"
-                    "  2. Copy every controller's %s/controller-ID.plan into %s/ on every node.\n"
+                    "  1. Stop all %s nodes. Then, on each controller:\n"
+                    "       cairn %s %s --plan %s\n"
+                    "  2. Copy every controller's %s/controller-ID%s into %s/ on every node.\n"
                     "  3. On each node:\n"
-                    "       cairn import %s --plan %s --to %s",
-                    controllers, import->file, dir, dir, dir, import->file, dir,
+                    "       cairn %s %s --plan %s --to %s",
+                    controllers, import->direction->source, import->direction->command, import->file, dir,
+                    dir, import->direction->plan_ending, dir, import->direction->command, import->file, dir,
                     arg_text(import->args, "--to", "NEW_DIR"));
 }
 
@@ -215,8 +224,8 @@ static bool is_complete(const struct choice *choice, const struct import_plan *p
     if (2 * lost >= plan->voter_count)
         findings_refuse(&import->findings,
                         "--lost-controller: without %d of the %d voters, committed metadata may be "
-                        "missing. The import needs a majority of them",
-                        lost, plan->voter_count);
+                        "missing. The %s needs a majority of them",
+                        lost, plan->voter_count, import->direction->command);
     else if (!complete)
         ask_for_plans(import, arena_printf(&import->arena, "%.*s", BUF_ARG(missing)).data);
     buf_free(&missing);
@@ -227,9 +236,9 @@ static void refuse_stale(struct import *import)
 {
     findings_refuse(
         &import->findings,
-        "the plan files in %s do not match this node's metadata log: Kafka has run since they were written. "
-        "Write them again on all controllers, and repeat the import on all nodes",
-        import->plan_dir);
+        "the plan files in %s do not match this node's metadata log: %s has run since they were written. "
+        "Write them again on all controllers, and repeat the %s on all nodes",
+        import->plan_dir, import->direction->source, import->direction->command);
 }
 
 /* NULL, and a refusal: there is none. `own` may be empty. */
@@ -285,7 +294,7 @@ void import_choice_make(struct import *import)
 {
     struct import_plan own = {0};
     struct findings found = {0};
-    read_own(import, &found, &own);
+    import->direction->read_own(import, metadata_dir(import), &found, &own);
     /* With plan files, the log of a broker or of a lost controller does not count: it may be stale or
      * corrupt. */
     bool counts = (import->roles.controller && !is_lost(import, import->node_id)) || !import->plan_dir ||

@@ -50,8 +50,8 @@ const char *import_config_find(struct import *import, const char *key, struct st
             continue;
         if (found && strcmp(import_resolve(arena, found), import_resolve(arena, other)) != 0) {
             findings_refuse(&import->findings,
-                            "%s: %s may be %s or %s. Run the import in Kafka's working directory", key, given,
-                            found, other);
+                            "%s: %s may be %s or %s. Run the command in the node's working directory", key,
+                            given, found, other);
             return NULL;
         }
         found = other;
@@ -59,7 +59,7 @@ const char *import_config_find(struct import *import, const char *key, struct st
     if (!found)
         findings_refuse(&import->findings, "%s: %s: %s. %s", key, given, strerror(error),
                         *given == '/' ? "Check the path, and that its disk is mounted"
-                                      : "Run the import in Kafka's working directory");
+                                      : "Run the command in the node's working directory");
     return found;
 }
 
@@ -184,7 +184,7 @@ bool import_config_read(struct import *import)
 
 /* ---- the new file ---- */
 
-static void change_directories(struct import *import)
+void import_config_change_directories(struct import *import)
 {
     const char *cordoned = config_given(&import->config, "cordoned.log.dirs");
     struct buf data = {0}, cordons = {0};
@@ -360,7 +360,7 @@ void import_config_convert(struct import *import)
     struct draft draft = {0};
     struct config config = {0};
     struct buf why = {0};
-    change_directories(import);
+    import_config_change_directories(import);
     make_stores_absolute(import);
     if (import->plan.image) {
         change_static_only(import, STR(""));

@@ -136,8 +136,8 @@ static bool carry_file(struct import *import, const char *source, const char *ta
         error = errno;
     }
     if (!good)
-        findings_refuse(&import->findings, "cannot copy %s to %s: %s. Fix that, then run the import again",
-                        source, target, strerror(error));
+        findings_refuse(&import->findings, "cannot copy %s to %s: %s. Fix that, then run the %s again",
+                        source, target, strerror(error), import->direction->command);
     return good;
 }
 

@@ -3,6 +3,7 @@
 
 #include "broker/cli/table.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 enum { PRINTED_MAX = 50 }; /* Of each list; JSON has all. */
@@ -95,7 +96,8 @@ static void print_carried(const struct import *import, const finding_list *diffe
            (long long)import->replica_count, size_print(import->bytes, size));
     for (size_t i = 0; (import->has_target || !import->plan_dir) && i < import->dirs.count; i++)
         printf("  Directory    %s -> %s\n", import->dirs.items[i].source, import->dirs.items[i].target);
-    printf("%s\n", differences->count ? "Differences from Kafka:" : "No differences from Kafka were found.");
+    printf(differences->count ? "Differences from %s:\n" : "No differences from %s were found.\n",
+           import->direction->source);
     print_list(stdout, "  - ", differences);
 }
 
@@ -108,23 +110,28 @@ static void print_next_step(const struct import *import, const char *config)
     if (import->plan_file) {
         printf("Wrote %s, which contains credentials. Once every node has the files of all controllers in "
                "%s/, run on each:\n"
-               "  cairn import %s --plan %s --to NEW_DIR\n",
-               import->plan_file, import->plan_dir, import->file, import->plan_dir);
+               "  cairn %s %s --plan %s --to NEW_DIR\n",
+               import->plan_file, import->plan_dir, import->direction->command, import->file,
+               import->plan_dir);
         return;
     }
     if (has_others && !import->plan_dir)
-        printf("The cluster has other nodes, which need a plan file from each controller:\n  cairn import %s "
+        printf("The cluster has other nodes, which need a plan file from each controller:\n  cairn %s %s "
                "--plan plan\n",
-               import->file);
+               import->direction->command, import->file);
     if (!config) {
         printf("Dry run: nothing was written.\n");
         return;
     }
-    printf(
-        "Imported: %s by reflink, %s copied, %s kept from an earlier run.\n%s\n  cairn server %s\n",
-        size_print(import->cloned_bytes, cloned), size_print(import->copied_bytes, copied),
-        size_print(import->kept_bytes, kept),
-        has_others ? "Once no Kafka node is running, start this node with:" : "Start the node with:", config);
+    printf("%c%sed: %s by reflink, %s copied, %s kept from an earlier run.\n",
+           toupper(*import->direction->command), import->direction->command + 1,
+           size_print(import->cloned_bytes, cloned), size_print(import->copied_bytes, copied),
+           size_print(import->kept_bytes, kept));
+    if (has_others)
+        printf("Once no %s node is running, start this node with:\n", import->direction->source);
+    else
+        printf("Start the node with:\n");
+    printf("  %s %s\n", import->direction->start, config);
 }
 
 void import_report(const struct import *import)

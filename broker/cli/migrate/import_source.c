@@ -68,7 +68,8 @@ static bool check_lock(struct import *import, const struct import_dir *dir)
                     : errno == EAGAIN || errno == EACCES;
     if (held)
         findings_refuse(&import->findings,
-                        "Kafka is running: a process holds %s. Stop it, then run the import again", path);
+                        "%s is running: a process holds %s. Stop it, then run the %s again",
+                        import->direction->source, path, import->direction->command);
     return !held;
 }
 
@@ -119,11 +120,10 @@ static bool read_identity(struct import *import, struct import_dir *dir)
     struct buf text = {0}, why = {0};
     struct draft draft = {0};
     if (access(path, F_OK) != 0 && errno == ENOENT) {
-        buf_printf(
-            &why,
-            "%s is missing, so Kafka has not used this directory. Check log.dirs and metadata.log.dir, "
-            "and that the disk is mounted",
-            path);
+        buf_printf(&why,
+                   "%s is missing, so %s has not used this directory. Check log.dirs and metadata.log.dir, "
+                   "and that the disk is mounted",
+                   path, import->direction->source);
     } else if (!config_file_read(path, &text, &why)) {
         draft_add_file(&draft, path, (struct str){(char *)text.data, (int32_t)text.size});
         const char *fault = identity_fault(import, dir, &draft);
@@ -261,9 +261,8 @@ bool import_source_is_unchanged(struct import *import)
             return false;
         if (again.fingerprint != import->dirs.items[i].fingerprint) {
             findings_refuse(&import->findings,
-                            "%s changed during the import. Make sure that Kafka stays stopped, "
-                            "then run the import again",
-                            again.source);
+                            "%s changed during the %s. Make sure that %s stays stopped, then run it again",
+                            again.source, import->direction->command, import->direction->source);
             return false;
         }
     }

@@ -22,14 +22,12 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define MARKER ".cairn-import"
-
 enum { SPARE_BYTES = 8 << 20 }; /* For the node's first start. */
 
 bool import_failed(struct import *import, const char *verb, const char *path)
 {
-    findings_refuse(&import->findings, "cannot %s %s: %s. Fix that, then run the import again", verb, path,
-                    strerror(errno));
+    findings_refuse(&import->findings, "cannot %s %s: %s. Fix that, then run the %s again", verb, path,
+                    strerror(errno), import->direction->command);
     return false;
 }
 
@@ -91,15 +89,20 @@ bool import_target_is_outside(struct import *import, const char *path)
         if (!is_within(&import->arena, path, source))
             continue;
         findings_refuse(&import->findings,
-                        "%s is, or is inside, Kafka's directory %s, which the import never changes. "
+                        "%s is, or is inside, %s's directory %s, which the %s never changes. "
                         "Choose a directory beside it",
-                        path, source);
+                        path, import->direction->source, source, import->direction->command);
         return false;
     }
     return true;
 }
 
 /* ---- checks ---- */
+
+static const char *marker_name(struct import *import)
+{
+    return arena_printf(&import->arena, ".cairn-%s", import->direction->command).data;
+}
 
 static const char *marker_text(struct import *import)
 {
@@ -108,7 +111,7 @@ static const char *marker_text(struct import *import)
 }
 
 /* A node creates .lock before it changes anything in a log directory, and leaves it there. */
-static bool was_started_on(struct import *import, const char *dir)
+bool import_target_was_started_on(struct import *import, const char *dir)
 {
     return access(join(import, dir, ".lock"), F_OK) == 0 ||
            access(join(import, dir, METADATA_PARTITION "/quorum-flushed"), F_OK) == 0;
@@ -117,24 +120,32 @@ static bool was_started_on(struct import *import, const char *dir)
 static const char *content_fault(struct import *import, const char *dir, DIR *entries)
 {
     struct buf marker = {0};
-    bool marked = !plog_read_file(&shell_disk, join(import, dir, MARKER), &marker);
+    bool marked = !plog_read_file(&shell_disk, join(import, dir, marker_name(import)), &marker);
     bool ours =
         marked && str_is((struct str){(char *)marker.data, (int32_t)marker.size}, marker_text(import));
     bool foreign = marked && !ours && marker.size > 0, empty = true;
-    bool started = ours && was_started_on(import, dir);
+    bool started = ours && import->direction->was_started_on(import, dir);
     buf_free(&marker);
     for (const struct dirent *entry; (entry = readdir(entries));) {
         const char *name = entry->d_name;
-        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, MARKER) == 0 ||
+        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, marker_name(import)) == 0 ||
             strcmp(name, "lost+found") == 0)
             continue;
         empty = false;
-        started |= ours && dir == import->new_dir && was_started_on(import, join(import, dir, name));
+        started |= ours && dir == import->new_dir &&
+                   import->direction->was_started_on(import, join(import, dir, name));
     }
-    return foreign ? "holds the import of another node or cluster. Choose an empty directory"
+    return foreign ? arena_printf(&import->arena,
+                                  "holds the %s of another node or cluster. Choose an empty directory",
+                                  import->direction->command)
+                         .data
            : started
-               ? "has been used by Cairn since it was imported, and another import would destroy what was "
-                 "written there. Choose an empty directory, or delete this one"
+               ? arena_printf(&import->arena,
+                              "has been used by %s since it was %sed, and another %s would destroy what was "
+                              "written there. Choose an empty directory, or delete this one",
+                              import->direction->target, import->direction->command,
+                              import->direction->command)
+                     .data
            : ours || empty ? NULL
                            : "is not empty. Choose an empty directory, or one that does not exist";
 }
@@ -257,8 +268,8 @@ void import_target_check_space(struct import *import)
 static bool report(struct import *import, enum err err, const char *path)
 {
     if (err)
-        findings_refuse(&import->findings, "cannot write %s: %s. Fix that, then run the import again", path,
-                        err_text(err));
+        findings_refuse(&import->findings, "cannot write %s: %s. Fix that, then run the %s again", path,
+                        err_text(err), import->direction->command);
     return !err;
 }
 
@@ -270,12 +281,13 @@ static bool write_file(struct import *import, const char *path, const struct buf
 /* The descriptor stays open for the lock. */
 static bool claim(struct import *import, const char *dir)
 {
-    const char *path = join(import, dir, MARKER), *text = marker_text(import);
+    const char *path = join(import, dir, marker_name(import)), *text = marker_text(import);
     if (shell_disk.ops->make_dir(&shell_disk, dir))
         return import_failed(import, "create", dir);
     int fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-        findings_refuse(&import->findings, "another import is writing to %s. Wait for it to end", dir);
+        findings_refuse(&import->findings, "another %s is writing to %s. Wait for it to end",
+                        import->direction->command, dir);
         return false;
     }
     if (fd >= 0 && !check_dir(import, dir)) /* Another import may have come and gone since the first check. */
@@ -358,10 +370,21 @@ static void drop_if_same(struct import *import, const char *previous)
             unlink(previous);
         else
             findings_differ(&import->findings,
-                            "the server.properties of the earlier import differs; it is kept as %s",
-                            previous);
+                            "the server.properties of the earlier %s differs; it is kept as %s",
+                            import->direction->command, previous);
     }
     buf_free(&text);
+}
+
+bool import_target_complete(struct import *import)
+{
+    const struct import_dir *dirs = import->dirs.items;
+    bool good = true;
+    for (size_t i = 0; good && i < import->dirs.count; i++)
+        good = !dirs[i].has_metadata || write_metadata(import, dirs[i].target);
+    for (size_t i = 0; good && i < import->dirs.count; i++)
+        good = write_identity(import, &dirs[i]);
+    return good;
 }
 
 bool import_target_write(struct import *import)
@@ -376,11 +399,7 @@ bool import_target_write(struct import *import)
         good = import_copy_dir(import, &dirs[i]);
     for (size_t i = 0; good && i < import->dirs.count; i++)
         good = sync_disk(import, dirs[i].target);
-    good = good && import_source_is_unchanged(import);
-    for (size_t i = 0; good && i < import->dirs.count; i++)
-        good = !dirs[i].has_metadata || write_metadata(import, dirs[i].target);
-    for (size_t i = 0; good && i < import->dirs.count; i++)
-        good = write_identity(import, &dirs[i]);
+    good = good && import_source_is_unchanged(import) && import->direction->complete(import);
     if (good)
         drop_if_same(import, previous);
     return good && write_file(import, file, &import->new_text);

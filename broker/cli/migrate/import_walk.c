@@ -37,6 +37,7 @@ static bool is_worthless(const char *name)
     static const char *const names[] = {".",
                                         "..",
                                         ".lock",
+                                        ".cairn-export",
                                         "meta.properties",
                                         "bootstrap.checkpoint",
                                         "lost+found",
@@ -78,7 +79,8 @@ static bool level_next(struct import *import, const struct import_dir *dir, stru
             break;
         }
         const char *name = entry->d_name;
-        if (is_worthless(name))
+        if (is_worthless(name) ||
+            (import->direction->skips && import->direction->skips(import, dir, level->partition, name)))
             continue;
         snprintf(level->name, sizeof level->name, "%s%s%s", level->partition ? level->partition : "",
                  level->partition ? "/" : "", name);

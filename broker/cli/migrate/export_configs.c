@@ -1,0 +1,131 @@
+/* export_configs.c - see export_configs.h. */
+#include "broker/cli/migrate/export_configs.h"
+
+#include "common/config.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Broker configs that Cairn knows and Kafka 4.3 does not read: Cairn's own, and those of other releases. */
+static const char *const not_in_kafka[] = {
+    "admin.listeners",
+    "auto.include.jmx.reporter",
+    "broker.hang.timeout.ms",
+    "broker.id.generation.enable",
+    "cluster.id",
+    "connection.failed.authentication.max.rate",
+    "control.plane.listener.name",
+    "controlled.shutdown.max.retries",
+    "controlled.shutdown.retry.backoff.ms",
+    "create.topics",
+    "eligible.leader.replicas.enable",
+    "group.consumer.assignor.offload.enable",
+    "group.share.assignor.offload.enable",
+    "group.streams.assignor.offload.enable",
+    "inter.broker.protocol.version",
+    "leader.imbalance.per.broker.percentage",
+    "log.format",
+    "log.level",
+    "log.message.downconversion.enable",
+    "log.message.format.version",
+    "log.scrub.bytes.per.second",
+    "log.scrub.interval.ms",
+    "log.scrub.on.read",
+    "metrics.partition.level",
+    "reserved.broker.max.id",
+    "sasl.oauthbearer.header.urlencode",
+};
+
+struct minimum {
+    const char *key;
+    int64_t value;
+};
+
+/* Where Cairn accepts lower values than Kafka does, mostly because the config has no effect in Cairn. */
+static const struct minimum broker_minimums[] = {
+    {"add.partitions.to.txn.retry.backoff.max.ms", 0},
+    {"add.partitions.to.txn.retry.backoff.ms", 1},
+    {"alter.log.dirs.replication.quota.window.num", 1},
+    {"background.threads", 1},
+    {"controller.performance.always.log.threshold.ms", 0},
+    {"controller.performance.sample.period.ms", 100},
+    {"controller.quorum.append.linger.ms", 0},
+    {"group.consumer.regex.refresh.interval.ms", 10000},
+    {"group.coordinator.append.linger.ms", -1},
+    {"group.coordinator.background.threads", 1},
+    {"group.coordinator.cached.buffer.max.bytes", 524288},
+    {"group.coordinator.threads", 1},
+    {"group.share.initialize.retry.interval.ms", 1},
+    {"kafka.metrics.polling.interval.secs", 1},
+    {"log.dir.failure.timeout.ms", 1},
+    {"log.flush.offset.checkpoint.interval.ms", 0},
+    {"log.flush.start.offset.checkpoint.interval.ms", 0},
+    {"log.initial.task.delay.ms", 0},
+    {"log.local.retention.bytes", -2},
+    {"log.local.retention.ms", -2},
+    {"metadata.log.max.snapshot.interval.ms", 0},
+    {"metadata.max.idle.interval.ms", 0},
+    {"metrics.num.samples", 1},
+    {"metrics.sample.window.ms", 1},
+    {"num.replica.fetchers", 1},
+    {"offsets.commit.timeout.ms", 1},
+    {"offsets.load.buffer.size", 1},
+    {"producer.id.expiration.check.interval.ms", 1},
+    {"queued.max.requests", 1},
+    {"replica.fetch.backoff.ms", 0},
+    {"replication.quota.window.num", 1},
+    {"server.max.startup.time.ms", 0},
+    {"share.coordinator.append.linger.ms", -1},
+    {"share.coordinator.cached.buffer.max.bytes", 524288},
+    {"share.coordinator.cold.partition.snapshot.interval.ms", 1},
+    {"share.coordinator.load.buffer.size", 1},
+    {"share.coordinator.state.topic.prune.interval.ms", 1},
+    {"share.coordinator.threads", 1},
+    {"share.coordinator.write.timeout.ms", 1},
+    {"transaction.abort.timed.out.transaction.cleanup.interval.ms", 1},
+    {"transaction.state.log.load.buffer.size", 1},
+    {"unclean.leader.election.interval.ms", 1},
+    {NULL, 0},
+};
+
+static const struct minimum topic_minimums[] = {
+    {"local.retention.bytes", -2},
+    {"local.retention.ms", -2},
+    {"segment.bytes", 1048576},
+    {NULL, 0},
+};
+
+static bool is_below(const struct minimum *minimums, const char *key, int64_t number)
+{
+    for (; minimums->key; minimums++)
+        if (strcmp(minimums->key, key) == 0)
+            return number < minimums->value;
+    return false;
+}
+
+static const char *key_fault(const char *key)
+{
+    for (size_t i = 0; i < countof(not_in_kafka); i++)
+        if (strcmp(key, not_in_kafka[i]) == 0)
+            return "Kafka 4.3 has no such config";
+    /* Remote storage is off, as Cairn does not start with it. Kafka would check these all the same. */
+    if (strncmp(key, "remote.", 7) == 0 && broker_option(str_of(key)))
+        return "it has no effect without tiered storage";
+    return NULL;
+}
+
+const char *export_config_fault(int32_t type, const char *key, struct str *value)
+{
+    char text[NUMBER_TEXT], *end;
+    if (type != RESOURCE_BROKER && type != RESOURCE_TOPIC)
+        return NULL;
+    if (type == RESOURCE_BROKER && key_fault(key))
+        return key_fault(key);
+    if (strcmp(key, "compression.type") == 0 && str_is(*value, "none"))
+        *value = STR("uncompressed");
+    snprintf(text, sizeof text, "%.*s", STR_ARG(*value));
+    int64_t number = strtoll(text, &end, 10);
+    bool is_refused = is_below(type == RESOURCE_TOPIC ? topic_minimums : broker_minimums, key, number) ||
+                      (strcmp(key, "compression.gzip.level") == 0 && number == 0);
+    return end != text && is_refused ? "the value is outside Kafka's range" : NULL;
+}
