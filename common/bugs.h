@@ -73,6 +73,14 @@ enum bug {
     BUG_SOURCE_UNCHECKED, /* L1: a mirror goes on after the source was truncated. */
     BUG_SOURCE_TXN_OPEN,  /* L2: a promotion leaves the transactions of the source open. */
     BUG_SOURCE_PRODUCERS, /* L3: a promoted partition remembers the producers of the source. */
+    /* Tiered storage. */
+    BUG_LOCAL_GOES_EARLY,     /* O1: local retention deletes segments that are not uploaded. */
+    BUG_REMOTE_IGNORED,       /* O1: a leader whose log ends before the remote segments takes new records. */
+    BUG_UPLOAD_UNFENCED,      /* O1: the controller takes an upload of an earlier leader. */
+    BUG_UPLOAD_UNDECIDED,     /* O1: records above the last stable offset are uploaded. */
+    BUG_SWEEP_UNFENCED,       /* O2: a deposed leader deletes the objects of later epochs. */
+    BUG_STORE_TRUSTED,        /* O3: the checksum of a downloaded chunk is not compared. */
+    BUG_REMOTE_ABORTED_SHOWN, /* O3: a read from the store lists no aborted transactions. */
     /* Idempotence and storage. */
     BUG_REPEAT_WRITTEN,    /* I1: what a producer sends twice is written twice. */
     BUG_PRODUCERS_UNCUT,   /* I2: a log that is cut remembers the batches that it has lost. */

@@ -10,9 +10,13 @@
 
 const struct option *broker_option_at(size_t i)
 {
-    return i < broker_option_count                        ? &broker_options[i]
-           : i < broker_option_count + inert_option_count ? &inert_options[i - broker_option_count]
-                                                          : NULL;
+    if (i < broker_option_count)
+        return &broker_options[i];
+    i -= broker_option_count;
+    if (i < tier_option_count)
+        return &tier_options[i];
+    i -= tier_option_count;
+    return i < inert_option_count ? &inert_options[i] : NULL;
 }
 
 static const struct option *find_option(struct str name)
@@ -263,7 +267,8 @@ static int64_t number_of(const char *value)
 
 static void make_entries(struct config *config)
 {
-    config->entries = mem_zalloc((broker_option_count + inert_option_count) * sizeof *config->entries);
+    config->entries =
+        mem_zalloc((broker_option_count + tier_option_count + inert_option_count) * sizeof *config->entries);
     for (size_t i = 0; broker_option_at(i); i++) {
         struct config_entry *entry = &config->entries[i];
         entry->option = broker_option_at(i);

@@ -37,6 +37,7 @@ struct file_ops {
     void (*reserve)(struct file *file, int64_t pos, int64_t size);
     /* Is it known that this byte would have to come from a disk? See disk.may_wait. */
     bool (*is_cold)(struct file *file, int64_t pos);
+    const uint8_t *(*bytes)(struct file *file); /* Of one that is only in memory. NULL: it is on a disk. */
 };
 
 struct file {
@@ -180,6 +181,7 @@ struct client_tls_settings {
 
 struct buf;
 struct client_tls;
+struct store;
 
 struct usage {        /* What the process costs the machine. */
     int64_t start_ms; /* Since 1970. */
@@ -231,6 +233,7 @@ struct env_ops {
 struct env {
     const struct env_ops *ops;
     struct disk *disk;
+    struct store *store; /* Of tiered storage, in the control loop's env: see store.h. NULL: there is none. */
 };
 
 static inline int64_t env_now(struct env *env)

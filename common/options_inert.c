@@ -9,7 +9,7 @@
 #define OPENSSL_WAY "Cairn uses OpenSSL, not Java's TLS implementation."
 #define NO_GSSAPI "SASL/GSSAPI (Kerberos) is not supported."
 #define NO_OAUTH "SASL/OAUTHBEARER is not supported."
-#define NO_REMOTE "Tiered storage is not supported."
+#define NO_REMOTE "Tiered storage is built in, and does not need this."
 
 #define ROW(name_, type_, scope_, value_, doc_)                                              \
     {                                                                                        \
@@ -29,8 +29,6 @@ const struct option inert_options[] = {
     INERT("replica.socket.receive.buffer.bytes", INT, "65536", "The kernel sizes socket buffers automatically."),
     INERT("log.flush.offset.checkpoint.interval.ms", INT, "60000", "Checkpoints follow replica.high.watermark.checkpoint.interval.ms."),
     INERT("log.flush.start.offset.checkpoint.interval.ms", INT, "60000", "Checkpoints follow replica.high.watermark.checkpoint.interval.ms."),
-    DYNAMIC("log.local.retention.ms", LONG, "-2", "Tiered storage is not supported."),
-    DYNAMIC("log.local.retention.bytes", LONG, "-2", "Tiered storage is not supported."),
     INERT("controller.quorum.append.linger.ms", INT, "25", "Metadata records are appended without a linger time."),
     INERT("metadata.max.retention.ms", LONG, "604800000", "Old segments of the metadata log are deleted after a snapshot."),
     INERT("metadata.max.idle.interval.ms", INT, "500", "No no-op records are written to the metadata log."),
@@ -99,15 +97,11 @@ const struct option inert_options[] = {
     INERT("share.coordinator.state.topic.prune.interval.ms", INT, "300000", "Share group state is pruned on a schedule that is not configurable."),
     INERT("share.coordinator.cold.partition.snapshot.interval.ms", INT, "300000", "Share group state is pruned on a schedule that is not configurable."),
     INERT("remote.log.index.file.cache.ttl.ms", LONG, "900000", NO_REMOTE),
-    INERT("remote.log.manager.task.retry.backoff.ms", LONG, "500", NO_REMOTE),
-    INERT("remote.log.manager.task.retry.backoff.max.ms", LONG, "30000", NO_REMOTE),
     INERT("remote.log.manager.task.retry.jitter", DOUBLE, "0.2", NO_REMOTE),
 
     /* Who relies on these must not find the doors open. */
     {.name = "transaction.two.phase.commit.enable", .type = OPTION_BOOLEAN, .scope = OPTION_INERT, .value = "false", .doc = "Two-phase commit (KIP-939) is not supported.",
      .refused = "two-phase commit is not supported, so transactions would still time out; remove this config to run without it"},
-    {.name = "remote.log.storage.system.enable", .type = OPTION_BOOLEAN, .scope = OPTION_INERT, .value = "false", .doc = NO_REMOTE,
-     .refused = "tiered storage is not supported, so records would stay on the local disks; remove this config to run without it"},
     {.name = "group.share.persister.class.name", .type = OPTION_STRING, .scope = OPTION_INERT,
      .value = "org.apache.kafka.server.share.persister.DefaultStatePersister", .doc = "Share group state is always stored in __share_group_state.",
      .refused = "Cairn cannot load Java classes, so share groups would not find the state stored by this persister; remove this config to use the default"},
@@ -187,21 +181,14 @@ const struct option inert_options[] = {
     INERT("remote.log.metadata.custom.metadata.max.bytes", INT, "128", NO_REMOTE),
     DYNAMIC("remote.log.index.file.cache.total.size.bytes", LONG, "1073741824", NO_REMOTE),
     INERT("remote.log.manager.thread.pool.size", INT, "10", NO_REMOTE),
-    DYNAMIC("remote.log.manager.copier.thread.pool.size", INT, "-1", NO_REMOTE),
     DYNAMIC("remote.log.manager.expiration.thread.pool.size", INT, "-1", NO_REMOTE),
-    INERT("remote.log.manager.task.interval.ms", LONG, "30000", NO_REMOTE),
     DYNAMIC("remote.log.manager.follower.thread.pool.size", INT, "2", NO_REMOTE),
-    DYNAMIC("follower.fetch.last.tiered.offset.enable", BOOLEAN, "false", NO_REMOTE),
-    DYNAMIC("remote.log.reader.threads", INT, "10", NO_REMOTE),
     INERT("remote.log.reader.max.pending.tasks", INT, "100", NO_REMOTE),
-    DYNAMIC("remote.log.manager.copy.max.bytes.per.second", LONG, "9223372036854775807", NO_REMOTE),
     INERT("remote.log.manager.copy.quota.window.num", INT, "11", NO_REMOTE),
     INERT("remote.log.manager.copy.quota.window.size.seconds", INT, "1", NO_REMOTE),
-    DYNAMIC("remote.log.manager.fetch.max.bytes.per.second", LONG, "9223372036854775807", NO_REMOTE),
     INERT("remote.log.manager.fetch.quota.window.num", INT, "11", NO_REMOTE),
     INERT("remote.log.manager.fetch.quota.window.size.seconds", INT, "1", NO_REMOTE),
     DYNAMIC("remote.fetch.max.wait.ms", INT, "500", NO_REMOTE),
-    DYNAMIC("remote.list.offsets.request.timeout.ms", LONG, "30000", NO_REMOTE),
 };
 /* clang-format on */
 

@@ -158,6 +158,8 @@ NODISCARD enum err plog_read_raw(struct plog *log, const struct plog_want *want,
 NODISCARD enum err plog_cut_end(struct plog *log, int64_t offset);
 /* Drops everything and goes on at `offset`. */
 NODISCARD enum err plog_restart(struct plog *log, int64_t offset);
+/* After plog_restart(): it continues a log with these epochs and this producer snapshot. */
+NODISCARD enum err plog_resume(struct plog *log, const struct epochs *epochs, const struct buf *snapshot);
 /* Moves the start forward; segments that end below it become garbage. */
 void plog_cut_start(struct plog *log, int64_t offset);
 /* Applies retention to whole segments below `limit`. true: the start has moved. */

@@ -7,6 +7,7 @@
 #include "broker/controller/config_request.h"
 #include "broker/controller/config_values.h"
 #include "broker/controller/roster.h"
+#include "broker/controller/tiers.h"
 
 static int16_t check_name(int32_t type, struct str name, struct buf *why)
 {
@@ -309,6 +310,19 @@ static int16_t check_broker(const struct controller *controller, const struct al
     return error ? error : check_features(controller, asked, why);
 }
 
+struct altered_configs {
+    struct topic_configs configs;
+    const struct controller *controller;
+    const struct alteration *asked;
+};
+
+static struct str altered_value(const struct topic_configs *configs, const char *key)
+{
+    const struct altered_configs *self = container_of(configs, struct altered_configs, configs);
+    return own_after(self->controller, RESOURCE_TOPIC, configs->topic, key, self->asked->changes,
+                     self->asked->count);
+}
+
 /* Kafka's controller authorizes first, and looks last whether a topic exists. */
 static int16_t check_other(const struct controller *controller, const struct alteration *asked,
                            struct arena *arena, struct buf *why)
@@ -328,11 +342,18 @@ static int16_t check_other(const struct controller *controller, const struct alt
                                       own_after(controller, asked->type, asked->name, "max.compaction.lag.ms",
                                                 asked->changes, asked->count),
                                       why);
+    struct altered_configs altered = {{asked->name, altered_value}, controller, asked};
+    if (!error && asked->type == RESOURCE_TOPIC)
+        error = controller_check_tiering(controller, &altered.configs, why);
     return error ? error : check_exists(controller, asked->type, asked->name, why);
 }
 
 static void apply(struct controller *controller, const struct alteration *asked)
 {
+    struct altered_configs altered = {{asked->name, altered_value}, controller, asked};
+    bool was_tiered = asked->type == RESOURCE_TOPIC && controller_is_tiered(controller, asked->name);
+    if (asked->type == RESOURCE_TOPIC)
+        controller_prepare_tiering(controller, &altered.configs);
     for (int32_t i = 0; i < asked->count; i++) {
         const struct change *change = &asked->changes[i];
         if (asked->type == RESOURCE_TOPIC && change->operation != OP_DELETE)
@@ -343,6 +364,8 @@ static void apply(struct controller *controller, const struct alteration *asked)
         controller->review_due |= str_is(change->key, "min.insync.replicas") ||
                                   str_is(change->key, "unclean.leader.election.enable");
     }
+    if (was_tiered && !controller_is_tiered(controller, asked->name))
+        controller_end_tiering(controller, asked->name);
 }
 
 /* `replace`: the request states the whole set, and what it does not name falls back to its default. */

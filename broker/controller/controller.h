@@ -291,6 +291,9 @@ void controller_update_features(struct controller *controller, struct voter_ids 
                                 const struct update_features_request *request, int16_t version,
                                 struct arena *arena, struct update_features_response *response);
 
+/* Of cairn.version, for the first use of what needs it. false: some node lacks it, as `why` says. */
+bool controller_supports_level(const struct controller *controller, int16_t level, struct buf *why);
+void controller_raise_level(struct controller *controller, int16_t level); /* If they all support it. */
 /* KIP-919. Yields Kafka's error code. */
 int16_t controller_register_voter(struct controller *controller,
                                   const struct controller_registration_request *request);

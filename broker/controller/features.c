@@ -7,6 +7,7 @@
  */
 #include "broker/controller/roster.h"
 #include "broker/metadata/mirrors.h"
+#include "broker/metadata/tiers.h"
 
 #include <stdio.h>
 
@@ -18,7 +19,7 @@ const struct feature_range features[] = {
     {"transaction.version", 0, 2, 2},
     {"share.version", 0, 1, 1},
     {"streams.version", 0, 1, 1},
-    {CAIRN_FEATURE, 0, CAIRN_MIRRORS, 0}, /* Raised by the first use of what needs it. */
+    {CAIRN_FEATURE, 0, CAIRN_TIERS, 0}, /* Raised by the first use of what needs it. */
 };
 const size_t feature_count = countof(features);
 _Static_assert(countof(features) <= FEATURES_MAX, "room for a level of each");
@@ -162,13 +163,15 @@ static int32_t metadata_then(const struct controller *controller,
     return level;
 }
 
-static bool has_mirror_records(const struct image *image)
+static int32_t level_in_use(const struct image *image)
 {
     const struct config_set *set;
+    if (image_tier_generations(image).count)
+        return CAIRN_TIERS;
     for (size_t at = 0; map_next(&image->configs, &at, &set);)
         if (set->type == RESOURCE_MIRROR || set->type == RESOURCE_MIRROR_TOPIC)
-            return true;
-    return false;
+            return CAIRN_MIRRORS;
+    return 0;
 }
 
 /* Null: it may change. */
@@ -194,8 +197,8 @@ static struct str refuse(const struct controller *controller, struct voter_ids v
         why = arena_printf(arena, "Feature %.*s not found.", STR_ARG(name)).data;
     else if (!why && str_is(name, "metadata.version"))
         return refuse_metadata(now, level, how, arena);
-    else if (!why && str_is(name, CAIRN_FEATURE) && level < now && has_mirror_records(controller->image))
-        why = "The cluster has mirrors or topics that were mirrored, which older versions would not handle.";
+    else if (!why && str_is(name, CAIRN_FEATURE) && level < level_in_use(controller->image))
+        why = "The cluster has used mirrors or tiered storage, which need the present level.";
     else if (!why && str_is(name, "kraft.version") && level < now)
         why = "Can't downgrade the version of this feature.";
     else if (!why && str_is(name, "eligible.leader.replicas.version") && level > 0 &&
@@ -249,4 +252,30 @@ void controller_update_features(struct controller *controller, struct voter_ids 
         if (str_is(asked->feature, "eligible.leader.replicas.version"))
             controller_review_leaders(controller);
     }
+}
+
+bool controller_supports_level(const struct controller *controller, int16_t level, struct buf *why)
+{
+    struct arena arena = {0};
+    struct voter_ids voters = {controller->voters.ids, (size_t)controller->voters.count};
+    if (image_feature(controller->image, CAIRN_FEATURE) >= level)
+        return true;
+    const char *obstacle = why_not_everywhere(controller, voters, STR(CAIRN_FEATURE), level, &arena);
+    bool supported = obstacle == NULL;
+    if (!supported)
+        buf_printf(why, "This needs " CAIRN_FEATURE " %d on all nodes; finish the rolling upgrade first. %s",
+                   level, obstacle);
+    arena_free(&arena);
+    return supported;
+}
+
+void controller_raise_level(struct controller *controller, int16_t level)
+{
+    int32_t now = image_feature(controller->image, CAIRN_FEATURE);
+    if (now >= level)
+        return;
+    log_event(controller->logger, LOG_INFO, "controller", "updating a finalized feature level",
+              "feature=%s from=%d to=%d", CAIRN_FEATURE, now, level);
+    controller_decide(controller,
+                      &(struct meta_record){.type = META_FEATURE, .feature = {STR(CAIRN_FEATURE), level}});
 }

@@ -1,5 +1,6 @@
 /* topics.c - creating and deleting topics, and giving them more partitions. */
 #include "broker/controller/controller.h"
+#include "broker/controller/tiers.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -181,8 +182,25 @@ int16_t controller_check_lags(struct str least, struct str most, struct buf *why
     return KE_INVALID_CONFIG;
 }
 
+struct asked_configs {
+    struct topic_configs configs;
+    const struct create_topics_request_topic *asked;
+};
+
+static struct str asked_value(const struct topic_configs *configs, const char *key)
+{
+    const struct create_topics_request_topic *asked =
+        container_of(configs, struct asked_configs, configs)->asked;
+    struct str value = STR_NULL;
+    for (int32_t i = 0; i < asked->configs.count; i++)
+        if (str_is(asked->configs.items[i].name, key) && asked->configs.items[i].value.size >= 0)
+            value = asked->configs.items[i].value;
+    return value;
+}
+
 /* It leaves their values as they are kept. */
-static int16_t check_configs(const struct create_topics_request_topic *asked, struct arena *arena,
+static int16_t check_configs(const struct controller *controller,
+                             const struct create_topics_request_topic *asked, struct arena *arena,
                              struct str *message)
 {
     enum { SPARE = 100 }; /* For those that are there no more, and that are given twice. */
@@ -200,6 +218,9 @@ static int16_t check_configs(const struct create_topics_request_topic *asked, st
     }
     if (!error)
         error = controller_check_lags(least, most, &why);
+    struct asked_configs own = {{asked->name, asked_value}, asked};
+    if (!error)
+        error = controller_check_tiering(controller, &own.configs, &why);
     if (error)
         *message = arena_str(arena, (struct str){(char *)why.data, (int32_t)why.size});
     buf_free(&why);
@@ -209,6 +230,8 @@ static int16_t check_configs(const struct create_topics_request_topic *asked, st
 static void create(struct controller *controller, const struct create_topics_request_topic *asked,
                    const struct plan *plan, struct create_topics_response_topic *result)
 {
+    struct asked_configs own = {{asked->name, asked_value}, asked};
+    controller_prepare_tiering(controller, &own.configs);
     struct meta_record record = {.type = META_TOPIC};
     record.topic.id = result->topic_id = controller_new_id(controller);
     record.topic.name = asked->name;
@@ -298,7 +321,7 @@ static int16_t create_topic(struct controller *controller, const struct create_t
                       arena_printf(arena, "Topic '%.*s' collides with existing topic: %s",
                                    STR_ARG(asked->name), other->name));
     struct plan plan = {0};
-    int16_t error = check_configs(asked, arena, message);
+    int16_t error = check_configs(controller, asked, arena, message);
     if (!error)
         error = plan_topic(controller, asked, arena, &plan, message);
     if (!error)
@@ -422,6 +445,7 @@ static int16_t delete_topic(struct controller *controller, const struct deletion
     result->name = arena_str(arena, str_of(topic->name));
     result->topic_id = topic->id;
     log_event(controller->logger, LOG_INFO, "controller", "deleted a topic", "topic=%s", topic->name);
+    controller_delete_remote(controller, topic);
     struct meta_record record = {.type = META_TOPIC_GONE};
     record.topic.id = topic->id;
     controller_decide(controller, &record);

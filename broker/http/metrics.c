@@ -7,6 +7,7 @@
  */
 #include "broker/http/admin.h"
 #include "broker/replica/ownership.h"
+#include "broker/replica/tiered.h"
 #include "broker/telemetry/exposition.h"
 
 #include <stdlib.h>
@@ -22,7 +23,7 @@ static int64_t current_offset(const struct partition *partition)
 
 static int64_t oldest_offset(const struct partition *partition)
 {
-    return partition->log->start_offset;
+    return partition_start_offset(partition);
 }
 
 static int64_t end_offset(const struct partition *partition)

@@ -6,6 +6,7 @@
  */
 #include "broker/http/admin.h"
 #include "broker/http/metrics_loops.h"
+#include "broker/replica/tiered.h"
 #include "common/printable.h"
 #include "common/version.h"
 #include "messages.h"
@@ -218,8 +219,9 @@ bool status_print_topic(const struct admin *admin, struct str name, struct buf *
         print_ids(out, "replicas", &state->replicas);
         print_ids(out, "isr", &state->isr);
         if (here && here->log) /* Of a follower the last it has heard. */
-            buf_printf(out, ",\"start\":%lld,\"end\":%lld,\"bytes\":%lld", (long long)here->log->start_offset,
-                       (long long)here->isr.high_watermark, (long long)plog_size(here->log));
+            buf_printf(out, ",\"start\":%lld,\"end\":%lld,\"bytes\":%lld",
+                       (long long)partition_start_offset(here), (long long)here->isr.high_watermark,
+                       (long long)plog_size(here->log));
         buf_put_u8(out, '}');
     }
     buf_printf(out, "]}\n");

@@ -49,7 +49,10 @@ enum resource_type {
     RESOURCE_MIRROR = 107,        /* The same: see mirrors.h. */
     RESOURCE_MIRROR_TOPIC = 108,
     RESOURCE_MIRROR_ACL = 109, /* The same: the ACLs that a mirror has made. */
-    RESOURCE_CLIENT = 102,     /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
+    RESOURCE_TIER = 110,       /* The same: see tiers.h. */
+    RESOURCE_TIER_CLUSTER = 111,
+    RESOURCE_TIER_DELETED = 112,
+    RESOURCE_CLIENT = 102, /* Nowhere but in DescribeConfigs: see api/admin/telemetry.c. */
 };
 
 #define SECRET_SALTS "salts" /* Of RESOURCE_SECRET: see sasl/sasl.h. */

@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#include "broker/replica/tiered.h"
 #include "common/bugs.h"
 #include "protocol/kafka_error.h"
 #include "protocol/list_offsets.h"
@@ -30,7 +31,12 @@ static void on_diverged(struct mirror_copy *copy, int64_t offset)
     const struct plog *log = copy->partition->log;
     /* Without a later epoch there was no election, so it is not known to be the same topic. */
     bool elected = copy->source_epoch > epochs_last(&log->epochs);
-    if (elected && copy->mirror->may_truncate)
+    if (elected && copy->partition->tier && offset < copy->partition->tier->state.head.end)
+        copy_fail(copy,
+                  "the source was truncated at offset %lld, and the records after it are in the remote store "
+                  "here. Promote the topic with --force, or delete it here",
+                  (long long)offset);
+    else if (elected && copy->mirror->may_truncate)
         copy_want_cut(copy, CUT_TAIL, offset);
     else if (elected)
         copy_fail(

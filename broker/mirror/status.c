@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/replica/ownership.h"
+#include "broker/replica/tiered.h"
 #include "common/bugs.h"
 #include "protocol/kafka_error.h"
 
@@ -103,7 +104,7 @@ static void put_topic(const struct mirrors *mirrors, const struct topic *topic, 
             .problem = str_of(status.problem),
             .leader_epoch = partition->state.leader_epoch,
             .last_epoch = epochs_last(&partition->log->epochs),
-            .start_offset = partition->log->start_offset,
+            .start_offset = partition_start_offset(partition),
             .end_offset = partition->log->end_offset,
             .high_watermark = partition->isr.high_watermark,
             .source_end_offset = status.source_end,

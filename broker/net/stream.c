@@ -41,6 +41,11 @@ void stream_open(struct stream *stream, struct socket *socket, struct scratch *s
 static int64_t write_some(struct stream *stream)
 {
     struct out_part *first = &stream->out.items[stream->out_first];
+    if (!first->data && first->file->ops->bytes) {
+        struct iovec part = {(void *)(uintptr_t)(first->file->ops->bytes(first->file) + first->pos),
+                             first->size};
+        return stream->socket->ops->write(stream->socket, &part, 1);
+    }
     if (!first->data)
         return stream->socket->ops->send_file(stream->socket, first->file, first->pos, first->size);
     struct iovec parts[PARTS_AT_ONCE];

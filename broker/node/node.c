@@ -113,6 +113,8 @@ static void on_running(void *owner)
     struct node *node = owner;
     api_on_running(node->apis);
     mirrors_refresh(&node->mirrors);
+    replicas_pause_all(&node->replicas);
+    tiers_refresh(&node->tiers);
 }
 
 /* ---- the beginning ---- */
@@ -142,6 +144,11 @@ static void wire_components(struct node *node)
                                      .peers = &node->peers,
                                      .replicas = &node->replicas,
                                      .quorum = &node->quorum};
+    node->tiers = (struct tiers){.runtime = runtime,
+                                 .view = view,
+                                 .loops = &node->loops,
+                                 .replicas = &node->replicas,
+                                 .quorum = &node->quorum};
     node->registration = (struct registration){.runtime = runtime,
                                                .view = view,
                                                .log_dirs = &node->log_dirs,
@@ -171,6 +178,7 @@ static enum err init_replicas(struct node *node, bool *trusted, struct buf *why)
     replicas->on_flushed = fetcher_flushed;
     replicas->on_rot = on_rot;
     mender_init(&node->replication);
+    tiers_init(&node->tiers);
     for (size_t i = 0; i < node->log_dirs.dirs.count; i++)
         vec_push(&replicas->dirs, node->log_dirs.dirs.items[i]);
     replicas->dir_apart = node->log_dirs.metadata_apart ? node->log_dirs.metadata_dir : NULL;
@@ -333,6 +341,7 @@ void node_destroy(struct node *node)
     coordinators_free(&node->coordinators);
     matches_free(&node->coordinators);
     replicas_free(&node->replicas);
+    tiers_free(&node->tiers);
     data_loops_free(node);
     quorum_close(&node->quorum);
     channel_free(&node->quorum);

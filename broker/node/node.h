@@ -19,6 +19,7 @@
 #include "broker/quorum/quorum.h"
 #include "broker/replication/replication.h"
 #include "broker/telemetry/telemetry.h"
+#include "broker/tier/tiers.h"
 
 struct admin;
 struct apis;
@@ -38,6 +39,7 @@ struct node {
     struct coordinators coordinators;
     struct telemetry telemetry;
     struct mirrors mirrors;
+    struct tiers tiers;
     struct apis *apis;
     struct admin *admin; /* Answers over HTTP. */
     bool settings_due;   /* See node_take_settings(). */

@@ -22,6 +22,7 @@ void node_check(const struct node *node)
     replication_check(&node->replication);
     lifecycle_check(&node->registration);
     mirrors_check(&node->mirrors);
+    tiers_check(&node->tiers);
     api_check(node->apis);
     admin_check(node->admin);
 }

@@ -38,6 +38,7 @@ static void configure(struct node *node)
     replicas_configure(&node->replicas, STR_NULL);
     limits_apply(&node->view, &node->server);
     data_loops_configure(node);
+    tiers_refresh(&node->tiers);
 }
 
 void node_take_settings(struct node *node)
@@ -107,6 +108,7 @@ void node_apply(struct node *node, const struct meta_record *record)
         }
         api_on_metadata(node->apis, record);
         mirrors_on_record(&node->mirrors, record);
+        tiers_on_record(&node->tiers, record);
     }
     topic_unref(gone);
 }

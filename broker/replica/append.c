@@ -8,6 +8,7 @@
 #include "broker/replica/replicas.h"
 
 #include "broker/replica/ownership.h"
+#include "broker/replica/tiered.h"
 #include "common/bugs.h"
 
 static int16_t refuse(struct append_result *result, int16_t error, const char *reason)
@@ -56,7 +57,7 @@ static int16_t write_batch(struct partition *partition, const struct append_how 
     isr_on_append(&partition->isr, result->base_offset, how->now_ms);
     result->size = size;
     result->wait_offset = log->end_offset;
-    result->start_offset = log->start_offset;
+    result->start_offset = partition_start_offset(partition);
     return KE_NONE;
 }
 
@@ -168,7 +169,7 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
                                                             that like the first time. */
             result->base_offset = duplicate->last_offset - duplicate->offset_delta;
             result->append_time = partition->append_time ? duplicate->timestamp : -1;
-            result->start_offset = partition->log->start_offset;
+            result->start_offset = partition_start_offset(partition);
             result->wait_offset = duplicate->last_offset + 1;
             return KE_NONE;
         }

@@ -1,5 +1,6 @@
 /* garbage.c - renamed segments and replica directories are removed on background threads; see replicas.h. */
 #include "broker/replica/replicas.h"
+#include "broker/replica/tiered.h"
 
 #include <stdio.h>
 
@@ -92,9 +93,7 @@ void replicas_remove_garbage(struct replicas *replicas, int64_t now)
 void replicas_take_garbage(struct replicas *replicas, struct partition *partition)
 {
     struct plog *log = partition->log;
-    int64_t delay = log->garbage.count ? topic_setting_int(replicas->settings, str_of(partition->topic),
-                                                           "file.delete.delay.ms")
-                                       : 0;
+    int64_t delay = log->garbage.count ? partition_delete_delay_ms(partition) : 0;
     for (size_t i = 0; i < log->garbage.count; i++) {
         /* What compaction has given up nobody ever read, and the disk may be full. */
         bool unused = text_ends_with(log->garbage.items[i], ".cleaned.deleted");

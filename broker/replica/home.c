@@ -4,6 +4,7 @@
 
 #include "broker/replica/ownership.h"
 #include "broker/replica/strays.h"
+#include "broker/replica/tiered.h"
 #include "common/bugs.h"
 #include "storage/partition_metadata.h"
 
@@ -238,6 +239,7 @@ static struct plog *close_but_log(struct partition *partition)
     list_unlink(&partition->touched);
     list_unlink(&partition->pending_isr);
     scrubbing_leave(partition);
+    tiered_free(partition);
     struct partition_key key = {partition->topic_id, partition->index};
     map_remove(&replicas->partitions, &key, sizeof key);
     partition->dir->partition_count--;

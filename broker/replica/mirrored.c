@@ -3,6 +3,7 @@
 
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
+#include "broker/replica/tiered.h"
 #include "protocol/kafka_error.h"
 
 /* Offsets in a segment's index are 32 bits wide, so a longer gap is bridged by empty batches: up to 1024. */
@@ -218,7 +219,9 @@ void mirrored_follow_start(struct partition *partition, int64_t source_start)
 {
     int64_t watermark = partition->isr.high_watermark;
     int64_t start = source_start < watermark ? source_start : watermark;
-    if (start <= partition->log->start_offset)
+    if (partition->tier)
+        tiered_want_start(partition, start);
+    if (partition->tier || start <= partition->log->start_offset)
         return;
     plog_cut_start(partition->log, start);
     partition_touch(partition);

@@ -3,6 +3,7 @@
 
 #include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
+#include "broker/replica/tiered.h"
 #include "common/bugs.h"
 #include "common/prng.h"
 
@@ -25,6 +26,8 @@ int64_t partition_low_watermark(const struct partition *partition)
 {
     const struct image *image = partition->replicas->settings->image;
     int64_t least = partition->log->start_offset;
+    if (partition->tier) /* Every later leader has it from the metadata. */
+        return partition_start_offset(partition);
     for (int32_t i = 0; i < partition->isr.count; i++) {
         const struct follower *follower = &partition->isr.followers[i];
         if (follower->start_offset < least && image_broker_alive(image, follower->id))
@@ -53,6 +56,8 @@ int16_t partition_check_leader(const struct partition *partition, int32_t leader
         !(leader_epoch < partition->state.leader_epoch && has_bug(BUG_OLD_EPOCH_SERVED)))
         return leader_epoch < partition->state.leader_epoch ? KE_FENCED_LEADER_EPOCH
                                                             : KE_UNKNOWN_LEADER_EPOCH;
+    if (partition->tier && partition->tier->behind)
+        return KE_NOT_LEADER_OR_FOLLOWER;
     return partition->role == PARTITION_LEADER ? KE_NONE : KE_NOT_LEADER_OR_FOLLOWER;
 }
 
@@ -371,6 +376,7 @@ void partition_configure(struct partition *partition)
             config->segment_ms = config->max_compaction_lag_ms; /* Only complete segments are compacted. */
         config->remove = topic_setting_has(settings, topic, "cleanup.policy", "delete");
     }
+    tiered_configure(partition);
     partition->configured = true;
     partition_touch(partition);
 }

@@ -29,6 +29,7 @@ struct compaction;
 struct scrubbing;
 struct mirror_copy;
 struct move;
+struct tiered;
 
 /* Waits until all below `offset` is committed, or until that cannot happen here any more. */
 struct commit_wait {
@@ -171,6 +172,7 @@ struct partition {
     bool isr_queued;
     void *fetcher; /* Of a follower: who fetches for it. */
     struct partition_mirror mirror;
+    struct tiered *tier;           /* See tiered.h; NULL: the topic does not use tiered storage. */
     struct compaction *compaction; /* Under way; NULL: none. */
     struct move *move;             /* To another directory; NULL: none. */
     int64_t compact_ms;            /* Not before: the last attempt failed. */
@@ -305,6 +307,7 @@ struct read_result {
     bool more;     /* There is something at this offset, whether it fitted or not. */
     bool unproved; /* The slice has to pass a proof before anybody gets it: storage/proof.h. */
     bool cold;     /* Nothing was read. Watches are told when it is worth another try. */
+    bool remote;   /* It comes from the object store. */
     bool diverged;
     struct epoch_start common;
     aborted_list aborted; /* To be freed. */

@@ -3,6 +3,7 @@
 
 #include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
+#include "broker/replica/tiered.h"
 #include "common/bugs.h"
 #include "storage/proof.h"
 
@@ -152,6 +153,9 @@ int16_t partition_fail_proof(struct partition *partition, const struct proof *pr
 
 enum err partition_aborted(struct partition *partition, int64_t from, int64_t to, aborted_list *found)
 {
+    const struct tier_hooks *hooks = partition->replicas->tier_hooks;
+    if (partition->tier && from < partition->log->start_offset && tier_covers(&partition->tier->state, from))
+        return hooks->aborted(hooks->owner, partition, from, to, found);
     enum err err = has_bug(BUG_ABORTED_SHOWN) ? OK : plog_aborted(partition->log, from, to, found);
     if (err == ERR_IO)
         partition_fail_dir(partition, err);
@@ -169,15 +173,11 @@ static bool is_put_off(struct partition *partition, const struct read_want *want
     return *cold || !has_room;
 }
 
-void partition_read(struct partition *partition, const struct read_want *want, int64_t now_ms,
-                    struct read_result *result)
+static void read_local(struct partition *partition, const struct read_want *want, int64_t now_ms,
+                       struct read_result *result)
 {
-    *result = (struct read_result){.high_watermark = -1, .stable_offset = -1, .start_offset = -1};
-    result->error = check_reader(partition, want);
-    if (!result->error && !is_replica(partition, want))
-        result->error = KE_UNKNOWN_LEADER_EPOCH;
-    if (!result->error)
-        result->error = check_history(partition, want, result);
+    result->error =
+        is_replica(partition, want) ? check_history(partition, want, result) : KE_UNKNOWN_LEADER_EPOCH;
     if (result->error)
         return;
     struct plog *log = partition->log;
@@ -236,6 +236,23 @@ void partition_read(struct partition *partition, const struct read_want *want, i
     }
 }
 
+void partition_read(struct partition *partition, const struct read_want *want, int64_t now_ms,
+                    struct read_result *result)
+{
+    *result = (struct read_result){.high_watermark = -1, .stable_offset = -1, .start_offset = -1};
+    result->error = check_reader(partition, want);
+    if (result->error || (partition->tier && tiered_read(partition, want, result)))
+        return;
+    read_local(partition, want, now_ms, result);
+    if (!partition->tier || !partition->log || result->start_offset < 0)
+        return;
+    if (want->replica_id < 0)
+        result->start_offset = partition_start_offset(partition);
+    else if (result->error == KE_OFFSET_OUT_OF_RANGE && want->offset < result->start_offset &&
+             tier_covers(&partition->tier->state, result->start_offset - 1))
+        result->error = KE_OFFSET_MOVED_TO_TIERED_STORAGE;
+}
+
 bool partition_is_unsure(const struct partition *partition)
 {
     return partition->role == PARTITION_LEADER && partition->isr.high_watermark < partition->isr.epoch_start;
@@ -260,7 +277,7 @@ int16_t partition_find_offset(struct partition *partition, const struct offset_w
     bool unsure = want->replica_id == -1 && partition_is_unsure(partition) && !has_bug(BUG_END_GUESSED);
     enum err err = OK;
     switch (want->timestamp) {
-    case OFFSET_EARLIEST:
+    case OFFSET_EARLIEST: found->offset = partition_start_offset(partition); break;
     case OFFSET_LOCAL: found->offset = log->start_offset; break;
     case OFFSET_LATEST:
         if (unsure)
@@ -272,16 +289,20 @@ int16_t partition_find_offset(struct partition *partition, const struct offset_w
             found->epoch = epochs_last(&log->epochs);
         break;
     case OFFSET_TIERED:
-    case OFFSET_PENDING: return KE_NONE;
+    case OFFSET_PENDING: *found = tiered_offset(partition, want->timestamp); return KE_NONE;
     case OFFSET_MAX_TIMESTAMP:
         if (unsure)
             return KE_OFFSET_NOT_AVAILABLE;
         err = plog_find_latest(log, limit, found);
+        if (!err && (error = tiered_search(partition, want->timestamp, found)))
+            return error;
         break;
     default:
         if (want->timestamp < 0)
             return KE_UNSUPPORTED_VERSION;
         err = plog_find_time(log, want->timestamp, limit, found);
+        if (!err && (error = tiered_search(partition, want->timestamp, found)))
+            return error;
         if (unsure && !err && found->offset < 0) /* It may be among what was committed since. */
             return KE_OFFSET_NOT_AVAILABLE;
     }

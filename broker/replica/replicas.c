@@ -4,6 +4,7 @@
 #include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/strays.h"
+#include "broker/replica/tiered.h"
 #include "common/bugs.h"
 
 #include <stdio.h>
@@ -144,6 +145,7 @@ static void take_state(struct partition *partition, const struct meta_partition 
         partition->isr.epoch_start = -1;
         renewed = partition_renew(partition, &before);
     }
+    tiered_take_state(partition);
     if (partition->configured) /* A change of settings is a record of its own. */
         partition_touch(partition);
     else

@@ -111,6 +111,7 @@ struct replicas {
     bool settled;         /* The metadata of the time before this start has been gone through... */
     bool offline_changed; /* ...and says something else about which replicas can be used. */
     bool logs_untold;     /* The controller wants to know how a log ends: meta_needs_logs(). */
+    const struct tier_hooks *tier_hooks; /* NULL: no partition is tiered. */
     void *owner;
     bool (*is_informed)(const struct replicas *replicas); /* NULL: always. */
     /* A partition became a follower of someone, or stopped being one. */

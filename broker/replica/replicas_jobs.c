@@ -1,6 +1,7 @@
 /* replicas_jobs.c - the regular work on all partitions: flushes, checkpoints, retention. */
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
+#include "broker/replica/tiered.h"
 
 #include <stdio.h>
 
@@ -507,7 +508,9 @@ void partition_retain(struct partition *partition)
         return;
     int64_t wall = replicas_wall(partition->replicas), watermark = partition->isr.high_watermark;
     int64_t warm = partition_warm_ages(partition, wall);
-    if (plog_retain(partition->log, wall, warm < watermark ? warm : watermark))
+    int64_t limit = tiered_retention_limit(partition);
+    limit = limit < watermark ? limit : watermark;
+    if (plog_retain(partition->log, wall, warm < limit ? warm : limit))
         partition_touch(partition);
     lookout_oldest(partition);
 }

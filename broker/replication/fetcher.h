@@ -6,7 +6,7 @@
 #include "broker/replication/replication.h"
 #include "messages.h"
 
-enum { RETRY_FIRST_MS = 2, RETRY_MS = 50, STORAGE_RETRY_MS = 1000 };
+enum { RETRY_FIRST_MS = 2, RETRY_MS = 50, TIER_RETRY_MS = 250, STORAGE_RETRY_MS = 1000 };
 
 struct fetcher {
     struct replication *replication;

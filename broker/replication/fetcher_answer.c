@@ -1,5 +1,6 @@
 /* fetcher_answer.c - what a follower does with the answer of a leader: it appends, cuts back, or waits. */
 #include "broker/replica/ownership.h"
+#include "broker/replica/tiered.h"
 #include "broker/replication/fetcher.h"
 #include "common/bugs.h"
 
@@ -90,6 +91,15 @@ static bool asks_for_cut(const struct fetch_response_partition *answer)
     return answer->diverging_epoch.epoch >= 0 || answer->error_code == KE_OFFSET_OUT_OF_RANGE;
 }
 
+/* A tiered log does not begin anew by itself: its epochs and producers come from the store. */
+static bool awaits_tier(struct partition *partition, const struct fetch_response_partition *answer)
+{
+    bool restarts =
+        answer->error_code == KE_OFFSET_MOVED_TO_TIERED_STORAGE ||
+        (answer->error_code == KE_OFFSET_OUT_OF_RANGE && epochs_last(&partition->log->epochs) < 0);
+    return partition->tier->resume_at || (restarts && tiered_follow(partition, answer->log_start_offset));
+}
+
 static void take(struct fetched *fetched, const struct fetch_response_partition *answer)
 {
     struct partition *partition = fetched->partition;
@@ -99,6 +109,10 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
         return;
     if (answer->diverging_epoch.epoch >= 0 && answer->diverging_epoch.end_offset < 0) {
         try_again(fetched); /* No log ends there. */
+        return;
+    }
+    if (partition->tier && awaits_tier(partition, answer)) {
+        fetched_pause(fetched, TIER_RETRY_MS);
         return;
     }
     if (asks_for_cut(answer) && partition->dir->points_unsaved) { /* See lower_checkpoints(). */

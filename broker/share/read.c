@@ -1,6 +1,7 @@
 /* read.c - from the log to a member of a share group; see leader.h. */
 #include "broker/share/leader.h"
 
+#include "broker/replica/tiered.h"
 #include "storage/proof.h"
 
 enum { LOOK_BYTES = 2048 };   /* To read so many through counts as one look. */
@@ -177,7 +178,7 @@ void share_leader_take(struct share_leader *leader, const struct share_take *tak
     const struct partition *partition = partition_of(leader);
     *taken = (struct share_taken){0};
     if (partition && partition->log)
-        share_trim(&leader->share, partition->log->start_offset);
+        share_trim(&leader->share, partition_start_offset(partition));
     struct share_want want = {.member = take->member,
                               .max_records = take->max_records,
                               .strict = take->strict,

@@ -245,10 +245,10 @@ static enum err passing_read(struct file *file, int64_t pos, void *data, size_t 
 
 static const struct file_ops file_ops = {file_read,    file_write,      file_truncate, file_sync,
                                          file_size,    file_changed_ms, file_close,    file_peek,
-                                         file_reserve, file_is_cold};
+                                         file_reserve, file_is_cold,    NULL};
 static const struct file_ops passing_ops = {passing_read, file_write,      file_truncate, file_sync,
                                             file_size,    file_changed_ms, file_close,    file_peek,
-                                            file_reserve, file_is_cold};
+                                            file_reserve, file_is_cold,    NULL};
 
 static enum err disk_open(struct disk *disk, const char *path, int flags, struct file **file)
 {

@@ -150,8 +150,9 @@ static bool file_is_cold(struct file *file, int64_t pos)
     return (int)world_draw(world, 100) < world->plan.cold_percent;
 }
 
-static const struct file_ops file_ops = {file_read,       file_write, file_truncate, file_sync, file_size,
-                                         file_changed_ms, file_close, NULL,          NULL,      file_is_cold};
+static const struct file_ops file_ops = {file_read, file_write,      file_truncate, file_sync,
+                                         file_size, file_changed_ms, file_close,    NULL,
+                                         NULL,      file_is_cold,    NULL};
 
 /* ---- names ---- */
 

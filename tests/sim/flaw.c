@@ -109,8 +109,9 @@ static struct flaw *own(struct disk *disk)
 
 static enum err disk_open(struct disk *disk, const char *path, int flags, struct file **file)
 {
-    static const struct file_ops ops = {file_read,       file_write, file_truncate, file_sync, file_size,
-                                        file_changed_ms, file_close, NULL,          NULL,      NULL};
+    static const struct file_ops ops = {
+        file_read,  file_write, file_truncate, file_sync, file_size, file_changed_ms,
+        file_close, NULL,       NULL,          NULL,      NULL};
     struct flaw *self = own(disk);
     struct file *below = NULL;
     enum err there = self->below->ops->open(self->below, path, flags & ~FILE_CREATE, &below);

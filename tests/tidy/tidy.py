@@ -30,7 +30,8 @@ def broker(*names):
 # Each of these sees the one before it. broker/README.md draws the levels.
 CLUSTER = DATA | broker("cluster", "loop", "net", "replica", "sasl")
 QUORUM = CLUSTER | {"raft"} | broker("controller", "quorum")
-PARTS = QUORUM | broker("coordinator", "group", "lifecycle", "mirror", "quota", "replication", "share", "telemetry", "txn")
+PARTS = QUORUM | broker("coordinator", "group", "lifecycle", "mirror", "quota", "replication", "share", "telemetry",
+                        "tier", "txn")
 FAMILIES = broker("api/admin", "api/data", "api/group", "api/security", "api/share", "api/txn")
 # The commands see the formats and the pure algorithms of the broker, and no component of a node.
 CLIENT = DATA | broker("client", "config", "group", "net", "sasl", "shell")
@@ -59,6 +60,7 @@ MAY_SEE = {
     "broker/quorum": QUORUM,
     "broker/replication": QUORUM,
     "broker/lifecycle": QUORUM,
+    "broker/tier": QUORUM,
     "broker/mirror": QUORUM | broker("coordinator"),
     "broker/http": PARTS,
     "broker/api/common": PARTS,

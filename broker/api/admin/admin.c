@@ -10,6 +10,7 @@
 #include "broker/api/common/quotas.h"
 #include "broker/controller/controller.h"
 #include "broker/controller/mirrors.h"
+#include "broker/controller/tiers.h"
 #include "broker/quorum/quorum.h"
 
 enum { SPREAD_MS = 3000, PRODUCER_ID_BLOCK = 1000 };
@@ -258,6 +259,15 @@ void handle_update_mirror(struct controller_api *api, struct request *request)
     REFUSE_WITHOUT_CONTROLLER()
     controller->allowance = (struct allowance){0};
     controller_update_mirror(controller, request->body, &request->arena, response);
+    reply_when_committed(api, request, response, false);
+}
+
+void handle_update_tier(struct controller_api *api, struct request *request)
+{
+    struct update_tier_response *response = wire_new(&request->arena, update_tier_response);
+    struct controller *controller = controller_now(api);
+    REFUSE_WITHOUT_CONTROLLER()
+    controller_update_tier(controller, request->body, response);
     reply_when_committed(api, request, response, false);
 }
 

@@ -6,6 +6,7 @@
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/data/fetch_api.h"
 #include "broker/replica/replicas.h"
+#include "broker/replica/tiered.h"
 
 struct deleting;
 
@@ -71,7 +72,10 @@ static int16_t move_start(struct fetch_api *api, struct str topic, int32_t index
         *offset = partition->isr.high_watermark;
     if (*offset < 0 || *offset > partition->isr.high_watermark)
         return KE_OFFSET_OUT_OF_RANGE;
-    plog_cut_start(partition->log, *offset);
+    if (partition->tier)
+        tiered_want_start(partition, *offset);
+    else
+        plog_cut_start(partition->log, *offset);
     partition_touch(partition);
     return KE_NONE;
 }

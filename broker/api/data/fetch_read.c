@@ -102,7 +102,7 @@ void part_read(struct fetch_api *api, struct partition *partition, const struct 
         part->read = read_failure(KE_UNSUPPORTED_COMPRESSION_TYPE);
     else
         partition_read(partition, &want, now, &part->read);
-    if (part->read.cold && query->awaits_disk)
+    if (part->read.cold && !part->read.remote && query->awaits_disk)
         part->awaited_ms = partition->warmth[WARMTH_READERS].begun_ms + COLD_MS;
     if (query->follower && part->read.slice.size)
         partition_copied(partition, COPY_OUT, part->read.slice.size);

@@ -4,6 +4,7 @@
 #include "broker/api/common/seekers.h"
 #include "broker/api/data/fetch_api.h"
 #include "broker/replica/replicas.h"
+#include "broker/replica/tiered.h"
 
 /* Special timestamps came with versions of their own. */
 static bool is_known_timestamp(int64_t timestamp, int16_t version)
@@ -93,6 +94,18 @@ static struct partition *in_hand(const struct fetch_api *api, const struct findi
                                topic->partitions.items[finding->partition].partition_index);
 }
 
+/* Searches in the remote store take a few round trips each, so those of the next partitions begin as well. */
+static void search_ahead(struct fetch_api *api, const struct list_offsets_request_topic *topic, int32_t first)
+{
+    enum { AHEAD = 16 };
+    for (int32_t p = first; p < topic->partitions.count && p < first + AHEAD; p++) {
+        const struct list_offsets_request_partition *want = &topic->partitions.items[p];
+        struct partition *partition = replicas_find_named(api->replicas, topic->name, want->partition_index);
+        if (partition && partition->tier)
+            tiered_search_waits(partition, want->timestamp);
+    }
+}
+
 static enum progress find_some(struct fetch_api *api, struct finding *finding)
 {
     const struct list_offsets_request *asked = finding->request->body;
@@ -113,6 +126,10 @@ static enum progress find_some(struct fetch_api *api, struct finding *finding)
                 return FOUND_SOME;
             times += by_time;
             struct partition *searched = by_time ? in_hand(api, finding) : NULL;
+            if (searched && searched->tier && tiered_search_waits(searched, want->timestamp)) {
+                search_ahead(api, topic, finding->partition + 1);
+                return FOUND_COLD;
+            }
             if (searched && partition_time_is_cold(searched, want->timestamp, env_now(api->runtime->env))) {
                 int64_t waited_ms = env_now(api->runtime->env) - searched->warmth[WARMTH_SEARCHES].begun_ms;
                 if (waited_ms < DISK_MS && searched->dir != finding->hung)
@@ -151,7 +168,8 @@ static bool is_warm(const struct request *request)
 {
     const struct fetch_api *api = fetch_api_of(request);
     const struct partition *partition = in_hand(api, request->context);
-    return !partition || !partition->warmth[WARMTH_SEARCHES].at_work;
+    return !partition ||
+           !(partition->warmth[WARMTH_SEARCHES].at_work || (partition->tier && partition->tier->searching));
 }
 
 static void await_turn(struct request *request)

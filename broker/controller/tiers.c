@@ -1,0 +1,190 @@
+/* tiers.c - see tiers.h. */
+#include "broker/controller/tiers.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/bugs.h"
+#include "protocol/kafka_error.h"
+
+enum { UNLIMITED = -1, AS_TOTAL = -2 };
+
+/* ---- a topic's configs ---- */
+
+static struct str value_of(const struct controller *controller, const struct topic_configs *configs,
+                           const char *key, char number[NUMBER_TEXT])
+{
+    struct str own = configs->get(configs, key);
+    return own.size >= 0 ? own : str_of(topic_setting(&controller->settings, STR(""), key, number));
+}
+
+static bool is_true(const struct topic_configs *configs, const char *key)
+{
+    return str_is_any_case(configs->get(configs, key), "true");
+}
+
+static long long number_of(const struct controller *controller, const struct topic_configs *configs,
+                           const char *key)
+{
+    char number[NUMBER_TEXT], text[NUMBER_TEXT];
+    text_join(text, sizeof text, value_of(controller, configs, key, number), "");
+    return strtoll(text, NULL, 10);
+}
+
+static bool is_compacted(const struct controller *controller, const struct topic_configs *configs)
+{
+    char number[NUMBER_TEXT];
+    struct str policy = value_of(controller, configs, "cleanup.policy", number), compact = STR("compact");
+    for (int32_t at = 0; at + compact.size <= policy.size; at++)
+        if (str_eq((struct str){policy.data + at, compact.size}, compact))
+            return true;
+    return false;
+}
+
+static void check_retention(const struct controller *controller, const struct topic_configs *configs,
+                            const char *local_key, struct buf *why)
+{
+    const char *total_key = local_key + strlen("local.");
+    long long local = number_of(controller, configs, local_key);
+    long long total = number_of(controller, configs, total_key);
+    if (why->size || local == AS_TOTAL)
+        return;
+    if (local < AS_TOTAL)
+        buf_printf(why, "Invalid value %lld for configuration %s: Value must be at least -2", local,
+                   local_key);
+    else if (total > UNLIMITED && (local == UNLIMITED || local > total))
+        buf_printf(why,
+                   "Invalid value %lld for configuration %s: Value must not be more than %s, which is %lld",
+                   local, local_key, total_key, total);
+    else if (is_true(configs, "remote.log.copy.disable") && local != total)
+        buf_printf(why, "With remote.log.copy.disable=true, %s must be -2 or equal to %s.", local_key,
+                   total_key);
+}
+
+int16_t controller_check_tiering(const struct controller *controller, const struct topic_configs *configs,
+                                 struct buf *why)
+{
+    bool was = controller_is_tiered(controller, configs->topic);
+    if (!is_true(configs, "remote.storage.enable")) {
+        if (was && !is_true(configs, "remote.log.delete.on.disable"))
+            buf_printf(why,
+                       "It is invalid to disable remote storage without deleting remote data. To keep the "
+                       "remote data and stop uploading, set remote.storage.enable=true,"
+                       "remote.log.copy.disable=true. To delete it, set remote.storage.enable=false,"
+                       "remote.log.delete.on.disable=true.");
+    } else if (!was && !config_bool(controller->settings.config, "remote.log.storage.system.enable")) {
+        buf_printf(why,
+                   "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with "
+                   "remote log storage. Set remote.log.storage.system.enable=true on all nodes.");
+    } else if (topic_is_internal(configs->topic) || is_compacted(controller, configs)) {
+        buf_printf(why, "Remote log storage is not supported for compacted or internal topics: it needs "
+                        "cleanup.policy=delete, or an empty cleanup.policy.");
+    } else if (controller_supports_level(controller, CAIRN_TIERS, why)) {
+        check_retention(controller, configs, "local.retention.bytes", why);
+        check_retention(controller, configs, "local.retention.ms", why);
+    }
+    return why->size ? KE_INVALID_CONFIG : KE_NONE;
+}
+
+void controller_prepare_tiering(struct controller *controller, const struct topic_configs *configs)
+{
+    char text[NUMBER_TEXT];
+    if (!is_true(configs, "remote.storage.enable"))
+        return;
+    controller_raise_level(controller, CAIRN_TIERS);
+    if (image_tier_generations(controller->image).count)
+        return;
+    snprintf(text, sizeof text, "%016llx", (unsigned long long)prng_next(&controller->prng));
+    controller_set_config(controller, RESOURCE_TIER_CLUSTER, STR(""), STR(TIER_KEY_GENERATION), str_of(text));
+}
+
+/* ---- deleting ---- */
+
+static void note_deletion(struct controller *controller, struct uuid topic_id, int32_t below_epoch)
+{
+    char id[UUID_TEXT], text[2 * NUMBER_TEXT];
+    snprintf(text, sizeof text, "%d %lld", below_epoch, (long long)controller->wall_ms);
+    controller_set_config(controller, RESOURCE_TIER_DELETED, STR(""), str_of(uuid_print(topic_id, id)),
+                          str_of(text));
+}
+
+bool controller_is_tiered(const struct controller *controller, struct str topic)
+{
+    return topic_setting_bool(&controller->settings, topic, "remote.storage.enable");
+}
+
+void controller_delete_remote(struct controller *controller, const struct topic *topic)
+{
+    if (controller_is_tiered(controller, str_of(topic->name)))
+        note_deletion(controller, topic->id, INT32_MAX);
+}
+
+/* All partitions get one new leader epoch, which sets the old objects apart from any that come later. */
+void controller_end_tiering(struct controller *controller, struct str name)
+{
+    const struct topic *topic = image_topic(controller->image, name);
+    struct uuid id = topic->id;
+    int32_t count = topic->partition_count, epoch = 0;
+    char key[TIER_INDEX_KEY];
+    for (int32_t i = 0; i < count; i++)
+        epoch = topic->partitions[i].leader_epoch >= epoch ? topic->partitions[i].leader_epoch + 1 : epoch;
+    for (int32_t i = 0; i < count; i++) {
+        struct meta_partition next = image_topic_by_id(controller->image, id)->partitions[i];
+        next.leader_epoch = epoch;
+        next.partition_epoch++;
+        controller_decide(controller, &(struct meta_record){.type = META_PARTITION, .partition = next});
+        if (image_config(controller->image, RESOURCE_TIER, name, tier_index_key(i, key).data))
+            controller_set_config(controller, RESOURCE_TIER, name, str_of(key), STR_NULL);
+    }
+    note_deletion(controller, id, epoch);
+    log_event(controller->logger, LOG_INFO, "tier",
+              "disabled tiered storage; the remote segments are deleted", "topic=%.*s", STR_ARG(name));
+}
+
+/* ---- UpdateTier ---- */
+
+static void take_report(struct controller *controller, int32_t broker_id,
+                        const struct update_tier_request_partition *report)
+{
+    const struct topic *topic = image_topic_by_id(controller->image, report->topic_id);
+    const struct meta_partition *partition = topic_partition(topic, report->index);
+    if (!partition || !controller_is_tiered(controller, str_of(topic->name)) ||
+        ((partition->leader != broker_id || partition->leader_epoch != report->leader_epoch) &&
+         !has_bug(BUG_UPLOAD_UNFENCED)))
+        return;
+    const struct tier_state now = image_tier_state(controller->image, str_of(topic->name), report->index);
+    struct tier_state next;
+    if (report->state.size < 0 || !tier_state_parse(report->state, &next) ||
+        next.version != now.version + 1 || next.head.end < now.head.end)
+        next = now;
+    next.start = now.start > next.start ? now.start : next.start;
+    next.start = report->start > next.start ? report->start : next.start;
+    if (next.version == now.version && next.start == now.start)
+        return;
+    char key[TIER_INDEX_KEY];
+    struct buf text = {0};
+    tier_state_print(&next, &text);
+    controller_set_config(controller, RESOURCE_TIER, str_of(topic->name), tier_index_key(report->index, key),
+                          (struct str){(char *)text.data, (int32_t)text.size});
+    buf_free(&text);
+}
+
+void controller_update_tier(struct controller *controller, const struct update_tier_request *request,
+                            struct update_tier_response *response)
+{
+    const struct meta_broker *broker = image_broker(controller->image, request->broker_id);
+    if (!broker || broker->epoch != request->broker_epoch) {
+        response->error_code = KE_STALE_BROKER_EPOCH;
+        return;
+    }
+    for (int32_t i = 0; i < request->partitions.count && !controller_is_full(controller); i++)
+        take_report(controller, request->broker_id, &request->partitions.items[i]);
+    for (int32_t i = 0; i < request->swept.count && !controller_is_full(controller); i++) {
+        const struct update_tier_request_swept *swept = &request->swept.items[i];
+        const struct config_set *set = image_config_set(controller->image, RESOURCE_TIER_DELETED, STR(""));
+        const char *deletion = set ? map_get_str(&set->values, swept->topic_id) : NULL;
+        if (deletion && str_is(swept->deletion, deletion))
+            controller_set_config(controller, RESOURCE_TIER_DELETED, STR(""), swept->topic_id, STR_NULL);
+    }
+    response->metadata_end_offset = controller->image->next_offset;
+}

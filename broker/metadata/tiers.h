@@ -1,0 +1,37 @@
+/*
+ * tiers.h - what the metadata says of tiered storage.
+ *
+ * It is kept in Config records of resource types that no request can name, from cairn.version 2 on:
+ *
+ *     RESOURCE_TIER          name: a topic; key: a partition; value: its struct tier_state
+ *     RESOURCE_TIER_CLUSTER  no name; TIER_KEY_GENERATION, TIER_KEY_INHERITED
+ *     RESOURCE_TIER_DELETED  no name; key: a topic id; value: "EPOCH MS". The topic's objects of earlier
+ * leader epochs are to be deleted, as was decided at that time.
+ *
+ * A GENERATION is a random part of every key that a cluster writes. So two clusters with the same id, such as
+ * one and its restored copy, never touch each other's objects.
+ *
+ * PURE.
+ */
+#ifndef BROKER_METADATA_TIERS_H
+#define BROKER_METADATA_TIERS_H
+
+#include "broker/metadata/image.h"
+#include "common/tier_state.h"
+
+#define TIER_KEY_GENERATION "generation" /* 16 hex digits. */
+#define TIER_KEY_INHERITED "inherited"   /* The generations that a restore took segments from, by commas. */
+
+enum { CAIRN_TIERS = 2 }; /* The level of cairn.version that has tiered storage. */
+enum { TIER_GENERATIONS_MAX = 32, TIER_INDEX_KEY = 12 };
+
+struct tier_generations {
+    uint64_t ids[TIER_GENERATIONS_MAX]; /* The first is the cluster's own. */
+    int count;                          /* 0: no topic has been tiered yet. */
+};
+
+struct tier_generations image_tier_generations(const struct image *image);
+struct str tier_index_key(int32_t index, char key[TIER_INDEX_KEY]);
+struct tier_state image_tier_state(const struct image *image, struct str topic, int32_t index); /* Or zero. */
+
+#endif

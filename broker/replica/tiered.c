@@ -1,0 +1,321 @@
+/* tiered.c - see tiered.h. */
+#include "broker/replica/tiered.h"
+
+#include "broker/metadata/tiers.h"
+#include "broker/replica/ownership.h"
+#include "broker/replica/replicas.h"
+#include "common/bugs.h"
+#include "protocol/kafka_error.h"
+#include "protocol/list_offsets.h"
+
+enum { AS_TOTAL = -2, DELETE_DELAY_MS = 1000, SEGMENTS_IN_LOCAL = 4, SEGMENT_BYTES_MIN = 1 << 20 };
+
+static const struct tier_hooks *hooks_of(const struct partition *partition)
+{
+    return partition->replicas->tier_hooks;
+}
+
+/* Local records after the remote ones with a hole between mean that all before the hole is deleted. */
+static bool has_remote_part(const struct partition *partition)
+{
+    const struct tiered *tier = partition->tier;
+    int64_t local = partition->log->start_offset;
+    return tier && local > tier->state.start && tier_covers(&tier->state, local - 1);
+}
+
+int64_t partition_start_offset(const struct partition *partition)
+{
+    int64_t local = partition->log->start_offset;
+    if (!partition->tier)
+        return local;
+    return has_remote_part(partition) || partition->tier->state.start > local ? partition->tier->state.start
+                                                                              : local;
+}
+
+/* ---- configs and state ---- */
+
+void tiered_free(struct partition *partition)
+{
+    if (!partition->tier)
+        return;
+    hooks_of(partition)->on_leave(hooks_of(partition)->owner, partition);
+    mem_free(partition->tier);
+    partition->tier = NULL;
+}
+
+static bool is_enabled(const struct partition *partition)
+{
+    const struct settings *settings = partition->replicas->settings;
+    return hooks_of(partition) && image_feature(settings->image, CAIRN_FEATURE) >= CAIRN_TIERS &&
+           topic_setting_bool(settings, str_of(partition->topic), "remote.storage.enable");
+}
+
+static int64_t local_limit(const struct partition *partition, const char *name, int64_t total)
+{
+    int64_t local = topic_setting_int(partition->replicas->settings, str_of(partition->topic), name);
+    if (local <= AS_TOTAL || !partition->tier->copies)
+        return total;
+    return total >= 0 && (local < 0 || local > total) ? total : local;
+}
+
+/* Only whole segments are deleted, so they have to be small beside local.retention.bytes. */
+static void limit_segments(const struct partition *partition, struct plog_config *config)
+{
+    int64_t bytes = config->retention_bytes / SEGMENTS_IN_LOCAL;
+    bytes = bytes > partition->max_message_bytes ? bytes : partition->max_message_bytes;
+    bytes = bytes > SEGMENT_BYTES_MIN ? bytes : SEGMENT_BYTES_MIN;
+    if (config->retention_bytes >= 0 && bytes < config->segment_bytes)
+        config->segment_bytes = bytes;
+}
+
+void tiered_configure(struct partition *partition)
+{
+    if (!is_enabled(partition)) {
+        tiered_free(partition);
+        return;
+    }
+    if (!partition->tier)
+        partition->tier = mem_zalloc(sizeof *partition->tier);
+    struct tiered *tier = partition->tier;
+    tier->copies = !topic_setting_bool(partition->replicas->settings, str_of(partition->topic),
+                                       "remote.log.copy.disable");
+    if (partition->log) {
+        struct plog_config *config = &partition->log->config;
+        tier->retention_ms = config->remove ? config->retention_ms : -1;
+        tier->retention_bytes = config->remove ? config->retention_bytes : -1;
+        config->retention_ms = local_limit(partition, "local.retention.ms", tier->retention_ms);
+        config->retention_bytes = local_limit(partition, "local.retention.bytes", tier->retention_bytes);
+        config->remove = true;
+        config->compact = false; /* Even if the brokers' default has become that. */
+        limit_segments(partition, config);
+    }
+    tiered_take_state(partition);
+}
+
+static bool continues_remote(const struct partition *partition)
+{
+    const struct tier_state *state = &partition->tier->state;
+    const struct plog *log = partition->log;
+    int32_t epoch = epochs_at(&log->epochs, state->head.end - 1);
+    if (log->end_offset < state->head.end || log->end_offset < state->start)
+        return has_bug(BUG_REMOTE_IGNORED);
+    return state->head.end <= state->start || log->start_offset > state->head.end || epoch < 0 ||
+           epoch == state->head.last_epoch;
+}
+
+/* KIP-1023 */
+static bool skips_uploaded(const struct partition *partition)
+{
+    const struct tier_state *state = &partition->tier->state;
+    const struct plog *log = partition->log;
+    return partition->role == PARTITION_FOLLOWER && log->start_offset == log->end_offset &&
+           log->end_offset == 0 && tier_covers(state, state->head.end - 1) &&
+           !meta_counts_on(&partition->state, partition->replicas->node_id) &&
+           broker_setting_bool(partition->replicas->settings, "follower.fetch.last.tiered.offset.enable");
+}
+
+static void follow_start(struct partition *partition)
+{
+    int64_t start = partition->tier->state.start, watermark = partition->isr.high_watermark;
+    start = start < watermark ? start : watermark;
+    if (start > partition->log->start_offset)
+        plog_cut_start(partition->log, start);
+}
+
+void tiered_take_state(struct partition *partition)
+{
+    struct tiered *tier = partition->tier;
+    if (!tier)
+        return;
+    tier->state =
+        image_tier_state(partition->replicas->settings->image, str_of(partition->topic), partition->index);
+    tier->behind = partition->log && partition->role == PARTITION_LEADER && !continues_remote(partition);
+    if (partition->role != PARTITION_LEADER)
+        tier->wanted_start = 0;
+    if (partition->role != PARTITION_FOLLOWER || !tier_covers(&tier->state, tier->resume_at - 1))
+        tier->resume_at = 0;
+    if (partition->log && skips_uploaded(partition))
+        tier->resume_at = tier->state.head.end;
+    if (partition->log)
+        follow_start(partition);
+    partition_touch(partition);
+    hooks_of(partition)->on_change(hooks_of(partition)->owner, partition);
+}
+
+/* ---- deleting local segments ---- */
+
+int64_t tiered_retention_limit(const struct partition *partition)
+{
+    const struct tiered *tier = partition->tier;
+    if (!tier || (!tier->copies && tier_segment_count(&tier->state) == 0) || has_bug(BUG_LOCAL_GOES_EARLY))
+        return INT64_MAX;
+    return tier->state.head.end;
+}
+
+int64_t partition_delete_delay_ms(const struct partition *partition)
+{
+    const struct settings *settings = partition->replicas->settings;
+    struct str topic = str_of(partition->topic);
+    /* The default would keep a minute of writes beyond local.retention.bytes. */
+    if (partition->tier && !image_config(settings->image, RESOURCE_TOPIC, topic, "file.delete.delay.ms") &&
+        !broker_setting_given(settings, "log.segment.delete.delay.ms"))
+        return DELETE_DELAY_MS;
+    return topic_setting_int(settings, topic, "file.delete.delay.ms");
+}
+
+/* The end of the last damaged segment, as far as the store has it; -1: there is none. */
+static int64_t end_of_damage(const struct partition *partition)
+{
+    const struct plog *log = partition->log;
+    const struct tier_state *state = &partition->tier->state;
+    int64_t found = -1;
+    for (size_t i = 0; i < log->rotten.count; i++) {
+        size_t next = plog_segment_at(log, log->rotten.items[i].base) + 1;
+        int64_t end = next < log->segments.count ? log->segments.items[next]->base : log->end_offset;
+        end = end < state->head.end ? end : state->head.end;
+        if (end > log->rotten.items[i].offset && end <= partition->isr.high_watermark && end > found &&
+            tier_covers(state, end - 1))
+            found = end;
+    }
+    return found;
+}
+
+void tiered_trim(struct partition *partition)
+{
+    struct plog *log = partition->log;
+    int64_t start = log->start_offset, damaged = end_of_damage(partition);
+    size_t rotten = log->rotten.count;
+    follow_start(partition);
+    if (damaged > log->start_offset) {
+        log_event(partition->replicas->logger, LOG_WARN, "tier",
+                  "dropped a corrupt local segment; its records are read from the remote store",
+                  "topic=%s partition=%d local_start=%lld", partition->topic, partition->index,
+                  (long long)damaged);
+        plog_cut_start(log, damaged);
+        partition->replicas->rot_mended += rotten - log->rotten.count;
+    }
+    if (log->start_offset != start)
+        partition_touch(partition);
+    partition_retain(partition);
+}
+
+/* ---- beginning anew ---- */
+
+bool tiered_follow(struct partition *partition, int64_t leader_start)
+{
+    struct tiered *tier = partition->tier;
+    if (!tier || !tier_covers(&tier->state, leader_start - 1))
+        return false;
+    tier->resume_at = leader_start;
+    hooks_of(partition)->on_wish(hooks_of(partition)->owner, partition);
+    return true;
+}
+
+bool tiered_resume(struct partition *partition, int64_t offset, const struct epochs *epochs,
+                   const struct buf *producers)
+{
+    struct replicas *replicas = partition->replicas;
+    struct plog *log = partition->log;
+    int64_t start = log->start_offset, end = log->end_offset;
+    /* The recovery point comes down first, or a restart would take the log for damaged. */
+    log->recovery_point = 0;
+    if (partition_is_noted_beyond(partition, 0) || partition->dir->points_unsaved)
+        replicas_checkpoint(replicas, true);
+    if (partition->dir->points_unsaved || partition->dir->failed)
+        return false;
+    enum err err = partition_begin_at(partition, offset);
+    if (!err && producers)
+        err = plog_resume(log, epochs, producers);
+    if (err == ERR_IO || err == ERR_MISSING)
+        partition_fail_dir(partition, err);
+    log_event(replicas->logger, partition->tier->behind && end > start ? LOG_WARN : LOG_INFO, "tier",
+              "the local log begins anew after the remote segments",
+              "topic=%s partition=%d offset=%lld old_start=%lld old_end=%lld", partition->topic,
+              partition->index, (long long)offset, (long long)start, (long long)end);
+    if (partition->role == PARTITION_LEADER) {
+        partition->role = PARTITION_IDLE;
+        partition_lead(partition);
+    }
+    partition->tier->resume_at = 0;
+    if (offset < start)
+        replicas_checkpoint(replicas, true);
+    tiered_take_state(partition);
+    partition_tell_role(partition);
+    return true;
+}
+
+/* ---- for clients ---- */
+
+bool tiered_read(struct partition *partition, const struct read_want *want, struct read_result *result)
+{
+    const struct tiered *tier = partition->tier;
+    int64_t start = partition_start_offset(partition);
+    if (want->replica_id >= 0 || (want->offset >= partition->log->start_offset && want->offset >= start))
+        return false;
+    if (want->offset < start) {
+        /* A follower may not have heard yet of the upload that let the leader delete this. */
+        bool unsure = partition->role != PARTITION_LEADER && want->offset >= tier->state.start;
+        result->error = unsure ? KE_NOT_LEADER_OR_FOLLOWER : KE_OFFSET_OUT_OF_RANGE;
+        return true;
+    }
+    result->more = result->remote = true;
+    if (want->max_bytes > 0 || want->whole_batch)
+        hooks_of(partition)->read(hooks_of(partition)->owner, partition, want, result);
+    if (result->error)
+        return true;
+    result->high_watermark = partition->isr.high_watermark;
+    result->stable_offset = partition_stable_offset(partition);
+    result->start_offset = start;
+    return true;
+}
+
+void tiered_want_start(struct partition *partition, int64_t offset)
+{
+    struct tiered *tier = partition->tier;
+    verify(offset <= partition->isr.high_watermark);
+    if (offset <= tier->wanted_start || offset <= tier->state.start)
+        return;
+    tier->wanted_start = offset;
+    hooks_of(partition)->on_wish(hooks_of(partition)->owner, partition);
+}
+
+static bool needs_search(const struct partition *partition, int64_t timestamp)
+{
+    return (timestamp >= 0 || timestamp == OFFSET_MAX_TIMESTAMP) && partition->log &&
+           has_remote_part(partition);
+}
+
+bool tiered_search_waits(struct partition *partition, int64_t timestamp)
+{
+    struct plog_time found;
+    int16_t error;
+    return needs_search(partition, timestamp) && !partition_check_leader(partition, -1) &&
+           !hooks_of(partition)->search(hooks_of(partition)->owner, partition, timestamp, &found, &error);
+}
+
+int16_t tiered_search(struct partition *partition, int64_t timestamp, struct plog_time *found)
+{
+    struct plog_time remote;
+    int16_t error = KE_NONE;
+    if (!needs_search(partition, timestamp))
+        return KE_NONE;
+    if (!hooks_of(partition)->search(hooks_of(partition)->owner, partition, timestamp, &remote, &error))
+        error = KE_REQUEST_TIMED_OUT;
+    if (error)
+        *found = (struct plog_time){-1, -1, -1};
+    else if (remote.offset >= 0 && (timestamp >= 0 || remote.timestamp >= found->timestamp))
+        *found = remote;
+    return error;
+}
+
+struct plog_time tiered_offset(const struct partition *partition, int64_t which)
+{
+    const struct tier_state *state = partition->tier ? &partition->tier->state : NULL;
+    if (!state || state->head.sequence == 0)
+        return (struct plog_time){-1, -1, -1};
+    if (which == OFFSET_TIERED)
+        return (struct plog_time){state->head.end - 1, -1, state->head.last_epoch};
+    int64_t start = partition_start_offset(partition);
+    int64_t next = state->head.end > start ? state->head.end : start;
+    return (struct plog_time){next, -1, epochs_at(&partition->log->epochs, next)};
+}

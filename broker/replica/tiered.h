@@ -1,0 +1,83 @@
+/*
+ * tiered.h - a partition whose older records are in the object store (KIP-405).
+ *
+ * TWO START OFFSETS. log->start_offset is the local one, which followers hear and follow. Consumers get
+ * partition_start_offset(), which counts both tiers.
+ *
+ * A local segment is deleted only below the end of the remote ones, as the committed metadata has it. A
+ * leader whose log does not continue them, as after an unclean election or a restore, serves nothing until
+ * its log begins anew at their end: the store's history wins.
+ *
+ * The work with the store is done above, behind struct tier_hooks.
+ * THREAD: the partition's loop, unless said otherwise.
+ */
+#ifndef BROKER_REPLICA_TIERED_H
+#define BROKER_REPLICA_TIERED_H
+
+#include "broker/replica/partition.h"
+#include "common/tier_state.h"
+
+struct tier_work;
+
+struct tiered {
+    struct tier_state state;               /* Committed. */
+    bool copies;                           /* Not remote.log.copy.disable. */
+    int64_t retention_ms, retention_bytes; /* Of both tiers; -1: none. */
+    int64_t wanted_start;                  /* Of a leader, until the metadata has it. */
+    bool behind;                           /* Of a leader: see above. */
+    int64_t resume_at; /* A follower waits for a log that begins at this offset or later; 0: it does not. */
+    bool searching;    /* ListOffsets waits for a search in the store. */
+    struct remote_segment last_read;
+    struct tier_work *work; /* The hooks' own. */
+};
+
+struct tier_hooks {
+    void *owner;
+    /* Its state, role or configs have changed. Control loop, with all loops paused. */
+    void (*on_change)(void *owner, struct partition *partition);
+    void (*on_leave)(void *owner, struct partition *partition); /* The same; partition->tier is freed next. */
+    void (*on_wish)(void *owner, struct partition *partition);  /* wanted_start or resume_at was set. */
+    /* Whole batches below the local start. Sets the slice, the aborted transactions, `cold` or the error. */
+    void (*read)(void *owner, struct partition *partition, const struct read_want *want,
+                 struct read_result *result);
+    /* For a range within what was read last. */
+    enum err (*aborted)(void *owner, struct partition *partition, int64_t from, int64_t to,
+                        aborted_list *found);
+    /* Control loop. false: the search is under way. Otherwise *error is Kafka's code. */
+    bool (*search)(void *owner, struct partition *partition, int64_t timestamp, struct plog_time *found,
+                   int16_t *error);
+};
+
+int64_t partition_start_offset(const struct partition *partition);
+
+/* ---- control loop ---- */
+
+void tiered_configure(struct partition *partition);  /* After log->config was set from the topic's configs. */
+void tiered_take_state(struct partition *partition); /* The metadata has another one, or another role. */
+void tiered_free(struct partition *partition);
+/* Up to where local retention may go. */
+int64_t tiered_retention_limit(const struct partition *partition);
+int64_t partition_delete_delay_ms(const struct partition *partition); /* file.delete.delay.ms */
+/* Deletes local segments that have expired, or are damaged and in the store. */
+void tiered_trim(struct partition *partition);
+/* The log begins anew at `offset`, with these epochs and producers unless they are NULL. false: not yet. */
+bool tiered_resume(struct partition *partition, int64_t offset, const struct epochs *epochs,
+                   const struct buf *producers);
+
+/* ---- any loop ---- */
+
+/* true: it has dealt with the read of a consumer, as the offset is below the local start. */
+bool tiered_read(struct partition *partition, const struct read_want *want, struct read_result *result);
+/* A follower is told that the leader's log begins at `leader_start`. true: it waits for tiered_resume(). */
+bool tiered_follow(struct partition *partition, int64_t leader_start);
+void tiered_want_start(struct partition *partition, int64_t offset); /* For a leader. */
+
+/* ---- ListOffsets, on the control loop ---- */
+
+bool tiered_search_waits(struct partition *partition, int64_t timestamp);
+/* Replaces what the local log has found if the store has an earlier record. Yields Kafka's error code. */
+int16_t tiered_search(struct partition *partition, int64_t timestamp, struct plog_time *found);
+/* OFFSET_TIERED or OFFSET_PENDING. */
+struct plog_time tiered_offset(const struct partition *partition, int64_t which);
+
+#endif

@@ -1,0 +1,283 @@
+/* tiers.c - the tiered partitions of this broker, and when each gets its turn; see tiers.h. */
+#include "broker/tier/tiers.h"
+
+#include <stdlib.h>
+
+#include "broker/replica/ownership.h"
+#include "broker/tier/work.h"
+
+enum { PASS_MS_MIN = 50, PASS_MS_MAX = 1000, COPIERS = 4, COMPLAIN_MS = 30000 };
+
+/* ---- for the other files ---- */
+
+struct tier_place tiers_place(const struct tiers *tiers, struct uuid topic_id, int32_t index)
+{
+    struct tier_place place = {.topic_id = topic_id, .index = index};
+    tier_place_cluster(&place, tiers->view->image->cluster_id);
+    return place;
+}
+
+int tier_slot_take(struct tier_slots *slots, struct job *job)
+{
+    int slot = 0;
+    verify(slots->count < TIER_THREADS_MAX);
+    while (slots->taken[slot])
+        slot++;
+    slots->taken[slot] = true;
+    slots->count++;
+    job->lane = &slots->taken[slot];
+    return slot;
+}
+
+void tier_slot_return(struct tier_slots *slots, int slot)
+{
+    verify(slots->taken[slot]);
+    slots->taken[slot] = false;
+    slots->count--;
+}
+
+void tiers_count(struct tiers *tiers, enum tier_operation operation, enum err err, int64_t bytes)
+{
+    struct tier_counts *counts = &tiers->counts[operation];
+    __atomic_add_fetch(&counts->requests, 1, __ATOMIC_RELAXED);
+    __atomic_add_fetch(err ? &counts->errors : &counts->bytes, err ? 1 : (uint64_t)bytes, __ATOMIC_RELAXED);
+}
+
+void tiers_note_result(struct tiers *tiers, enum err err, const struct buf *why)
+{
+    int64_t now = env_now(tiers->runtime->env);
+    struct str text = why->size ? (struct str){(char *)why->data, (int32_t)why->size} : str_of(err_text(err));
+    if (!tiers->problem)
+        tiers->problem_ms = now;
+    mem_free(tiers->problem);
+    tiers->problem = err ? mem_copy_text(text.data, (size_t)text.size) : NULL;
+    if (!err || now < tiers->complain_ms)
+        return;
+    tiers->complain_ms = now + COMPLAIN_MS;
+    log_event(&tiers->runtime->logger, LOG_WARN, "tier",
+              "a request to the remote store failed and is retried; local segments are kept until they are "
+              "uploaded",
+              "error=\"%s\"", tiers->problem);
+}
+
+int tiers_sweep_generations(const struct tiers *tiers, struct tier_generations *generations)
+{
+    *generations = image_tier_generations(tiers->view->image);
+    if (generations->count > 1 &&
+        !broker_setting_bool(&tiers->view->settings, "remote.log.storage.delete.restored.enable"))
+        generations->count = 1;
+    return generations->count;
+}
+
+/* ---- turns ---- */
+
+void tiers_go_soon(struct tiers *tiers)
+{
+    if (!tiers->runtime->closing)
+        timer_set(&tiers->runtime->timers, &tiers->soon, env_now(tiers->runtime->env));
+}
+
+static void go(struct tiers *tiers)
+{
+    while (!list_empty(&tiers->due) && tiers->slots.count < tiers->slot_limit) {
+        struct tier_work *work = container_of(tiers->due.next, struct tier_work, in_due);
+        list_unlink(&work->in_due);
+        partition_pause(work->partition);
+        work_start_task(work);
+    }
+    tiers_report(tiers);
+}
+
+static void on_soon(struct timer *timer)
+{
+    go(container_of(timer, struct tiers, soon));
+}
+
+static void arm_pass(struct tiers *tiers)
+{
+    int64_t ms = config_int(tiers->runtime->config, "remote.log.manager.task.interval.ms");
+    int64_t upload_ms = broker_setting_int(&tiers->view->settings, "remote.log.upload.interval.ms") / 4;
+    ms = ms < upload_ms ? ms : upload_ms;
+    ms = ms < PASS_MS_MAX ? ms : PASS_MS_MAX;
+    if (!timer_is_set(&tiers->pass) && !tiers->runtime->closing)
+        timer_set(&tiers->runtime->timers, &tiers->pass,
+                  env_now(tiers->runtime->env) + (ms > PASS_MS_MIN ? ms : PASS_MS_MIN));
+}
+
+static bool has_deletions(const struct tiers *tiers)
+{
+    return image_config_set(tiers->view->image, RESOURCE_TIER_DELETED, STR("")) != NULL;
+}
+
+static void on_pass(struct timer *timer)
+{
+    struct tiers *tiers = container_of(timer, struct tiers, pass);
+    list_each(&tiers->all, link) {
+        struct tier_work *work = container_of(link, struct tier_work, in_all);
+        partition_pause(work->partition);
+        if (!work->partition->log || partition_dir_failed(work->partition))
+            continue;
+        tiered_trim(work->partition);
+        work_make_due(work);
+    }
+    deletions_review(tiers);
+    searches_review(tiers, false);
+    go(tiers);
+    if (!list_empty(&tiers->all) || !list_empty(&tiers->searches) || has_deletions(tiers))
+        arm_pass(tiers);
+}
+
+/* ---- the hooks ---- */
+
+static void on_change(void *owner, struct partition *partition)
+{
+    struct tiers *tiers = owner;
+    struct tier_work *work = partition->tier->work;
+    if (!work) {
+        work = partition->tier->work = mem_zalloc(sizeof *work);
+        *work = (struct tier_work){.tiers = tiers, .partition = partition, .leader_epoch = -1};
+        list_push(&tiers->all, &work->in_all);
+    }
+    if (work->leader_epoch != partition->state.leader_epoch || !work->serial)
+        work_reset(work);
+    work_make_due(work);
+    tiers_go_soon(tiers);
+    arm_pass(tiers);
+}
+
+static void on_leave(void *owner, struct partition *partition)
+{
+    struct tier_work *work = partition->tier->work;
+    (void)owner;
+    work_reset(work);
+    list_unlink(&work->in_all);
+    list_unlink(&work->in_due);
+    mem_free(work);
+}
+
+struct wish {
+    struct job job;
+    struct tiers *tiers;
+    struct partition_key key;
+};
+
+static void take_wish(struct tiers *tiers, struct partition *partition)
+{
+    if (partition && partition->tier) {
+        work_make_due(partition->tier->work);
+        tiers_go_soon(tiers);
+    }
+}
+
+static void on_posted_wish(struct job *job)
+{
+    struct wish *wish = container_of(job, struct wish, job);
+    if (!wish->tiers->runtime->closing)
+        take_wish(wish->tiers, replicas_find(wish->tiers->replicas, wish->key.id, wish->key.index));
+    mem_free(wish);
+}
+
+static void on_wish(void *owner, struct partition *partition)
+{
+    struct tiers *tiers = owner;
+    if (!loops_on_data_loop(tiers->loops)) {
+        take_wish(tiers, partition);
+        return;
+    }
+    struct wish *wish = mem_alloc(sizeof *wish);
+    *wish = (struct wish){{.done = on_posted_wish}, tiers, {partition->topic_id, partition->index}};
+    loop_post(tiers->loops->at[partition->loop], CONTROL_LOOP, &wish->job);
+}
+
+/* ---- the whole ---- */
+
+void tiers_init(struct tiers *tiers)
+{
+    tiers->hooks =
+        (struct tier_hooks){tiers, on_change, on_leave, on_wish, cache_read, cache_aborted, search_time};
+    tiers->replicas->tier_hooks = &tiers->hooks;
+    tiers->store = tiers->runtime->env->store;
+    tiers->pass.fire = on_pass;
+    tiers->soon.fire = on_soon;
+    tiers->memory = mem_zalloc(sizeof *tiers->memory);
+    tiers->memory->refs = 1;
+    list_init(&tiers->all);
+    list_init(&tiers->due);
+    list_init(&tiers->reporting);
+    list_init(&tiers->searches);
+    tiers_configure(tiers);
+}
+
+static int thread_count(const struct tiers *tiers, const char *name, int fallback)
+{
+    int64_t count = broker_setting_int(&tiers->view->settings, name);
+    if (count < 1)
+        return fallback;
+    return count < TIER_THREADS_MAX ? (int)count : TIER_THREADS_MAX;
+}
+
+static void set_rate(const struct tiers *tiers, struct shared_rate *rate, const char *name)
+{
+    double per_second = (double)broker_setting_int(&tiers->view->settings, name);
+    shared_rate_set(rate, &(struct shared_rate_limit){per_second > 1 ? per_second : 1, 1, INT32_MAX},
+                    env_now(tiers->runtime->env));
+}
+
+void tiers_configure(struct tiers *tiers)
+{
+    tiers->slot_limit = thread_count(tiers, "remote.log.manager.copier.thread.pool.size", COPIERS);
+    tiers->download_limit = thread_count(tiers, "remote.log.reader.threads", 1);
+    tiers->cache_limit = broker_setting_int(&tiers->view->settings, "remote.log.reader.cache.bytes");
+    set_rate(tiers, &tiers->copy_rate, "remote.log.manager.copy.max.bytes.per.second");
+    set_rate(tiers, &tiers->fetch_rate, "remote.log.manager.fetch.max.bytes.per.second");
+}
+
+void tiers_on_record(struct tiers *tiers, const struct meta_record *record)
+{
+    char key[TIER_INDEX_KEY];
+    if (record->type == META_CONFIG && record->config.type == RESOURCE_TIER_DELETED)
+        arm_pass(tiers);
+    if (record->type != META_CONFIG || record->config.type != RESOURCE_TIER)
+        return;
+    text_join(key, sizeof key, record->config.key, "");
+    struct partition *partition =
+        replicas_find_named(tiers->replicas, record->config.name, (int32_t)strtol(key, NULL, 10));
+    if (partition)
+        tiered_take_state(partition);
+}
+
+void tiers_refresh(struct tiers *tiers)
+{
+    tiers_configure(tiers);
+    if (has_deletions(tiers))
+        arm_pass(tiers);
+}
+
+void tiers_free(struct tiers *tiers)
+{
+    verify(list_empty(&tiers->all));
+    for (size_t number = 0; number < countof(tiers->caches); number++)
+        if (tiers->caches[number])
+            cache_free(tiers->caches[number]);
+    searches_review(tiers, true);
+    deletions_free(tiers);
+    timer_cancel(&tiers->runtime->timers, &tiers->pass);
+    timer_cancel(&tiers->runtime->timers, &tiers->soon);
+    tier_memory_unref(tiers->memory);
+    mem_free(tiers->problem);
+}
+
+void tiers_check(const struct tiers *tiers)
+{
+    verify(tiers->slots.count >= 0 && tiers->downloads >= 0 && tiers->memory->bytes >= 0);
+    list_each(&tiers->all, link) {
+        const struct tier_work *work = container_of(link, struct tier_work, in_all);
+        const struct partition *partition = work->partition;
+        const struct tiered *tier = partition->tier;
+        verify(tier && tier->work == work);
+        verify(work->leader_epoch == partition->state.leader_epoch);
+        verify(implies(work->busy, work->proposed.version <= tier->state.version));
+        verify(implies(tier->behind, partition->role == PARTITION_LEADER));
+        verify(implies(tier->resume_at, partition->role == PARTITION_FOLLOWER));
+    }
+}

@@ -1,0 +1,88 @@
+/*
+ * tiers.h - tiered storage on this broker: all that it does with the object store.
+ *
+ *     work.c      a partition's next task: upload, retention, sweep, or beginning its log anew
+ *     report.c    new states go to the controller
+ *     deleted.c   the objects of deleted topics
+ *     cache.c     downloads for consumers, on the partition's loop
+ *     search.c    ListOffsets by time
+ *
+ * ORDER. Upload, commit in the metadata, and only then delete locally. Retention commits the new start, and
+ * only then deletes objects. Every call to the store is a job on a thread of its own, so a store that hangs
+ * holds up no loop and no disk.
+ *
+ * OWNER: the node, on the control loop. What data loops read changes only while they are paused.
+ */
+#ifndef BROKER_TIER_TIERS_H
+#define BROKER_TIER_TIERS_H
+
+#include "broker/cluster/view.h"
+#include "broker/loop/loops.h"
+#include "broker/metadata/tiers.h"
+#include "broker/replica/replicas.h"
+#include "broker/replica/tiered.h"
+#include "storage/tier.h"
+
+enum { TIER_THREADS_MAX = 64 };
+
+enum tier_operation { TIER_COPY, TIER_FETCH, TIER_DELETE, TIER_RESUME, TIER_OPERATIONS };
+
+struct tier_counts { /* Since the start. Atomic. */
+    uint64_t requests, errors, bytes;
+};
+
+/* Each job in flight has a lane of its own, and so a thread. */
+struct tier_slots {
+    bool taken[TIER_THREADS_MAX];
+    int count;
+};
+
+struct quorum;
+struct tier_cache;
+
+struct tiers {
+    struct runtime *runtime;
+    struct cluster_view *view;
+    struct loops *loops;
+    struct replicas *replicas;
+    struct quorum *quorum;
+
+    struct tier_hooks hooks;
+    struct store *store; /* NULL: this node has none. */
+    struct tier_counts counts[TIER_OPERATIONS];
+    char *problem;      /* Why the last task failed; NULL: it did not. */
+    int64_t problem_ms; /* Since when tasks have failed. */
+    int64_t complain_ms;
+
+    struct list all, due, reporting; /* struct tier_work */
+    struct timer pass, soon;
+    struct tier_slots slots;
+    int slot_limit;
+    struct shared_rate copy_rate;
+    uint64_t next_serial;
+    bool is_reporting; /* An UpdateTier is in flight. */
+    int64_t report_ms; /* The next is not sent before. */
+
+    struct map deletions; /* Topic id -> struct tier_deletion */
+    bool is_deleting;
+
+    struct list searches;
+    struct tier_slots search_slots;
+
+    /* For all loops: */
+    struct tier_cache *caches[DATA_LOOPS_MAX + 1]; /* By loop; NULL: it has read nothing. */
+    struct shared_rate fetch_rate;
+    int64_t cache_limit;
+    int download_limit;
+    int downloads;              /* Atomic. */
+    struct tier_memory *memory; /* Outlives this while a response holds a chunk. */
+};
+
+void tiers_init(struct tiers *tiers);      /* The five pointers are set. Before there are partitions. */
+void tiers_configure(struct tiers *tiers); /* Broker configs may have changed. All loops are paused. */
+void tiers_on_record(struct tiers *tiers, const struct meta_record *record);
+void tiers_refresh(struct tiers *tiers); /* Any of the metadata may have changed. */
+void tiers_free(struct tiers *tiers);    /* After the partitions, while the loops are still there. */
+void tiers_check(const struct tiers *tiers);
+
+#endif

@@ -1,0 +1,414 @@
+/* work.c - a partition's tasks: which is due, its job, and what comes of it; see work.h. */
+#include "broker/tier/work.h"
+
+#include "broker/replica/ownership.h"
+#include "common/bugs.h"
+
+enum { ORPHANS_MS = 5000, DAY_MS = 86400000, SMALL_LIST = 2048, UPLOAD_MS_MIN = 1000 };
+
+struct task {
+    struct job job;
+    struct tiers *tiers;
+    struct partition_key key;
+    uint64_t serial, number;
+    enum tier_task kind;
+    int slot;
+    int64_t begun_ms;
+    struct tier_access access;
+    enum err err;
+    struct tier_upload upload;
+    struct tier_retention retention;
+    struct tier_sweep sweep;
+    struct tier_generations generations;
+    int64_t resume_at;
+    struct tier_index *resume_index;
+    struct buf resume_producers;
+};
+
+static int64_t now_of(const struct tier_work *work)
+{
+    return env_now(work->tiers->runtime->env);
+}
+
+static int64_t setting(const struct tier_work *work, const char *name)
+{
+    return broker_setting_int(&work->tiers->view->settings, name);
+}
+
+static void forget_last_upload(struct tier_work *work)
+{
+    tier_index_unref(work->index);
+    work->index = NULL;
+    buf_free(&work->producers);
+}
+
+/* A new leader uploads at once, and looks for what the last one has left. */
+void work_reset(struct tier_work *work)
+{
+    const struct tier_state *state = &work->partition->tier->state;
+    forget_last_upload(work);
+    list_unlink(&work->in_reporting);
+    work->serial = ++work->tiers->next_serial;
+    work->leader_epoch = work->partition->state.leader_epoch;
+    work->busy = false;
+    work->proposed = (struct tier_state){0};
+    work->oldest = work->partition->tier->last_read = (struct remote_segment){0};
+    memset(work->due_ms, 0, sizeof work->due_ms);
+    memset(work->backoff_ms, 0, sizeof work->backoff_ms);
+    work->due_ms[TASK_EXPIRED] = INT64_MAX;
+    work->due_ms[TASK_ORPHANS] = now_of(work) + ORPHANS_MS;
+    work->orphans_from = tier_segment_count(state) <= SMALL_LIST ? 0 : state->head.base;
+    work->swept_base = 0;
+    work->waiting_ms = INT64_MIN / 2;
+}
+
+bool work_has_report(const struct tier_work *work)
+{
+    const struct tiered *tier = work->partition->tier;
+    return work->partition->role == PARTITION_LEADER &&
+           (work->proposed.version > tier->state.version || tier->wanted_start > tier->state.start);
+}
+
+void work_make_due(struct tier_work *work)
+{
+    const struct partition *partition = work->partition;
+    if (work_has_report(work) && !work->in_reporting.next)
+        list_push(&work->tiers->reporting, &work->in_reporting);
+    if (!work->in_due.next && (partition->role == PARTITION_LEADER || partition->tier->resume_at))
+        list_push(&work->tiers->due, &work->in_due);
+}
+
+/* ---- on a thread of its own ---- */
+
+static enum err load_resume_point(struct task *task)
+{
+    struct tier_access *access = &task->access;
+    struct remote_segment segment;
+    const struct tier_index *index;
+    enum err err = tier_find_offset(&access->walk, task->resume_at - 1, &segment);
+    if (!err)
+        err = access->walk.get(&access->walk, &segment, &index);
+    if (err)
+        return err;
+    task->resume_index = tier_index_ref(access->recent[0]);
+    return tier_get_producers(access, index, &task->resume_producers);
+}
+
+static enum err sweep_generations(struct task *task)
+{
+    enum err err = OK;
+    for (int i = 0; !err && !task->sweep.more && i < task->generations.count; i++) {
+        task->sweep.generation = task->generations.ids[i];
+        task->sweep.is_own = i == 0;
+        err = tier_sweep(&task->access, &task->sweep);
+    }
+    return err;
+}
+
+static void run_task(struct job *job)
+{
+    struct task *task = container_of(job, struct task, job);
+    switch (task->kind) {
+    case TASK_RESUME: task->err = load_resume_point(task); break;
+    case TASK_RETENTION: task->err = tier_plan_retention(&task->access, &task->retention); break;
+    case TASK_UPLOAD: task->err = tier_upload(&task->access, &task->upload); break;
+    default: task->err = sweep_generations(task); break;
+    }
+}
+
+/* ---- results ---- */
+
+static void back_off(struct tier_work *work, enum tier_task kind)
+{
+    const struct config *config = work->tiers->runtime->config;
+    int64_t most = span_of(config_int(config, "remote.log.manager.task.retry.backoff.max.ms"));
+    int64_t ms = work->backoff_ms[kind]
+                     ? 2 * work->backoff_ms[kind]
+                     : span_of(config_int(config, "remote.log.manager.task.retry.backoff.ms"));
+    ms = ms < most ? ms : most;
+    work->backoff_ms[kind] = ms > 1 ? ms : 1;
+    work->due_ms[kind] = now_of(work) + work->backoff_ms[kind];
+}
+
+static void on_local_fault(struct tier_work *work, enum err err, int64_t offset)
+{
+    struct partition *partition = work->partition;
+    if (!work->backoff_ms[TASK_UPLOAD])
+        log_event(partition->replicas->logger, LOG_ERROR, "tier",
+                  "cannot read a local segment for its upload; retrying",
+                  "topic=%s partition=%d offset=%lld error=\"%s\"", partition->topic, partition->index,
+                  (long long)offset, err_text(err));
+    if (err == ERR_IO)
+        partition_fail_dir(partition, err);
+    else if (!err_may_pass(err))
+        partition_suspect(partition, offset, offset + 1);
+}
+
+static void take_upload(struct tier_work *work, struct task *task)
+{
+    struct tier_upload *upload = &task->upload;
+    if (task->err && upload->local_fault)
+        on_local_fault(work, task->err, upload->base);
+    if (task->err) { /* Its objects may be there all the same. */
+        work->orphans_from = upload->base < work->orphans_from ? upload->base : work->orphans_from;
+        return;
+    }
+    if (work->backoff_ms[TASK_UPLOAD] && work->due_ms[TASK_ORPHANS] > now_of(work) + ORPHANS_MS)
+        work->due_ms[TASK_ORPHANS] = now_of(work) + ORPHANS_MS;
+    work->proposed = upload->next;
+    if (upload->next.head.end == upload->limit)
+        work->waiting_ms = task->begun_ms;
+    forget_last_upload(work);
+    work->index = tier_index_ref(upload->index);
+    work->producers = upload->producers;
+    upload->producers = (struct buf){0};
+}
+
+static void take_sweep(struct tier_work *work, const struct task *task)
+{
+    if (task->err || task->sweep.more)
+        return;
+    if (task->sweep.from == 0)
+        work->swept_base = task->access.state.first_base;
+    work->due_ms[task->kind] = task->kind == TASK_ORPHANS ? now_of(work) + DAY_MS : INT64_MAX;
+    if (task->kind == TASK_ORPHANS && !work->backoff_ms[TASK_UPLOAD])
+        work->orphans_from = INT64_MAX;
+}
+
+static void take_resume_point(struct tier_work *work, const struct task *task)
+{
+    struct partition *partition = work->partition;
+    const struct tiered *tier = partition->tier;
+    const struct remote_segment *segment = tier_index_segment(task->resume_index);
+    bool wanted = tier->behind ? segment->end == tier->state.head.end
+                               : tier->resume_at && tier->resume_at <= segment->end;
+    replicas_pause_all(partition->replicas);
+    if (wanted &&
+        !tiered_resume(partition, segment->end, &task->resume_index->epochs, &task->resume_producers))
+        back_off(work, TASK_RESUME);
+}
+
+static void take_result(struct tier_work *work, struct task *task)
+{
+    if (task->kind == TASK_UPLOAD) {
+        take_upload(work, task);
+    } else if (task->kind == TASK_RETENTION && !task->err) {
+        work->oldest = task->retention.oldest;
+        work->proposed = task->retention.next;
+    } else if (task->kind == TASK_EXPIRED || task->kind == TASK_ORPHANS) {
+        take_sweep(work, task);
+    }
+    if (task->err)
+        back_off(work, task->kind);
+    else
+        work->backoff_ms[task->kind] = 0;
+    if (task->kind == TASK_RESUME && !task->err)
+        take_resume_point(work, task);
+}
+
+static void task_free(struct task *task)
+{
+    tier_access_free(&task->access);
+    tier_upload_free(&task->upload);
+    tier_index_unref(task->resume_index);
+    buf_free(&task->resume_producers);
+    mem_free(task);
+}
+
+static void on_task_done(struct job *job)
+{
+    static const enum tier_operation operations[TIER_TASKS] = {TIER_RESUME, TIER_DELETE, TIER_DELETE,
+                                                               TIER_DELETE, TIER_COPY};
+    struct task *task = container_of(job, struct task, job);
+    struct tiers *tiers = task->tiers;
+    struct partition *partition = replicas_find(tiers->replicas, task->key.id, task->key.index);
+    struct tier_work *work = partition && partition->tier ? partition->tier->work : NULL;
+    tier_slot_return(&tiers->slots, task->slot);
+    if (task->err || task->kind == TASK_UPLOAD || task->kind == TASK_RESUME || task->sweep.removed)
+        tiers_count(tiers, operations[task->kind], task->err, task->upload.next.head.size);
+    if (!task->upload.local_fault)
+        tiers_note_result(tiers, task->err, &task->access.why);
+    if (work && work->serial == task->serial) {
+        work->busy = false;
+        if (partition->log && !partition_dir_failed(partition) && partition->number == task->number)
+            take_result(work, task);
+        work_make_due(work);
+    }
+    task_free(task);
+    tiers_go_soon(tiers);
+}
+
+/* ---- which task is due. Each yields false, or has filled in the task. ---- */
+
+static bool plan_resume(struct tier_work *work, struct task *task)
+{
+    struct partition *partition = work->partition;
+    const struct tiered *tier = partition->tier;
+    const struct tier_state *state = &tier->state;
+    bool skips =
+        broker_setting_bool(&work->tiers->view->settings, "follower.fetch.last.tiered.offset.enable");
+    task->resume_at = tier->behind || skips ? state->head.end : tier->resume_at;
+    if (tier_covers(state, task->resume_at - 1))
+        return work->tiers->store != NULL;
+    replicas_pause_all(partition->replicas); /* All remote segments have expired. */
+    if (!tiered_resume(partition, state->start > state->head.end ? state->start : state->head.end, NULL,
+                       NULL))
+        back_off(work, TASK_RESUME);
+    return false;
+}
+
+/* Without the segment that the remote ones end in, so that no byte counts twice. */
+static int64_t bytes_not_uploaded(const struct partition *partition)
+{
+    const struct plog *log = partition->log;
+    int64_t bytes = 0;
+    for (size_t i = log->segments.count;
+         i-- > 0 && log->segments.items[i]->base >= partition->tier->state.head.end;)
+        bytes += log->segments.items[i]->size;
+    return bytes;
+}
+
+static bool plan_retention(struct tier_work *work, struct task *task)
+{
+    const struct partition *partition = work->partition;
+    const struct tiered *tier = partition->tier;
+    const struct tier_state *state = &tier->state;
+    struct tier_retention *retention = &task->retention;
+    if (tier_segment_count(state) == 0 || !replicas_are_informed(partition->replicas))
+        return false;
+    retention->before_ms =
+        tier->retention_ms < 0 ? INT64_MIN : replicas_wall(partition->replicas) - span_of(tier->retention_ms);
+    retention->excess_bytes = tier->retention_bytes < 0
+                                  ? 0
+                                  : tier_size(state) + bytes_not_uploaded(partition) - tier->retention_bytes;
+    if (state->head.sequence == state->first_sequence)
+        work->oldest = state->head;
+    if (work->oldest.sequence == state->first_sequence)
+        return tier_is_expired(state, &work->oldest, retention);
+    return tier->retention_ms >= 0 || retention->excess_bytes > 0 || state->start > state->first_base;
+}
+
+static bool plan_sweep(struct tier_work *work, struct task *task)
+{
+    bool orphans = task->kind == TASK_ORPHANS;
+    task->sweep =
+        (struct tier_sweep){.leader_epoch = work->leader_epoch,
+                            .from = orphans && work->orphans_from != INT64_MAX ? work->orphans_from : 0,
+                            .to = orphans ? INT64_MAX : work->partition->tier->state.first_base};
+    return tiers_sweep_generations(work->tiers, &task->generations) > 0;
+}
+
+static bool is_upload_due(struct tier_work *work, int64_t base, int64_t limit)
+{
+    const struct plog *log = work->partition->log;
+    size_t next = plog_segment_at(log, base) + 1;
+    int64_t wait_ms = setting(work, "remote.log.upload.interval.ms"), local_ms = log->config.retention_ms;
+    if (limit <= base) {
+        work->waiting_ms = base == log->end_offset ? now_of(work) : work->waiting_ms;
+        return false;
+    }
+    if (local_ms >= 0 && local_ms < wait_ms) /* Or it would stay here for longer than that. */
+        wait_ms = local_ms > UPLOAD_MS_MIN || wait_ms < UPLOAD_MS_MIN ? local_ms : UPLOAD_MS_MIN;
+    return (next < log->segments.count && log->segments.items[next]->base <= limit) ||
+           now_of(work) - work->waiting_ms >= wait_ms;
+}
+
+static void describe_upload(struct tier_work *work, struct tier_upload *upload)
+{
+    const struct partition *partition = work->partition;
+    const struct plog *log = partition->log;
+    struct env *env = work->tiers->runtime->env;
+    for (size_t i = 0; i < log->epochs.list.count; i++)
+        vec_push(&upload->epochs.list, log->epochs.list.items[i]);
+    if (work->index && tier_index_segment(work->index)->end == upload->base)
+        buf_put(&upload->producers, work->producers.data, work->producers.size);
+    upload->disk = log->disk;
+    plog_snapshot_path(log, upload->slice.base, upload->snapshot_path);
+    upload->forget_before_ms =
+        replicas_wall(partition->replicas) - span_of(setting(work, "producer.id.expiration.ms"));
+    upload->promoted_epoch = log->config.promoted_epoch;
+    upload->chunk_bytes = (int32_t)setting(work, "remote.log.chunk.bytes");
+    upload->page_segments = (int32_t)setting(work, "remote.log.index.page.segments");
+    upload->name.generation = image_tier_generations(work->tiers->view->image).ids[0];
+    upload->name.leader_epoch = work->leader_epoch;
+    upload->name.uploaded_ms = env_wall(env) > 0 ? env_wall(env) : 0;
+    env->ops->random(env, &upload->name.id, sizeof upload->name.id);
+}
+
+static bool plan_upload(struct tier_work *work, struct task *task)
+{
+    struct partition *partition = work->partition;
+    const struct tier_state *state = &partition->tier->state;
+    struct tier_upload *upload = &task->upload;
+    struct plog *log = partition->log;
+    int64_t start = partition_start_offset(partition);
+    upload->base = state->head.end > start ? state->head.end : start;
+    upload->limit = has_bug(BUG_UPLOAD_UNDECIDED) ? log->end_offset : partition_stable_offset(partition);
+    if (!partition->tier->copies || !is_upload_due(work, upload->base, upload->limit) ||
+        shared_rate_wait_ms(&work->tiers->copy_rate, now_of(work)) > 0 ||
+        partition_cold_wait_ms(partition, upload->base, 0))
+        return false;
+    struct plog_want want = {upload->base, upload->limit, (int32_t)setting(work, "remote.log.segment.bytes"),
+                             true, false};
+    enum err err = plog_read(log, &want, &upload->slice);
+    if (!err && upload->slice.size)
+        err =
+            plog_aborted(log, upload->base, plog_slice_end(log, upload->base, &upload->slice, upload->limit),
+                         &upload->aborted);
+    if (err) {
+        on_local_fault(work, err, upload->base);
+        back_off(work, TASK_UPLOAD);
+    }
+    if (err || !upload->slice.size)
+        return false;
+    describe_upload(work, upload);
+    shared_rate_take(&work->tiers->copy_rate, upload->slice.size, now_of(work));
+    return true;
+}
+
+static bool plan(struct tier_work *work, struct task *task)
+{
+    const struct partition *partition = work->partition;
+    const struct tiered *tier = partition->tier;
+    bool resumes = tier->behind || tier->resume_at;
+    if (now_of(work) < work->due_ms[task->kind] || resumes != (task->kind == TASK_RESUME))
+        return false;
+    if (resumes)
+        return plan_resume(work, task);
+    if (partition->role != PARTITION_LEADER || !work->tiers->store)
+        return false;
+    if (task->kind == TASK_RETENTION)
+        return plan_retention(work, task);
+    return task->kind == TASK_UPLOAD ? plan_upload(work, task) : plan_sweep(work, task);
+}
+
+void work_start_task(struct tier_work *work)
+{
+    struct tiers *tiers = work->tiers;
+    struct partition *partition = work->partition;
+    const struct tier_state *state = &partition->tier->state;
+    if (work->busy || work->proposed.version > state->version)
+        return;
+    if (work->due_ms[TASK_EXPIRED] == INT64_MAX && work->swept_base < state->first_base)
+        work->due_ms[TASK_EXPIRED] = now_of(work) + span_of(partition_delete_delay_ms(partition));
+    struct task *task = mem_zalloc(sizeof *task);
+    while (task->kind < TIER_TASKS && partition->log && !partition_dir_failed(partition) && !plan(work, task))
+        task->kind++;
+    if (task->kind == TIER_TASKS || !partition->log || partition_dir_failed(partition)) {
+        task_free(task);
+        return;
+    }
+    struct tier_place place = tiers_place(tiers, partition->topic_id, partition->index);
+    tier_access_init(&task->access, tiers->store, &place, state);
+    if (work->index)
+        tier_access_keep(&task->access, tier_index_ref(work->index));
+    task->job = (struct job){.work = run_task, .done = on_task_done};
+    task->tiers = tiers;
+    task->key = (struct partition_key){partition->topic_id, partition->index};
+    task->serial = work->serial;
+    task->number = partition->number;
+    task->begun_ms = now_of(work);
+    task->slot = tier_slot_take(&tiers->slots, &task->job);
+    work->busy = true;
+    tiers->runtime->env->ops->submit(tiers->runtime->env, &task->job);
+}

@@ -1,0 +1,80 @@
+/*
+ * work.h - what the files of this folder share.
+ *
+ * A PARTITION has one task at a time, and none while the metadata lacks the state that the last one made:
+ *
+ *     IDLE --due--> BUSY --a new state--> PROPOSED --the metadata has it--> IDLE
+ *                     \--no new state, or an error--> IDLE
+ *
+ * Another leader epoch makes it IDLE, and the result of a task in flight is dropped.
+ */
+#ifndef BROKER_TIER_WORK_H
+#define BROKER_TIER_WORK_H
+
+#include "broker/tier/tiers.h"
+#include "messages.h"
+
+enum tier_task { TASK_RESUME, TASK_RETENTION, TASK_EXPIRED, TASK_ORPHANS, TASK_UPLOAD, TIER_TASKS };
+
+struct tier_work {
+    struct tiers *tiers;
+    struct partition *partition;
+    struct list in_all, in_due, in_reporting;
+    uint64_t serial;      /* Changes with the leader epoch. */
+    int32_t leader_epoch; /* That all below belongs to. */
+    bool busy;
+    struct tier_state proposed;     /* Counts while its version is above the committed one. */
+    int64_t due_ms[TIER_TASKS];     /* Not before; INT64_MAX: there is no reason for it. */
+    int64_t backoff_ms[TIER_TASKS]; /* After the last failure; 0: it went well. */
+    int64_t waiting_ms;             /* Since when records wait for their upload. */
+    int64_t orphans_from;           /* Where the next TASK_ORPHANS begins. */
+    int64_t swept_base;             /* Below it all objects are deleted. */
+    struct remote_segment oldest;   /* Of the list, if its sequence says so. */
+    /* Of the last upload, which the next one continues: */
+    struct tier_index *index;
+    struct buf producers;
+};
+
+/* ---- tiers.c ---- */
+
+struct tier_place tiers_place(const struct tiers *tiers, struct uuid topic_id, int32_t index);
+int tier_slot_take(struct tier_slots *slots, struct job *job); /* Sets its lane. One has to be free. */
+void tier_slot_return(struct tier_slots *slots, int slot);
+void tiers_count(struct tiers *tiers, enum tier_operation operation, enum err err, int64_t bytes);
+/* On the control loop, after each task that has used the store. */
+void tiers_note_result(struct tiers *tiers, enum err err, const struct buf *why);
+void tiers_go_soon(struct tiers *tiers);
+int tiers_sweep_generations(const struct tiers *tiers, struct tier_generations *generations); /* How many. */
+
+/* ---- work.c ---- */
+
+void work_reset(struct tier_work *work); /* For the partition's leader epoch. */
+void work_make_due(struct tier_work *work);
+void work_start_task(struct tier_work *work); /* If one is due. A slot is free, and its loop paused. */
+bool work_has_report(const struct tier_work *work);
+
+/* ---- report.c, deleted.c ---- */
+
+void tiers_report(struct tiers *tiers);
+void deletions_review(struct tiers *tiers);
+void deletions_put_swept(struct tiers *tiers, struct arena *arena, struct update_tier_request *request);
+void deletions_free(struct tiers *tiers);
+
+/* ---- cache.c and search.c: the hooks ---- */
+
+struct tier_memory { /* What all caches hold. Atomic. */
+    int refs;
+    int64_t bytes;
+};
+
+void tier_memory_unref(struct tier_memory *memory);
+void cache_read(void *tiers, struct partition *partition, const struct read_want *want,
+                struct read_result *result);
+enum err cache_aborted(void *tiers, struct partition *partition, int64_t from, int64_t to,
+                       aborted_list *found);
+void cache_free(struct tier_cache *cache);
+bool search_time(void *tiers, struct partition *partition, int64_t timestamp, struct plog_time *found,
+                 int16_t *error);
+void searches_review(struct tiers *tiers, bool all); /* Drops the results that are old, or all. */
+
+#endif
