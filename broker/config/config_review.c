@@ -50,6 +50,11 @@ static enum config_verdict review_known(const struct config *config, const char 
         buf_printf(reason, "%s", note);
         return CONFIG_ADJUSTED;
     }
+    if (strcmp(name, "remote.log.storage.url") == 0 && *value &&
+        !config_bool(config, "remote.log.storage.system.enable")) {
+        buf_printf(reason, "tiered storage is off; set remote.log.storage.system.enable=true on all nodes");
+        return CONFIG_IGNORED;
+    }
     return option_is_inert(option) ? CONFIG_NO_EFFECT : review_value(name, value, reason);
 }
 

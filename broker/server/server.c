@@ -12,6 +12,7 @@
 #include "broker/shell/file_cache.h"
 #include "broker/shell/heap.h"
 #include "broker/shell/locks.h"
+#include "broker/shell/store.h"
 #include "broker/shell/tcp.h"
 
 #include <arpa/inet.h>
@@ -366,6 +367,8 @@ int cli_server(int argc, char **argv)
         watch(&process);
         err = keys_open(&process.shell, &config, &process.keys, &why);
     }
+    if (!err)
+        err = shell_store_for_node(&config, &process.shell.env.store, &why);
     if (!err)
         err = node_create(&process.shell.env, &config, &process.node, &why);
     if (err) {

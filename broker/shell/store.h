@@ -1,0 +1,36 @@
+/*
+ * store.h - opens the object store of tiered storage that a node's configs name; see common/store.h.
+ *
+ *     store.c        which store, from the configs
+ *     store_dir.c    file:///DIR
+ */
+#ifndef BROKER_SHELL_STORE_H
+#define BROKER_SHELL_STORE_H
+
+#include "common/config.h"
+#include "common/store.h"
+
+/*
+ * For a command. It does not look at remote.log.storage.system.enable, and makes no request. ERR_MISSING: the
+ * configs name no store. ERR_INVALID: they are wrong.
+ */
+NODISCARD enum err shell_store_open(const struct config *config, struct store **store, struct buf *why);
+/* For a node. *store is NULL unless it is a broker with tiered storage on. Creates a missing directory. */
+NODISCARD enum err shell_store_for_node(const struct config *config, struct store **store, struct buf *why);
+void shell_store_close(struct store *store); /* No call is in flight. NULL is fine. */
+
+/* ---- for the stores ---- */
+
+struct shell_store {
+    struct store store; /* First. */
+    void (*close)(struct shell_store *store);
+};
+
+/* Passes the body to `take` piece by piece. ERR_CORRUPT, after the last piece: it does not match its CRC. */
+NODISCARD enum err store_body_scan(const struct store_body *body,
+                                   enum err (*take)(void *context, const void *data, size_t size),
+                                   void *context, struct buf *why);
+
+struct store *store_dir_open(const char *path, bool create); /* `path` is absolute. */
+
+#endif
