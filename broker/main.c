@@ -98,12 +98,16 @@ const struct command commands[] = {
      "Copy topics, configs, ACLs and group offsets from the Kafka or Cairn cluster at --source, at the same\n"
      "      offsets; FILE is a client.properties for it; --throttle limits each broker in bytes per second"},
     {"mirror alter", cli_mirror_alter, MIRROR_SETTINGS " [--unset KEY]...",
-     "Change a mirror's settings, which docs/mirroring.md lists; FILE replaces all its security settings"},
+     "Change a mirror's settings, or --unset them; FILE replaces all its security settings"},
+    {"mirror explain", cli_mirror_explain, "[SETTING...]",
+     "Show the description, default and valid values of the settings that a mirror can have"},
     {"mirror list", cli_mirror_list, "", "List mirrors with their state and total lag"},
     {"mirror describe", cli_mirror_describe, "[NAME]",
      "Show a mirror's settings and problems, and each partition's lag in records and in seconds"},
     {"mirror pause", cli_mirror_pause, "NAME", "Stop copying; the topics stay read-only"},
     {"mirror resume", cli_mirror_resume, "NAME", "Continue a paused mirror, and retry its failed partitions"},
+    {"mirror verify", cli_mirror_verify, "NAME [TOPIC...] [--timeout SECONDS]",
+     "Compare all mirrored batches and offsets with the source; exits with status 1 if any differ"},
     {"mirror promote", cli_mirror_promote, "NAME [TOPIC...] [--force] [--deny-writes] [--timeout SECONDS]",
      "Copy up to the source's end, then open the topics for producers; --force does not wait for the "
      "source;\n"

@@ -134,7 +134,8 @@ struct socket {
     void *owner;
     /* A broken socket is readable: reading it tells. May close the socket. */
     void (*ready)(struct socket *socket, int events);
-    int port; /* The other side's, of one that was accepted; 0: not known. */
+    int port;                /* The other side's, of one that was accepted; 0: not known. */
+    const char *tls_failure; /* Of connect_tls(): why TLS has broken it, as static text. NULL: it has not. */
 };
 
 /* ---- the rest ---- */

@@ -5,6 +5,7 @@
  */
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
+#include "broker/cli/doctor_mirrors.h"
 #include "broker/cli/lag.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
@@ -428,6 +429,7 @@ int cli_doctor(const struct args *args)
     check_partitions(&doctor);
     if (has_controller) /* Otherwise the leaders in the metadata may be down, and would be waited for. */
         check_groups(&doctor);
+    doctor_check_mirrors(doctor.client, &doctor.table);
     for (int32_t i = 0; i < doctor.patient_count; i++)
         if (!doctor.patients[i].broker->is_fenced && !doctor.patients[i].err) {
             check_certificate(&doctor, doctor.patients[i].broker);

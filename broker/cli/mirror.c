@@ -5,14 +5,13 @@
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
 #include "broker/client/terminal.h"
-#include "broker/metadata/mirror_settings.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { CONTACT_SECONDS = 5, SPREAD_MS = 2000, WAIT_SECONDS_MAX = 86400 };
 
-/* Later flags win over --source-config. Ends the command if one is wrong. */
+/* The other options win over --source-config. Ends the command if one is wrong. */
 static void read_settings(const struct args *args, struct mirror_changes *changes)
 {
     static const struct {
@@ -38,34 +37,30 @@ static void read_settings(const struct args *args, struct mirror_changes *change
         mirror_changes_set(changes, str_of(text), STR_NULL);
 }
 
-/* A broker that has not applied the change yet reports on the old settings. */
-static bool has_changes(const struct viewed_mirror *mirror, const struct mirror_changes *changes)
-{
-    for (size_t i = 0; i < changes->list.count; i++) {
-        const struct mirror_option *option = mirror_option(changes->list.items[i].name);
-        if (option && !option->secret &&
-            !str_eq(viewed_setting(mirror, option->name), changes->list.items[i].value))
-            return false;
-    }
-    return true;
-}
-
 static bool is_running(const struct viewed_mirror *mirror)
 {
     return str_is(mirror->about->state, mirror_state_name(MIRROR_MIRRORING));
 }
 
-/* NULL: the mirror cannot be described. */
-static const struct viewed_mirror *await_contact(struct mirror_view *view, struct client *client,
-                                                 const char *name, const struct mirror_changes *changes,
-                                                 int64_t until_ms)
+struct wait {
+    const char *name;
+    int64_t metadata_offset; /* Until then brokers report on the mirror as it was. */
+    int64_t timeout_ms;
+    bool for_source; /* Also until the source was read, or a problem with it is known. */
+};
+
+/* NULL: the changed mirror cannot be described. */
+static const struct viewed_mirror *await_change(struct mirror_view *view, struct client *client,
+                                                struct wait wait)
 {
-    for (;; cluster_pause(client, MIRROR_POLL_MS)) {
-        mirror_view_load(view, client, name);
-        const struct viewed_mirror *mirror = view->mirrors.count ? &view->mirrors.items[0] : NULL;
-        bool current = mirror && mirror->agreed && mirror->from_sync_broker && has_changes(mirror, changes);
+    for (int64_t until_ms = client_now(client) + wait.timeout_ms;; cluster_pause(client, MIRROR_POLL_MS)) {
+        mirror_view_load(view, client, wait.name);
+        const struct viewed_mirror *mirror =
+            view->mirrors.count && view->metadata_offset >= wait.metadata_offset ? &view->mirrors.items[0]
+                                                                                 : NULL;
         if (view->error || client_now(client) >= until_ms ||
-            (current && (mirror->about->synced || mirror->about->problems.count || !is_running(mirror))))
+            (mirror && (!wait.for_source || mirror->about->synced || mirror->about->problems.count ||
+                        !is_running(mirror))))
             return mirror;
     }
 }
@@ -118,10 +113,12 @@ static int configure(const struct args *args, enum mirror_action action)
     struct alter_mirror_request request = {.name = str_of(name),
                                            .action = (int8_t)action,
                                            .configs = {changes.list.items, (int32_t)changes.list.count}};
-    bool changed = mirror_change(client, &request, &changes.arena);
+    const struct alter_mirror_response *changed = mirror_change(client, &request, &changes.arena);
     if (changed)
-        report_contact(args, name, await_contact(&view, client, name, &changes, client_now(client) + wait_ms),
-                       action == MIRROR_CREATE ? "Created" : "Altered");
+        report_contact(
+            args, name,
+            await_change(&view, client, (struct wait){name, changed->metadata_offset, wait_ms, true}),
+            action == MIRROR_CREATE ? "Created" : "Altered");
     mirror_view_free(&view);
     mirror_changes_free(&changes);
     client_close(client);
@@ -146,17 +143,13 @@ static int switch_state(const struct args *args, enum mirror_action action)
     struct table table = table_of(args, "name state");
     struct mirror_view view = {0};
     struct alter_mirror_request request = {.name = str_of(name), .action = (int8_t)action};
-    bool changed = mirror_change(client, &request, &view.arena);
-    for (int64_t until = client_now(client) + SPREAD_MS; changed; cluster_pause(client, MIRROR_POLL_MS)) {
-        mirror_view_load(&view, client, name);
-        const struct viewed_mirror *mirror = view.mirrors.count ? &view.mirrors.items[0] : NULL;
-        if (!mirror || client_now(client) >= until ||
-            (mirror->agreed &&
-             str_is(mirror->about->state, mirror_state_name(MIRROR_PAUSED)) == (action == MIRROR_PAUSE))) {
-            table_text(&table, request.name);
-            table_text(&table, mirror ? mirror->about->state : STR_NULL);
-            break;
-        }
+    const struct alter_mirror_response *response = mirror_change(client, &request, &view.arena);
+    bool changed = response;
+    if (changed) {
+        const struct viewed_mirror *mirror =
+            await_change(&view, client, (struct wait){name, response->metadata_offset, SPREAD_MS, false});
+        table_text(&table, request.name);
+        table_text(&table, mirror ? mirror->about->state : STR_NULL);
     }
     table_print_if_json(&table);
     mirror_view_free(&view);

@@ -16,6 +16,7 @@ struct promotion {
     struct mirror_view view;
     struct arena arena;
     int64_t timeout_ms;
+    int64_t metadata_offset; /* Of the request's records. */
 };
 
 static bool covers(const struct promotion *self, const struct describe_mirrors_response_topic *topic)
@@ -42,7 +43,9 @@ static struct str find_wait(struct promotion *self)
 {
     struct arena *arena = &self->view.arena;
     if (!self->view.mirrors.count)
-        return STR("no broker describes the mirror");
+        return STR("a broker that describes the mirror");
+    if (self->view.metadata_offset < self->metadata_offset)
+        return STR("the brokers to apply the request");
     const struct viewed_mirror *mirror = &self->view.mirrors.items[0];
     struct str reason = STR_NULL;
     int32_t waiting = 0;
@@ -135,6 +138,7 @@ static bool promote(struct promotion *self, struct table *table)
         return false;
     for (int32_t i = 0; i < response->topics.count; i++)
         map_put_str(&self->topics, response->topics.items[i], self);
+    self->metadata_offset = response->metadata_offset;
     bool done = await_promotion(self);
     report(self, table);
     if (done && self->request.force)

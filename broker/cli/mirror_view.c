@@ -11,12 +11,12 @@
 enum { DESCRIBE_TIMEOUT_MS = 3000, PARTITIONS_SHOWN_MAX = 1 << 24 };
 
 /* Version 3 is for Kafka 2.4 and later, but leaves out features that can be at level 0. */
-bool mirror_is_supported(struct client *client)
+struct mirror_level mirror_level(struct client *client)
 {
     struct arena arena = {0};
     struct api_versions_request request = {.client_software_name = STR("cairn"),
                                            .client_software_version = STR(CAIRN_VERSION)};
-    bool supported = false;
+    struct mirror_level level = {0};
     void *body;
     client_must_ask(client, ANY_BROKER, API_API_VERSIONS, 0, &request, &arena);
     if (!client_ask(client, ANY_BROKER, API_API_VERSIONS, 3, &request, &arena, &body) &&
@@ -24,17 +24,20 @@ bool mirror_is_supported(struct client *client)
         const struct api_versions_response *response =
             client_must_ask(client, ANY_BROKER, API_API_VERSIONS, 4, &request, &arena);
         for (int32_t i = 0; i < response->supported_features.count; i++)
-            supported |= str_is(response->supported_features.items[i].name, CAIRN_FEATURE) &&
-                         response->supported_features.items[i].max_version >= CAIRN_MIRRORS;
+            if (str_is(response->supported_features.items[i].name, CAIRN_FEATURE))
+                level.supported = response->supported_features.items[i].max_version;
+        for (int32_t i = 0; i < response->finalized_features.count; i++)
+            if (str_is(response->finalized_features.items[i].name, CAIRN_FEATURE))
+                level.finalized = response->finalized_features.items[i].max_version_level;
     }
     arena_free(&arena);
-    return supported;
+    return level;
 }
 
 struct client *mirror_client_open(const struct args *args)
 {
     struct client *client = client_open(args);
-    if (mirror_is_supported(client))
+    if (mirror_level(client).supported >= CAIRN_MIRRORS)
         return client;
     fprintf(stderr, "cairn: this cluster does not support mirrors: it is Kafka, or a Cairn without the "
                     "feature " CAIRN_FEATURE
@@ -134,18 +137,15 @@ static void take_statuses(struct viewed_mirror *mirror, int32_t broker,
 
 static void merge(struct viewed_mirror *mirror, const response_list *responses, struct arena *arena)
 {
-    size_t agreeing = 0;
     list_partitions(mirror, arena);
     for (size_t r = 0; r < responses->count; r++)
         for (int32_t m = 0; m < responses->items[r].body->mirrors.count; m++) {
             const struct describe_mirrors_response_mirror *same = &responses->items[r].body->mirrors.items[m];
             if (!str_eq(same->name, mirror->about->name))
                 continue;
-            agreeing += str_eq(same->state, mirror->about->state);
             for (int32_t t = 0; t < same->topics.count; t++)
                 take_statuses(mirror, responses->items[r].broker, &same->topics.items[t]);
         }
-    mirror->agreed = agreeing == responses->count;
 }
 
 /* NULL: no response in time. */
@@ -177,6 +177,8 @@ void mirror_view_load(struct mirror_view *view, struct client *client, const cha
             continue;
         if (body->error_code && body->error_code != KE_RESOURCE_NOT_FOUND)
             view->error = body->error_code;
+        if (!responses.count || body->metadata_offset < view->metadata_offset)
+            view->metadata_offset = body->metadata_offset;
         vec_push(&responses, ((struct broker_response){broker, body}));
         for (int32_t m = 0; m < body->mirrors.count; m++)
             choose_about(view, broker, &body->mirrors.items[m]);

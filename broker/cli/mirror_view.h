@@ -11,7 +11,7 @@
 #include "broker/client/client.h"
 #include "broker/metadata/mirrors.h"
 
-enum { MIRROR_POLL_MS = 100 };
+enum { MIRROR_POLL_MS = 50 };
 
 struct viewed_partition {
     const struct describe_mirrors_response_topic *topic;
@@ -23,7 +23,6 @@ struct viewed_partition {
 struct viewed_mirror {
     const struct describe_mirrors_response_mirror *about; /* From its sync broker, if that has responded. */
     bool from_sync_broker;
-    bool agreed;                         /* All brokers that responded have it, in the same state. */
     struct viewed_partition *partitions; /* By topic name and index. */
     int32_t partition_count;
 };
@@ -33,6 +32,7 @@ struct mirror_view {
     VEC(struct viewed_mirror) mirrors; /* By name. */
     int16_t error;                     /* Why a broker refused to describe them. */
     int32_t responses;
+    int64_t metadata_offset; /* The changes below it are in effect on all brokers that responded. */
 };
 
 struct mirror_totals {
@@ -40,7 +40,11 @@ struct mirror_totals {
     int32_t unknown, failed, troubled;
 };
 
-bool mirror_is_supported(struct client *client);
+struct mirror_level { /* Of cairn.version; 0 for Kafka. */
+    int16_t supported, finalized;
+};
+
+struct mirror_level mirror_level(struct client *client);
 /* client_open(), which ends the command if the cluster has no mirrors. */
 struct client *mirror_client_open(const struct args *args);
 /* Sends AlterMirror. NULL: it was refused, and the reason is printed. */

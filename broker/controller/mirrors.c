@@ -115,7 +115,7 @@ static int16_t check_settings(const struct alteration *self)
         const struct alter_mirror_request_config *config = &self->request->configs.items[i];
         const struct mirror_option *option = mirror_option(config->name);
         if (!option)
-            buf_printf(&why, "a mirror has no setting %.*s; docs/mirroring.md lists the settings",
+            buf_printf(&why, "a mirror has no setting %.*s; `cairn mirror explain` lists them",
                        config->name.size < 200 ? config->name.size : 200, config->name.data);
         else if (config->value.size >= 0)
             mirror_option_check(option, config->value, &why);
@@ -312,6 +312,7 @@ void controller_alter_mirror(struct controller *controller, struct voter_ids vot
 {
     static const char *const actions[] = {"create", "alter", "pause", "resume", "promote", "delete"};
     response->error_code = alter(&(struct alteration){controller, request, response, arena}, voters);
+    response->metadata_offset = controller->image->next_offset;
     if (!response->error_code)
         log_event(controller->logger, LOG_INFO, "mirror", "changed a mirror", "mirror=%.*s action=%s",
                   STR_ARG(request->name), actions[request->action]);

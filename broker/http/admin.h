@@ -37,6 +37,7 @@ struct admin {
     struct replicas *replicas;
     struct coordinators *coordinators;
     struct telemetry *telemetry;
+    struct mirrors *mirrors;
 
     struct http http;
     struct events events;
@@ -95,7 +96,8 @@ void metrics_of_groups(const struct survey *survey, bool by_partition, struct bu
 /* What clients have sent of themselves; see telemetry/telemetry.h. */
 void metrics_of_clients(struct admin *admin, struct buf *out);
 
-/* ---- metrics_quorum.c, metrics_dirs.c ---- */
+/* ---- metrics_quorum.c, metrics_dirs.c, metrics_mirrors.c ---- */
+void metrics_of_mirrors(const struct admin *admin, struct buf *out);
 void metrics_of_quorum(const struct admin *admin, struct buf *out);
 void metrics_of_dirs(const struct admin *admin, struct buf *out);
 

@@ -3,6 +3,7 @@
 
 #include "broker/mirror/copy.h"
 #include "broker/mirror/sync.h"
+#include "broker/mirror/verify.h"
 #include "broker/replica/ownership.h"
 
 enum { TASKS_MS = 100 }; /* Between passes, while some task is left. */
@@ -53,6 +54,7 @@ static void disconnect(struct mirror *mirror)
     for (size_t number = 0; number < countof(mirror->copiers); number++)
         if (mirror->copiers[number])
             copier_free(mirror->copiers[number]);
+    verifier_close(mirror);
     if (mirror->access)
         source_access_free(mirror->mirrors->runtime->env, mirror->access);
     mirror->access = NULL;

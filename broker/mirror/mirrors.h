@@ -29,7 +29,8 @@ struct mirror {
     struct uuid id;
     struct buf connection; /* The settings that `access` was made from. */
     struct source_access *access;
-    struct sync *sync; /* NULL: this is not the sync broker. Only the control loop uses it. */
+    struct sync *sync;       /* NULL: this is not the sync broker. Only the control loop uses it. */
+    struct source *verifier; /* See verify.h. NULL: nothing was verified yet. */
     bool paused, may_truncate;
     int64_t rate_limit, fetch_bytes; /* The first is -1 without a limit. */
     struct shared_rate rate;
@@ -49,6 +50,7 @@ struct mirrors {
     struct map by_name; /* struct mirror */
     struct timer timer; /* The next pass. */
     bool stale;         /* The metadata of mirrors, or a partition's role, has changed since the last one. */
+    int verifications;  /* VerifyMirror requests that have no response yet. */
     int reports;        /* UpdateMirror calls in flight... */
     int64_t report_ms;  /* ...and when the next may be made. */
 };

@@ -108,6 +108,20 @@ static void fail_queue(struct source_conn *conn, enum err err)
         finish(container_of(link, struct source_pending, link), err, NULL, NULL);
 }
 
+/* By OpenSSL's words. An alert comes from the other side. */
+static const char *tls_advice(const char *failure)
+{
+    if (strstr(failure, "alert") && (strstr(failure, "certificate") || strstr(failure, "unknown ca")))
+        return "the source does not accept the mirror's client certificate, or needs one";
+    if (strstr(failure, "mismatch"))
+        return "its certificate is for another host name";
+    if (strstr(failure, "expired") || strstr(failure, "not yet valid"))
+        return "renew its certificate, or check the clocks";
+    if (strstr(failure, "issuer") || strstr(failure, "self-signed") || strstr(failure, "signature"))
+        return "its certificate is not trusted; give the mirror a truststore with its CA";
+    return "check the port and security.protocol";
+}
+
 static void note_failure(struct source_conn *conn, enum err err)
 {
     struct source *source = conn->source;
@@ -119,7 +133,11 @@ static void note_failure(struct source_conn *conn, enum err err)
     else if (conn->peer.refused)
         what = "cannot be reached; check the address, the firewall and the TLS settings";
     conn->ready = false;
-    if (!source->login_refused)
+    if (conn->peer.tls_failure)
+        snprintf(source->problem, sizeof source->problem,
+                 "the TLS handshake with the source broker %s:%d failed: %s; %s", conn->peer.host,
+                 conn->peer.port, conn->peer.tls_failure, tls_advice(conn->peer.tls_failure));
+    else if (!source->login_refused)
         snprintf(source->problem, sizeof source->problem, "the source broker %s:%d %s", conn->peer.host,
                  conn->peer.port, what);
 }

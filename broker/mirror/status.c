@@ -160,6 +160,7 @@ void mirrors_describe(struct mirrors *mirrors, const struct describe_mirrors_req
     const struct config_set *set;
     wire_array(arena, &response->mirrors, describe_mirrors_response_mirror, (int32_t)image->mirror_count);
     response->mirrors.count = 0;
+    response->metadata_offset = mirrors->stale ? -1 : image->next_offset; /* All below it is in effect. */
     for (size_t at = 0; (set = image_next_mirror(image, &at));)
         if (request->name.size < 0 || str_is(request->name, set->name))
             put_mirror(mirrors, set, arena, &response->mirrors.items[response->mirrors.count++]);

@@ -85,6 +85,7 @@ static void lost(struct peer *peer, enum err err)
     forget_greeting(peer);
     peer->broken = false;
     peer->refused = !stood;
+    peer->tls_failure = peer->tls && peer->stream.socket ? peer->stream.socket->tls_failure : NULL;
     give_up(peer);
     peer->next_try_ms = env_now(peer->env) + (stood ? 0 : RETRY_MS);
     fail_all(peer, err);

@@ -69,6 +69,7 @@ struct peer {
     struct login *login;  /* Borrowed. NULL: nobody asks who we are. */
     int16_t authenticate_version; /* Of SaslAuthenticate. */
     struct client_tls *tls;       /* Borrowed. NULL: `remote` decides. */
+    const char *tls_failure;      /* That of the last connection that was lost; see struct socket. */
     size_t frame_max;             /* Of a response. */
     struct scram *scram;          /* While it is at work. */
     enum greeting greeting;

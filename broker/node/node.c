@@ -221,7 +221,8 @@ static struct admin *new_admin(struct node *node)
                                      .quorum = &node->quorum,
                                      .replicas = &node->replicas,
                                      .coordinators = &node->coordinators,
-                                     .telemetry = &node->telemetry});
+                                     .telemetry = &node->telemetry,
+                                     .mirrors = &node->mirrors});
 }
 
 static enum err check_config(struct node *node, struct buf *why)

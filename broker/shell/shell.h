@@ -83,6 +83,12 @@ int shell_bind(const char *host, int port);
 bool shell_file_is_near(struct socket *socket, struct file *file, int64_t pos, size_t size,
                         size_t total); /* What is left to send from `pos` on; see prefetch.h. */
 
+/* source_tls.c */
+struct client_tls *shell_open_tls(struct env *env, const struct client_tls_settings *settings,
+                                  struct buf *why);
+void shell_close_tls(struct env *env, struct client_tls *client);
+struct socket *shell_connect_tls(struct env *env, const char *host, int port, struct client_tls *client);
+
 /* jobs.c */
 struct job_pool *job_pool_new(struct event_base *base, int threads); /* So many for each lane of jobs. */
 void job_pool_submit(struct job_pool *pool, struct job *job);        /* On the thread of that loop. */

@@ -61,6 +61,8 @@ void fuzz_import(const uint8_t *data, size_t size);
 void fuzz_keystore(const uint8_t *data, size_t size);
 /* export.c */
 void fuzz_export(const uint8_t *data, size_t size);
+/* verify_compare.c */
+void fuzz_verify_compare(const uint8_t *data, size_t size);
 /* raft.c */
 void fuzz_raft(const uint8_t *data, size_t size);
 /* sasl.c */

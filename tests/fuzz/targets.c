@@ -25,7 +25,8 @@ const struct fuzz_target fuzz_targets[] = {
     {"jaas", fuzz_jaas},               /* Names and passwords in settings and in the metadata. */
     {"frames", fuzz_frames},           /* Messages out of a stream that is cut anywhere. */
     {"follow", fuzz_follow},           /* Records as a leader sends them. */
-    {"raft", fuzz_raft},               /* What members of the quorum tell each other, in any order. */
+    {"verify_compare", fuzz_verify_compare}, /* Batches of a mirror and of its source. */
+    {"raft", fuzz_raft},                     /* What members of the quorum tell each other, in any order. */
     {"node", fuzz_node},               /* Requests of all kinds to a living node, one after the other. */
     {"answers", fuzz_answers},         /* A broker whose controller and colleagues say anything. */
     {"mirror", fuzz_mirror},           /* A mirror whose source cluster says anything. */

@@ -28,6 +28,7 @@ void handle_describe_producers(struct admin_api *api, struct request *request);
 void handle_get_telemetry_subscriptions(struct admin_api *api, struct request *request);
 void handle_push_telemetry(struct admin_api *api, struct request *request);
 void handle_describe_mirrors(struct admin_api *api, struct request *request);
+void handle_verify_mirror(struct admin_api *api, struct request *request);
 void handle_list_config_resources(struct admin_api *api, struct request *request);
 
 /* ---- local_configs.c ---- */

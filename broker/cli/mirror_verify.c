@@ -1,0 +1,246 @@
+/* mirror_verify.c - `cairn mirror verify`: has the leaders compare their partitions with the source. */
+#include "broker/cli/cli.h"
+#include "broker/cli/mirror_view.h"
+#include "broker/cli/table.h"
+#include "broker/client/cluster.h"
+#include "broker/client/terminal.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+enum { AT_ONCE = 4, CHUNK_TIMEOUT_MS = 120000, RETRY_MS = 250, PROGRESS_MS = 1000 };
+enum { TIMEOUT_SECONDS = 30, TIMEOUT_SECONDS_MAX = 86400 };
+
+struct check { /* Of one partition. */
+    struct run *run;
+    const struct describe_mirrors_response_topic *topic;
+    int32_t index, leader;
+    int64_t from, next; /* The offsets that were compared. */
+    int64_t end;        /* Fixed by the first response, so that it ends under load; -1 before. */
+    int64_t source_end;
+    int64_t records, only_here, only_source;
+    int64_t difference_offset; /* -1: none. */
+    struct str detail;         /* The difference, or the error that ended it. */
+    int64_t due_ms, progress_ms;
+    bool in_flight, needs_leader, done, failed;
+};
+
+struct run {
+    struct client *client;
+    struct str name;
+    struct arena arena;
+    VEC(struct check) checks;
+    int64_t timeout_ms; /* Without progress. */
+    bool unreachable;   /* A partition has timed out: the others get one attempt. */
+};
+
+static bool may_pass(int16_t error)
+{
+    return error != KE_CLUSTER_AUTHORIZATION_FAILED && error != KE_TOPIC_AUTHORIZATION_FAILED &&
+           error != KE_INCONSISTENT_CLUSTER_ID;
+}
+
+static void retry(struct check *check, int16_t error, struct str why)
+{
+    struct run *run = check->run;
+    int64_t now = client_now(run->client);
+    check->needs_leader = true;
+    check->due_ms = now + RETRY_MS;
+    if (may_pass(error) && now - check->progress_ms < run->timeout_ms && !run->unreachable)
+        return;
+    run->unreachable |= may_pass(error);
+    check->done = check->failed = true;
+    check->detail = arena_printf(&run->arena, "%s (%.*s)", kafka_error_name(error), STR_ARG(why));
+}
+
+static void on_response(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct check *check = context;
+    const struct verify_mirror_response *response = body;
+    (void)arena;
+    check->in_flight = false;
+    if (err || response->error_code) {
+        retry(check, err ? KE_NETWORK_EXCEPTION : response->error_code,
+              err ? STR("its leader does not respond") : response->error_message);
+        return;
+    }
+    /* A new leader's high watermark can be lower for a moment. That is no reason to end sooner. */
+    if (response->end_offset < check->end) {
+        retry(check, KE_OFFSET_NOT_AVAILABLE, STR("it was truncated in this cluster meanwhile"));
+        return;
+    }
+    check->due_ms = check->progress_ms = client_now(check->run->client) + response->wait_ms;
+    if (check->from == check->next)
+        check->from = response->first_offset;
+    if (response->source_end_offset >= 0)
+        check->source_end = response->source_end_offset;
+    check->end = response->end_offset;
+    check->next = response->next_offset > check->next ? response->next_offset : check->next;
+    check->records += response->records;
+    check->only_here += response->only_here;
+    check->only_source += response->only_source;
+    check->difference_offset = response->difference_offset;
+    check->detail = arena_str(&check->run->arena, response->difference);
+    check->done = check->difference_offset >= 0 || check->next >= check->end;
+}
+
+static void take_leaders(void *context, const struct describe_topic_partitions_response_topic *topic)
+{
+    struct check *check = context;
+    for (int32_t i = 0; i < topic->partitions.count; i++)
+        if (topic->partitions.items[i].partition_index == check->index)
+            check->leader = topic->partitions.items[i].leader_id;
+}
+
+static void send_request(struct check *check)
+{
+    struct client *client = check->run->client;
+    if (check->needs_leader) {
+        struct arena arena = {0};
+        check->leader = -1;
+        cluster_brokers(client, false, &arena);
+        cluster_topics(client, &check->topic->name, 1, take_leaders, check);
+        arena_free(&arena);
+    }
+    check->needs_leader = false;
+    if (!client_peer(client, check->leader)) {
+        retry(check, KE_LEADER_NOT_AVAILABLE, STR("it has no leader, or its topic cannot be described"));
+        return;
+    }
+    check->in_flight = true;
+    peer_call(client_poller(client, check->leader),
+              &(struct call){on_response, check, API_VERIFY_MIRROR, 0, CHUNK_TIMEOUT_MS},
+              &(struct verify_mirror_request){check->run->name, check->topic->topic_id, check->index,
+                                              check->next, check->end});
+}
+
+static void run_checks(struct run *run)
+{
+    struct check *active[AT_ONCE] = {0};
+    size_t started = 0, finished = 0;
+    bool shows = isatty(STDERR_FILENO);
+    for (int64_t shown_ms = client_now(run->client); finished < run->checks.count;) {
+        int64_t until = client_now(run->client) + PROGRESS_MS;
+        for (size_t i = 0; i < countof(active); i++) {
+            if (!active[i] && started < run->checks.count) {
+                active[i] = &run->checks.items[started++];
+                active[i]->progress_ms = client_now(run->client);
+            }
+            if (active[i] && !active[i]->in_flight && !active[i]->done &&
+                active[i]->due_ms <= client_now(run->client))
+                send_request(active[i]);
+        }
+        for (size_t i = 0; i < countof(active); i++)
+            if (active[i] && active[i]->done) {
+                active[i] = NULL;
+                finished++;
+                until = 0;
+            } else if (active[i] && !active[i]->in_flight && active[i]->due_ms < until) {
+                until = active[i]->due_ms;
+            }
+        client_turn(run->client, until);
+        if (shows && client_now(run->client) - shown_ms >= PROGRESS_MS) {
+            shown_ms = client_now(run->client);
+            terminal_erase_line();
+            fprintf(stderr, "Compared %zu of %zu partitions", finished, run->checks.count);
+        }
+    }
+    if (shows)
+        terminal_erase_line();
+}
+
+static bool has_topic(const struct viewed_mirror *mirror, const char *name)
+{
+    for (int32_t i = 0; i < mirror->about->topics.count; i++)
+        if (str_is(mirror->about->topics.items[i].name, name))
+            return true;
+    return false;
+}
+
+/* false: an operand is not a topic of the mirror. */
+static bool choose_partitions(struct run *run, const struct args *args, const struct viewed_mirror *mirror)
+{
+    struct map named = {0};
+    bool known = true;
+    int at = 0;
+    arg_operand(args, &at);
+    for (const char *topic; (topic = arg_operand(args, &at));) {
+        map_put_str(&named, str_of(topic), run);
+        if (!has_topic(mirror, topic))
+            known = !client_complain("cannot verify", str_of(topic), KE_UNKNOWN_TOPIC_OR_PARTITION,
+                                     STR("The mirror has no topic of this name."));
+    }
+    for (int32_t i = 0; i < mirror->partition_count; i++) {
+        const struct viewed_partition *partition = &mirror->partitions[i];
+        if (!named.count || map_get_str(&named, partition->topic->name))
+            vec_push(&run->checks, ((struct check){.run = run,
+                                                   .topic = partition->topic,
+                                                   .index = partition->index,
+                                                   .leader = partition->leader,
+                                                   .needs_leader = partition->leader < 0,
+                                                   .end = -1,
+                                                   .source_end = -1,
+                                                   .difference_offset = -1}));
+    }
+    map_free(&named);
+    return known;
+}
+
+/* false: some partition differs or could not be compared. */
+static bool report(const struct run *run, const struct args *args)
+{
+    struct table table =
+        table_of(args, "topic partition result from to records only_here only_source not_copied");
+    bool equal = true;
+    for (size_t i = 0; i < run->checks.count; i++) {
+        const struct check *check = &run->checks.items[i];
+        bool differs = check->difference_offset >= 0;
+        table_text(&table, check->topic->name);
+        table_int(&table, check->index);
+        table_text(&table, differs ? STR("different") : check->failed ? STR("unknown") : STR("equal"));
+        table_int(&table, check->from);
+        table_int(&table, check->next);
+        table_int(&table, check->records);
+        table_int(&table, check->only_here);
+        table_int(&table, check->only_source);
+        if (check->source_end < 0)
+            table_text(&table, STR_NULL);
+        else
+            table_int(&table, check->source_end > check->end ? check->source_end - check->end : 0);
+        if (differs)
+            fprintf(stderr, "cairn: %.*s-%d differs at offset %lld: %.*s\n", TERMINAL_ARG(check->topic->name),
+                    check->index, (long long)check->difference_offset, TERMINAL_ARG(check->detail));
+        else if (check->failed)
+            fprintf(stderr, "cairn: cannot compare %.*s-%d from offset %lld on: %.*s\n",
+                    TERMINAL_ARG(check->topic->name), check->index, (long long)check->next,
+                    TERMINAL_ARG(check->detail));
+        equal &= !differs && !check->failed;
+    }
+    table_print(&table);
+    return equal;
+}
+
+int cli_mirror_verify(const struct args *args)
+{
+    int64_t timeout_ms = 1000 * arg_int(args, "--timeout", TIMEOUT_SECONDS, 0, TIMEOUT_SECONDS_MAX);
+    struct run run = {.client = mirror_client_open(args),
+                      .name = str_of(arg_operand(args, &(int){0})),
+                      .timeout_ms = timeout_ms};
+    struct mirror_view view = {0};
+    bool good = mirror_view_require(&view, run.client, run.name.data) &&
+                choose_partitions(&run, args, &view.mirrors.items[0]);
+    if (good && !run.checks.count) {
+        fprintf(stderr,
+                "cairn: the mirror has no topics to compare; `cairn mirror describe` shows its problems\n");
+        good = false;
+    }
+    if (good) {
+        run_checks(&run);
+        good = report(&run, args);
+    }
+    client_close(run.client);
+    mirror_view_free(&view);
+    vec_free(&run.checks);
+    arena_free(&run.arena);
+    return !good;
+}
