@@ -107,3 +107,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.consumergroup }} has members and lag in {{ $labels.topic }}, but commits no progress. Run cairn group describe."
+
+      - alert: CairnMirrorFailed
+        expr: sum by (namespace, strimzi_io_cluster, mirror) (cairn_mirror_failed_partitions{job="kafka"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} has stopped copying partitions: {{ $value }}. Run cairn mirror describe."
+
+      - alert: CairnMirrorLagging
+        expr: max by (namespace, strimzi_io_cluster, mirror) (cairn_mirror_lag_seconds{job="kafka"}) > 300
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} is {{ $value }} seconds behind its source. Run cairn mirror describe."
+
+      - alert: CairnMirrorProblems
+        expr: max by (namespace, strimzi_io_cluster, mirror) (cairn_mirror_problems{job="kafka"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} cannot copy some topics, configs, ACLs or group offsets. Run cairn mirror describe."

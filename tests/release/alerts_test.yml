@@ -265,3 +265,51 @@ tests:
           - exp_labels: {severity: warning, consumergroup: stuck, topic: t}
             exp_annotations:
               summary: "Group stuck has members and lag in t, but commits no progress. Run cairn group describe."
+
+  - name: CairnMirrorFailed
+    interval: 1m
+    input_series:
+      - series: cairn_mirror_failed_partitions{job="kafka", mirror="bad"}
+        values: 2+0x20
+      - series: cairn_mirror_failed_partitions{job="kafka", mirror="good"}
+        values: 0+0x20
+    alert_rule_test:
+      - {alertname: CairnMirrorFailed, eval_time: 0m, exp_alerts: []}
+      - alertname: CairnMirrorFailed
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: warning, mirror: bad}
+            exp_annotations:
+              summary: "Mirror bad has stopped copying partitions: 2. Run cairn mirror describe."
+
+  - name: CairnMirrorLagging
+    interval: 1m
+    input_series:
+      - series: cairn_mirror_lag_seconds{job="kafka", mirror="bad", topic="t"}
+        values: 302+0x20
+      - series: cairn_mirror_lag_seconds{job="kafka", mirror="good", topic="t"}
+        values: 300+0x20
+    alert_rule_test:
+      - {alertname: CairnMirrorLagging, eval_time: 9m, exp_alerts: []}
+      - alertname: CairnMirrorLagging
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, mirror: bad}
+            exp_annotations:
+              summary: "Mirror bad is 302 seconds behind its source. Run cairn mirror describe."
+
+  - name: CairnMirrorProblems
+    interval: 1m
+    input_series:
+      - series: cairn_mirror_problems{job="kafka", mirror="bad"}
+        values: 2+0x20
+      - series: cairn_mirror_problems{job="kafka", mirror="good"}
+        values: 0+0x20
+    alert_rule_test:
+      - {alertname: CairnMirrorProblems, eval_time: 9m, exp_alerts: []}
+      - alertname: CairnMirrorProblems
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, mirror: bad}
+            exp_annotations:
+              summary: "Mirror bad cannot copy some topics, configs, ACLs or group offsets. Run cairn mirror describe."

@@ -41,10 +41,11 @@ def alert_rules():
 
 @pytest.fixture(scope="module")
 def busy_cluster(tmp_path_factory):
-    """Has a topic, a consumer group and a TLS listener, so that the metrics of each exist."""
+    """Has a topic, a consumer group, a mirror and a TLS listener, so that the metrics of each exist."""
     certs = tmp_path_factory.mktemp("certs")
     subprocess.run([CAIRN, "certs", "dev", "--dir", certs], check=True, capture_output=True)
     cluster = Cluster(ssl_keystore_type="PEM", ssl_keystore_location=certs / "server.pem", **PATIENT)
+    source = Cluster(nodes=1)
     try:
         for node in cluster.nodes.values():
             node.start(listeners=f"PLAINTEXT://{node.address},CONTROLLER://{node.host}:9093,SSL://{node.host}:9094")
@@ -52,9 +53,12 @@ def busy_cluster(tmp_path_factory):
         cluster.create("t", partitions=3)
         cluster.cairn("produce", "t", text="x\n" * 100)
         cluster.cairn("consume", "t", "--group", "g", "--count", 10)
+        source.start().create("mirrored")
+        cluster.cairn("mirror", "create", "m", "--source", source.bootstrap, "--wait", GUARD_S)
         yield cluster
     finally:
         cluster.close()
+        source.close()
 
 
 def local_config(cluster):
