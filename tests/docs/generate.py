@@ -93,7 +93,14 @@ def help_text(binary):
     return "```text\n%s\n```\n" % "\n".join(line.rstrip() for line in lines).strip("\n")
 
 
-PARTS = {"configs": configs, "apis": apis, "help": help_text}
+def mirror_settings(binary: str) -> str:
+    settings = json.loads(subprocess.check_output([binary, "mirror", "explain", "-o", "json"]))
+    return table(("Setting", "Values", "Default", "Description"),
+                 [(code(one["name"]), prose(one["values"]), code(one["default"]), prose(one["meaning"] + " Secret." * one["secret"]))
+                  for one in settings])
+
+
+PARTS = {"mirror_settings": mirror_settings, "configs": configs, "apis": apis, "help": help_text}
 
 
 def generated(binary):
