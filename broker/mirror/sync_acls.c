@@ -35,8 +35,8 @@ struct comparison {
     struct map wanted, present; /* Keys: of the ACLs that we are to have, and of those made that we have. */
     struct buf key;
     struct update_mirror_request *request;
-    int8_t removing; /* The permission that review_own() looks at. */
-    bool more;       /* The request is full. */
+    int removing; /* The permission that review_own() looks at. */
+    bool more;    /* The request is full. */
 };
 
 static struct str key_of(struct comparison *self, const struct acl *acl)
@@ -152,7 +152,7 @@ static void take_client_acl(struct comparison *self, const struct acl *acl)
 }
 
 static void take_resource(struct comparison *self, const struct describe_acls_response_resource *resource,
-                          int8_t permission)
+                          int permission)
 {
     int8_t type = resource->resource_type;
     for (int32_t i = 0; i < resource->acls.count; i++) {
@@ -242,7 +242,7 @@ static void compare(struct sync_task *task, const struct describe_acls_response 
     self.request->acls.count = 0;
     list_topics(&self);
     /* Should they take several requests, no ALLOW is in force before the DENY that limits it. */
-    for (int8_t permission = ACL_DENY; permission <= ACL_ALLOW; permission++)
+    for (int permission = ACL_DENY; permission <= ACL_ALLOW; permission++)
         for (int32_t i = 0; i < response->resources.count; i++)
             take_resource(&self, &response->resources.items[i], permission);
     if (self.wanted.count < ACLS_MAX) {

@@ -266,8 +266,9 @@ void sync_commit_offsets(struct sync_task *task)
             sync_ask_leaders(task, topic);
     }
     work->cuts = arena_alloc(&task->arena, cuts.count * sizeof *work->cuts);
-    for (; (size_t)work->cut_count < cuts.count; work->cut_count++)
-        work->cuts[work->cut_count] = cuts.items[work->cut_count];
+    work->cut_count = (int32_t)cuts.count;
+    if (cuts.items)
+        memcpy(work->cuts, cuts.items, cuts.count * sizeof *work->cuts);
     vec_free(&cuts);
     task->next = lower_offsets;
 }
