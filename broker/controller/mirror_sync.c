@@ -88,7 +88,7 @@ static struct str change_configs(const struct update *self, const struct update_
         const struct update_mirror_request_config *config = &asked->configs.items[i];
         resource.configs.items[i] = (struct incremental_alter_configs_request_config){
             .name = config->name,
-            .config_operation = config->value.size < 0 ? OP_DELETE : OP_SET,
+            .config_operation = (int8_t)(config->value.size < 0 ? OP_DELETE : OP_SET),
             .value = config->value};
     }
     controller_change_configs(self->controller,
