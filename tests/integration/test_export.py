@@ -1,4 +1,5 @@
 """`cairn export` without a JVM: what it writes is imported again. Kafka itself starts on it in interop/test_export.py."""
+import glob
 import json
 import os
 import shutil
@@ -28,13 +29,15 @@ def import_and_start(cluster):
 
 
 def test_export_then_import_keeps_everything(clusters, tmp_path):
-    cluster = clusters(nodes=3, disks=2, start=False, **SECURED, controlled_shutdown_enable="false")
+    cluster = clusters(nodes=3, disks=2, start=False, **SECURED, controlled_shutdown_enable="false",
+                       metadata_log_max_record_bytes_between_snapshots=2000)
     start(cluster)
     contents = Contents(cluster, tmp_path)
     cluster.nodes[1].kill()
     assert cluster.nodes[2].stop() == 0 and cluster.nodes[3].stop() == 0
     node = cluster.nodes[2]
     assert "plan files of these controllers are missing: 1, 3" in run_export(config_of(node), "--to", target_of(node), status=1)
+    assert glob.glob(node.disks[0] + "/__cluster_metadata-0/*.checkpoint")
     reports = export_all(cluster)
     assert len({(report["metadata_offset"], report["metadata_epoch"]) for report in reports}) == 1
     assert [any("did not shut down cleanly" in line for line in report["differences"]) for report in reports] == [True, False, False]
@@ -115,7 +118,7 @@ def test_the_new_file_has_what_kafka_requires_and_no_resolved_secret(node, tmp_p
                    config_providers="file", config_providers_file_class="org.apache.kafka.common.config.provider.FileConfigProvider",
                    delegation_token_secret_key=reference, sasl_enabled_mechanisms="plain,SCRAM-SHA-256",
                    sasl_jaas_config=PLAIN + 'user_a="b";', ssl_keystore_location=stores["server.pem"], num_partitions="",
-                   broker_rack="Zürich 🏔", background_threads=0)
+                   broker_rack="Zürich 🏔", background_threads=0, group_share_session_timeout_ms=6000)
     export(node, "--override", "log.retention.hours=1", environment={"KAFKA_NUM_IO_THREADS": "2"})
     written = properties_of(target_of(node))
     expected = {
@@ -128,9 +131,13 @@ def test_the_new_file_has_what_kafka_requires_and_no_resolved_secret(node, tmp_p
         "config.providers.file.class": "org.apache.kafka.common.config.provider.FileConfigProvider",
         "listener.name.sasl_ssl.sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256",
         "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config": SCRAM + 'user_a="b";', "broker.rack": r"Z\u00fcrich \ud83c\udfd4",
-        "num.partitions": None, "background.threads": None, "admin.listeners": None, "log.retention.hours": "1", "num.io.threads": "2"}
+        "num.partitions": None, "background.threads": None, "admin.listeners": None, "log.retention.hours": "1", "num.io.threads": "2",
+        "group.share.min.session.timeout.ms": "6000"}
     assert {key: written.get(key) for key in expected} == expected
     assert os.stat(os.path.join(target_of(node), "server.properties")).st_mode & 0o077 == 0
+    with open(config_of(node)) as file:
+        piped = subprocess.run([CAIRN, "export", "/dev/stdin", "--to", target_of(node)], input=file.read(), capture_output=True, text=True)
+    assert piped.returncode == 1 and "Name the regular file" in piped.stderr
 
 
 def damage(path, position):
@@ -166,6 +173,13 @@ def test_a_replica_that_has_lost_flushed_records_is_refused(node):
 def test_corrupt_metadata_is_refused(node):
     damage(log_files(node.disks[0], "__cluster_metadata-0")[-1], 600)
     assert "but was flushed up to" in export(node, status=1) and not os.path.exists(target_of(node))
+
+
+def test_a_plan_file_from_before_the_last_run_is_refused(node, tmp_path):
+    run_export(config_of(node), "--plan", tmp_path / "plan")
+    node.cluster.start().create("later")
+    assert node.stop() == 0
+    assert "Cairn has run since they were written" in export(node, "--plan", tmp_path / "plan", status=1)
 
 
 def test_a_running_node_and_what_kafka_would_not_enforce_are_refused(node):

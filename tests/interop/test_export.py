@@ -49,9 +49,10 @@ def use_groups(jvm, cluster, word, count):
 
 
 def test_one_node(clusters, jvm, tmp_path):
-    """Its file has what Cairn needs and no more: no roles, no quorum, no JAAS line, and a value that Kafka rejects."""
+    """Its file has what Cairn needs and no more: no roles, no quorum, no JAAS line, and values that Kafka rejects."""
     cluster = clusters(nodes=1, start=False, **SECURED, process_roles="", controller_quorum_voters="", compression_type="none",
-                       group_streams_initial_rebalance_delay_ms=0)
+                       group_streams_initial_rebalance_delay_ms=0, group_consumer_heartbeat_interval_ms=500,
+                       group_share_heartbeat_interval_ms=500, group_streams_heartbeat_interval_ms=500, queued_max_request_bytes=1 << 26)
     start(cluster)
     contents = Contents(cluster, tmp_path)
     for topic in "lines", "counts":

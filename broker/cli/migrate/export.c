@@ -50,6 +50,14 @@ static bool read_config(struct export *export)
         buf_printf(&why, "%s has no node.id. Add it with --override node.id=ID", run->file);
         err = ERR_INVALID;
     }
+    /* Without the lines as they were written, resolved secrets would go into the new file. */
+    const char *providers = err ? NULL : config_given(&run->config, "config.providers");
+    if (providers && *providers && !draft_last(&run->draft, STR("config.providers"))) {
+        buf_printf(&why,
+                   "config.providers is not in %s, or that is a pipe. Name the regular file that sets it",
+                   run->file);
+        err = ERR_INVALID;
+    }
     if (!err) {
         run->node_id = (int32_t)config_int(&run->config, "node.id");
         run->roles = roles_parse(&run->config);

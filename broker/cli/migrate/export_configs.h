@@ -1,7 +1,7 @@
 /*
  * export_configs.h - which of Cairn's configs and values Apache Kafka 4.3 does not take.
  *
- * tests/interop/test_export.py checks these tables against Kafka's own definitions. PURE.
+ * tests/interop/test_export.py checks the names against Kafka's own definitions. PURE.
  */
 #ifndef BROKER_CLI_MIGRATE_EXPORT_CONFIGS_H
 #define BROKER_CLI_MIGRATE_EXPORT_CONFIGS_H

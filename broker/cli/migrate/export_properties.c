@@ -89,26 +89,79 @@ static void take_providers(struct export_properties *properties)
     }
 }
 
-/* Pairs that Kafka requires to be in order, and Cairn does not. Negative values mean "no limit". */
+/* ---- configs that Kafka checks against each other, and Cairn does not ---- */
+
+static void adjust(struct export_properties *properties, const char *key, int64_t number, const char *other)
+{
+    set_number(properties, key, number);
+    findings_differ(properties->findings, "%s becomes %lld: Kafka does not start unless it fits %s", key,
+                    (long long)number, other);
+}
+
+/* Widens group.KIND.min.NAME and group.KIND.max.NAME to include group.KIND.NAME. */
+static void check_group_limits(struct export_properties *properties, const char *kind, const char *name)
+{
+    const char *key = arena_printf(&properties->arena, "group.%s.%s", kind, name).data;
+    const char *min = arena_printf(&properties->arena, "group.%s.min.%s", kind, name).data;
+    const char *max = arena_printf(&properties->arena, "group.%s.max.%s", kind, name).data;
+    if (!broker_option(str_of(key)))
+        return;
+    int64_t value = config_int(properties->config, key);
+    if (value < config_int(properties->config, min))
+        adjust(properties, min, value, key);
+    if (value > config_int(properties->config, max))
+        adjust(properties, max, value, key);
+}
+
+static void check_groups(struct export_properties *properties)
+{
+    static const char *const kinds[] = {"consumer", "share", "streams"};
+    static const char *const names[] = {"session.timeout.ms",      "heartbeat.interval.ms",
+                                        "assignment.interval.ms",  "delivery.count.limit",
+                                        "record.lock.duration.ms", "partition.max.record.locks"};
+    for (size_t i = 0; i < countof(kinds); i++) {
+        const char *session = arena_printf(&properties->arena, "group.%s.%s", kinds[i], names[0]).data;
+        const char *heartbeat = arena_printf(&properties->arena, "group.%s.%s", kinds[i], names[1]).data;
+        if (config_int(properties->config, heartbeat) >= config_int(properties->config, session))
+            findings_refuse(properties->findings,
+                            "Kafka requires %s to be below %s. Change one with --override", heartbeat,
+                            session);
+        for (size_t j = 0; j < countof(names); j++)
+            check_group_limits(properties, kinds[i], names[j]);
+    }
+}
+
+/* The second of each pair must not be below the first. */
 static void check_pairs(struct export_properties *properties)
 {
     static const char *const pairs[][2] = {
         {"replica.fetch.wait.max.ms", "replica.socket.timeout.ms"},
         {"replica.fetch.wait.max.ms", "replica.lag.time.max.ms"},
         {"socket.request.max.bytes", "queued.max.request.bytes"},
+        {"group.streams.num.standby.replicas", "group.streams.max.standby.replicas"},
+        {"group.share.max.size", "group.share.max.share.sessions"},
     };
     const struct config *config = properties->config;
     for (size_t i = 0; i < countof(pairs); i++) {
         int64_t lower = config_int(config, pairs[i][0]), upper = config_int(config, pairs[i][1]);
-        if (upper <= 0 || lower <= upper)
-            continue;
-        set_number(properties, pairs[i][1], lower);
-        findings_differ(properties->findings, "%s is raised to %lld: Kafka requires at least %s", pairs[i][1],
-                        (long long)lower, pairs[i][0]);
+        bool is_unlimited = upper < 0 || (upper == 0 && text_ends_with(pairs[i][1], ".bytes"));
+        if (!is_unlimited && upper < lower)
+            adjust(properties, pairs[i][1], lower, pairs[i][0]);
     }
+    int64_t idle_ms = config_int(config, "connections.max.idle.ms");
+    if (idle_ms > 0 && config_int(config, "connection.failed.authentication.delay.ms") >= idle_ms)
+        adjust(properties, "connection.failed.authentication.delay.ms", idle_ms - 1,
+               "connections.max.idle.ms");
+}
+
+static void check_cleaner(struct export_properties *properties)
+{
+    const struct config *config = properties->config;
     int64_t threads = config_int(config, "log.cleaner.threads");
     if (threads > 0 && config_int(config, "log.cleaner.dedupe.buffer.size") / threads > 1 << 20)
         return;
+    if (threads == 0)
+        export_property_set(properties, "log.cleaner.enable", "false");
     export_property_set(properties, "log.cleaner.threads", NULL);
     export_property_set(properties, "log.cleaner.dedupe.buffer.size", NULL);
     findings_differ(properties->findings,
@@ -241,7 +294,9 @@ void export_properties_build(struct export_properties *properties)
     take_values(properties, &config->values);
     take_values(properties, &config->unknown);
     take_providers(properties);
+    check_groups(properties);
     check_pairs(properties);
+    check_cleaner(properties);
     set_listeners(properties, roles);
     set_quorum(properties, roles);
     set_internal_topics(properties);
