@@ -149,7 +149,10 @@ static size_t step(struct comparison *self, const struct side *ours, const struc
         work = compare_span(self, here ? ours : NULL, there ? theirs : NULL, to);
     if (self->difference)
         return work;
-    if (here && there && ours->batch.count && theirs->batch.count && !identical && !self->compacted) {
+    bool unlike = here && there && ours->batch.count && theirs->batch.count && !identical && !self->compacted;
+    if (unlike && batch_next_offset(&ours->batch) != batch_next_offset(&theirs->batch)) {
+        self->difference = "a batch goes on at this offset on one side, and has ended on the other";
+    } else if (unlike) {
         self->difference = has_same_epoch(&ours->batch, &theirs->batch)
                                ? "the records are equal, but the batches that hold them differ"
                                : "the records are equal, but their leader epochs differ";
