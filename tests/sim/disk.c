@@ -47,6 +47,12 @@ static bool operate(struct file *file)
     return machine_disk_op(((struct sim_file *)(void *)file)->disk->machine);
 }
 
+static void note_time(struct file *file)
+{
+    const struct sim_disk *disk = ((struct sim_file *)(void *)file)->disk;
+    inode_of(file)->changed_ms = disk->wall_ms ? disk->wall_ms(disk->machine) : 0;
+}
+
 static enum err file_read(struct file *file, int64_t pos, void *data, size_t size, size_t *got)
 {
     const struct buf *cache = &inode_of(file)->cache;
@@ -73,6 +79,7 @@ static enum err file_write(struct file *file, int64_t pos, const void *data, siz
     bool was_dead = machine->process->dead;
     if (operate(file)) {
         note_write(inode_of(file), pos, data, size);
+        note_time(file);
         return OK;
     }
     if (!was_dead) /* Death came in the middle of it. */
@@ -85,6 +92,7 @@ static enum err file_truncate(struct file *file, int64_t size)
     struct inode *inode = inode_of(file);
     if (!operate(file))
         return ERR_IO;
+    note_time(file);
     set_size(&inode->cache, (size_t)size);
     vec_push(&inode->changes, ((struct change){.truncate = true, .pos = size}));
     return OK;
@@ -130,11 +138,10 @@ static int64_t file_size(struct file *file)
     return (int64_t)inode_of(file)->cache.size;
 }
 
-/* All records in there have a time of their own, so nobody lives by this one. */
+/* All records in there have a time of their own, so only a mirror needs this one. */
 static int64_t file_changed_ms(struct file *file)
 {
-    (void)file;
-    return INT64_MAX;
+    return inode_of(file)->changed_ms ? inode_of(file)->changed_ms : INT64_MAX;
 }
 
 static void file_close(struct file *file)

@@ -34,6 +34,7 @@ struct renaming { /* From nowhere: a new name. To nowhere: it is removed. */
 struct inode {
     struct inode *next; /* All that the disk ever had; they go with it. */
     bool is_dir;
+    int64_t changed_ms; /* 0: not known. */
     struct buf cache, platter;
     VEC(struct change) changes;
     struct buf changed;
@@ -45,7 +46,8 @@ struct sim_disk {
     struct disk disk; /* First. */
     struct machine *machine;
     struct inode *root, *all;
-    int64_t reads;       /* Of files, as a measure of work. */
+    int64_t (*wall_ms)(const struct machine *machine); /* NULL: files have no times. */
+    int64_t reads;                                     /* Of files, as a measure of work. */
     char last_path[300]; /* Of the directory where a name was looked for last... */
     size_t last_size;
     struct inode *last_dir; /* ...NULL: a directory has moved since. */

@@ -388,6 +388,8 @@ enum err __wrap_mirrored_cut(struct partition *partition, int64_t offset, bool r
     enum err err = __real_mirrored_cut(partition, offset, restart);
     int64_t end =
         partition->log->end_offset < offset ? partition->log->end_offset : offset; /* Whole batches go. */
+    if (!forward && end <= partition->log->start_offset)
+        end = 0; /* No record stays, and a follower may cut further on its way there. */
     if (partition->state.leader_epoch >= replica.known->cut_epoch) {
         replica.known->cut_epoch = partition->state.leader_epoch;
         replica.known->cut_pending = true;

@@ -37,10 +37,15 @@ static int64_t now_ns(struct env *env)
     return (own(env)->world->now_us - own(env)->machine->born_us) * 1000;
 }
 
-static int64_t wall_ms(struct env *env)
+static int64_t machine_wall_ms(const struct machine *machine)
 {
     const int64_t start_ms = 1800000000000;
-    return start_ms + own(env)->world->now_us / 1000 + own(env)->machine->skew_ms;
+    return start_ms + machine->world->now_us / 1000 + machine->skew_ms;
+}
+
+static int64_t wall_ms(struct env *env)
+{
+    return machine_wall_ms(own(env)->machine);
 }
 
 static void random_bytes(struct env *env, void *data, size_t size)
@@ -307,6 +312,7 @@ void process_start(struct process *process, struct machine *machine, const struc
     struct world *world = machine->world;
     verify(machine->powered && !machine->process);
     machine->disk.disk.may_wait = machine->world->plan.cold_percent > 0;
+    machine->disk.wall_ms = world->plan.source_brokers ? machine_wall_ms : NULL;
     process->env = (struct env){&env_ops, machine->flaw.kind ? &machine->flaw.disk : &machine->disk.disk};
     process->control.process = process;
     process->current_loop = ENV_NO_LOOP;
