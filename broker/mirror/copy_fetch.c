@@ -6,6 +6,8 @@
  */
 #include "broker/mirror/copy.h"
 
+#include <stdio.h>
+
 #include "common/bugs.h"
 #include "protocol/kafka_error.h"
 
@@ -71,16 +73,37 @@ static bool compare(struct mirror_copy *copy, const struct records *records)
 
 /* ---- FETCH ---- */
 
-/* A new leader goes by when its log was last written. */
+/* When this replica was created; INT64_MAX: not known. */
+static int64_t created_ms(const struct plog *log)
+{
+    char path[SEGMENT_PATH_MAX];
+    struct file *file;
+    if (snprintf(path, sizeof path, "%s/partition.metadata", log->dir) < 0 ||
+        log->disk->ops->open(log->disk, path, FILE_READ_ONLY, &file))
+        return INT64_MAX;
+    int64_t ms = file->ops->changed_ms(file);
+    file_unref(file);
+    return ms;
+}
+
+/*
+ * A new leader goes by when its log was last written. Recovery and catching up write too, so it also goes by
+ * the time of the last records, except for those that were old already when the copy began.
+ */
 static int64_t absence_ms(const struct mirror_copy *copy)
 {
     const struct plog *log = copy->partition->log;
+    struct segment *last = log->segments.items[plog_segment_at(log, log->end_offset - 1)];
     struct file *file;
     if (copy->fetched_ms != INT64_MIN)
         return copier_now(copy->copier) - copy->fetched_ms;
-    if (segment_file(log->segments.items[plog_segment_at(log, log->end_offset - 1)], false, &file))
+    if (segment_load_dates(last, log->config.index_interval_bytes) || segment_file(last, false, &file))
         return INT64_MAX;
-    return env_wall(copy->copier->loop->env) - file->ops->changed_ms(file);
+    int64_t written_ms = file->ops->changed_ms(file), current_ms = created_ms(log);
+    current_ms = last->max_timestamp > current_ms ? last->max_timestamp : current_ms;
+    if (last->max_timestamp < 0 || written_ms < current_ms)
+        current_ms = written_ms;
+    return env_wall(copy->copier->loop->env) - current_ms;
 }
 
 /* After delete.retention.ms the source may have removed tombstones and markers that were never copied. */
