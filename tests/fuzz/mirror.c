@@ -71,9 +71,10 @@ static void tell_versions(struct api_versions_response *response)
 {
     int16_t older = (int16_t)(choose() % 8);
     wire_array(&source.memory, &response->api_keys, api_versions_response_api_key, WIRE_KAFKA_API_COUNT);
-    for (int16_t key = 0; key < WIRE_KAFKA_API_COUNT; key++)
+    for (int key = 0; key < WIRE_KAFKA_API_COUNT; key++)
         response->api_keys.items[key] = (struct api_versions_response_api_key){
-            key, 0, (int16_t)(wire_apis[key].name ? wire_apis[key].request->max_version - older : -1)};
+            (int16_t)key, 0,
+            (int16_t)(wire_apis[key].name ? wire_apis[key].request->max_version - older : -1)};
 }
 
 static void tell_metadata(struct metadata_response *response)

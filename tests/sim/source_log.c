@@ -414,7 +414,6 @@ void source_share_ids(struct source_cluster *source, int64_t first, int64_t seco
 
 void source_begin(struct world *world)
 {
-    static const char *const names[SOURCE_TOPICS] = {"m0", "m1"};
     struct source_cluster *source = world->source = mem_zalloc(sizeof *source);
     source->world = world;
     source->step.fire = on_step;
@@ -431,7 +430,7 @@ void source_begin(struct world *world)
               (long long)source->delete_retention_ms);
     for (int i = 0; i < source->topic_count; i++) {
         struct source_topic *topic = &source->topics[i];
-        topic->name = names[i];
+        topic->name = i ? "m1" : "m0";
         topic->partition_count = 1 + (int32_t)world_draw(world, 2);
         topic->policy = world_draw(world, 8) == 0 ? SOURCE_ONCE_COMPACTED : SOURCE_DELETES;
         if (world->plan.compact && world_draw(world, 4))
