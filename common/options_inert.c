@@ -171,9 +171,7 @@ const struct option inert_options[] = {
     INERT("share.coordinator.write.timeout.ms", INT, "5000", "Share state writes have no timeout: they complete when committed or when leadership moves."),
 
     /* Remote storage cannot be switched on. */
-    INERT("remote.log.storage.manager.impl.prefix", STRING, "rsm.config.", NO_REMOTE),
     INERT("remote.log.metadata.manager.impl.prefix", STRING, "rlmm.config.", NO_REMOTE),
-    INERT("remote.log.storage.manager.class.name", STRING, NULL, NO_REMOTE),
     INERT("remote.log.storage.manager.class.path", STRING, NULL, NO_REMOTE),
     INERT("remote.log.metadata.manager.class.name", STRING, NULL, NO_REMOTE),
     INERT("remote.log.metadata.manager.class.path", STRING, NULL, NO_REMOTE),

@@ -3,6 +3,9 @@
 
 #include "common/check.h"
 
+/* Not the archive classes, whose objects cannot be read at once. */
+#define STORAGE_CLASSES "STANDARD|STANDARD_IA|ONEZONE_IA|INTELLIGENT_TIERING|GLACIER_IR|REDUCED_REDUNDANCY"
+
 /* clang-format off */
 const struct option tier_options[] = {
     {.name = "remote.log.storage.system.enable", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC, .value = "false",
@@ -43,6 +46,58 @@ const struct option tier_options[] = {
      .doc = "Whether a new replica skips all that is uploaded. Otherwise it copies what the leader has locally."},
     {.name = "remote.log.storage.delete.restored.enable", .type = OPTION_BOOLEAN, .scope = OPTION_DYNAMIC, .value = "false",
      .doc = "Whether a restored cluster deletes the objects of the original one when they expire. Set it only when the original is gone for good."},
+    {.name = "remote.log.storage.s3.endpoint", .type = OPTION_STRING, .scope = OPTION_STATIC,
+     .doc = "The URL of an S3-compatible server, such as https://minio:9000. Default: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or Amazon S3 in the region."},
+    {.name = "remote.log.storage.s3.region", .type = OPTION_STRING, .scope = OPTION_STATIC,
+     .doc = "The bucket's region. Default: AWS_REGION, AWS_DEFAULT_REGION, the AWS profile's, or us-east-1."},
+    {.name = "remote.log.storage.s3.path.style.access", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC,
+     .doc = "Whether the bucket's name goes into the path instead of the host name. Default: true with an endpoint, or if the name has a dot."},
+    {.name = "remote.log.storage.s3.access.key.id", .type = OPTION_PASSWORD, .scope = OPTION_STATIC,
+     .doc = "The access key id for the bucket. Default: from the environment, an AWS profile, a web identity or the container's role."},
+    {.name = "remote.log.storage.s3.secret.access.key", .type = OPTION_PASSWORD, .scope = OPTION_STATIC,
+     .doc = "The secret access key that belongs to it."},
+    {.name = "remote.log.storage.s3.session.token", .type = OPTION_PASSWORD, .scope = OPTION_STATIC,
+     .doc = "The session token, if these keys are temporary."},
+    {.name = "remote.log.storage.s3.instance.metadata.enable", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC, .value = "false",
+     .doc = "Whether to ask the EC2 instance metadata service for credentials if there are no others."},
+    {.name = "remote.log.storage.s3.instance.metadata.endpoint", .type = OPTION_STRING, .scope = OPTION_STATIC,
+     .doc = "The URL of that service. Default: AWS_EC2_METADATA_SERVICE_ENDPOINT, or its IPv4 address on EC2."},
+    {.name = "remote.log.storage.s3.ssl.ca.location", .type = OPTION_STRING, .scope = OPTION_STATIC,
+     .doc = "A PEM file with the CA certificates to trust for the store. Default: AWS_CA_BUNDLE, SSL_CERT_FILE, or the system's."},
+    {.name = "remote.log.storage.s3.storage.class", .type = OPTION_STRING, .scope = OPTION_STATIC, .choices = STORAGE_CLASSES,
+     .doc = "The storage class of new objects. Default: the bucket's."},
+    {.name = "remote.log.storage.s3.timeout.ms", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "10000", .min = 100, .max = 600000,
+     .doc = "How long a request to the bucket may make no progress, and for how long a failing one is retried."},
+    {.name = "remote.log.storage.manager.class.name", .type = OPTION_STRING, .scope = OPTION_STATIC,
+     .doc = "Not needed. Only io.aiven.kafka.tieredstorage.RemoteStorageManager is accepted, whose rsm.config.* keys Cairn reads itself."},
+    {.name = "remote.log.storage.manager.impl.prefix", .type = OPTION_STRING, .scope = OPTION_STATIC, .value = "rsm.config.",
+     .doc = "The prefix of the keys of Aiven's plug-in. With tiered storage it must keep its default."},
+    {.name = "rsm.config.storage.backend.class", .type = OPTION_STRING, .scope = OPTION_STATIC,
+     .doc = "Aiven's S3Storage or FileSystemStorage, with its package. With the next three keys it stands for remote.log.storage.url."},
+    {.name = "rsm.config.storage.s3.bucket.name", .type = OPTION_STRING, .scope = OPTION_STATIC,
+     .doc = "The bucket, for Aiven's S3Storage."},
+    {.name = "rsm.config.storage.root", .type = OPTION_STRING, .scope = OPTION_STATIC,
+     .doc = "The directory, for Aiven's FileSystemStorage."},
+    {.name = "rsm.config.key.prefix", .type = OPTION_STRING, .scope = OPTION_STATIC,
+     .doc = "The prefix in that bucket or directory."},
+    {.name = "rsm.config.storage.s3.endpoint.url", .type = OPTION_STRING, .scope = OPTION_STATIC,
+     .doc = "Aiven's name for remote.log.storage.s3.endpoint."},
+    {.name = "rsm.config.storage.s3.region", .type = OPTION_STRING, .scope = OPTION_STATIC,
+     .doc = "Aiven's name for remote.log.storage.s3.region."},
+    {.name = "rsm.config.storage.s3.path.style.access.enabled", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC,
+     .doc = "Aiven's name for remote.log.storage.s3.path.style.access."},
+    {.name = "rsm.config.storage.s3.storage.class", .type = OPTION_STRING, .scope = OPTION_STATIC, .choices = STORAGE_CLASSES,
+     .doc = "Aiven's name for remote.log.storage.s3.storage.class."},
+    {.name = "rsm.config.storage.aws.access.key.id", .type = OPTION_PASSWORD, .scope = OPTION_STATIC,
+     .doc = "Aiven's name for remote.log.storage.s3.access.key.id."},
+    {.name = "rsm.config.storage.aws.secret.access.key", .type = OPTION_PASSWORD, .scope = OPTION_STATIC,
+     .doc = "Aiven's name for remote.log.storage.s3.secret.access.key."},
+    {.name = "rsm.config.storage.aws.credentials.provider.class", .type = OPTION_STRING, .scope = OPTION_STATIC,
+     .doc = "A credentials provider of the AWS SDK. Cairn then uses only the source that the class stands for."},
+    {.name = "rsm.config.encryption.enabled", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC, .value = "false",
+     .doc = "Must be false: Cairn does not encrypt segments. Use the bucket's server-side encryption."},
+    {.name = "rsm.config.segment.format", .type = OPTION_STRING, .scope = OPTION_STATIC, .value = "kafka",
+     .doc = "Must be kafka: Cairn writes no Iceberg tables."},
 };
 /* clang-format on */
 const size_t tier_option_count = countof(tier_options);

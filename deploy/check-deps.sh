@@ -14,7 +14,9 @@ zlib.h zlib1g-dev zlib-devel zlib-dev
 snappy-c.h libsnappy-dev snappy-devel snappy-dev
 isa-l/crc.h libisal-dev isa-l-devel isa-l-dev
 pcre2.h libpcre2-dev pcre2-devel pcre2-dev
-jansson.h libjansson-dev jansson-devel jansson-dev'
+jansson.h libjansson-dev jansson-devel jansson-dev
+curl/curl.h libcurl4-openssl-dev libcurl-devel curl-dev
+expat.h libexpat1-dev expat-devel expat-dev'
 
 has() { command -v "$1" >/dev/null; }
 

@@ -3,6 +3,7 @@
 
 #include "broker/config/guards.h"
 #include "broker/config/listener_keys.h"
+#include "common/store_config.h"
 
 #define REPLICA_PACKAGE "org.apache.kafka.common.replica."
 
@@ -50,11 +51,8 @@ static enum config_verdict review_known(const struct config *config, const char 
         buf_printf(reason, "%s", note);
         return CONFIG_ADJUSTED;
     }
-    if (strcmp(name, "remote.log.storage.url") == 0 && *value &&
-        !config_bool(config, "remote.log.storage.system.enable")) {
-        buf_printf(reason, "tiered storage is off; set remote.log.storage.system.enable=true on all nodes");
+    if (store_config_ignores(config, name, reason))
         return CONFIG_IGNORED;
-    }
     return option_is_inert(option) ? CONFIG_NO_EFFECT : review_value(name, value, reason);
 }
 
@@ -63,7 +61,10 @@ static enum config_verdict review_unknown(const struct config *config, const cha
 {
     if (guard_is_misspelt(config, name, value, reason))
         return CONFIG_REJECTED;
-    option_explain_unknown(name, reason);
+    if (store_config_is_inert(name))
+        return CONFIG_NO_EFFECT;
+    if (!store_config_ignores(config, name, reason))
+        option_explain_unknown(name, reason);
     return CONFIG_IGNORED;
 }
 

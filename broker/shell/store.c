@@ -1,11 +1,14 @@
-/* store.c - which object store the configs name; see store.h. */
+/* store.c - opening the object store, and what both kinds share; see store.h. */
+#define _GNU_SOURCE
 #include "broker/shell/store.h"
 
 #include "common/crc32c.h"
 
-#define URL "remote.log.storage.url"
+#include <pthread.h>
+#include <sched.h>
+#include <sys/resource.h>
 
-enum { PIECE_BYTES = 256 * 1024, DIR_BYTES_MAX = 2048 };
+enum { PIECE_BYTES = 256 * 1024, UPLOAD_NICENESS = 5 };
 
 enum err store_body_scan(const struct store_body *body,
                          enum err (*take)(void *context, const void *data, size_t size), void *context,
@@ -35,18 +38,34 @@ enum err store_body_scan(const struct store_body *body,
     return err;
 }
 
-static enum err open_store(const struct config *config, bool create, struct store **store, struct buf *why)
+/*
+ * An upload hashes and copies for many milliseconds on end. With SCHED_BATCH its thread does not preempt an
+ * event loop when it wakes. It keeps a third of a loop's share, so uploads go on while all cores are busy.
+ * On Linux both calls apply to the calling thread, and they may fail without harm.
+ */
+void store_before_upload(const struct shell_store *store)
 {
-    const char *url = config_text(config, URL);
-    if (!url || !*url) {
-        buf_printf(why, URL ": is not set; set it to s3://BUCKET/PREFIX or file:///DIR");
-        return ERR_MISSING;
-    }
-    if (strncmp(url, "file:///", 8) != 0 || strlen(url) > DIR_BYTES_MAX) {
-        buf_printf(why, URL ": must be file:///DIR, with an absolute path");
-        return ERR_INVALID;
-    }
-    *store = store_dir_open(url + 7, create);
+    static _Thread_local bool is_lowered;
+    if (!store->yields || is_lowered)
+        return;
+    is_lowered = true;
+    pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
+    setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + UPLOAD_NICENESS);
+}
+
+static enum err open_store(const struct config *config, bool for_node, struct store **store, struct buf *why)
+{
+    struct store_location location;
+    struct shell_store *opened = NULL;
+    enum err err = store_config_locate(config, &location, why);
+    if (!err && *location.dir)
+        opened = store_dir_open(location.dir, for_node);
+    else if (!err)
+        err = store_s3_open(config, &location, &opened, why);
+    if (err)
+        return err;
+    opened->yields = for_node;
+    *store = &opened->store;
     return OK;
 }
 

@@ -1,14 +1,17 @@
 /*
  * store.h - opens the object store of tiered storage that a node's configs name; see common/store.h.
  *
- *     store.c        which store, from the configs
+ *     store.c        what both stores share; common/store_config.h reads the configs
  *     store_dir.c    file:///DIR
+ *     store_s3.c     s3://BUCKET/PREFIX, see s3.h
+ *
+ * A store is opened by one thread, before other threads start.
  */
 #ifndef BROKER_SHELL_STORE_H
 #define BROKER_SHELL_STORE_H
 
-#include "common/config.h"
 #include "common/store.h"
+#include "common/store_config.h"
 
 /*
  * For a command. It does not look at remote.log.storage.system.enable, and makes no request. ERR_MISSING: the
@@ -24,13 +27,18 @@ void shell_store_close(struct store *store); /* No call is in flight. NULL is fi
 struct shell_store {
     struct store store; /* First. */
     void (*close)(struct shell_store *store);
+    bool yields; /* Threads that upload give way to the event loops. */
 };
+
+void store_before_upload(const struct shell_store *store); /* On the thread that does it. */
 
 /* Passes the body to `take` piece by piece. ERR_CORRUPT, after the last piece: it does not match its CRC. */
 NODISCARD enum err store_body_scan(const struct store_body *body,
                                    enum err (*take)(void *context, const void *data, size_t size),
                                    void *context, struct buf *why);
 
-struct store *store_dir_open(const char *path, bool create); /* `path` is absolute. */
+struct shell_store *store_dir_open(const char *path, bool create); /* `path` is absolute. */
+NODISCARD enum err store_s3_open(const struct config *config, const struct store_location *location,
+                                 struct shell_store **store, struct buf *why);
 
 #endif

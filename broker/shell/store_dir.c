@@ -145,6 +145,7 @@ static enum err dir_put(struct store *store, const char *key, const struct store
     char path[PATH_MAX], temporary[PATH_MAX + 32];
     unsigned long long random = 0;
     verify(getrandom(&random, sizeof random, 0) == sizeof random);
+    store_before_upload(&dir->base);
     path_of(dir, key, path);
     snprintf(temporary, sizeof temporary, "%s~%016llx", path, random);
     struct writing writing = {dir, path, create_file(dir, temporary), why};
@@ -343,7 +344,7 @@ static void dir_close(struct shell_store *store)
     mem_free(store);
 }
 
-struct store *store_dir_open(const char *path, bool create)
+struct shell_store *store_dir_open(const char *path, bool create)
 {
     static const struct store_ops ops = {dir_put, dir_get, dir_list, dir_remove};
     struct dir_store *dir = mem_zalloc(sizeof *dir);
@@ -359,5 +360,5 @@ struct store *store_dir_open(const char *path, bool create)
     /* If this fails, every call says so: the node starts all the same. */
     if (create && !has_root(dir) && shell_disk.ops->make_dir(&shell_disk, dir->root) == OK)
         (void)!shell_disk.ops->sync_all(&shell_disk, dir->root);
-    return &dir->base.store;
+    return &dir->base;
 }

@@ -1,0 +1,242 @@
+/*
+ * s3.h - what the files of the S3 store share.
+ *
+ *     store_s3.c        put, get, list and remove as S3 requests
+ *     s3_call.c         one request: signing, retries, and what an error means
+ *     s3_settings.c     endpoint, region and addressing, from configs and the environment
+ *     s3_credentials.c  the chain of credential sources, and renewal
+ *     s3_profile.c      ~/.aws/credentials and ~/.aws/config
+ *     s3_sign.c         Signature Version 4
+ *     s3_http.c         libcurl, and the connections
+ *     s3_xml.c          expat
+ *
+ * Both libraries are loaded when a bucket is opened, so a node without one does not map them. Nothing waits
+ * for a call when a node stops: the process exits, which closes its connections.
+ *
+ * THREAD: any, once the store is open.
+ */
+#ifndef BROKER_SHELL_S3_H
+#define BROKER_SHELL_S3_H
+
+#include "common/arena.h"
+#include "common/crc32c.h"
+#include "common/store.h"
+#include "common/store_config.h"
+
+#include <pthread.h>
+
+/* ---- s3_sign.c ---- */
+
+enum { S3_ID_MAX = 256, S3_TOKEN_MAX = 16384, S3_HASH_TEXT = 65, S3_DATE_TEXT = 17 };
+
+struct s3_keys {
+    char id[S3_ID_MAX], secret[S3_ID_MAX];
+    char token[S3_TOKEN_MAX]; /* Empty: they are not temporary. */
+};
+
+struct s3_pair {
+    const char *name, *value;
+};
+
+struct s3_signing {
+    const char *method;
+    const char *path, *query;      /* As s3_put_encoded() and s3_put_query() write them. */
+    const struct s3_pair *headers; /* Names in lower case and ascending. */
+    size_t header_count;
+    const char *payload_hash, *date, *region;
+};
+
+void s3_put_encoded(struct buf *out, const char *text, bool keep_slashes);
+/* The names are ascending. A pair whose value is NULL is left out. */
+void s3_put_query(struct buf *out, const struct s3_pair *pairs, size_t count);
+void s3_hash(const void *data, size_t size, char text[S3_HASH_TEXT]);
+void s3_put_authorization(struct buf *out, const struct s3_signing *signing, const struct s3_keys *keys);
+
+/* As a C string, valid until the buffer changes. Its size stays. */
+static inline const char *s3_text(struct buf *buf)
+{
+    buf_reserve(buf, 1);
+    buf->data[buf->size] = '\0';
+    return (const char *)buf->data;
+}
+
+static inline struct store_body s3_body_of(const struct buf *buf)
+{
+    return (struct store_body){
+        .data = buf->data, .size = (int64_t)buf->size, .crc = crc32c(0, buf->data, buf->size)};
+}
+
+/* ---- s3_xml.c ---- */
+
+enum { S3_XML_MAX = 4 << 20 };
+
+NODISCARD enum err s3_xml_load(struct buf *why);
+/*
+ * Calls `each` at the end of every element, with a path such as "Error/Code" and the element's text. false:
+ * the document is malformed, has a DTD, or exceeds a limit.
+ */
+bool s3_xml_read(const struct buf *xml, void (*each)(void *context, const char *path, const char *text),
+                 void *context);
+
+struct s3_error {
+    char code[64], message[256], region[64]; /* Printable ASCII; empty if the document has none. */
+};
+void s3_error_read(const struct buf *xml, struct s3_error *error);
+void s3_copy_printable(char *out, size_t room, struct str text);
+
+/* ---- s3_http.c ---- */
+
+struct s3_http;
+
+struct s3_exchange {
+    const char *method, *url;
+    const struct s3_pair *headers;
+    size_t header_count;
+    bool direct;                   /* Never through a proxy. */
+    int64_t timeout_ms;            /* Without progress. A third of it to connect. */
+    const struct store_body *body; /* Its last bytes are sent only if its CRC is right. May be NULL. */
+    const struct iovec *parts;     /* For the body of a 2xx response. NULL: it goes to `text`. */
+    int part_count;
+
+    /* Results, all zero before: */
+    int status;
+    struct buf text;
+    int64_t received;       /* Bytes in `parts`. */
+    bool too_long;          /* The rest of the response's body was not read. */
+    char content_range[80]; /* Response headers. */
+    char region[64];
+    int64_t date_ms;
+    bool has_etag;
+    bool is_final; /* Of an error: another try cannot help. */
+};
+
+/* `ca_file` NULL: the system's CA certificates. */
+NODISCARD enum err s3_http_open(const char *ca_file, struct s3_http **http, struct buf *why);
+void s3_http_close(struct s3_http *http);
+/* OK: there is a response, of any status. Redirects are not followed. The caller frees `text`. */
+NODISCARD enum err s3_http_run(struct s3_http *http, struct s3_exchange *exchange, struct buf *why);
+int64_t s3_now_ms(void);
+int64_t s3_wall_ms(void);
+
+/* From one list of a library's functions: a struct of pointers, and the `names` for it. */
+#define S3_FUNCTION_FIELD(name) __typeof__(name) *(name);
+#define S3_FUNCTION_NAME(name) #name ","
+/* Loads the first of the two files that exists, and stores the address of each name, in their order. */
+NODISCARD enum err s3_load_library(const char *const files[2], const char *names, void *functions,
+                                   struct buf *why);
+
+/* ---- s3_profile.c ---- */
+
+struct s3_profile { /* NULL: not set. */
+    const char *name;
+    bool found;
+    const char *id, *secret, *token, *region, *role_arn, *token_file, *session_name;
+    const char *unsupported; /* A key that asks for a source of credentials that Cairn lacks. */
+};
+
+/* Adds what `text` has for profile->name. The file "config" writes its sections as [profile NAME]. */
+void s3_profile_parse(struct str text, bool is_config, struct arena *arena, struct s3_profile *profile);
+/* The profile of AWS_PROFILE from both files, which need not exist. */
+NODISCARD enum err s3_profile_read(struct arena *arena, struct s3_profile *profile, struct buf *why);
+/* A file of at most 1 MiB, as UTF-8 without a byte order mark and outer white space. */
+NODISCARD enum err s3_read_file(const char *path, struct arena *arena, struct str *text, struct buf *why);
+const char *s3_variable(const char *name); /* Of the environment. NULL: not set, or empty. */
+
+/* ---- s3_settings.c ---- */
+
+struct s3_url {
+    bool tls;
+    char authority[320]; /* HOST or HOST:PORT, without a default port. */
+    char host[264];      /* IPv6 without its brackets. */
+    char path[1024];     /* With any query. May be empty. */
+};
+
+/* Without a scheme it is https. false: it is no URL, or has a user name. */
+bool s3_url_parse(const char *text, struct s3_url *url);
+const char *s3_url_print(const struct s3_url *url, struct arena *arena);
+bool s3_url_is_loopback(const struct s3_url *url);
+/* May a container's token go there? Over TLS, to this machine, or to the agents of ECS and EKS. */
+bool s3_url_suits_container(const struct s3_url *url);
+
+enum s3_source {
+    S3_SETTINGS,
+    S3_ENVIRONMENT,
+    S3_PROFILE,
+    S3_WEB_IDENTITY,
+    S3_CONTAINER,
+    S3_INSTANCE,
+    S3_SOURCES
+};
+
+struct s3_settings {
+    struct arena arena;
+    const char *bucket, *prefix, *region;
+    const char *origin;      /* "https://HOST", with the bucket in it for virtual-host addressing. */
+    const char *host;        /* In `origin`. */
+    const char *bucket_path; /* "/BUCKET", or empty for virtual-host addressing. */
+    bool direct;
+    const char *storage_class, *ca_file; /* May be NULL. */
+    int64_t timeout_ms;
+    const char *endpoint_key, *region_key, *bucket_key; /* The configs to name in an error. */
+
+    bool sources[S3_SOURCES]; /* That may be used. */
+    const char *id, *secret, *token;
+    const char *sts_url, *instance_url;
+};
+
+NODISCARD enum err s3_settings_read(const struct config *config, const struct store_location *location,
+                                    struct s3_settings *settings, struct buf *why);
+
+/* ---- s3_credentials.c ---- */
+
+struct s3_credentials {
+    const struct s3_settings *settings;
+    struct s3_http *http;
+    pthread_mutex_t lock; /* Of all below. It is not held while a source is asked. */
+    pthread_cond_t renewed;
+    bool renewing;
+    struct s3_keys keys;
+    enum s3_source source;
+    int64_t renew_ms, expire_ms; /* By s3_wall_ms(). */
+    int64_t tried_ms;            /* By s3_now_ms(). */
+    struct buf problem;          /* Of the last try. */
+};
+
+void s3_credentials_init(struct s3_credentials *credentials, const struct s3_settings *settings,
+                         struct s3_http *http);
+void s3_credentials_free(struct s3_credentials *credentials);
+NODISCARD enum err s3_credentials_get(struct s3_credentials *credentials, struct s3_keys *keys,
+                                      enum s3_source *source, struct buf *why);
+/* The store has rejected these. Returns whether their source has others. */
+bool s3_credentials_replace(struct s3_credentials *credentials, const struct s3_keys *rejected);
+const char *s3_source_name(enum s3_source source);
+
+/* ---- s3_call.c ---- */
+
+struct s3_client {
+    struct s3_settings settings;
+    struct s3_http *http;
+    struct s3_credentials credentials;
+};
+
+struct s3_call {
+    const char *action; /* For messages: "PutObject". */
+    const char *method;
+    const char *key; /* Below the prefix. NULL: the request is for the bucket. */
+    const struct s3_pair *query;
+    size_t query_count;
+    const char *range, *md5, *storage_class; /* Headers. May be NULL. */
+    const struct store_body *body;
+    const struct iovec *parts;
+    int part_count;
+    /* Judges a 2xx response. An error is retried unless it sets exchange->is_final. May be NULL. */
+    enum err (*accept)(struct s3_call *call, struct s3_exchange *exchange, struct buf *why);
+
+    int status; /* Of the last response; 0: there was none. */
+    struct s3_error error;
+};
+
+NODISCARD enum err s3_call_run(struct s3_client *client, struct s3_call *call, struct buf *why);
+bool s3_code_may_pass(const char *code); /* Is an error with this code worth another try? */
+
+#endif

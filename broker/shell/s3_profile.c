@@ -1,0 +1,186 @@
+/* s3_profile.c - AWS's shared files "credentials" and "config", and files with a token; see s3.h. */
+#include "broker/shell/s3.h"
+
+#include "broker/shell/file_cache.h"
+#include "common/utf8.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { FILE_BYTES_MAX = 1 << 20, READ_BYTES = 4096 };
+
+const char *s3_variable(const char *name)
+{
+    const char *value = getenv(name);
+    return value && *value ? value : NULL;
+}
+
+static struct str after(struct str text, int32_t count)
+{
+    return (struct str){text.data + count, text.size - count};
+}
+
+static struct str trim(struct str text)
+{
+    while (text.size > 0 && (uint8_t)text.data[0] <= ' ')
+        text = after(text, 1);
+    while (text.size > 0 && (uint8_t)text.data[text.size - 1] <= ' ')
+        text.size--;
+    return text;
+}
+
+/* Returns what is before the first `separator`, and leaves in `rest` what follows it. */
+static struct str cut(struct str *rest, char separator)
+{
+    const char *at = rest->size > 0 ? memchr(rest->data, separator, (size_t)rest->size) : NULL;
+    struct str front = {rest->data, at ? (int32_t)(at - rest->data) : rest->size};
+    *rest = after(*rest, front.size + (at != NULL));
+    return front;
+}
+
+/* ---- files ---- */
+
+/* Windows editors write a byte order mark, and PowerShell writes UTF-16. Old Macs end lines with CR. */
+static void normalize(const struct buf *raw, struct buf *out)
+{
+    bool little = raw->size >= 2 && memcmp(raw->data, "\xff\xfe", 2) == 0;
+    bool big = raw->size >= 2 && memcmp(raw->data, "\xfe\xff", 2) == 0;
+    size_t mark = raw->size >= 3 && memcmp(raw->data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+    for (size_t i = 2; (little || big) && i + 1 < raw->size; i += 2)
+        utf8_put(out, (uint32_t)raw->data[i + little] << 8 | raw->data[i + big]);
+    if (!little && !big && raw->size > mark)
+        buf_put(out, raw->data + mark, raw->size - mark);
+    for (size_t i = 0; i < out->size; i++)
+        out->data[i] = out->data[i] == '\r' ? '\n' : out->data[i];
+}
+
+enum err s3_read_file(const char *path, struct arena *arena, struct str *text, struct buf *why)
+{
+    struct buf raw = {0}, plain = {0};
+    int fd = file_cache_open_briefly(path, O_RDONLY | O_NONBLOCK), error = fd < 0 ? errno : 0;
+    for (ssize_t got = 1; !error && got > 0;) {
+        buf_reserve(&raw, READ_BYTES);
+        got = read(fd, raw.data + raw.size, READ_BYTES);
+        raw.size += got > 0 ? (size_t)got : 0;
+        error = got < 0 ? errno : raw.size > FILE_BYTES_MAX ? EFBIG : 0;
+    }
+    if (fd >= 0)
+        close(fd);
+    file_cache_refill();
+    normalize(&raw, &plain);
+    *text = arena_str(arena, trim((struct str){s3_text(&plain), (int32_t)plain.size}));
+    buf_free(&raw);
+    buf_free(&plain);
+    if (error)
+        buf_printf(why, "cannot read %s: %s", path, strerror(error));
+    return !error ? OK : error == ENOENT || error == ENOTDIR || error == EACCES ? ERR_MISSING : ERR_IO;
+}
+
+/* ---- profiles ---- */
+
+static struct str unquote(struct str text)
+{
+    bool quoted =
+        text.size >= 2 && (*text.data == '"' || *text.data == '\'') && text.data[text.size - 1] == *text.data;
+    return quoted ? (struct str){text.data + 1, text.size - 2} : text;
+}
+
+/* A comment after a value begins with white space, since a secret may have '#' or ';'. */
+static struct str without_comment(struct str value)
+{
+    for (int32_t i = 1; i < value.size; i++)
+        if ((value.data[i] == '#' || value.data[i] == ';') && (uint8_t)value.data[i - 1] <= ' ')
+            value.size = i;
+    return trim(value);
+}
+
+static bool is_section_of(struct str line, bool is_config, const char *profile)
+{
+    const struct str word = STR("profile");
+    line = after(line, 1);
+    struct str name = trim(cut(&line, ']'));
+    if (name.size > word.size && memcmp(name.data, word.data, (size_t)word.size) == 0 &&
+        (uint8_t)name.data[word.size] <= ' ')
+        return str_is(unquote(trim(after(name, word.size))), profile);
+    return str_is(name, profile) && (!is_config || str_is(name, "default"));
+}
+
+static void take_value(struct str key, const char *value, struct s3_profile *profile)
+{
+    static const char *const unsupported[] = {"credential_process", "credential_source", "source_profile",
+                                              "sso_session", "sso_start_url"};
+    const struct {
+        const char *key, **value;
+    } fields[] = {
+        {"aws_access_key_id", &profile->id},
+        {"aws_secret_access_key", &profile->secret},
+        {"aws_session_token", &profile->token},
+        {"region", &profile->region},
+        {"role_arn", &profile->role_arn},
+        {"role_session_name", &profile->session_name},
+        {"web_identity_token_file", &profile->token_file},
+    };
+    for (size_t i = 0; i < countof(fields); i++)
+        if (str_is_any_case(key, fields[i].key))
+            *fields[i].value = value;
+    for (size_t i = 0; i < countof(unsupported); i++)
+        if (str_is_any_case(key, unsupported[i]))
+            profile->unsupported = unsupported[i];
+}
+
+void s3_profile_parse(struct str text, bool is_config, struct arena *arena, struct s3_profile *profile)
+{
+    bool wanted = false;
+    int32_t nest_indent = INT32_MAX; /* Lines indented further belong to a key such as "s3 =". */
+    while (text.size > 0) {
+        struct str raw = cut(&text, '\n'), line = trim(raw);
+        int32_t indent = (int32_t)(line.data - raw.data);
+        if (line.size == 0 || *line.data == '#' || *line.data == ';')
+            continue;
+        if (*line.data == '[') {
+            wanted = is_section_of(line, is_config, profile->name);
+            profile->found |= wanted;
+            nest_indent = INT32_MAX;
+        } else if (wanted && indent <= nest_indent) {
+            struct str key = trim(cut(&line, '=')), value = unquote(without_comment(line));
+            nest_indent = value.size ? INT32_MAX : indent;
+            if (value.size)
+                take_value(key, arena_str(arena, value).data, profile);
+        }
+    }
+}
+
+static enum err add_file(const char *variable, bool is_config, struct arena *arena,
+                         struct s3_profile *profile, struct buf *why)
+{
+    const char *home = s3_variable("HOME"), *named = s3_variable(variable);
+    const char *path = named ? named : is_config ? "~/.aws/config" : "~/.aws/credentials";
+    size_t before = why->size;
+    struct str text;
+    if (strncmp(path, "~/", 2) == 0 && home)
+        path = arena_printf(arena, "%s%s", home, path + 1).data;
+    enum err err = s3_read_file(path, arena, &text, why);
+    if (!err)
+        s3_profile_parse(text, is_config, arena, profile);
+    /* A service often may not look into its home directory. A file that was named and exists must be read. */
+    if (err != ERR_MISSING || (named && access(path, F_OK) == 0))
+        return err;
+    why->size = before;
+    return OK;
+}
+
+enum err s3_profile_read(struct arena *arena, struct s3_profile *profile, struct buf *why)
+{
+    const char *name = s3_variable("AWS_PROFILE");
+    *profile = (struct s3_profile){.name = name ? name : "default"};
+    enum err err = add_file("AWS_CONFIG_FILE", true, arena, profile, why);
+    if (!err)
+        err = add_file("AWS_SHARED_CREDENTIALS_FILE", false, arena, profile, why);
+    if (err || !name || profile->found)
+        return err ? ERR_INVALID : OK;
+    buf_printf(why, "AWS_PROFILE names the profile %s, which is not in AWS's credentials or config file",
+               name);
+    return ERR_INVALID;
+}

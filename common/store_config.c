@@ -1,0 +1,282 @@
+/* store_config.c - see store_config.h. */
+#include "common/store_config.h"
+
+#include "common/printable.h"
+
+#include <ctype.h>
+#include <stdio.h>
+
+#define PACKAGE "io.aiven.kafka.tieredstorage."
+#define MANAGER "remote.log.storage.manager.class.name"
+#define BACKEND STORE_AIVEN "storage.backend.class"
+#define BUCKET STORE_AIVEN "storage.s3.bucket.name"
+#define ROOT STORE_AIVEN "storage.root"
+#define KEY_PREFIX STORE_AIVEN "key.prefix"
+#define FORMS "s3://BUCKET/PREFIX or file:///DIR"
+
+static const struct alias {
+    const char *own, *aiven;
+} aliases[] = {
+    {STORE_URL, BACKEND},
+    {STORE_URL, BUCKET},
+    {STORE_URL, ROOT},
+    {STORE_URL, KEY_PREFIX},
+    {STORE_S3 "endpoint", STORE_AIVEN "storage.s3.endpoint.url"},
+    {STORE_S3 "region", STORE_AIVEN "storage.s3.region"},
+    {STORE_S3 "path.style.access", STORE_AIVEN "storage.s3.path.style.access.enabled"},
+    {STORE_S3 "storage.class", STORE_AIVEN "storage.s3.storage.class"},
+    {STORE_S3 "access.key.id", STORE_AIVEN "storage.aws.access.key.id"},
+    {STORE_S3 "secret.access.key", STORE_AIVEN "storage.aws.secret.access.key"},
+};
+
+static bool begins(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+const char *store_config_key(const struct config *config, const char *name)
+{
+    for (size_t i = 0; i < countof(aliases) && !config_given(config, name); i++)
+        if (strcmp(name, aliases[i].own) == 0 && config_given(config, aliases[i].aiven))
+            return aliases[i].aiven;
+    return name;
+}
+
+const char *store_config_text(const struct config *config, const char *name)
+{
+    return config_text(config, store_config_key(config, name));
+}
+
+/* ---- the location ---- */
+
+static enum err invalid(const char *key, const char *problem, struct buf *why)
+{
+    buf_printf(why, "%s: %s", key, problem);
+    return ERR_INVALID;
+}
+
+static bool is_printable(struct str text)
+{
+    for (int32_t size; text.size > 0; text = (struct str){text.data + size, text.size - size})
+        if (!(size = printable_size(text)))
+            return false;
+    return true;
+}
+
+/* Without slashes at the start, and with one at the end. HTTP servers and proxies rewrite "//" and "/../". */
+static enum err take_prefix(const char *key, const char *text, char prefix[STORE_PREFIX_MAX], struct buf *why)
+{
+    text += strspn(text, "/");
+    size_t size = strlen(text);
+    while (size && text[size - 1] == '/')
+        size--;
+    if (size + 2 > STORE_PREFIX_MAX || !is_printable(str_of(text)))
+        return invalid(key, "the prefix must be printable text of at most 398 bytes", why);
+    text_join(prefix, STORE_PREFIX_MAX, (struct str){text, (int32_t)size}, size ? "/" : "");
+    for (const char *part = prefix; *part; part = strchr(part, '/') + 1)
+        if (begins(part, "/") || begins(part, "./") || begins(part, "../"))
+            return invalid(key, "no part of the prefix may be empty, . or ..", why);
+    return OK;
+}
+
+/* Wider than AWS's rule: other stores allow capitals and '_'. The name is not shown, as it may hold a key. */
+static enum err take_bucket(const char *key, struct str name, struct store_location *location,
+                            struct buf *why)
+{
+    bool good = name.size > 0 && name.size < STORE_BUCKET_MAX && isalnum((uint8_t)name.data[0]);
+    for (int32_t i = 0; good && i < name.size; i++)
+        good = isalnum((uint8_t)name.data[i]) || strchr(".-_", name.data[i]);
+    if (!good)
+        return invalid(key,
+                       "a bucket's name has only letters, digits, '.', '-' and '_'. A host and port belong "
+                       "in " STORE_S3 "endpoint, and keys in " STORE_S3
+                       "access.key.id and .secret.access.key",
+                       why);
+    text_join(location->bucket, sizeof location->bucket, name, "");
+    return OK;
+}
+
+static enum err take_dir(const char *key, const char *path, struct store_location *location, struct buf *why)
+{
+    if (*path != '/')
+        return invalid(key, "the directory must be an absolute path", why);
+    if (snprintf(location->dir, sizeof location->dir, "%s%s%s", path,
+                 *location->prefix && !text_ends_with(path, "/") ? "/" : "",
+                 location->prefix) >= STORE_DIR_MAX ||
+        !is_printable(str_of(path)))
+        return invalid(key, "the directory must be printable text of at most 2047 bytes", why);
+    *location->prefix = '\0';
+    return OK;
+}
+
+static int hex_value(char digit)
+{
+    return isdigit((uint8_t)digit) ? digit - '0' : tolower((uint8_t)digit) - 'a' + 10;
+}
+
+/* File managers and Java write a space as %20. Another '%' stands for itself. */
+static enum err take_file_url(const char *rest, struct store_location *location, struct buf *why)
+{
+    char path[STORE_DIR_MAX + 1];
+    size_t size = 0;
+    rest += begins(rest, "//localhost/") ? strlen("//localhost") : begins(rest, "//") ? 2 : 0;
+    if (*rest != '/')
+        return invalid(STORE_URL, "write a directory as file:///DIR, with three slashes and an absolute path",
+                       why);
+    for (; *rest && size < STORE_DIR_MAX; size++) {
+        bool escaped =
+            *rest == '%' && isxdigit((uint8_t)rest[1]) && isxdigit((uint8_t)rest[2]) && !begins(rest, "%00");
+        path[size] = (char)(escaped ? hex_value(rest[1]) * 16 + hex_value(rest[2]) : *rest);
+        rest += escaped ? 3 : 1;
+    }
+    path[size] = '\0';
+    return take_dir(STORE_URL, path, location, why);
+}
+
+static enum err take_url(const char *url, struct store_location *location, struct buf *why)
+{
+    if (strncasecmp(url, "file:", strlen("file:")) == 0)
+        return take_file_url(url + strlen("file:"), location, why);
+    if (strncasecmp(url, "http", strlen("http")) == 0 || strncasecmp(url, "gs:", strlen("gs:")) == 0)
+        return invalid(STORE_URL, "write s3://BUCKET/PREFIX, and the server's URL in " STORE_S3 "endpoint",
+                       why);
+    if (strncasecmp(url, "s3://", strlen("s3://")) != 0 && strncasecmp(url, "s3a://", strlen("s3a://")) != 0)
+        return invalid(STORE_URL, "must be " FORMS, why);
+    if (strpbrk(url, "?#"))
+        return invalid(STORE_URL, "takes no parameters; use " STORE_S3 "region and " STORE_S3 "endpoint",
+                       why);
+    const char *bucket = strchr(url, '/') + 2;
+    size_t size = strcspn(bucket, "/");
+    enum err err = take_bucket(STORE_URL, (struct str){bucket, (int32_t)size}, location, why);
+    return err ? err : take_prefix(STORE_URL, bucket + size, location->prefix, why);
+}
+
+static enum err take_aiven(const struct config *config, struct store_location *location, struct buf *why)
+{
+    const char *backend = config_text(config, BACKEND), *prefix = config_text(config, KEY_PREFIX);
+    const char *bucket = config_text(config, BUCKET), *root = config_text(config, ROOT);
+    if (!backend && !bucket && !root) {
+        buf_printf(why, STORE_URL ": is not set; set it to " FORMS);
+        return ERR_MISSING;
+    }
+    bool is_s3 = backend ? strcmp(backend, PACKAGE "storage.s3.S3Storage") == 0 : bucket != NULL;
+    if (backend && !is_s3 && strcmp(backend, PACKAGE "storage.filesystem.FileSystemStorage") != 0)
+        return invalid(BACKEND,
+                       "only " PACKAGE "storage.s3.S3Storage and " PACKAGE
+                       "storage.filesystem.FileSystemStorage are built in. For another store with an S3 API, "
+                       "set " STORE_URL " and " STORE_S3 "endpoint",
+                       why);
+    if (!(is_s3 ? bucket : root))
+        return invalid(is_s3 ? BUCKET : ROOT, "is not set, and " BACKEND " needs it", why);
+    enum err err = take_prefix(KEY_PREFIX, prefix ? prefix : "", location->prefix, why);
+    if (err)
+        return err;
+    return is_s3 ? take_bucket(BUCKET, str_of(bucket), location, why) : take_dir(ROOT, root, location, why);
+}
+
+/* What Cairn would otherwise store less protected, or elsewhere, than the configs say. */
+static enum err check_plugin(const struct config *config, struct buf *why)
+{
+    const char *manager = config_text(config, MANAGER);
+    const char *prefix = config_text(config, "remote.log.storage.manager.impl.prefix");
+    const char *encrypts = config_text(config, STORE_AIVEN "encryption.enabled");
+    const char *format = config_text(config, STORE_AIVEN "segment.format");
+    if (manager && strcmp(manager, PACKAGE "RemoteStorageManager") != 0)
+        return invalid(MANAGER,
+                       "Java classes cannot be loaded, and only the configs of " PACKAGE
+                       "RemoteStorageManager are understood. Remove the key, and set " STORE_URL " to " FORMS,
+                       why);
+    if (strcmp(prefix, STORE_AIVEN) != 0)
+        return invalid("remote.log.storage.manager.impl.prefix",
+                       "remove the key, and begin the plug-in's keys with " STORE_AIVEN, why);
+    if (strcasecmp(encrypts, "true") == 0)
+        return invalid(STORE_AIVEN "encryption.enabled",
+                       "Cairn does not encrypt segments before it uploads them. Turn on the bucket's "
+                       "server-side encryption, and remove the key",
+                       why);
+    if (strcasecmp(format, "kafka") != 0)
+        return invalid(STORE_AIVEN "segment.format",
+                       "Cairn uploads only Kafka's record batches, and writes no tables; remove the key",
+                       why);
+    return OK;
+}
+
+enum err store_config_locate(const struct config *config, struct store_location *location, struct buf *why)
+{
+    const char *url = config_text(config, STORE_URL);
+    *location = (struct store_location){0};
+    enum err err = check_plugin(config, why);
+    if (err)
+        return err;
+    return url ? take_url(url, location, why) : take_aiven(config, location, why);
+}
+
+/* ---- keys without effect ---- */
+
+static const struct unused_key {
+    const char *name, *reason;
+} unused_keys[] = {
+    {"upload.rate.limit.bytes.per.second", "set remote.log.manager.copy.max.bytes.per.second instead"},
+    {"storage.aws.certificate.check.enabled",
+     "the store's certificate is always verified; name a private CA in " STORE_S3 "ssl.ca.location"},
+    {"storage.s3.api.call.timeout", "set " STORE_S3 "timeout.ms instead"},
+    {"storage.s3.api.call.attempt.timeout", "set " STORE_S3 "timeout.ms instead"},
+    {"compression.enabled", "batches are uploaded as they are; set the topic's compression.type instead"},
+    {"key.prefix.mask", "the prefix is shown in logs and in DescribeConfigs"},
+};
+
+bool store_config_is_inert(const char *name)
+{
+    static const char *const tuning[] = {"chunk.size",
+                                         "compression.heuristic.enabled",
+                                         "custom.metadata.",
+                                         "fetch.",
+                                         "metrics.",
+                                         "storage.aws.checksum.check.enabled",
+                                         "storage.overwrite.enabled",
+                                         "storage.s3.legacy.md5.plugin.enabled",
+                                         "storage.s3.multipart."};
+    for (size_t i = 0; i < countof(tuning) && begins(name, STORE_AIVEN); i++)
+        if (begins(name + strlen(STORE_AIVEN), tuning[i]))
+            return true;
+    return begins(name, "rlmm.config.");
+}
+
+static bool is_for_s3(const char *name)
+{
+    return begins(name, STORE_S3) || begins(name, STORE_AIVEN "storage.s3.") ||
+           begins(name, STORE_AIVEN "storage.aws.");
+}
+
+static bool is_for_other_store(const struct config *config, const char *name)
+{
+    struct store_location location;
+    struct buf why = {0};
+    bool located = store_config_locate(config, &location, &why) == OK;
+    buf_free(&why);
+    return located && (*location.dir ? is_for_s3(name) : strcmp(name, ROOT) == 0);
+}
+
+bool store_config_ignores(const struct config *config, const char *name, struct buf *reason)
+{
+    size_t before = reason->size;
+    for (size_t i = 0; i < countof(unused_keys) && begins(name, STORE_AIVEN); i++)
+        if (strcmp(name + strlen(STORE_AIVEN), unused_keys[i].name) == 0)
+            buf_printf(reason, "%s", unused_keys[i].reason);
+    if (!begins(name, STORE_AIVEN) && !begins(name, STORE_S3) && strcmp(name, STORE_URL) != 0)
+        return false;
+    if (!broker_option(str_of(name)) || !config_given(config, name))
+        return reason->size > before;
+    if (!config_bool(config, "remote.log.storage.system.enable")) {
+        buf_printf(reason, "tiered storage is off; set remote.log.storage.system.enable=true on all nodes");
+        return true;
+    }
+    for (size_t i = 0; i < countof(aliases); i++)
+        if (strcmp(name, aliases[i].aiven) == 0 && config_given(config, aliases[i].own)) {
+            buf_printf(reason, "%s is set, and takes its place", aliases[i].own);
+            return true;
+        }
+    if (is_for_other_store(config, name))
+        buf_printf(reason, "it is for another kind of store than the one that is configured");
+    return reason->size > before;
+}
