@@ -7,6 +7,7 @@ import pytest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "integration"))
 
 from cluster import Cluster  # noqa: E402
+from s3_mock import S3Mock, isolated  # noqa: E402
 
 
 def pytest_collection_modifyitems(items):
@@ -46,3 +47,18 @@ def clusters(request, cluster_class):
 @pytest.fixture
 def cluster(clusters):
     return clusters()
+
+
+@pytest.fixture
+def s3():
+    with S3Mock() as mock:
+        yield mock
+
+
+@pytest.fixture
+def start_isolated(s3, clusters, tmp_path):
+    """Starts one node that sees none of this machine's AWS settings, and does not wait for it. It ends before `s3`."""
+    def start(settings, **variables):
+        return clusters(nodes=1, start=False, environment=isolated(tmp_path, **variables), **settings).nodes[1].start()
+
+    return start

@@ -27,6 +27,7 @@ struct api_parts {
     struct replication *replication;
     struct coordinators *coordinators;
     struct telemetry *telemetry;
+    struct tiers *tiers;
     struct mirrors *mirrors;
 };
 

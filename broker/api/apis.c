@@ -75,6 +75,7 @@ static void wire_families(struct apis *all, const struct api_parts *parts)
                                     .auth = parts->auth,
                                     .replicas = parts->replicas,
                                     .telemetry = parts->telemetry,
+                                    .tiers = parts->tiers,
                                     .mirrors = parts->mirrors};
     all->security = (struct security_api){
         .runtime = parts->runtime, .view = parts->view, .server = parts->server, .auth = parts->auth};

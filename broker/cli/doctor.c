@@ -396,9 +396,15 @@ static void check_disks(struct doctor *doctor, int32_t broker)
     struct describe_log_dirs_request *request = wire_new(&doctor->arena, describe_log_dirs_request);
     void *body;
     request->topics.count = -1;
+    request->check_store = true;
     if (client_ask(doctor->client, broker, API_DESCRIBE_LOG_DIRS, 4, request, &doctor->arena, &body))
         return; /* It went down a moment ago. */
     const struct describe_log_dirs_response *response = body;
+    if (!str_empty(response->store_problem))
+        find(
+            doctor, TEXT(doctor, "broker %d cannot use the remote store", broker),
+            "Tiered topics keep their local segments, so its disks fill up. Consumers of older records wait.",
+            response->store_problem);
     for (int32_t i = 0; i < response->results.count; i++) {
         const struct describe_log_dirs_response_result *dir = &response->results.items[i];
         int64_t used = dir->total_bytes > 0 ? 100 - dir->usable_bytes / (dir->total_bytes / 100 + 1) : 0;

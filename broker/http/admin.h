@@ -25,6 +25,7 @@
 #include "broker/quorum/quorum.h"
 #include "broker/replica/partition.h"
 #include "broker/telemetry/telemetry.h"
+#include "broker/tier/tiers.h"
 
 struct admin {
     struct runtime *runtime;
@@ -37,6 +38,7 @@ struct admin {
     struct replicas *replicas;
     struct coordinators *coordinators;
     struct telemetry *telemetry;
+    struct tiers *tiers;
     struct mirrors *mirrors;
 
     struct http http;

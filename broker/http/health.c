@@ -158,6 +158,8 @@ bool health_report(struct admin *admin, struct health_query query, struct buf *o
     check_records(&report, admin);
     check_coordinators(&report, admin);
     check_certificates(&report, admin);
+    if (admin->tiers->store)
+        check(&report, "store", false, tiers_problem(admin->tiers) ? tiers_problem(admin->tiers) : "");
     if (query.isr)
         check_isr(&report, admin);
     if (json) {

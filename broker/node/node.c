@@ -215,6 +215,7 @@ static struct apis *new_apis(struct node *node)
                                        .replication = &node->replication,
                                        .coordinators = &node->coordinators,
                                        .telemetry = &node->telemetry,
+                                       .tiers = &node->tiers,
                                        .mirrors = &node->mirrors});
 }
 
@@ -230,6 +231,7 @@ static struct admin *new_admin(struct node *node)
                                      .replicas = &node->replicas,
                                      .coordinators = &node->coordinators,
                                      .telemetry = &node->telemetry,
+                                     .tiers = &node->tiers,
                                      .mirrors = &node->mirrors});
 }
 

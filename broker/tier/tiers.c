@@ -249,6 +249,7 @@ void tiers_on_record(struct tiers *tiers, const struct meta_record *record)
 void tiers_refresh(struct tiers *tiers)
 {
     tiers_configure(tiers);
+    probe_begin(tiers);
     if (has_deletions(tiers))
         arm_pass(tiers);
 }
@@ -263,6 +264,8 @@ void tiers_free(struct tiers *tiers)
     deletions_free(tiers);
     timer_cancel(&tiers->runtime->timers, &tiers->pass);
     timer_cancel(&tiers->runtime->timers, &tiers->soon);
+    timer_cancel(&tiers->runtime->timers, &tiers->probe.timer);
+    mem_free(tiers->probe.problem);
     tier_memory_unref(tiers->memory);
     mem_free(tiers->problem);
 }

@@ -5,6 +5,7 @@
  *     report.c    new states go to the controller
  *     deleted.c   the objects of deleted topics
  *     cache.c     downloads for consumers, on the partition's loop
+ *     probe.c     the check of the store for /readyz and `cairn doctor`
  *     search.c    ListOffsets by time
  *
  * ORDER. Upload, commit in the metadata, and only then delete locally. Retention commits the new start, and
@@ -37,6 +38,15 @@ struct tier_slots {
     int count;
 };
 
+struct tier_probe {
+    struct timer timer; /* Not set while a probe runs. */
+    char *problem;      /* Why the last one failed; NULL: it did not. */
+    bool has_run;
+    int64_t ended_ms, backoff_ms;
+    uint64_t errors;  /* Of all other requests, when they were last counted... */
+    int64_t error_ms; /* ...and when that number changed. */
+};
+
 struct quorum;
 struct tier_cache;
 
@@ -53,6 +63,7 @@ struct tiers {
     char *problem;      /* Why the last task failed; NULL: it did not. */
     int64_t problem_ms; /* Since when tasks have failed. */
     int64_t complain_ms;
+    struct tier_probe probe;
 
     struct list all, due, reporting; /* struct tier_work */
     struct timer pass, soon;
@@ -83,6 +94,7 @@ void tiers_configure(struct tiers *tiers); /* Broker configs may have changed. A
 void tiers_on_record(struct tiers *tiers, const struct meta_record *record);
 void tiers_refresh(struct tiers *tiers); /* Any of the metadata may have changed. */
 void tiers_free(struct tiers *tiers);    /* After the partitions, while the loops are still there. */
+const char *tiers_problem(const struct tiers *tiers); /* What is wrong with the store; NULL: nothing. */
 void tiers_check(const struct tiers *tiers);
 
 #endif

@@ -60,6 +60,10 @@ void deletions_review(struct tiers *tiers);
 void deletions_put_swept(struct tiers *tiers, struct arena *arena, struct update_tier_request *request);
 void deletions_free(struct tiers *tiers);
 
+/* ---- probe.c ---- */
+
+void probe_begin(struct tiers *tiers); /* Once the cluster id is known. Later calls do nothing. */
+
 /* ---- cache.c and search.c: the hooks ---- */
 
 struct tier_memory { /* What all caches hold. Atomic. */

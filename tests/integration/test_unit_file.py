@@ -10,6 +10,8 @@ import pytest
 
 from clients import Writer, check_complete, kcat
 from cluster import CAIRN, GUARD_S, ROOT, wait_for
+from s3_mock import S3, S3Mock, first_probe, isolated
+from stores import Identity
 
 UNIT = pathlib.Path(ROOT, "deploy/cairn.service").read_text()
 plain_build = pytest.mark.skipif(re.search("/(asan|tsan|cov)/", CAIRN) is not None,
@@ -75,6 +77,23 @@ def test_the_filter_allows_each_call_of_a_full_life(clusters, tmp_path):
             for call in re.findall(r"^(\w+)\(", path.read_text(errors="replace"), re.M)}
     assert {"execve", "mincore", "fdatasync", "accept4"} <= made
     assert made - allowed_calls() == set()
+
+
+@plain_build
+def test_the_unit_allows_loading_libcurl_and_using_a_bucket(clusters, tmp_path):
+    """MemoryDenyWriteExecute forbids memory that is writable and executable, or that becomes executable."""
+    identity = Identity(tmp_path, "s3", extensions=["subjectAltName=IP:127.0.0.1"])
+    with S3Mock(identity) as s3:
+        node = clusters(nodes=1, start=False, environment=isolated(tmp_path), **s3.settings(),
+                        **{S3 + "ssl.ca.location": identity.crt}).nodes[1]
+        node.launch(["strace", "-D", "-ff", "-s0", "-o", tmp_path / "calls", *node.configure()])
+        assert first_probe(node) is None
+        assert node.stop() == 0
+    trace = "".join(path.read_text(errors="replace") for path in tmp_path.glob("calls.*"))
+    made = set(re.findall(r"^(\w+)\(", trace, re.M))
+    assert {"connect", "setpriority"} <= made
+    assert made - allowed_calls() == set()
+    assert not re.search(r"PROT_WRITE\|PROT_EXEC|^mprotect.*PROT_EXEC", trace, re.M)
 
 
 @plain_build

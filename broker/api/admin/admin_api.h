@@ -12,6 +12,7 @@ struct admin_api {
     struct listener_auth *auth;
     struct replicas *replicas;
     struct telemetry *telemetry;
+    struct tiers *tiers;
     struct mirrors *mirrors;
 };
 

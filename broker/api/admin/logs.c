@@ -5,6 +5,7 @@
 #include "broker/cluster/dirs.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
+#include "broker/tier/tiers.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -102,6 +103,9 @@ void handle_describe_log_dirs(struct admin_api *api, struct request *request)
         describe_dir(api, api->log_dirs->dirs.items[i], asked->topics.count < 0 ? NULL : &wanted,
                      &request->arena, &response->results.items[i]);
     map_free(&wanted);
+    /* Only on request: some clients fail on a tagged field that they do not know. */
+    if (asked->check_store && tiers_problem(api->tiers))
+        response->store_problem = arena_str(&request->arena, str_of(tiers_problem(api->tiers)));
     request_reply(request, response);
 }
 

@@ -1,0 +1,167 @@
+/*
+ * probe.c - checks that this broker can use the store, before any topic depends on it.
+ *
+ * A probe writes CLUSTER/probe/NODE/ID, reads it, lists it and deletes it, along with what earlier probes
+ * have left. It runs at the start, at intervals, and soon after another request to the store has failed.
+ */
+#include "broker/tier/work.h"
+
+#include "common/crc32c.h"
+
+#include <stdio.h>
+
+enum {
+    TICK_MS = 1000,
+    HEALTHY_MS = 300000,
+    SUSPECT_MS = 10000,     /* After other requests have failed. */
+    BACKOFF_MS_MAX = 30000, /* After probes have. */
+    STALE_MS = 60000,       /* A task that still fails would have failed again by then. */
+    LEFT_MAX = 16,
+};
+
+struct probing {
+    struct job job;
+    struct tiers *tiers;
+    struct store *store;
+    char prefix[STORE_KEY_MAX], key[STORE_KEY_MAX];
+    char listed[LEFT_MAX][STORE_KEY_MAX];
+    size_t listed_count;
+    enum err err;
+    struct buf why;
+};
+
+static bool note_listed(void *context, const struct store_object *object)
+{
+    struct probing *self = context;
+    text_join(self->listed[self->listed_count++], STORE_KEY_MAX, str_of(object->key), "");
+    return self->listed_count < LEFT_MAX;
+}
+
+/* The object's content is its key. Reading from its second byte shows that ranges work. */
+static enum err write_and_read(struct probing *self)
+{
+    struct store *store = self->store;
+    char copy[STORE_KEY_MAX];
+    size_t size = strlen(self->key);
+    const struct store_body body = {
+        .data = self->key, .size = (int64_t)size, .crc = crc32c(0, self->key, size)};
+    enum err err = store->ops->put(store, self->key, &body, &self->why);
+    if (!err)
+        err = store->ops->get(store, self->key, 1, &(struct iovec){copy, size - 1}, 1, &self->why);
+    if (err || memcmp(copy, self->key + 1, size - 1) == 0)
+        return err;
+    buf_printf(&self->why, "%s returned other bytes than were written; check the store and any proxy",
+               store->url);
+    return ERR_CORRUPT;
+}
+
+static enum err list_and_remove(struct probing *self)
+{
+    struct store *store = self->store;
+    const char *keys[LEFT_MAX + 1] = {self->key};
+    size_t count = 1;
+    enum err err = store->ops->list(store, self->prefix, "", note_listed, self, &self->why);
+    for (size_t i = 0; i < self->listed_count; i++)
+        if (strcmp(self->listed[i], self->key) != 0)
+            keys[count++] = self->listed[i];
+    err = err ? err : store->ops->remove(store, keys, count, &self->why);
+    if (err || count == self->listed_count || self->listed_count == LEFT_MAX)
+        return err;
+    buf_printf(&self->why, "%s does not list an object that was just written; its lists must be consistent",
+               store->url);
+    return ERR_MISSING;
+}
+
+static void run_probe(struct job *job)
+{
+    struct probing *self = container_of(job, struct probing, job);
+    self->err = write_and_read(self);
+    self->err = self->err ? self->err : list_and_remove(self);
+}
+
+static void log_change(struct tiers *tiers, const char *problem)
+{
+    const struct logger *logger = &tiers->runtime->logger;
+    if (problem && !tiers->probe.problem)
+        log_event(logger, LOG_WARN, "tier",
+                  "the remote store cannot be used; local segments are kept until it can", "error=\"%s\"",
+                  problem);
+    else if (!problem && (tiers->probe.problem || !tiers->probe.has_run))
+        log_event(logger, LOG_INFO, "tier", "the remote store works", "url=%s", tiers->store->url);
+}
+
+static void on_probed(struct job *job)
+{
+    struct probing *self = container_of(job, struct probing, job);
+    struct tiers *tiers = self->tiers;
+    struct tier_probe *probe = &tiers->probe;
+    if (self->err && !self->why.size)
+        buf_printf(&self->why, "%s", err_text(self->err));
+    char *problem = self->err ? mem_copy_text((char *)self->why.data, self->why.size) : NULL;
+    buf_free(&self->why);
+    mem_free(self);
+    if (tiers->runtime->closing) {
+        mem_free(problem);
+        return;
+    }
+    log_change(tiers, problem);
+    mem_free(probe->problem);
+    probe->problem = problem;
+    probe->has_run = true;
+    probe->ended_ms = env_now(tiers->runtime->env);
+    probe->backoff_ms = problem ? probe->backoff_ms * 2 + TICK_MS : 0;
+    probe->backoff_ms = probe->backoff_ms < BACKOFF_MS_MAX ? probe->backoff_ms : BACKOFF_MS_MAX;
+    timer_set(&tiers->runtime->timers, &probe->timer, probe->ended_ms + TICK_MS);
+}
+
+static void start_probe(struct tiers *tiers)
+{
+    struct env *env = tiers->runtime->env;
+    struct probing *self = mem_zalloc(sizeof *self);
+    struct tier_place place = tiers_place(tiers, (struct uuid){0}, -1);
+    char name[NUMBER_TEXT];
+    unsigned long long id;
+    env->ops->random(env, &id, sizeof id);
+    self->job = (struct job){.work = run_probe, .done = on_probed, .lane = &tiers->probe};
+    self->tiers = tiers;
+    self->store = tiers->store;
+    snprintf(self->prefix, sizeof self->prefix, "%s/probe/%d/", place.cluster, tiers->runtime->id);
+    snprintf(name, sizeof name, "%016llx", id);
+    text_join(self->key, sizeof self->key, str_of(self->prefix), name);
+    env->ops->submit(env, &self->job);
+}
+
+static void on_tick(struct timer *timer)
+{
+    struct tiers *tiers = container_of(timer, struct tiers, probe.timer);
+    struct tier_probe *probe = &tiers->probe;
+    int64_t now = env_now(tiers->runtime->env);
+    uint64_t errors = 0;
+    for (int i = 0; i < TIER_OPERATIONS; i++)
+        errors += __atomic_load_n(&tiers->counts[i].errors, __ATOMIC_RELAXED);
+    probe->error_ms = errors != probe->errors ? now : probe->error_ms;
+    probe->errors = errors;
+    if (tiers->problem && !probe->problem && now - probe->error_ms >= STALE_MS)
+        tiers_note_result(tiers, OK, &(struct buf){0});
+    int64_t wait_ms = probe->problem                      ? probe->backoff_ms
+                      : probe->error_ms > probe->ended_ms ? SUSPECT_MS
+                                                          : HEALTHY_MS;
+    if (now - probe->ended_ms >= wait_ms)
+        start_probe(tiers);
+    else
+        timer_set(&tiers->runtime->timers, timer, now + TICK_MS);
+}
+
+void probe_begin(struct tiers *tiers)
+{
+    const char *cluster_id = tiers->view->image->cluster_id;
+    if (!tiers->store || tiers->probe.timer.fire || !cluster_id || !*cluster_id || tiers->runtime->closing)
+        return;
+    tiers->probe.timer.fire = on_tick;
+    start_probe(tiers);
+}
+
+const char *tiers_problem(const struct tiers *tiers)
+{
+    return tiers->probe.problem ? tiers->probe.problem : tiers->problem;
+}
