@@ -6,15 +6,14 @@ FROM $BASE AS build
 WORKDIR /cairn
 COPY deploy/deps.sh deploy/
 RUN deploy/deps.sh build
-RUN apt-get update && apt-get install -y --no-install-recommends busybox
+RUN apt-get update && apt-get install -y --no-install-recommends busybox ca-certificates
 COPY . .
 # The build context has no .git.
 ARG COMMIT
-# OpenSSL loads legacy.so for PKCS#12 stores that Java 8 wrote. Compose files written for Kafka's image keep
-# their data under /tmp or /var/lib/kafka/data, and call its commands in /opt/kafka/bin.
+# Compose files written for Kafka's image keep their data under /tmp or /var/lib/kafka/data, and call its
+# commands in /opt/kafka/bin.
 RUN make install DESTDIR=/image PREFIX=/usr ${COMMIT:+COMMIT=$COMMIT} \
-    && ldd build/cairn | grep -o '/[^ ]*' | xargs cp --parents --dereference --target-directory=/image \
-    && cp --parents /usr/lib/*/ossl-modules/legacy.so /image \
+    && deploy/image-libraries.sh build/cairn /image \
     && install -D -m 644 deploy/server.properties /image/usr/share/cairn/server.properties \
     && install -d -m 1777 /image/tmp \
     && install -d -o 1000 -g 1000 /image/var/lib/cairn /image/var/lib/kafka /image/var/lib/kafka/data \

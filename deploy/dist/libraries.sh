@@ -11,6 +11,7 @@ cd "$2"
 native=$(dpkg --print-architecture)
 packages=(libevent-dev libssl-dev libprotobuf-c-dev liblz4-dev libzstd-dev zlib1g-dev libsnappy-dev libisal-dev
     libpcre2-dev libjansson-dev)
+headers_only=(libcurl4-openssl-dev libexpat1-dev) # The binary loads these from the system when a bucket is set.
 
 # Runs a command and shows its output only if it fails.
 quietly() {
@@ -47,7 +48,7 @@ update_lists() {
 
 unpack_packages() {
     rm -rf debs usr && mkdir debs
-    (cd debs && quietly own_apt download "${packages[@]}")
+    (cd debs && quietly own_apt download "${packages[@]}" "${headers_only[@]}")
     for deb in debs/*.deb; do dpkg-deb --extract "$deb" .; done
     cp usr/lib/*/*.a lib/
 }
@@ -85,7 +86,7 @@ notices() {
 }
 
 mkdir -p lib
-if [ ! -e lib/libisal.a ]; then
+if [ ! -e lib/libisal.a ] || { [ "$arch" != "$native" ] && [ ! -e usr/include/expat.h ]; }; then
     echo "Downloading and building libraries for $arch"
     update_lists
     [ "$arch" = "$native" ] || unpack_packages
