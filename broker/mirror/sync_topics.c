@@ -36,6 +36,7 @@ static void describe_slice(struct sync_task *task);
 static bool is_copied(const struct topic_option *option)
 {
     return !option_is_inert(&option->option) && !text_ends_with(option->name, ".throttled.replicas") &&
+           strncmp(option->name, "remote.", 7) != 0 && strncmp(option->name, "local.retention.", 16) != 0 &&
            strcmp(option->name, "min.insync.replicas") != 0 &&
            strcmp(option->name, "unclean.leader.election.enable") != 0;
 }
