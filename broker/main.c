@@ -18,8 +18,8 @@
 const struct command commands[] = {
     {"server", NULL, "FILE [--override KEY=VALUE]...",
      "Run a broker, a controller or both, configured by the properties file FILE"},
-    {"dev", cli_dev, "[--nodes N] [--port P] [--host H] [--dir DIR] [--detach] [--stop]",
-     "Run a local cluster for development"},
+    {"dev", cli_dev, "[--nodes N] [--port P] [--host H] [--dir DIR] [--tiered] [--detach] [--stop]",
+     "Run a local cluster for development; with --tiered, topics can use tiered storage in DIR/store"},
     {"drill watch", cli_drill_watch, "",
      "Produce and consume while you inject faults; Enter shows the longest gaps, Ctrl-D counts lost records"},
     {"drill", cli_drill, "FAULT... [--times N] [--dir DIR]",

@@ -22,12 +22,13 @@
 
 /* What is added to a broker's port: the first one of 9092 has its console at 9644. */
 enum { CONTROLLER_PORT = 100, ADMIN_PORT = 552 };
-enum { START_MS = 30000, STOP_MS = 15000, LAST_LINES = 5 };
+enum { START_MS = 30000, STOP_MS = 15000, LAST_LINES = 5, UPLOAD_MS = 2000 };
 
 struct dev {
     const struct args *args;
     int nodes, port;
     const char *host, *dir;
+    bool tiered;
     /* By node id, of those that this command has started: */
     pid_t children[LOCAL_NODES_MAX + 1];
     off_t log_sizes[LOCAL_NODES_MAX + 1]; /* Before that. */
@@ -60,6 +61,11 @@ static bool write_properties(const struct dev *dev, int id, const char *path)
             replicas, replicas);
     fprintf(file, "transaction.state.log.min.isr=%d\ngroup.initial.rebalance.delay.ms=0\n",
             replicas > 2 ? 2 : 1);
+    if (dev->tiered) {
+        local_store_url(dev->dir, data);
+        fprintf(file, "remote.log.storage.system.enable=true\nremote.log.storage.url=%s\n", data);
+        fprintf(file, "remote.log.upload.interval.ms=%d\n", UPLOAD_MS);
+    }
     return fclose(file) == 0;
 }
 
@@ -104,6 +110,20 @@ static bool is_where_asked(const struct dev *dev, int id)
     }
     buf_free(&address);
     return good;
+}
+
+static bool is_tiered_as_asked(const struct dev *dev, int id)
+{
+    char url[LOCAL_PATH];
+    if (!dev->tiered || is_new(dev, id) || local_is_tiered(dev->dir, id))
+        return true;
+    local_store_url(dev->dir, url);
+    fprintf(
+        stderr,
+        "cairn: %s already contains a cluster without tiered storage. Use another --dir, or stop it and add "
+        "remote.log.storage.system.enable=true and remote.log.storage.url=%s to each server.properties.\n",
+        dev->dir, url);
+    return false;
 }
 
 /* Whoever else answers there would be taken for this cluster. */
@@ -287,6 +307,12 @@ static void explain(const struct dev *dev, bool was_there)
     printf("\n\nTry:\n  echo hello | kcat -b %s:%d -P -t greetings\n  kcat -b %s:%d -C -t greetings -e\n"
            "  %s topic describe --bootstrap-server %s:%d\n\nData and logs: %s\n",
            host, dev->port, host, dev->port, program_invocation_name, host, dev->port, dev->dir);
+    if (dev->tiered)
+        printf(
+            "Remote store: %s/store\n\nA topic whose records move there after 10 seconds:\n"
+            "  %s topic create archive --config remote.storage.enable=true --config local.retention.ms=10000 "
+            "--bootstrap-server %s:%d\n",
+            dev->dir, program_invocation_name, host, dev->port);
 }
 
 static void print_nodes(const struct dev *dev)
@@ -330,6 +356,10 @@ static int stop_asked(const struct dev *dev)
 {
     bool placed = arg_text(dev->args, "--host", NULL) || arg_text(dev->args, "--port", NULL);
     bool counted = arg_text(dev->args, "--nodes", NULL);
+    if (arg_flag(dev->args, "--tiered")) {
+        fprintf(stderr, "cairn: --stop stops all nodes in %s; leave out --tiered\n", dev->dir);
+        return 2;
+    }
     if (arg_flag(dev->args, "--detach") || (counted && local_pid(dev->dir, dev->nodes + 1))) {
         fprintf(stderr,
                 "cairn: --stop stops all nodes in %s and waits for them to exit; leave out --nodes and "
@@ -349,6 +379,7 @@ int cli_dev(const struct args *args)
                       .dir = arg_text(args, "--dir", "cairn-dev")};
     if (arg_flag(args, "--stop"))
         return stop_asked(&dev);
+    dev.tiered = arg_flag(args, "--tiered") || local_is_tiered(dev.dir, 1);
     char host[HOST_MAX];
     if (!arg_text(args, "--host", NULL) && known_host(&dev, 1, host))
         dev.host = host;
@@ -360,7 +391,7 @@ int cli_dev(const struct args *args)
     for (int id = 1; id <= dev.nodes; id++) {
         bool runs = local_pid(dev.dir, id) > 0;
         alive += runs;
-        if (!is_where_asked(&dev, id) || (!runs && !can_listen(&dev, id)))
+        if (!is_where_asked(&dev, id) || !is_tiered_as_asked(&dev, id) || (!runs && !can_listen(&dev, id)))
             return 1;
     }
     for (int id = 1; id <= dev.nodes; id++)

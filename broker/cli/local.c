@@ -28,6 +28,26 @@ void local_full_path(const char *dir, int id, const char *name, char path[LOCAL_
         local_path(dir, id, name, path);
 }
 
+void local_store_url(const char *dir, char url[LOCAL_PATH])
+{
+    char full[PATH_MAX];
+    if (!realpath(dir, full) || snprintf(url, LOCAL_PATH, "file://%s/store", full) >= LOCAL_PATH)
+        snprintf(url, LOCAL_PATH, "file://%s/store", dir);
+}
+
+bool local_is_tiered(const char *dir, int id)
+{
+    char path[LOCAL_PATH];
+    struct config config = {0};
+    struct buf why = {0};
+    local_path(dir, id, "server.properties", path);
+    bool tiered =
+        !shell_read_config(&config, path, &why) && config_bool(&config, "remote.log.storage.system.enable");
+    buf_free(&why);
+    config_free(&config);
+    return tiered;
+}
+
 pid_t local_pid(const char *dir, int id)
 {
     char path[LOCAL_PATH];
@@ -88,8 +108,22 @@ static bool has_left_nothing(struct str former, const char *home)
     return false;
 }
 
+/* A store that was beside the nodes has moved with them. A copy of a cluster must not use the original's. */
+static void find_store(const char *dir, const struct config *config, struct str former, struct buf *setting)
+{
+    char url[LOCAL_PATH];
+    const char *given = config_given(config, "remote.log.storage.url");
+    int32_t size = former.size - STR("/N/").size;
+    snprintf(url, sizeof url, "file://%.*s/store", size > 0 ? size : 0, former.data);
+    if (size > 0 && given && strcmp(given, url) == 0) {
+        local_store_url(dir, url);
+        buf_printf(setting, "remote.log.storage.url=%s", url);
+    }
+    buf_put_u8(setting, 0);
+}
+
 /* "log.dirs=..." for where the node is now, or nothing if the file is to decide. false: stderr says why. */
-static bool find_data(const char *dir, int id, struct buf *setting)
+static bool find_data(const char *dir, int id, struct buf *setting, struct buf *store)
 {
     char path[LOCAL_PATH], home[LOCAL_PATH];
     struct config config = {0};
@@ -105,13 +139,14 @@ static bool find_data(const char *dir, int id, struct buf *setting)
                    item.size - skip, item.data + skip);
     }
     buf_put_u8(setting, 0);
+    find_store(dir, &config, former, store);
     bool good = !former.size || has_left_nothing(former, home);
     buf_free(&why);
     config_free(&config);
     return good;
 }
 
-static _Noreturn void become_node(const char *dir, int id, const char *setting)
+static _Noreturn void become_node(const char *dir, int id, const char *setting, const char *store)
 {
     char path[LOCAL_PATH], log[LOCAL_PATH];
     local_full_path(dir, id, "server.properties", path);
@@ -121,19 +156,21 @@ static _Noreturn void become_node(const char *dir, int id, const char *setting)
     if (out < 0 || in < 0 || dup2(in, 0) < 0 || dup2(out, 1) < 0 || dup2(out, 2) < 0)
         _exit(127);
     forget_others(path);
-    execl("/proc/self/exe", "cairn", "server", path, *setting ? "--override" : NULL, setting, (char *)NULL);
+    execl("/proc/self/exe", "cairn", "server", path, *setting ? "--override" : NULL, setting,
+          *store ? "--override" : NULL, store, (char *)NULL);
     _exit(127);
 }
 
 pid_t local_start(const char *dir, int id)
 {
-    struct buf setting = {0};
+    struct buf setting = {0}, store = {0};
     pid_t child = 0;
-    if (find_data(dir, id, &setting) && (child = fork()) == 0)
-        become_node(dir, id, (char *)setting.data);
+    if (find_data(dir, id, &setting, &store) && (child = fork()) == 0)
+        become_node(dir, id, (char *)setting.data, (char *)store.data);
     if (child < 0)
         fprintf(stderr, "cairn: cannot start node %d: %s\n", id, strerror(errno));
     buf_free(&setting);
+    buf_free(&store);
     return child > 0 ? child : 0;
 }
 

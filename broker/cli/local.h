@@ -19,6 +19,8 @@ enum { LOCAL_NODES_MAX = 9, LOCAL_PATH = 1024 };
 void local_path(const char *dir, int id, const char *name, char path[LOCAL_PATH]);
 /* The same from the root, if DIR is there. */
 void local_full_path(const char *dir, int id, const char *name, char path[LOCAL_PATH]);
+void local_store_url(const char *dir, char url[LOCAL_PATH]); /* Of DIR/store, for `cairn dev --tiered`. */
+bool local_is_tiered(const char *dir, int id);
 pid_t local_pid(const char *dir, int id); /* 0: it does not run. */
 /* By its server.properties; what it says goes to its log. 0: there is no process for it; stderr says why. */
 pid_t local_start(const char *dir, int id);

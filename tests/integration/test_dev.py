@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from cluster import CAIRN, GUARD_S, own_address
+from cluster import CAIRN, GUARD_S, own_address, wait_for
 
 
 def run(*words, cwd=None):
@@ -93,3 +93,25 @@ def test_it_answers_in_json(tmp_path, host):
     assert dev("--detach", "--nodes", 1, "--host", host) == [{**node, "started": False}]
     assert dev("--stop") == [{"node": 1, "pid": node["pid"], "stopped": True}]
     assert dev("--stop") == []
+
+
+def test_a_tiered_cluster_prints_a_topic_that_works_and_takes_its_store_along(tmp_path, host):
+    def dev(name, *words):
+        return run("dev", "--dir", tmp_path / name, "--host", host, *words)
+
+    def client(*words, text=None):
+        return subprocess.run([CAIRN, *words, "--bootstrap-server", host + ":9092"], input=text, capture_output=True, text=True,
+                              check=True, timeout=GUARD_S).stdout
+
+    command = re.search(r"topic create archive .*", dev("first", "--nodes", 1, "--detach", "--tiered").stdout)[0]
+    assert run(*command.split()).returncode == 0
+    client("config", "set", "local.retention.ms=1", "--topic", "archive")
+    client("produce", "archive", text="old\n")
+    wait_for(lambda: client("kafka-get-offsets", "--topic", "archive", "--time", "earliest-local") == "archive:0:1\n", "the upload")
+    assert dev("first", "--stop").returncode == 0
+    (tmp_path / "first").rename(tmp_path / "second")
+    assert "Remote store: " in dev("second", "--nodes", 1, "--detach").stdout
+    assert client("consume", "archive", "--until-end") == "old\n" and not (tmp_path / "first").exists()
+    assert dev("second", "--stop").returncode == dev("plain", "--nodes", 1, "--detach").returncode == 0
+    refused = dev("plain", "--nodes", 1, "--detach", "--tiered")
+    assert refused.returncode == 1 and "without tiered storage" in refused.stderr
