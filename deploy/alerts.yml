@@ -108,6 +108,20 @@ groups:
         annotations:
           summary: "Group {{ $labels.consumergroup }} has members and lag in {{ $labels.topic }}, but commits no progress. Run cairn group describe."
 
+      - alert: CairnRemoteUploadFailing
+        expr: increase(kafka_server_brokertopicmetrics_remotecopyerrors_total{job="kafka", topic=""}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot upload to the remote store, and keeps its segments on disk. Run cairn doctor."
+
+      - alert: CairnRemoteUploadLagging
+        expr: kafka_server_brokertopicmetrics_remotecopylagbytes{job="kafka", topic=""} > 4 * 2^30
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B to upload. Check the store, the copy quota and open transactions."
+
       - alert: CairnMirrorFailed
         expr: sum by (namespace, strimzi_io_cluster, mirror) (cairn_mirror_failed_partitions{job="kafka"}) > 0
         for: 1m

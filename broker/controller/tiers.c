@@ -52,13 +52,20 @@ static void check_retention(const struct controller *controller, const struct to
     if (local < AS_TOTAL)
         buf_printf(why, "Invalid value %lld for configuration %s: Value must be at least -2", local,
                    local_key);
-    else if (total > UNLIMITED && (local == UNLIMITED || local > total))
+    else if (total > UNLIMITED && local == UNLIMITED)
         buf_printf(why,
-                   "Invalid value %lld for configuration %s: Value must not be more than %s, which is %lld",
-                   local, local_key, total_key, total);
+                   "Invalid value -1 for configuration %s: Value must not be -1 as %s value is set as %lld.",
+                   local_key, total_key, total);
+    else if (total > UNLIMITED && local > total)
+        buf_printf(
+            why,
+            "Invalid value %lld for configuration %s: Value must not be more than %s property value: %lld",
+            local, local_key, total_key, total);
     else if (is_true(configs, "remote.log.copy.disable") && local != total)
-        buf_printf(why, "With remote.log.copy.disable=true, %s must be -2 or equal to %s.", local_key,
-                   total_key);
+        buf_printf(why,
+                   "When `remote.log.copy.disable` is set to true, the `%s` and `%s` must be set to the "
+                   "identical value because there will be no more logs copied to the remote storage.",
+                   local_key, total_key);
 }
 
 int16_t controller_check_tiering(const struct controller *controller, const struct topic_configs *configs,
@@ -68,17 +75,20 @@ int16_t controller_check_tiering(const struct controller *controller, const stru
     if (!is_true(configs, "remote.storage.enable")) {
         if (was && !is_true(configs, "remote.log.delete.on.disable"))
             buf_printf(why,
-                       "It is invalid to disable remote storage without deleting remote data. To keep the "
-                       "remote data and stop uploading, set remote.storage.enable=true,"
-                       "remote.log.copy.disable=true. To delete it, set remote.storage.enable=false,"
-                       "remote.log.delete.on.disable=true.");
+                       "It is invalid to disable remote storage without deleting remote data. If you want to "
+                       "keep the remote data and turn to read only, please set "
+                       "`remote.storage.enable=true,remote.log.copy.disable=true`. If you want to disable "
+                       "remote storage and delete all remote data, please set "
+                       "`remote.storage.enable=false,remote.log.delete.on.disable=true`.");
     } else if (!was && !config_bool(controller->settings.config, "remote.log.storage.system.enable")) {
         buf_printf(why,
                    "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with "
                    "remote log storage. Set remote.log.storage.system.enable=true on all nodes.");
-    } else if (topic_is_internal(configs->topic) || is_compacted(controller, configs)) {
-        buf_printf(why, "Remote log storage is not supported for compacted or internal topics: it needs "
-                        "cleanup.policy=delete, or an empty cleanup.policy.");
+    } else if (topic_is_internal(configs->topic)) {
+        buf_printf(why, "Remote log storage is not supported for internal topics.");
+    } else if (is_compacted(controller, configs)) {
+        buf_printf(why, "Remote log storage only supports topics with cleanup.policy=delete or "
+                        "cleanup.policy being an empty list.");
     } else if (controller_supports_level(controller, CAIRN_TIERS, why)) {
         check_retention(controller, configs, "local.retention.bytes", why);
         check_retention(controller, configs, "local.retention.ms", why);
@@ -86,11 +96,23 @@ int16_t controller_check_tiering(const struct controller *controller, const stru
     return why->size ? KE_INVALID_CONFIG : KE_NONE;
 }
 
+static void log_unused(const struct controller *controller, const struct topic_configs *configs)
+{
+    static const char *const keys[] = {"local.retention.bytes", "local.retention.ms"};
+    for (size_t i = 0; i < countof(keys); i++)
+        if (configs->get(configs, keys[i]).size >= 0 && number_of(controller, configs, keys[i]) != AS_TOTAL)
+            log_event(controller->logger, LOG_INFO, "config",
+                      "config has no effect without remote.storage.enable=true", "setting=%s of=\"%.*s\"",
+                      keys[i], STR_ARG(configs->topic));
+}
+
 void controller_prepare_tiering(struct controller *controller, const struct topic_configs *configs)
 {
     char text[NUMBER_TEXT];
-    if (!is_true(configs, "remote.storage.enable"))
+    if (!is_true(configs, "remote.storage.enable")) {
+        log_unused(controller, configs);
         return;
+    }
     controller_raise_level(controller, CAIRN_TIERS);
     if (image_tier_generations(controller->image).count)
         return;

@@ -222,6 +222,9 @@ bool status_print_topic(const struct admin *admin, struct str name, struct buf *
             buf_printf(out, ",\"start\":%lld,\"end\":%lld,\"bytes\":%lld",
                        (long long)partition_start_offset(here), (long long)here->isr.high_watermark,
                        (long long)plog_size(here->log));
+        if (here && here->log && here->tier)
+            buf_printf(out, ",\"local_start\":%lld,\"remote_bytes\":%lld", (long long)here->log->start_offset,
+                       (long long)tier_size(&here->tier->state));
         buf_put_u8(out, '}');
     }
     buf_printf(out, "]}\n");

@@ -277,7 +277,10 @@ int16_t partition_find_offset(struct partition *partition, const struct offset_w
     bool unsure = want->replica_id == -1 && partition_is_unsure(partition) && !has_bug(BUG_END_GUESSED);
     enum err err = OK;
     switch (want->timestamp) {
-    case OFFSET_EARLIEST: found->offset = partition_start_offset(partition); break;
+    case OFFSET_EARLIEST:
+        found->offset = partition_start_offset(partition);
+        found->epoch = tiered_start_epoch(partition);
+        break;
     case OFFSET_LOCAL: found->offset = log->start_offset; break;
     case OFFSET_LATEST:
         if (unsure)

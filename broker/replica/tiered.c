@@ -74,8 +74,10 @@ void tiered_configure(struct partition *partition)
         tiered_free(partition);
         return;
     }
-    if (!partition->tier)
+    if (!partition->tier) {
         partition->tier = mem_zalloc(sizeof *partition->tier);
+        partition->tier->start_epoch = (struct epoch_start){-1, -1};
+    }
     struct tiered *tier = partition->tier;
     tier->copies = !topic_setting_bool(partition->replicas->settings, str_of(partition->topic),
                                        "remote.log.copy.disable");
@@ -308,10 +310,17 @@ int16_t tiered_search(struct partition *partition, int64_t timestamp, struct plo
     return error;
 }
 
+int32_t tiered_start_epoch(const struct partition *partition)
+{
+    const struct tiered *tier = partition->tier;
+    return tier && tier->start_epoch.offset == partition_start_offset(partition) ? tier->start_epoch.epoch
+                                                                                 : -1;
+}
+
 struct plog_time tiered_offset(const struct partition *partition, int64_t which)
 {
     const struct tier_state *state = partition->tier ? &partition->tier->state : NULL;
-    if (!state || state->head.sequence == 0)
+    if (!state || (which == OFFSET_TIERED && state->head.sequence == 0))
         return (struct plog_time){-1, -1, -1};
     if (which == OFFSET_TIERED)
         return (struct plog_time){state->head.end - 1, -1, state->head.last_epoch};

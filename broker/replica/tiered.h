@@ -27,6 +27,7 @@ struct tiered {
     bool behind;                           /* Of a leader: see above. */
     int64_t resume_at; /* A follower waits for a log that begins at this offset or later; 0: it does not. */
     bool searching;    /* ListOffsets waits for a search in the store. */
+    struct epoch_start start_epoch; /* At the log start offset. The local log forgets it with its segments. */
     struct remote_segment last_read;
     struct tier_work *work; /* The hooks' own. */
 };
@@ -77,6 +78,7 @@ void tiered_want_start(struct partition *partition, int64_t offset); /* For a le
 bool tiered_search_waits(struct partition *partition, int64_t timestamp);
 /* Replaces what the local log has found if the store has an earlier record. Yields Kafka's error code. */
 int16_t tiered_search(struct partition *partition, int64_t timestamp, struct plog_time *found);
+int32_t tiered_start_epoch(const struct partition *partition); /* -1: not known yet. */
 /* OFFSET_TIERED or OFFSET_PENDING. */
 struct plog_time tiered_offset(const struct partition *partition, int64_t which);
 

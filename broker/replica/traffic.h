@@ -10,6 +10,12 @@
 #include "common/map.h"
 #include "protocol/kafka_error.h"
 
+enum tier_operation { TIER_COPY, TIER_FETCH, TIER_DELETE, TIER_RESUME, TIER_OPERATIONS };
+
+struct tier_counts { /* Of requests to the remote store, since the start. Atomic. */
+    uint64_t requests, errors, bytes;
+};
+
 struct topic_traffic {
     uint64_t partitions; /* That share this... */
     uint64_t report;     /* ...and the last report that tells of it: two numbers for ourselves. */
@@ -17,6 +23,7 @@ struct topic_traffic {
     uint64_t produces, fetches; /* Of partitions: a request may name many. */
     uint64_t failed_produces, failed_fetches;
     uint64_t replica_records_in, replica_bytes_in, replica_bytes_out;
+    struct tier_counts remote[TIER_OPERATIONS]; /* Not in any sum: struct tiers has the broker's. */
 };
 
 struct traffics {

@@ -298,7 +298,9 @@ static void on_downloaded(struct job *job)
         bytes += (int64_t)self->parts[i].iov_len;
         finish_item(self, self->items[i]);
     }
-    tiers_count(cache->tiers, TIER_FETCH, self->err, bytes);
+    const struct tier_place *place = &self->access.place;
+    tiers_count_for(cache->tiers, replicas_peek(cache->tiers->replicas, place->topic_id, place->index),
+                    TIER_FETCH, self->err, bytes);
     if (self->err && !self->ahead && server_may_complain(server))
         log_event(server->logger, LOG_WARN, "tier",
                   "cannot read from the remote store; the consumer gets a retriable error", "error=\"%.*s\"",

@@ -63,7 +63,7 @@ static void on_searched(struct job *job)
     struct tiers *tiers = search->tiers;
     struct partition *partition = replicas_find(tiers->replicas, search->key.id, search->key.index);
     tier_slot_return(&tiers->search_slots, search->slot);
-    tiers_count(tiers, TIER_FETCH, search->err, 0);
+    tiers_count_for(tiers, partition, TIER_FETCH, search->err, 0);
     tiers_note_result(tiers, search->err, &search->access.why);
     search->step = SEARCH_DONE;
     search->until_ms = env_now(tiers->runtime->env) + (search->err ? ERROR_MS : RESULT_MS);

@@ -36,13 +36,6 @@ void tier_slot_return(struct tier_slots *slots, int slot)
     slots->count--;
 }
 
-void tiers_count(struct tiers *tiers, enum tier_operation operation, enum err err, int64_t bytes)
-{
-    struct tier_counts *counts = &tiers->counts[operation];
-    __atomic_add_fetch(&counts->requests, 1, __ATOMIC_RELAXED);
-    __atomic_add_fetch(err ? &counts->errors : &counts->bytes, err ? 1 : (uint64_t)bytes, __ATOMIC_RELAXED);
-}
-
 void tiers_note_result(struct tiers *tiers, enum err err, const struct buf *why)
 {
     int64_t now = env_now(tiers->runtime->env);

@@ -22,15 +22,19 @@
 #include "broker/metadata/tiers.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
+#include "broker/replica/traffic.h"
 #include "storage/tier.h"
 
 enum { TIER_THREADS_MAX = 64 };
 
-enum tier_operation { TIER_COPY, TIER_FETCH, TIER_DELETE, TIER_RESUME, TIER_OPERATIONS };
-
-struct tier_counts { /* Since the start. Atomic. */
-    uint64_t requests, errors, bytes;
+struct tier_figures {
+    int64_t bytes, segments;                       /* In the store. */
+    int64_t copy_lag_bytes, copy_lag_segments;     /* Closed local segments that are not uploaded yet. */
+    int64_t delete_lag_bytes, delete_lag_segments; /* Expired, and not deleted yet. */
 };
+
+/* Adds those of a tiered partition, if this broker leads it. Its loop is paused. */
+void tier_figures_add(struct tier_figures *sum, const struct partition *partition);
 
 /* Each job in flight has a lane of its own, and so a thread. */
 struct tier_slots {

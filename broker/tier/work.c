@@ -18,6 +18,7 @@ struct task {
     enum err err;
     struct tier_upload upload;
     struct tier_retention retention;
+    struct epoch_start start_epoch; /* Found along with that. */
     struct tier_sweep sweep;
     struct tier_generations generations;
     int64_t resume_at;
@@ -59,6 +60,8 @@ void work_reset(struct tier_work *work)
     work->due_ms[TASK_ORPHANS] = now_of(work) + ORPHANS_MS;
     work->orphans_from = tier_segment_count(state) <= SMALL_LIST ? 0 : state->head.base;
     work->swept_base = 0;
+    work->swept_sequence = state->head.sequence ? state->first_sequence : 1;
+    work->swept_bytes = state->first_bytes_before;
     work->waiting_ms = INT64_MIN / 2;
 }
 
@@ -94,6 +97,21 @@ static enum err load_resume_point(struct task *task)
     return tier_get_producers(access, index, &task->resume_producers);
 }
 
+/* Retention must be able to pass a damaged index, so a failure to read it only leaves the epoch unknown. */
+static enum err load_retention(struct task *task)
+{
+    struct tier_access *access = &task->access;
+    const struct tier_retention *retention = &task->retention;
+    const struct tier_index *index;
+    enum err err = tier_plan_retention(access, &task->retention);
+    if (err || task->start_epoch.offset == retention->next.start)
+        return err;
+    task->start_epoch = (struct epoch_start){-1, retention->next.start};
+    if (retention->oldest.sequence && !access->walk.get(&access->walk, &retention->oldest, &index))
+        task->start_epoch.epoch = epochs_at(&index->epochs, retention->next.start);
+    return OK;
+}
+
 static enum err sweep_generations(struct task *task)
 {
     enum err err = OK;
@@ -110,7 +128,7 @@ static void run_task(struct job *job)
     struct task *task = container_of(job, struct task, job);
     switch (task->kind) {
     case TASK_RESUME: task->err = load_resume_point(task); break;
-    case TASK_RETENTION: task->err = tier_plan_retention(&task->access, &task->retention); break;
+    case TASK_RETENTION: task->err = load_retention(task); break;
     case TASK_UPLOAD: task->err = tier_upload(&task->access, &task->upload); break;
     default: task->err = sweep_generations(task); break;
     }
@@ -168,8 +186,11 @@ static void take_sweep(struct tier_work *work, const struct task *task)
 {
     if (task->err || task->sweep.more)
         return;
-    if (task->sweep.from == 0)
+    if (task->sweep.from == 0 && task->access.state.head.sequence) {
         work->swept_base = task->access.state.first_base;
+        work->swept_sequence = task->access.state.first_sequence;
+        work->swept_bytes = task->access.state.first_bytes_before;
+    }
     work->due_ms[task->kind] = task->kind == TASK_ORPHANS ? now_of(work) + DAY_MS : INT64_MAX;
     if (task->kind == TASK_ORPHANS && !work->backoff_ms[TASK_UPLOAD])
         work->orphans_from = INT64_MAX;
@@ -194,6 +215,7 @@ static void take_result(struct tier_work *work, struct task *task)
         take_upload(work, task);
     } else if (task->kind == TASK_RETENTION && !task->err) {
         work->oldest = task->retention.oldest;
+        work->partition->tier->start_epoch = task->start_epoch;
         work->proposed = task->retention.next;
     } else if (task->kind == TASK_EXPIRED || task->kind == TASK_ORPHANS) {
         take_sweep(work, task);
@@ -225,7 +247,7 @@ static void on_task_done(struct job *job)
     struct tier_work *work = partition && partition->tier ? partition->tier->work : NULL;
     tier_slot_return(&tiers->slots, task->slot);
     if (task->err || task->kind == TASK_UPLOAD || task->kind == TASK_RESUME || task->sweep.removed)
-        tiers_count(tiers, operations[task->kind], task->err, task->upload.next.head.size);
+        tiers_count_for(tiers, partition, operations[task->kind], task->err, task->upload.next.head.size);
     if (!task->upload.local_fault)
         tiers_note_result(tiers, task->err, &task->access.why);
     if (work && work->serial == task->serial) {
@@ -271,9 +293,13 @@ static int64_t bytes_not_uploaded(const struct partition *partition)
 static bool plan_retention(struct tier_work *work, struct task *task)
 {
     const struct partition *partition = work->partition;
-    const struct tiered *tier = partition->tier;
+    struct tiered *tier = partition->tier;
     const struct tier_state *state = &tier->state;
     struct tier_retention *retention = &task->retention;
+    int64_t start = partition_start_offset(partition);
+    if (start < partition->isr.high_watermark && epochs_at(&partition->log->epochs, start) >= 0)
+        tier->start_epoch = (struct epoch_start){epochs_at(&partition->log->epochs, start), start};
+    task->start_epoch = tier->start_epoch;
     if (tier_segment_count(state) == 0 || !replicas_are_informed(partition->replicas))
         return false;
     retention->before_ms =
@@ -281,6 +307,8 @@ static bool plan_retention(struct tier_work *work, struct task *task)
     retention->excess_bytes = tier->retention_bytes < 0
                                   ? 0
                                   : tier_size(state) + bytes_not_uploaded(partition) - tier->retention_bytes;
+    if (start == state->start && start < partition->log->start_offset && tier->start_epoch.offset != start)
+        return true;
     if (state->head.sequence == state->first_sequence)
         work->oldest = state->head;
     if (work->oldest.sequence == state->first_sequence)

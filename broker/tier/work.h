@@ -23,13 +23,14 @@ struct tier_work {
     uint64_t serial;      /* Changes with the leader epoch. */
     int32_t leader_epoch; /* That all below belongs to. */
     bool busy;
-    struct tier_state proposed;     /* Counts while its version is above the committed one. */
-    int64_t due_ms[TIER_TASKS];     /* Not before; INT64_MAX: there is no reason for it. */
-    int64_t backoff_ms[TIER_TASKS]; /* After the last failure; 0: it went well. */
-    int64_t waiting_ms;             /* Since when records wait for their upload. */
-    int64_t orphans_from;           /* Where the next TASK_ORPHANS begins. */
-    int64_t swept_base;             /* Below it all objects are deleted. */
-    struct remote_segment oldest;   /* Of the list, if its sequence says so. */
+    struct tier_state proposed;          /* Counts while its version is above the committed one. */
+    int64_t due_ms[TIER_TASKS];          /* Not before; INT64_MAX: there is no reason for it. */
+    int64_t backoff_ms[TIER_TASKS];      /* After the last failure; 0: it went well. */
+    int64_t waiting_ms;                  /* Since when records wait for their upload. */
+    int64_t orphans_from;                /* Where the next TASK_ORPHANS begins. */
+    int64_t swept_base;                  /* Below it all objects are deleted. */
+    int64_t swept_sequence, swept_bytes; /* first_sequence and first_bytes_before as of then. */
+    struct remote_segment oldest;        /* Of the list, if its sequence says so. */
     /* Of the last upload, which the next one continues: */
     struct tier_index *index;
     struct buf producers;
@@ -41,6 +42,9 @@ struct tier_place tiers_place(const struct tiers *tiers, struct uuid topic_id, i
 int tier_slot_take(struct tier_slots *slots, struct job *job); /* Sets its lane. One has to be free. */
 void tier_slot_return(struct tier_slots *slots, int slot);
 void tiers_count(struct tiers *tiers, enum tier_operation operation, enum err err, int64_t bytes);
+/* For the topic as well. On the partition's loop, or with that paused; NULL: it is gone. */
+void tiers_count_for(struct tiers *tiers, const struct partition *partition, enum tier_operation operation,
+                     enum err err, int64_t bytes);
 /* On the control loop, after each task that has used the store. */
 void tiers_note_result(struct tiers *tiers, enum err err, const struct buf *why);
 void tiers_go_soon(struct tiers *tiers);

@@ -313,3 +313,37 @@ tests:
           - exp_labels: {severity: warning, mirror: bad}
             exp_annotations:
               summary: "Mirror bad cannot copy some topics, configs, ACLs or group offsets. Run cairn mirror describe."
+
+  - name: CairnRemoteUploadFailing
+    interval: 1m
+    input_series:
+      - series: kafka_server_brokertopicmetrics_remotecopyerrors_total{job="kafka", instance="bad"}
+        values: 0+2x20
+      - series: kafka_server_brokertopicmetrics_remotecopyerrors_total{job="kafka", instance="bad", topic="t"}
+        values: 0+2x20
+      - series: kafka_server_brokertopicmetrics_remotecopyerrors_total{job="kafka", instance="once"}
+        values: 0 1+0x19
+    alert_rule_test:
+      - {alertname: CairnRemoteUploadFailing, eval_time: 10m, exp_alerts: []}
+      - alertname: CairnRemoteUploadFailing
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kafka, instance: bad}
+            exp_annotations:
+              summary: "bad cannot upload to the remote store, and keeps its segments on disk. Run cairn doctor."
+
+  - name: CairnRemoteUploadLagging
+    interval: 1m
+    input_series:
+      - series: kafka_server_brokertopicmetrics_remotecopylagbytes{job="kafka", instance="bad"}
+        values: 5368709120+0x20
+      - series: kafka_server_brokertopicmetrics_remotecopylagbytes{job="kafka", instance="good"}
+        values: 1073741824+0x20
+    alert_rule_test:
+      - {alertname: CairnRemoteUploadLagging, eval_time: 14m, exp_alerts: []}
+      - alertname: CairnRemoteUploadLagging
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kafka, instance: bad}
+            exp_annotations:
+              summary: "bad has 5GiB to upload. Check the store, the copy quota and open transactions."

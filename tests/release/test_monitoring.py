@@ -41,10 +41,11 @@ def alert_rules():
 
 @pytest.fixture(scope="module")
 def busy_cluster(tmp_path_factory):
-    """Has a topic, a consumer group, a mirror and a TLS listener, so that the metrics of each exist."""
+    """Has a topic, a consumer group, a mirror, a remote store and a TLS listener, so that the metrics of each exist."""
     certs = tmp_path_factory.mktemp("certs")
     subprocess.run([CAIRN, "certs", "dev", "--dir", certs], check=True, capture_output=True)
-    cluster = Cluster(ssl_keystore_type="PEM", ssl_keystore_location=certs / "server.pem", **PATIENT)
+    cluster = Cluster(ssl_keystore_type="PEM", ssl_keystore_location=certs / "server.pem", **PATIENT,
+                      remote_log_storage_system_enable="true", remote_log_storage_url=f"file://{tmp_path_factory.mktemp('store')}")
     source = Cluster(nodes=1)
     try:
         for node in cluster.nodes.values():

@@ -106,6 +106,13 @@ static void search_ahead(struct fetch_api *api, const struct list_offsets_reques
     }
 }
 
+/* KIP-1075: the request's own limit for searches in the remote store. */
+static bool is_overdue(const struct fetch_api *api, const struct request *request)
+{
+    const struct list_offsets_request *asked = request->body;
+    return asked->timeout_ms > 0 && env_now(api->runtime->env) - request->arrived_ms >= asked->timeout_ms;
+}
+
 static enum progress find_some(struct fetch_api *api, struct finding *finding)
 {
     const struct list_offsets_request *asked = finding->request->body;
@@ -126,7 +133,8 @@ static enum progress find_some(struct fetch_api *api, struct finding *finding)
                 return FOUND_SOME;
             times += by_time;
             struct partition *searched = by_time ? in_hand(api, finding) : NULL;
-            if (searched && searched->tier && tiered_search_waits(searched, want->timestamp)) {
+            if (searched && searched->tier && !is_overdue(api, finding->request) &&
+                tiered_search_waits(searched, want->timestamp)) {
                 search_ahead(api, topic, finding->partition + 1);
                 return FOUND_COLD;
             }

@@ -1,0 +1,98 @@
+/*
+ * metrics_tiers.c - Kafka's metrics of tiered storage; see admin.h.
+ *
+ * Only tiered topics have series of their own. The series without a topic is the broker's total.
+ */
+#include "broker/http/admin.h"
+#include "broker/replica/ownership.h"
+#include "broker/telemetry/exposition.h"
+
+struct values {
+    struct tier_counts counts[TIER_OPERATIONS];
+    struct tier_figures figures;
+};
+
+#define NAME(name) "kafka_server_brokertopicmetrics_" name
+#define COUNTER(name, field) NAME(name "_total"), "counter", offsetof(struct values, counts field)
+#define GAUGE(name, field) NAME(name), "gauge", offsetof(struct values, figures.field)
+
+static const struct metric {
+    const char *name, *type;
+    size_t place; /* In struct values. */
+    const char *help;
+} metrics[] = {
+    {COUNTER("remotecopybytes", [TIER_COPY].bytes), "Bytes of batches uploaded to the remote store"},
+    {COUNTER("remotecopyrequests", [TIER_COPY].requests), "Uploads of a remote segment"},
+    {COUNTER("remotecopyerrors", [TIER_COPY].errors), "Failed uploads of a remote segment"},
+    {COUNTER("remotefetchbytes", [TIER_FETCH].bytes), "Bytes of batches downloaded for consumers"},
+    {COUNTER("remotefetchrequests", [TIER_FETCH].requests),
+     "Downloads for consumers, and searches by timestamp"},
+    {COUNTER("remotefetcherrors", [TIER_FETCH].errors), "Failed downloads and searches by timestamp"},
+    {COUNTER("remotedeleterequests", [TIER_DELETE].requests), "Deletions of up to 1000 remote objects"},
+    {COUNTER("remotedeleteerrors", [TIER_DELETE].errors),
+     "Failures to find or delete expired objects and orphans"},
+    {COUNTER("buildremotelogauxstaterequests", [TIER_RESUME].requests),
+     "Downloads of a replica's leader epochs and producer state"},
+    {COUNTER("buildremotelogauxstateerrors", [TIER_RESUME].errors),
+     "Failed downloads of leader epochs and producer state"},
+    {GAUGE("remotecopylagbytes", copy_lag_bytes), "Bytes in closed segments that are not uploaded yet"},
+    {GAUGE("remotecopylagsegments", copy_lag_segments), "Closed segments that are not uploaded yet"},
+    {GAUGE("remotedeletelagbytes", delete_lag_bytes),
+     "Bytes in expired remote segments that are not deleted yet"},
+    {GAUGE("remotedeletelagsegments", delete_lag_segments),
+     "Expired remote segments that are not deleted yet"},
+    {GAUGE("remotelogsizebytes", bytes),
+     "Size of the remote segments of the partitions that this broker leads"},
+    {GAUGE("remotelogmetadatacount", segments), "Remote segments of the partitions that this broker leads"},
+};
+
+static void put(const struct metric *metric, const struct values *values, const struct buf *labels,
+                struct buf *out)
+{
+    int64_t value;
+    memcpy(&value, (const char *)values + metric->place, sizeof value);
+    metric_put(out, metric->name, labels, value);
+}
+
+static void collect(const struct admin *admin, struct arena *arena, struct map *topics, struct values *total)
+{
+    const struct partition *partition;
+    replicas_pause_all(admin->replicas);
+    memcpy(total->counts, admin->tiers->counts, sizeof total->counts);
+    for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);) {
+        if (!partition->tier)
+            continue;
+        struct values *values = map_get_str(topics, str_of(partition->topic));
+        if (!values) {
+            values = arena_zalloc(arena, sizeof *values);
+            memcpy(values->counts, partition->traffic->remote, sizeof values->counts);
+            map_put_str(topics, str_of(partition->topic), values);
+        }
+        tier_figures_add(&values->figures, partition);
+        tier_figures_add(&total->figures, partition);
+    }
+}
+
+void metrics_of_tiers(const struct admin *admin, struct buf *out)
+{
+    struct arena arena = {0};
+    struct map topics = {0};
+    struct buf labels = {0};
+    struct values total = {0};
+    const struct values *values;
+    struct str topic;
+    if (!admin->tiers->store)
+        return;
+    collect(admin, &arena, &topics, &total);
+    for (size_t i = 0; i < countof(metrics); i++) {
+        metric_begin(out, metrics[i].name, metrics[i].type, metrics[i].help);
+        for (size_t at = 0; map_next_key(&topics, &at, &topic, &values); labels.size = 0) {
+            label_put(&labels, "topic", topic);
+            put(&metrics[i], values, &labels, out);
+        }
+        put(&metrics[i], &total, &labels, out);
+    }
+    buf_free(&labels);
+    map_free(&topics);
+    arena_free(&arena);
+}

@@ -1,0 +1,51 @@
+/* figures.c - what the metrics report of tiered storage; see tiers.h. */
+#include "broker/tier/work.h"
+
+static void add_request(struct tier_counts *counts, enum err err, int64_t bytes)
+{
+    traffic_count(&counts->requests, 1);
+    traffic_count(err ? &counts->errors : &counts->bytes, err ? 1 : (uint64_t)bytes);
+}
+
+void tiers_count(struct tiers *tiers, enum tier_operation operation, enum err err, int64_t bytes)
+{
+    add_request(&tiers->counts[operation], err, bytes);
+}
+
+void tiers_count_for(struct tiers *tiers, const struct partition *partition, enum tier_operation operation,
+                     enum err err, int64_t bytes)
+{
+    tiers_count(tiers, operation, err, bytes);
+    if (partition)
+        add_request(&partition->traffic->remote[operation], err, bytes);
+}
+
+/* A segment that is partly uploaded counts by its share of offsets, so that no index has to be read. */
+static void add_copy_lag(struct tier_figures *sum, const struct partition *partition)
+{
+    const struct plog *log = partition->log;
+    int64_t from = partition->tier->state.head.end;
+    from = from > log->start_offset ? from : log->start_offset;
+    for (size_t next = log->segments.count - 1; next > 0 && log->segments.items[next]->base > from; next--) {
+        const struct segment *segment = log->segments.items[next - 1];
+        int64_t end = log->segments.items[next]->base;
+        double share = from > segment->base ? (double)(end - from) / (double)(end - segment->base) : 1;
+        sum->copy_lag_bytes += (int64_t)((double)segment->size * share);
+        sum->copy_lag_segments++;
+    }
+}
+
+void tier_figures_add(struct tier_figures *sum, const struct partition *partition)
+{
+    const struct tiered *tier = partition->tier;
+    if (partition->role != PARTITION_LEADER || !partition->log)
+        return;
+    if (tier->copies)
+        add_copy_lag(sum, partition);
+    if (tier->state.head.sequence == 0)
+        return;
+    sum->bytes += tier_size(&tier->state);
+    sum->segments += tier_segment_count(&tier->state);
+    sum->delete_lag_bytes += tier->state.first_bytes_before - tier->work->swept_bytes;
+    sum->delete_lag_segments += tier->state.first_sequence - tier->work->swept_sequence;
+}
