@@ -15,7 +15,8 @@ def alterable_in_vain():
 def test_settings_without_effect_are_altered_where_kafka_allows_it_and_named(clusters):
     cluster = clusters(nodes=1, **PATIENT)
     node, values = cluster.nodes[1], alterable_in_vain()
-    assert {"background.threads", "metric.reporters", "remote.log.reader.threads"} < set(values)
+    assert {"background.threads", "metric.reporters", "remote.fetch.max.wait.ms"} < set(values)
+    assert not {"remote.log.reader.threads", "log.local.retention.ms"} & set(values)
 
     def listed(owner):
         return {row["name"]: row["value"] for row in cluster.ask("config", "list", *owner) if row["name"] in values}
