@@ -5,6 +5,8 @@
  * of leaders and of the coordinator. Writing one twice does no harm.
  */
 #include "broker/coordinator/partition_key.h"
+#include "broker/metadata/mirrors.h"
+#include "broker/metadata/tiers.h"
 #include "broker/txn/txn.h"
 #include "common/bugs.h"
 #include "messages.h"
@@ -130,6 +132,8 @@ static void send_to(struct txn *txn, int32_t broker, const struct image *image)
     marker->transaction_result = txn->state == TXN_PREPARE_COMMIT;
     marker->coordinator_epoch = txn->txns->shard->leader_epoch;
     marker->transaction_version = txn->raised ? 2 : 1;
+    if (image_feature(image, CAIRN_FEATURE) >= CAIRN_TIERS)
+        marker->decision_timestamp = txn->update_ms;
     wire_array(&arena, &marker->topics, write_txn_markers_request_topic, (int32_t)txn->partitions.count);
     marker->topics.count = 0;
     for (size_t at = 0; map_next(&txn->partitions, &at, &partition);) {
