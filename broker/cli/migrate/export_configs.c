@@ -108,7 +108,7 @@ static const char *key_fault(const char *key)
     for (size_t i = 0; i < countof(not_in_kafka); i++)
         if (strcmp(key, not_in_kafka[i]) == 0)
             return "Kafka 4.3 has no such config";
-    /* Remote storage is off, as Cairn does not start with it. Kafka would check these all the same. */
+    /* No topic is tiered, or the export is refused. Kafka would check these all the same. */
     if (strncmp(key, "remote.", 7) == 0 && broker_option(str_of(key)))
         return "it has no effect without tiered storage";
     return NULL;

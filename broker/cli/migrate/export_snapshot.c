@@ -285,6 +285,13 @@ static void put_config(struct writer *writer, const struct meta_record *from, co
         name.size > 0 ? arena_printf(&writer->arena, "%s %.*s", kind, STR_ARG(name)).data : "all brokers";
     if (from->config.type == RESOURCE_BROKER && str_is(key, "cordoned.log.dirs") && !str_is(value, "*"))
         fault = "it names Cairn's directories";
+    if (from->config.type == RESOURCE_TOPIC && str_is(key, "remote.storage.enable") &&
+        str_is_any_case(value, "true"))
+        findings_refuse(
+            writer->findings,
+            "%s uses tiered storage (remote.storage.enable=true), and Kafka cannot read Cairn's remote "
+            "segments. Copy the topic with MirrorMaker, then delete it or disable its tiered storage",
+            whose);
     if (fault) {
         findings_differ(writer->findings, "config %s of %s is left out: %s", key_text, whose, fault);
         return;
@@ -360,6 +367,9 @@ static void put_resource(struct writer *writer, const struct meta_record *record
     case RESOURCE_CONTROLLER:
     case RESOURCE_UNREGISTERED:
     case RESOURCE_SCRAM_DELETED:
+    case RESOURCE_TIER: /* Its topic is refused by name. */
+    case RESOURCE_TIER_CLUSTER:
+    case RESOURCE_TIER_DELETED:
     case RESOURCE_CLIENT: return;
     }
     findings_refuse(
