@@ -127,6 +127,10 @@ const struct command commands[] = {
      "[--override KEY=VALUE]...",
      "Import a stopped Apache Kafka node, whose server.properties is FILE, into NEW_DIR; Kafka's files stay\n"
      "      unchanged; in a cluster, first run it on each controller with --plan and without --to"},
+    {"restore", cli_restore,
+     "FILE [--dry-run] [--from GENERATION] [--brokers IDS] [--new] [--override KEY=VALUE]...",
+     "Rebuild a lost cluster from its remote store; run it on each node, whose server.properties is FILE,\n"
+     "      while its directories are empty"},
     {"export", cli_export,
      "FILE [--to NEW_DIR] [--dry-run] [--plan DIR] [--log-dir OLD=NEW]... [--lost-controller ID]... "
      "[--override KEY=VALUE]...",
@@ -155,6 +159,7 @@ static const struct {
      "it does not connect to a cluster; use --host to give the brokers' host names"},
     {"import", "--bootstrap-server --command-config",
      "it reads the files of a stopped node; use `cairn mirror` for a running cluster"},
+    {"restore", "--bootstrap-server --command-config", "it reads the remote store that FILE names"},
     {"export", "--bootstrap-server --command-config", "it reads the files of a stopped node"},
     {"completion", "-o", "it prints a script"},
     {"version", "--bootstrap-server --command-config", "it prints the version of this binary"},

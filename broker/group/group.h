@@ -40,6 +40,7 @@ struct group_offset {
     int32_t partition;
     int64_t offset;
     int32_t leader_epoch; /* -1: not told. */
+    bool transactional;   /* A transaction has written it. */
     bool pending;         /* Its transaction is open. */
     char *metadata;
     int64_t commit_ms, expire_ms; /* Since 1970; the latter -1: by offsets.retention.minutes. */

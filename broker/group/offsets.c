@@ -91,7 +91,7 @@ static void keep_for_txn(struct groups *groups, int64_t producer_id, struct str 
         map_put_str(&txn->groups, group, offsets);
         coordinators_of(groups)->lasting_bytes[LASTING_PENDING] += group.size;
     }
-    offset->pending = true;
+    offset->pending = offset->transactional = true;
     keep(groups, offsets, offset);
 }
 

@@ -6,6 +6,7 @@
 #include "broker/cluster/identity.h"
 #include "broker/cluster/kafka_metadata.h"
 #include "broker/cluster/limits.h"
+#include "broker/cluster/restored.h"
 #include "broker/cluster/scram_fallback.h"
 #include "broker/group/group.h"
 #include "broker/http/admin.h"
@@ -85,8 +86,10 @@ static void on_record(void *node, const struct meta_record *record)
     node_apply(node, record);
 }
 
-static void on_snapshot(void *node, struct image *image)
+static void on_snapshot(void *owner, struct image *image)
 {
+    struct node *node = owner;
+    restored_review(&node->log_dirs, image);
     node_adopt(node, image);
 }
 
@@ -148,7 +151,8 @@ static void wire_components(struct node *node)
                                  .view = view,
                                  .loops = &node->loops,
                                  .replicas = &node->replicas,
-                                 .quorum = &node->quorum};
+                                 .quorum = &node->quorum,
+                                 .coordinators = &node->coordinators};
     node->registration = (struct registration){.runtime = runtime,
                                                .view = view,
                                                .log_dirs = &node->log_dirs,
@@ -283,6 +287,8 @@ enum err node_create(struct env *env, const struct config *config, struct node *
     err = check_config(node, why);
     if (!err)
         err = dirs_open(&node->log_dirs, why);
+    if (!err)
+        err = restored_open(&node->log_dirs, why);
     if (!err)
         err = node_check_dirs(&node->log_dirs, why);
     if (!err) {

@@ -89,7 +89,8 @@ static void on_soon(struct timer *timer)
 static void arm_pass(struct tiers *tiers)
 {
     int64_t ms = config_int(tiers->runtime->config, "remote.log.manager.task.interval.ms");
-    int64_t upload_ms = broker_setting_int(&tiers->view->settings, "remote.log.upload.interval.ms") / 4;
+    int64_t upload_ms =
+        broker_setting_int(&tiers->view->settings, "remote.log.upload.interval.ms") / TIER_PASSES;
     ms = ms < upload_ms ? ms : upload_ms;
     ms = ms < PASS_MS_MAX ? ms : PASS_MS_MAX;
     if (!timer_is_set(&tiers->pass) && !tiers->runtime->closing)
@@ -133,6 +134,8 @@ static void on_change(void *owner, struct partition *partition)
     }
     if (work->leader_epoch != partition->state.leader_epoch || !work->serial)
         work_reset(work);
+    if (!work->coverage.samples.count)
+        checkpoints_sample(work);
     work_make_due(work);
     tiers_go_soon(tiers);
     arm_pass(tiers);
@@ -230,6 +233,8 @@ void tiers_on_record(struct tiers *tiers, const struct meta_record *record)
     char key[TIER_INDEX_KEY];
     if (record->type == META_CONFIG && record->config.type == RESOURCE_TIER_DELETED)
         arm_pass(tiers);
+    if (record->type == META_CONFIG && record->config.type == RESOURCE_TIER_CLUSTER)
+        checkpoints_refresh(tiers);
     if (record->type != META_CONFIG || record->config.type != RESOURCE_TIER)
         return;
     text_join(key, sizeof key, record->config.key, "");
@@ -243,6 +248,7 @@ void tiers_refresh(struct tiers *tiers)
 {
     tiers_configure(tiers);
     probe_begin(tiers);
+    checkpoints_refresh(tiers);
     if (has_deletions(tiers))
         arm_pass(tiers);
 }
@@ -255,6 +261,7 @@ void tiers_free(struct tiers *tiers)
             cache_free(tiers->caches[number]);
     searches_review(tiers, true);
     deletions_free(tiers);
+    checkpoints_free(tiers);
     timer_cancel(&tiers->runtime->timers, &tiers->pass);
     timer_cancel(&tiers->runtime->timers, &tiers->soon);
     timer_cancel(&tiers->runtime->timers, &tiers->probe.timer);
@@ -266,6 +273,7 @@ void tiers_free(struct tiers *tiers)
 void tiers_check(const struct tiers *tiers)
 {
     verify(tiers->slots.count >= 0 && tiers->downloads >= 0 && tiers->memory->bytes >= 0);
+    checkpoints_check(tiers);
     list_each(&tiers->all, link) {
         const struct tier_work *work = container_of(link, struct tier_work, in_all);
         const struct partition *partition = work->partition;

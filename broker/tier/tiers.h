@@ -7,6 +7,7 @@
  *     cache.c     downloads for consumers, on the partition's loop
  *     probe.c     the check of the store for /readyz and `cairn doctor`
  *     search.c    ListOffsets by time
+ *     checkpoints.h  what `cairn restore` needs besides the segments
  *
  * ORDER. Upload, commit in the metadata, and only then delete locally. Retention commits the new start, and
  * only then deletes objects. Every call to the store is a job on a thread of its own, so a store that hangs
@@ -23,6 +24,7 @@
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
 #include "broker/replica/traffic.h"
+#include "broker/tier/checkpoints.h"
 #include "storage/tier.h"
 
 enum { TIER_THREADS_MAX = 64 };
@@ -51,6 +53,7 @@ struct tier_probe {
     int64_t error_ms; /* ...and when that number changed. */
 };
 
+struct coordinators;
 struct quorum;
 struct tier_cache;
 
@@ -60,6 +63,7 @@ struct tiers {
     struct loops *loops;
     struct replicas *replicas;
     struct quorum *quorum;
+    struct coordinators *coordinators;
 
     struct tier_hooks hooks;
     struct store *store; /* NULL: this node has none. */
@@ -81,6 +85,7 @@ struct tiers {
     struct map deletions; /* Topic id -> struct tier_deletion */
     bool is_deleting;
 
+    struct checkpoints checkpoints;
     struct list searches;
     struct tier_slots search_slots;
 
@@ -93,7 +98,7 @@ struct tiers {
     struct tier_memory *memory; /* Outlives this while a response holds a chunk. */
 };
 
-void tiers_init(struct tiers *tiers);      /* The five pointers are set. Before there are partitions. */
+void tiers_init(struct tiers *tiers);      /* The six pointers are set. Before there are partitions. */
 void tiers_configure(struct tiers *tiers); /* Broker configs may have changed. All loops are paused. */
 void tiers_on_record(struct tiers *tiers, const struct meta_record *record);
 void tiers_refresh(struct tiers *tiers); /* Any of the metadata may have changed. */

@@ -62,6 +62,7 @@ void work_reset(struct tier_work *work)
     work->swept_base = 0;
     work->swept_sequence = state->head.sequence ? state->first_sequence : 1;
     work->swept_bytes = state->first_bytes_before;
+    vec_free(&work->coverage.samples);
     work->waiting_ms = INT64_MIN / 2;
 }
 
@@ -337,6 +338,7 @@ static bool is_upload_due(struct tier_work *work, int64_t base, int64_t limit)
     }
     if (local_ms >= 0 && local_ms < wait_ms) /* Or it would stay here for longer than that. */
         wait_ms = local_ms > UPLOAD_MS_MIN || wait_ms < UPLOAD_MS_MIN ? local_ms : UPLOAD_MS_MIN;
+    wait_ms -= wait_ms / TIER_PASSES; /* The next pass would be too late. */
     return (next < log->segments.count && log->segments.items[next]->base <= limit) ||
            now_of(work) - work->waiting_ms >= wait_ms;
 }

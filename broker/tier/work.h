@@ -14,6 +14,7 @@
 #include "broker/tier/tiers.h"
 #include "messages.h"
 
+enum { TIER_PASSES = 8 }; /* At least, in one remote.log.upload.interval.ms. */
 enum tier_task { TASK_RESUME, TASK_RETENTION, TASK_EXPIRED, TASK_ORPHANS, TASK_UPLOAD, TIER_TASKS };
 
 struct tier_work {
@@ -31,6 +32,7 @@ struct tier_work {
     int64_t swept_base;                  /* Below it all objects are deleted. */
     int64_t swept_sequence, swept_bytes; /* first_sequence and first_bytes_before as of then. */
     struct remote_segment oldest;        /* Of the list, if its sequence says so. */
+    struct coverage coverage;
     /* Of the last upload, which the next one continues: */
     struct tier_index *index;
     struct buf producers;

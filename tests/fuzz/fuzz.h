@@ -59,6 +59,9 @@ void fuzz_json(const uint8_t *data, size_t size);
 void fuzz_import(const uint8_t *data, size_t size);
 /* keystore.c */
 void fuzz_keystore(const uint8_t *data, size_t size);
+/* checkpoint.c */
+void fuzz_checkpoint(const uint8_t *data, size_t size);
+
 /* export.c */
 void fuzz_export(const uint8_t *data, size_t size);
 /* verify_compare.c */

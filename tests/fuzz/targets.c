@@ -27,9 +27,9 @@ const struct fuzz_target fuzz_targets[] = {
     {"follow", fuzz_follow},           /* Records as a leader sends them. */
     {"verify_compare", fuzz_verify_compare}, /* Batches of a mirror and of its source. */
     {"raft", fuzz_raft},                     /* What members of the quorum tell each other, in any order. */
-    {"node", fuzz_node},               /* Requests of all kinds to a living node, one after the other. */
-    {"answers", fuzz_answers},         /* A broker whose controller and colleagues say anything. */
-    {"mirror", fuzz_mirror},           /* A mirror whose source cluster says anything. */
+    {"node", fuzz_node},       /* Requests of all kinds to a living node, one after the other. */
+    {"answers", fuzz_answers}, /* A broker whose controller and colleagues say anything. */
+    {"mirror", fuzz_mirror},   /* A mirror whose source cluster says anything. */
     {"mirror_settings", fuzz_mirror_settings},
     {"startup", fuzz_startup},         /* What a node finds of the cluster's metadata when it starts. */
     {"export", fuzz_export},           /* The same, for `cairn export`. */
@@ -39,6 +39,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"keystore", fuzz_keystore},       /* JKS and PEM stores. */
     {"acl", fuzz_acl},                 /* Bindings: names, prefixes, hosts and nets. */
     {"import", fuzz_import},           /* Apache Kafka's metadata log; plan files. */
+    {"checkpoint", fuzz_checkpoint},   /* Checkpoints in the remote store. */
     {"dump", fuzz_dump},               /* Any file of a partition, for kafka-dump-log. */
     {"json", fuzz_json},               /* Files for Kafka's commands. */
 };

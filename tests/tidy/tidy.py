@@ -60,7 +60,7 @@ MAY_SEE = {
     "broker/quorum": QUORUM,
     "broker/replication": QUORUM,
     "broker/lifecycle": QUORUM,
-    "broker/tier": QUORUM,
+    "broker/tier": QUORUM | broker("coordinator", "group"),
     "broker/mirror": QUORUM | broker("coordinator"),
     "broker/http": PARTS,
     "broker/api/common": PARTS,
@@ -71,7 +71,7 @@ MAY_SEE = {
     "broker/client": CLIENT,
     "broker/cli": CLI,
     "broker/cli/kafka": CLI,
-    "broker/cli/migrate": CLI | broker("quorum", "quota"),
+    "broker/cli/migrate": CLI | broker("quorum", "quota", "tier"),
     "broker": broker("cli", "cli/kafka", "client", "server"),
 }
 FREE = ("tests/", "protocol/gen/")           # Tests see everything; the schema compiler runs at build time.

@@ -22,6 +22,7 @@
 #include "broker/cli/migrate/import_plan.h"
 #include "common/providers.h"
 
+#include <stdio.h>
 #include <sys/stat.h>
 
 /* Longer ones would not leave room for the names of partitions and segments. */
@@ -104,6 +105,7 @@ void import_config_convert(struct import *import);            /* Makes and check
 /* ---- import_source.c ---- */
 
 bool import_source_open(struct import *import); /* false: nothing else can be checked. */
+bool import_source_check_lock(struct import *import, const struct import_dir *dir); /* No process has it. */
 void import_source_survey(struct import *import);
 bool import_source_is_unchanged(struct import *import); /* Since the survey. */
 
@@ -111,6 +113,7 @@ bool import_source_is_unchanged(struct import *import); /* Since the survey. */
 
 void import_choice_read_kafka(struct import *import, const char *dir, struct findings *findings,
                               struct import_plan *own);
+struct voters_record *import_choice_static_voters(struct import *import); /* controller.quorum.voters */
 void import_choice_make(struct import *import); /* Sets `plan`. Without --to it is this node's own. */
 bool import_choice_save(struct import *import); /* Writes the plan file. */
 
@@ -157,5 +160,8 @@ bool import_remove_entries(struct import *import, const char *dir,
 /* ---- import_report.c ---- */
 
 void import_report(const struct import *import);
+struct table;
+void import_report_put_list(struct table *table, const finding_list *list);
+void import_report_print_list(FILE *to, const char *prefix, const finding_list *list);
 
 #endif

@@ -39,7 +39,7 @@ static void put_own_listener_first(const struct import *import, struct voters_re
 }
 
 /* A static quorum records no directory ids. Cairn's first leader adds each voter's when it connects. */
-static struct voters_record *static_voters(struct import *import)
+struct voters_record *import_choice_static_voters(struct import *import)
 {
     struct arena *arena = &import->arena;
     struct voters_record *voters = wire_new(arena, voters_record);
@@ -69,7 +69,7 @@ static const struct voters_record *voters_of(struct import *import, const struct
     struct cursor in = cursor_of(metadata->voters.data, metadata->voters.size);
     void *voters;
     if (metadata->voters.size == 0 || wire_decode(&voters_record_message, 0, &in, &import->arena, &voters))
-        return static_voters(import);
+        return import_choice_static_voters(import);
     put_own_listener_first(import, voters);
     return voters;
 }

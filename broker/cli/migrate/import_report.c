@@ -29,7 +29,7 @@ static const char *config_written(const struct import *import, struct arena *are
     return written ? arena_printf(arena, "%s/server.properties", import->new_dir).data : NULL;
 }
 
-static void put_list(struct table *table, const finding_list *list)
+void import_report_put_list(struct table *table, const finding_list *list)
 {
     struct buf json = {0};
     buf_put_u8(&json, '[');
@@ -65,12 +65,12 @@ static void print_json(const struct import *import, const finding_list *differen
         table_int(&table, numbers[i]);
     table_text(&table, str_of(config));
     table_text(&table, str_of(import->plan_file));
-    put_list(&table, differences);
-    put_list(&table, &import->findings.refusals);
+    import_report_put_list(&table, differences);
+    import_report_put_list(&table, &import->findings.refusals);
     table_print(&table);
 }
 
-static void print_list(FILE *to, const char *prefix, const finding_list *list)
+void import_report_print_list(FILE *to, const char *prefix, const finding_list *list)
 {
     for (size_t i = 0; i < list->count && i < PRINTED_MAX; i++)
         fprintf(to, "%s%s\n", prefix, list->items[i]);
@@ -98,7 +98,7 @@ static void print_carried(const struct import *import, const finding_list *diffe
         printf("  Directory    %s -> %s\n", import->dirs.items[i].source, import->dirs.items[i].target);
     printf(differences->count ? "Differences from %s:\n" : "No differences from %s were found.\n",
            import->direction->source);
-    print_list(stdout, "  - ", differences);
+    import_report_print_list(stdout, "  - ", differences);
 }
 
 static void print_next_step(const struct import *import, const char *config)
@@ -152,7 +152,7 @@ void import_report(const struct import *import)
             print_next_step(import, config);
     }
     fflush(stdout);
-    print_list(stderr, "cairn: ", &import->findings.refusals);
+    import_report_print_list(stderr, "cairn: ", &import->findings.refusals);
     vec_free(&differences);
     arena_free(&arena);
 }

@@ -56,7 +56,7 @@ static bool list_dirs(struct import *import)
 }
 
 /* The descriptor stays open: a Kafka that starts during the import cannot get its lock. */
-static bool check_lock(struct import *import, const struct import_dir *dir)
+bool import_source_check_lock(struct import *import, const struct import_dir *dir)
 {
     const char *path = arena_printf(&import->arena, "%s/.lock", dir->source).data;
     struct flock whole = {.l_type = F_RDLCK, .l_whence = SEEK_SET};
@@ -143,7 +143,7 @@ bool import_source_open(struct import *import)
 {
     bool good = list_dirs(import), stopped = true;
     for (size_t i = 0; good && i < import->dirs.count; i++) {
-        stopped = stopped && check_lock(import, &import->dirs.items[i]);
+        stopped = stopped && import_source_check_lock(import, &import->dirs.items[i]);
         good = read_identity(import, &import->dirs.items[i]);
     }
     return good && (stopped || import->dry_run); /* A dry run lists the rest while Kafka still serves. */
@@ -257,7 +257,7 @@ bool import_source_is_unchanged(struct import *import)
     for (size_t i = 0; i < import->dirs.count; i++) {
         struct import_dir again = import->dirs.items[i];
         again.fingerprint = 0;
-        if (!check_lock(import, &again) || !import_walk(import, &again, add_fingerprint))
+        if (!import_source_check_lock(import, &again) || !import_walk(import, &again, add_fingerprint))
             return false;
         if (again.fingerprint != import->dirs.items[i].fingerprint) {
             findings_refuse(&import->findings,

@@ -1,0 +1,114 @@
+/*
+ * restore.h - `cairn restore`: one node of a lost cluster is rebuilt from the remote store.
+ *
+ *   restore.c          the command: the node's configs, then the plan, then writes, then the report
+ *   restore_source.c   the clusters in the store, and their checkpoints (broker/tier/checkpoint.h)
+ *   restore_cut.c      the cut, each partition's segments, and the group offsets
+ *   restore_image.c    the new cluster's metadata
+ *   restore_plan.c     the plan's format, and how all nodes come to use the same one
+ *   restore_target.c   the node's directories
+ *   restore_report.c   text and JSON
+ *
+ * THE PLAN. The first node decides everything and puts it into the store. The others only read that, so the
+ * result does not depend on when they run. Directory ids derive from the plan's generation, and a node stops
+ * if it meets metadata of another one (cluster/restored.h).
+ *
+ * INVARIANTS. No object of the source is changed or deleted. Nothing is written while there is a refusal.
+ *
+ * A function that returns false has added a refusal to `node.findings`.
+ */
+#ifndef BROKER_CLI_MIGRATE_RESTORE_H
+#define BROKER_CLI_MIGRATE_RESTORE_H
+
+#include "broker/cli/migrate/import.h"
+#include "broker/metadata/kraft_records.h"
+#include "broker/metadata/tiers.h"
+#include "broker/tier/checkpoint.h"
+#include "storage/tier_cut.h"
+
+#define TIER_KEY_RESTORED "restored.ms" /* Of RESOURCE_TIER_CLUSTER: when its plan was made. */
+#define OFFSETS_TOPIC "__consumer_offsets"
+
+struct loaded_checkpoint {
+    struct checkpoint_name name;
+    struct buf bytes;
+    struct tier_checkpoint content; /* Its stamp has been advanced by the renewals. */
+};
+
+struct restore_source {             /* One generation of one cluster. */
+    char cluster[TIER_CLUSTER_MAX]; /* As keys spell it. */
+    uint64_t generation;
+    VEC(struct loaded_checkpoint) checkpoints; /* The intact ones. */
+    const struct tier_checkpoint *metadata;    /* The newest of them; NULL: there is none. */
+    VEC(int32_t) writers;                      /* Brokers that have written any object there. */
+    int64_t newest_ms;
+    struct findings findings; /* Damaged objects, as differences. */
+};
+
+struct restore_plan {
+    uint64_t generation, source_generation;
+    int64_t made_ms, cut_ms;
+    int32_t leader_epoch;          /* Of the abort markers that are appended; partitions begin above it. */
+    struct import_plan metadata;   /* With what differs from the source. */
+    struct tier_checkpoint locals; /* What goes into local logs: the tails, and the group offsets. */
+    struct buf bytes;              /* All of it, encoded. */
+};
+
+struct restore {
+    struct import node; /* Its configs, directories and findings. */
+    struct store *store;
+    int64_t now_ms;
+    struct voters_record *voters;
+    VEC(int32_t) brokers;     /* Of --brokers. */
+    char plans[64];           /* The prefix of the plans for these voters. */
+    int64_t round;            /* Of the plan, among those; 0: there is none. */
+    bool joined;              /* Another run has made the plan. */
+    struct restore_plan plan; /* metadata.image NULL: there is none. */
+    int64_t tail_count, tail_bytes, aborted;
+};
+
+/* A plan in the making. */
+struct restore_draft {
+    const struct restore_source *source;
+    struct image *image; /* Becomes the new cluster's. */
+    struct findings findings;
+    struct restore_plan plan;
+};
+
+/* ---- restore.c ---- */
+/* Adds a refusal for an error of the store, and returns false. Empties `why`. */
+bool restore_store_failed(struct restore *restore, enum err err, struct buf *why);
+bool restore_voters_are_stopped(struct restore *restore);
+
+/* ---- restore_source.c ---- */
+bool restore_source_load(struct restore *restore, struct restore_source *source); /* Its name is set. */
+bool restore_source_choose(struct restore *restore, struct restore_source *source);
+/* Do cluster.id and --from allow it? */
+bool restore_source_is_wanted(const struct restore *restore, const char *cluster_id, uint64_t generation);
+void restore_source_free(struct restore_source *source);
+
+/* ---- restore_cut.c ---- */
+bool restore_is_tiered(const struct image *image, const struct topic *topic);
+bool restore_cut_make(struct restore *restore, struct restore_draft *draft); /* Sets cut_ms and `locals`. */
+
+/* ---- restore_image.c ---- */
+void restore_image_set(struct image *image, int32_t type, const char *name, const char *key,
+                       const char *value);
+bool restore_image_make(struct restore *restore, struct restore_draft *draft); /* After the cut. */
+struct uuid restore_directory_id(uint64_t generation, int32_t node_id, const char *role);
+
+/* ---- restore_plan.c ---- */
+bool restore_plan_get(struct restore *restore);       /* Finds or makes `plan`. */
+bool restore_plan_mark_used(struct restore *restore); /* By this node. */
+void restore_plan_free(struct restore_plan *plan);
+
+/* ---- restore_target.c ---- */
+bool restore_target_check(struct restore *restore);
+bool restore_target_write(struct restore *restore);
+
+/* ---- restore_report.c ---- */
+enum { TIME_TEXT = 32 };
+const char *restore_time_print(int64_t ms, char text[TIME_TEXT]);
+void restore_report(const struct restore *restore);
+
+#endif

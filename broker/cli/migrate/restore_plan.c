@@ -1,0 +1,326 @@
+/*
+ * restore_plan.c - the plan's format, and how all nodes come to use the same one; see restore.h.
+ *
+ *     restores/VOTERS/ROUND.claim-NODE   the node is about to write the plan
+ *     restores/VOTERS/ROUND.plan
+ *     restores/VOTERS/ROUND.used-NODE    the node's directories were made from it
+ *
+ * VOTERS is a hash of controller.quorum.voters, and ROUND counts the restores onto them.
+ *
+ * ONE PLAN A ROUND, without conditional writes: a node writes its claim, lists, and writes the plan only if
+ * there is no other claim. Of two nodes at least one sees the other's; it withdraws its own and tries again.
+ */
+#define _GNU_SOURCE
+#include "broker/cli/migrate/restore.h"
+#include "common/crc32c.h"
+#include "common/cursor.h"
+#include "common/siphash.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+enum { PLAN_MAGIC = 0x43524e50 /* "CRNP" */, PLAN_VERSION = 1, CRC_BYTES = 4 };
+enum { CLAIM_TRIES = 40, CLAIM_PAUSE_MS = 500, STALE_MS = 3600000 };
+
+static uint64_t random_number(void)
+{
+    uint64_t number;
+    verify(getrandom(&number, sizeof number, 0) == (ssize_t)sizeof number);
+    return number;
+}
+
+/* ---- the format ---- */
+
+void restore_plan_free(struct restore_plan *plan)
+{
+    import_plan_free(&plan->metadata);
+    checkpoint_free(&plan->locals);
+    buf_free(&plan->bytes);
+    *plan = (struct restore_plan){0};
+}
+
+static void encode(const struct restore_plan *plan, struct buf *out)
+{
+    struct buf locals = {0};
+    checkpoint_encode(&plan->locals, &locals);
+    buf_put_u32(out, PLAN_MAGIC);
+    buf_put_u16(out, PLAN_VERSION);
+    buf_put_u64(out, plan->generation);
+    buf_put_u64(out, plan->source_generation);
+    buf_put_u64(out, (uint64_t)plan->made_ms);
+    buf_put_u64(out, (uint64_t)plan->cut_ms);
+    buf_put_u32(out, (uint32_t)plan->leader_epoch);
+    buf_put_u32(out, (uint32_t)locals.size);
+    buf_put(out, locals.data, locals.size);
+    import_plan_encode(&plan->metadata, out);
+    buf_put_u32(out, crc32c(0, out->data, out->size));
+    buf_free(&locals);
+}
+
+/* From plan->bytes. */
+static enum err decode(struct restore_plan *plan)
+{
+    const struct buf *bytes = &plan->bytes;
+    size_t size = bytes->size - CRC_BYTES;
+    if (bytes->size <= CRC_BYTES || crc32c(0, bytes->data, size) != get_be32(bytes->data + size))
+        return ERR_CORRUPT;
+    struct cursor in = cursor_of(bytes->data, size);
+    if (cursor_u32(&in) != PLAN_MAGIC || cursor_u16(&in) != PLAN_VERSION)
+        return ERR_UNSUPPORTED;
+    plan->generation = cursor_u64(&in);
+    plan->source_generation = cursor_u64(&in);
+    plan->made_ms = (int64_t)(cursor_u64(&in) & INT64_MAX);
+    plan->cut_ms = (int64_t)(cursor_u64(&in) & INT64_MAX);
+    plan->leader_epoch = (int32_t)(cursor_u32(&in) & INT32_MAX);
+    size_t locals_size = cursor_u32(&in);
+    const uint8_t *locals = cursor_take(&in, locals_size);
+    enum err err = in.bad ? ERR_CORRUPT : checkpoint_decode(locals, locals_size, &plan->locals);
+    struct buf rest = {bytes->data + (in.at - bytes->data), cursor_left(&in), 0};
+    return err ? err : import_plan_decode(&plan->metadata, &rest);
+}
+
+/* ---- the objects ---- */
+
+struct rounds {
+    const struct restore *restore;
+    int64_t latest, plan_size; /* That has a plan; 0: none. */
+    int64_t used;              /* The latest that this node has used. */
+    int64_t claimed;           /* The latest that another node claims... */
+    long claimant;             /* ...and that node. */
+};
+
+static void name_plans(struct restore *restore)
+{
+    static const uint64_t no_secret[2];
+    struct buf text = {0};
+    uint64_t hash[2];
+    for (int32_t i = 0; i < restore->voters->voters.count; i++) {
+        const struct voters_record_voter *voter = &restore->voters->voters.items[i];
+        buf_printf(&text, "%d@%.*s:%d,", voter->voter_id, STR_ARG(voter->endpoints.items->host),
+                   voter->endpoints.items->port);
+    }
+    siphash128(no_secret, text.data, text.size, hash);
+    snprintf(restore->plans, sizeof restore->plans, "restores/%016llx/", (unsigned long long)hash[0]);
+    buf_free(&text);
+}
+
+/* With `ending` "plan" the key has no node. */
+static const char *key_of(struct restore *restore, int64_t round, const char *ending)
+{
+    struct arena *arena = &restore->node.arena;
+    const char *node =
+        strcmp(ending, "plan") == 0 ? "" : arena_printf(arena, "-%d", restore->node.node_id).data;
+    return arena_printf(arena, "%s%010lld.%s%s", restore->plans, (long long)round, ending, node).data;
+}
+
+static bool note_object(void *context, const struct store_object *object)
+{
+    struct rounds *rounds = context;
+    char *ending;
+    int64_t round = strtoll(object->key + strlen(rounds->restore->plans), &ending, 10);
+    const char *dash = strchr(ending, '-');
+    long node = dash ? strtol(dash + 1, NULL, 10) : -1;
+    bool is_own = node == rounds->restore->node.node_id;
+    if (round <= 0 || round > INT32_MAX)
+        return true;
+    if (strcmp(ending, ".plan") == 0) {
+        rounds->latest = round;
+        rounds->plan_size = object->size;
+    } else if (strncmp(ending, ".used-", strlen(".used-")) == 0 && is_own) {
+        rounds->used = round;
+    } else if (strncmp(ending, ".claim-", strlen(".claim-")) == 0 && !is_own) {
+        rounds->claimed = round;
+        rounds->claimant = node;
+    }
+    return true;
+}
+
+static bool finish_request(struct restore *restore, enum err err, struct buf *why)
+{
+    bool good = !err || restore_store_failed(restore, err, why);
+    buf_free(why);
+    return good;
+}
+
+static bool list_rounds(struct restore *restore, struct rounds *rounds)
+{
+    struct buf why = {0};
+    *rounds = (struct rounds){.restore = restore};
+    return finish_request(
+        restore, restore->store->ops->list(restore->store, restore->plans, "", note_object, rounds, &why),
+        &why);
+}
+
+static bool put_object(struct restore *restore, const char *key, const struct buf *bytes)
+{
+    struct buf why = {0};
+    return finish_request(restore, checkpoint_put(restore->store, key, bytes, &why), &why);
+}
+
+static bool put_note(struct restore *restore, const char *ending)
+{
+    struct buf text = {0};
+    buf_printf(&text, "%lld\n", (long long)restore->now_ms);
+    bool good = put_object(restore, key_of(restore, restore->round, ending), &text);
+    buf_free(&text);
+    return good;
+}
+
+bool restore_plan_mark_used(struct restore *restore)
+{
+    return put_note(restore, "used");
+}
+
+static bool read_plan(struct restore *restore, const struct rounds *rounds)
+{
+    struct buf why = {0};
+    const char *key = key_of(restore, rounds->latest, "plan");
+    restore_plan_free(&restore->plan);
+    restore->round = rounds->latest;
+    restore->joined = true;
+    enum err err = checkpoint_get(restore->store, &(struct store_object){key, rounds->plan_size},
+                                  &restore->plan.bytes, &why);
+    if (!err && (err = decode(&restore->plan)))
+        buf_printf(&why, "the plan %s is %s; delete that object and restore every node again", key,
+                   err == ERR_UNSUPPORTED ? "of a later version of Cairn" : "damaged");
+    return finish_request(restore, err, &why);
+}
+
+/* ---- a new plan ---- */
+
+static bool make_plan(struct restore *restore)
+{
+    struct restore_source source = {0};
+    restore_plan_free(&restore->plan);
+    restore->joined = false;
+    if (!restore_source_choose(restore, &source))
+        return false;
+    struct restore_draft draft = {.source = &source,
+                                  .image = image_clone(source.metadata->image),
+                                  .findings = source.findings,
+                                  .plan = {.generation = random_number(),
+                                           .source_generation = source.generation,
+                                           .made_ms = restore->now_ms,
+                                           .locals.kind = CHECKPOINT_STATE}};
+    source.findings = (struct findings){0};
+    bool good = restore_cut_make(restore, &draft) && restore_image_make(restore, &draft);
+    if (good) { /* This node then reads the very bytes that the others will. */
+        encode(&draft.plan, &restore->plan.bytes);
+        verify(decode(&restore->plan) == OK);
+    }
+    restore_plan_free(&draft.plan);
+    image_free(draft.image);
+    findings_free(&draft.findings);
+    restore_source_free(&source);
+    return good;
+}
+
+/* Afterwards restore->plan is the round's, whichever node has made it. */
+static bool publish_plan(struct restore *restore)
+{
+    const char *claim = key_of(restore, restore->round, "claim");
+    struct rounds rounds = {0};
+    for (int i = 0; i < CLAIM_TRIES; i++) {
+        struct buf why = {0};
+        if (!put_note(restore, "claim") || !list_rounds(restore, &rounds))
+            return false;
+        if (rounds.latest >= restore->round)
+            return read_plan(restore, &rounds);
+        if (rounds.claimed < restore->round)
+            return put_object(restore, key_of(restore, restore->round, "plan"), &restore->plan.bytes);
+        if (!finish_request(restore, restore->store->ops->remove(restore->store, &claim, 1, &why), &why))
+            return false;
+        usleep((useconds_t)(random_number() % CLAIM_PAUSE_MS) * 1000);
+    }
+    findings_refuse(
+        &restore->node.findings,
+        "a restore on node %ld has begun to write the plan and has not finished. Run the restore on "
+        "that node first, or delete the object %s%010lld.claim-%ld",
+        rounds.claimant, restore->plans, (long long)restore->round, rounds.claimant);
+    return false;
+}
+
+/* ---- an earlier plan ---- */
+
+struct history {    /* Since the plan was made. */
+    bool started;   /* Its cluster has written checkpoints. */
+    bool took_part; /* This node has used it, or was in its cluster. */
+    bool stale;     /* Its source has gone on for long. */
+};
+
+static bool read_history(struct restore *restore, struct history *history)
+{
+    const struct restore_plan *plan = &restore->plan;
+    struct restore_source source = {.generation = plan->generation};
+    struct tier_place place;
+    tier_place_cluster(&place, plan->metadata.image->cluster_id);
+    memcpy(source.cluster, place.cluster, sizeof source.cluster);
+    bool good = restore_source_load(restore, &source);
+    history->started = source.writers.count > 0;
+    for (size_t i = 0; i < source.writers.count; i++)
+        history->took_part |= source.writers.items[i] == restore->node.node_id;
+    history->stale = source.newest_ms - plan->made_ms > STALE_MS;
+    source.generation = plan->source_generation;
+    good = good && restore_source_load(restore, &source);
+    history->stale |= source.newest_ms - plan->made_ms > STALE_MS;
+    restore_source_free(&source);
+    return good;
+}
+
+static bool has_same_brokers(const struct restore *restore)
+{
+    const struct image *image = restore->plan.metadata.image;
+    for (size_t i = 0; i < restore->brokers.count; i++)
+        if (!image_broker(image, restore->brokers.items[i]))
+            return false;
+    return !restore->brokers.count || restore->brokers.count == image->brokers.count;
+}
+
+static bool fits_node(struct restore *restore)
+{
+    const struct restore_plan *plan = &restore->plan;
+    struct import *node = &restore->node;
+    char time[TIME_TEXT];
+    bool is_wanted =
+        restore_source_is_wanted(restore, plan->metadata.image->cluster_id, plan->source_generation);
+    if (!is_wanted || !has_same_brokers(restore))
+        findings_refuse(
+            &node->findings,
+            "the restore that node %d began at %s has another %s. Use the same on every node. To begin "
+            "again, add --new on that node, then restore all others",
+            plan->metadata.node_id, restore_time_print(plan->made_ms, time),
+            is_wanted ? "--brokers" : "cluster.id or --from");
+    else if (node->roles.broker && !image_broker(plan->metadata.image, node->node_id))
+        findings_refuse(
+            &node->findings,
+            "broker %d has no replicas in the restored cluster. Start it with empty directories and no "
+            "restore",
+            node->node_id);
+    return node->findings.refusals.count == 0;
+}
+
+bool restore_plan_get(struct restore *restore)
+{
+    struct rounds rounds;
+    struct history history = {0};
+    name_plans(restore);
+    if (!list_rounds(restore, &rounds))
+        return false;
+    history.took_part = rounds.latest && rounds.used == rounds.latest;
+    if (rounds.latest && (!read_plan(restore, &rounds) || !read_history(restore, &history)))
+        return false;
+    /* So --new may be given on every node: the first makes a plan that the others have no part in yet. */
+    bool is_own = history.took_part || restore->plan.metadata.node_id == restore->node.node_id;
+    bool renews = !rounds.latest || history.stale || (history.took_part && history.started) ||
+                  (is_own && arg_flag(restore->node.args, "--new"));
+    if ((renews || history.took_part) && !restore->node.dry_run && !restore_voters_are_stopped(restore))
+        return false;
+    if (renews) {
+        restore->round = rounds.latest + 1;
+        if (!make_plan(restore) || (!restore->node.dry_run && !publish_plan(restore)))
+            return false;
+    }
+    return fits_node(restore);
+}

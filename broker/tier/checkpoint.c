@@ -1,0 +1,286 @@
+/* checkpoint.c - see checkpoint.h. */
+#include "broker/tier/checkpoint.h"
+
+#include "common/crc32c.h"
+#include "common/cursor.h"
+#include "storage/tier.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { MAGIC = 0x43524e4b /* "CRNK" */, FORMAT_VERSION = 1, HEADER_BYTES = 39, CRC_BYTES = 4 };
+
+static const char *const endings[CHECKPOINT_KINDS] = {".metadata", ".state", ".renewal"};
+
+/* ---- keys ---- */
+
+void checkpoint_prefix(const char *cluster_id, uint64_t generation, char prefix[STORE_KEY_MAX])
+{
+    struct tier_place place;
+    tier_place_cluster(&place, cluster_id);
+    snprintf(prefix, STORE_KEY_MAX, "%s/%016llx/checkpoints/", place.cluster, (unsigned long long)generation);
+}
+
+void checkpoint_key(const char *prefix, const struct checkpoint_name *name, char key[STORE_KEY_MAX])
+{
+    snprintf(key, STORE_KEY_MAX, "%s%d/%020lld-%016llx%s", prefix, name->broker_id, (long long)name->sequence,
+             (unsigned long long)name->id, endings[name->kind]);
+}
+
+bool checkpoint_key_parse(const char *prefix, const char *key, struct checkpoint_name *name)
+{
+    char again[STORE_KEY_MAX], *at;
+    if (strncmp(key, prefix, strlen(prefix)) != 0)
+        return false;
+    name->broker_id = (int32_t)strtol(key + strlen(prefix), &at, 10);
+    name->sequence = strtoll(at + (*at == '/'), &at, 10);
+    name->id = strtoull(at + (*at == '-'), &at, 16);
+    for (name->kind = 0; name->kind < CHECKPOINT_KINDS; name->kind++) {
+        checkpoint_key(prefix, name, again);
+        if (strcmp(key, again) == 0)
+            return name->broker_id >= 0 && name->sequence >= 0 && name->sequence < INT64_MAX / 2;
+    }
+    return false;
+}
+
+/* ---- writing ---- */
+
+/* Of what was appended after four bytes of room at `start`. */
+static void set_size(struct buf *out, size_t start)
+{
+    put_be32(out->data + start, (uint32_t)(out->size - start - sizeof(uint32_t)));
+}
+
+static void put_text(struct buf *out, struct str text)
+{
+    buf_put_u32(out, (uint32_t)text.size);
+    if (text.size > 0)
+        buf_put(out, text.data, (size_t)text.size);
+}
+
+/* A mirror's settings have the credentials for another cluster. */
+static void put_record(void *context, const struct meta_record *record)
+{
+    struct buf *out = context;
+    size_t start = out->size;
+    if (record->type == META_CONFIG &&
+        (record->config.type == RESOURCE_MIRROR || record->config.type == RESOURCE_MIRROR_ACL))
+        return;
+    buf_put_u32(out, 0);
+    meta_encode(record, out);
+    set_size(out, start);
+}
+
+static void put_partition(struct buf *out, const struct checkpoint_partition *partition)
+{
+    buf_put(out, &partition->topic_id, sizeof partition->topic_id);
+    buf_put_u32(out, (uint32_t)partition->index);
+    buf_put_u64(out, (uint64_t)partition->covered_ms);
+    size_t start = out->size;
+    buf_put_u32(out, 0);
+    tier_state_print(&partition->state, out);
+    set_size(out, start);
+}
+
+static void put_groups(struct buf *out, const struct checkpoint_groups *groups)
+{
+    buf_put_u32(out, (uint32_t)groups->index);
+    buf_put_u32(out, (uint32_t)groups->leader_epoch);
+    buf_put_u32(out, (uint32_t)groups->offsets.count);
+    for (size_t i = 0; i < groups->offsets.count; i++) {
+        const struct checkpoint_offset *offset = &groups->offsets.items[i];
+        put_text(out, offset->group);
+        buf_put(out, &offset->topic_id, sizeof offset->topic_id);
+        buf_put_u32(out, (uint32_t)offset->index);
+        buf_put_u64(out, (uint64_t)offset->offset);
+        buf_put_u8(out, offset->transactional);
+        put_text(out, offset->metadata);
+    }
+}
+
+static void put_state(struct buf *out, const struct tier_checkpoint *checkpoint)
+{
+    buf_put_u32(out, (uint32_t)checkpoint->topics.count);
+    for (size_t i = 0; i < checkpoint->topics.count; i++) {
+        buf_put(out, &checkpoint->topics.items[i].id, sizeof(struct uuid));
+        buf_put_u32(out, (uint32_t)checkpoint->topics.items[i].partition_count);
+    }
+    buf_put_u32(out, (uint32_t)checkpoint->partitions.count);
+    for (size_t i = 0; i < checkpoint->partitions.count; i++)
+        put_partition(out, &checkpoint->partitions.items[i]);
+    buf_put_u32(out, (uint32_t)checkpoint->groups.count);
+    for (size_t i = 0; i < checkpoint->groups.count; i++)
+        put_groups(out, &checkpoint->groups.items[i]);
+}
+
+void checkpoint_encode(const struct tier_checkpoint *checkpoint, struct buf *out)
+{
+    size_t start = out->size;
+    buf_put_u32(out, MAGIC);
+    buf_put_u16(out, FORMAT_VERSION);
+    buf_put_u8(out, (uint8_t)checkpoint->kind);
+    buf_put_u64(out, (uint64_t)checkpoint->stamp.confirmed_ms);
+    buf_put_u64(out, (uint64_t)checkpoint->stamp.metadata_offset);
+    buf_put_u64(out, (uint64_t)checkpoint->stamp.written_ms);
+    buf_put_u64(out, (uint64_t)checkpoint->stamp.interval_ms);
+    verify(out->size - start == HEADER_BYTES);
+    if (checkpoint->kind == CHECKPOINT_METADATA)
+        image_each_record(checkpoint->image, put_record, out);
+    if (checkpoint->kind == CHECKPOINT_STATE)
+        put_state(out, checkpoint);
+    for (size_t i = 0; checkpoint->kind == CHECKPOINT_RENEWAL && i < countof(checkpoint->renews); i++)
+        buf_put_u64(out, checkpoint->renews[i]);
+    buf_put_u32(out, crc32c(0, out->data + start, out->size - start));
+}
+
+bool checkpoint_same_content(const struct buf *a, const struct buf *b)
+{
+    return a->size == b->size && a->size >= HEADER_BYTES + CRC_BYTES &&
+           memcmp(a->data + HEADER_BYTES, b->data + HEADER_BYTES, a->size - HEADER_BYTES - CRC_BYTES) == 0;
+}
+
+/* ---- reading ---- */
+
+/* Far from overflowing in any sum. */
+static int64_t take_number(struct cursor *in, int64_t least)
+{
+    int64_t number = (int64_t)cursor_u64(in);
+    in->bad |= number < least || number >= INT64_MAX / 4;
+    return number;
+}
+
+static int32_t take_index(struct cursor *in)
+{
+    uint32_t number = cursor_u32(in);
+    in->bad |= number > INT32_MAX;
+    return (int32_t)(number & INT32_MAX);
+}
+
+static struct str take_text(struct cursor *in)
+{
+    int32_t size = take_index(in);
+    const uint8_t *data = cursor_take(in, (size_t)size);
+    return data ? (struct str){(const char *)data, size} : STR("");
+}
+
+static struct uuid take_id(struct cursor *in)
+{
+    struct uuid id = UUID_ZERO;
+    const uint8_t *data = cursor_take(in, sizeof id);
+    if (data)
+        memcpy(&id, data, sizeof id);
+    return id;
+}
+
+static enum err take_image(struct cursor *in, struct image *image)
+{
+    enum err err = OK;
+    while (!err && cursor_left(in)) {
+        struct arena arena = {0};
+        struct meta_record record;
+        struct str bytes = take_text(in);
+        err = in->bad ? ERR_CORRUPT : meta_decode(bytes.data, (size_t)bytes.size, &arena, &record);
+        if (!err && !image_fits(image, &record))
+            err = ERR_CORRUPT;
+        if (!err)
+            image_apply(image, &record);
+        arena_free(&arena);
+    }
+    return err || image->cluster_id ? err : ERR_CORRUPT;
+}
+
+static void take_groups(struct cursor *in, struct checkpoint_groups *groups)
+{
+    groups->index = take_index(in);
+    groups->leader_epoch = take_index(in);
+    for (uint32_t left = cursor_u32(in); left > 0 && !in->bad; left--) {
+        struct checkpoint_offset *offset = vec_add(&groups->offsets);
+        offset->group = take_text(in);
+        offset->topic_id = take_id(in);
+        offset->index = take_index(in);
+        offset->offset = (int64_t)cursor_u64(in);
+        offset->transactional = cursor_u8(in) != 0;
+        offset->metadata = take_text(in);
+        in->bad |= offset->group.size > INT16_MAX || offset->metadata.size > INT16_MAX;
+    }
+}
+
+static void take_state(struct cursor *in, struct tier_checkpoint *checkpoint)
+{
+    for (uint32_t left = cursor_u32(in); left > 0 && !in->bad; left--) {
+        struct checkpoint_topic *topic = vec_add(&checkpoint->topics);
+        topic->id = take_id(in);
+        topic->partition_count = take_index(in);
+    }
+    for (uint32_t left = cursor_u32(in); left > 0 && !in->bad; left--) {
+        struct checkpoint_partition *partition = vec_add(&checkpoint->partitions);
+        partition->topic_id = take_id(in);
+        partition->index = take_index(in);
+        partition->covered_ms = take_number(in, COVERED_UNTIL_STAMP);
+        struct str state = take_text(in);
+        in->bad |= !tier_state_parse(state, &partition->state);
+    }
+    for (uint32_t left = cursor_u32(in); left > 0 && !in->bad; left--)
+        take_groups(in, vec_add(&checkpoint->groups));
+}
+
+enum err checkpoint_decode(const uint8_t *data, size_t size, struct tier_checkpoint *checkpoint)
+{
+    *checkpoint = (struct tier_checkpoint){0};
+    if (size < HEADER_BYTES + CRC_BYTES || get_be32(data) != MAGIC ||
+        crc32c(0, data, size - CRC_BYTES) != get_be32(data + size - CRC_BYTES))
+        return ERR_CORRUPT;
+    struct cursor in = cursor_of(data + sizeof(uint32_t), size - sizeof(uint32_t) - CRC_BYTES);
+    uint16_t version = cursor_u16(&in);
+    uint8_t kind = cursor_u8(&in);
+    if (version != FORMAT_VERSION || kind >= CHECKPOINT_KINDS)
+        return ERR_UNSUPPORTED;
+    checkpoint->kind = kind;
+    checkpoint->stamp.confirmed_ms = take_number(&in, 0);
+    checkpoint->stamp.metadata_offset = take_number(&in, 0);
+    checkpoint->stamp.written_ms = take_number(&in, 0);
+    checkpoint->stamp.interval_ms = take_number(&in, 0);
+    if (kind == CHECKPOINT_METADATA) {
+        checkpoint->image = image_new();
+        checkpoint->image->next_offset = checkpoint->stamp.metadata_offset;
+        return take_image(&in, checkpoint->image);
+    }
+    if (kind == CHECKPOINT_STATE)
+        take_state(&in, checkpoint);
+    for (size_t i = 0; kind == CHECKPOINT_RENEWAL && i < countof(checkpoint->renews); i++)
+        checkpoint->renews[i] = cursor_u64(&in);
+    return in.bad || cursor_left(&in) ? ERR_CORRUPT : OK;
+}
+
+void checkpoint_free(struct tier_checkpoint *checkpoint)
+{
+    for (size_t i = 0; i < checkpoint->groups.count; i++)
+        vec_free(&checkpoint->groups.items[i].offsets);
+    vec_free(&checkpoint->groups);
+    vec_free(&checkpoint->partitions);
+    vec_free(&checkpoint->topics);
+    image_free(checkpoint->image);
+    *checkpoint = (struct tier_checkpoint){0};
+}
+
+/* ---- whole objects ---- */
+
+enum err checkpoint_put(struct store *store, const char *key, const struct buf *bytes, struct buf *why)
+{
+    const struct store_body body = {
+        .data = bytes->data, .size = (int64_t)bytes->size, .crc = crc32c(0, bytes->data, bytes->size)};
+    return store->ops->put(store, key, &body, why);
+}
+
+enum err checkpoint_get(struct store *store, const struct store_object *object, struct buf *bytes,
+                        struct buf *why)
+{
+    bytes->size = 0;
+    if (object->size <= 0 || object->size > CHECKPOINT_BYTES_MAX)
+        return ERR_CORRUPT;
+    buf_reserve(bytes, (size_t)object->size);
+    struct iovec part = {bytes->data, (size_t)object->size};
+    enum err err = store->ops->get(store, object->key, 0, &part, 1, why);
+    bytes->size = err ? 0 : part.iov_len;
+    return err;
+}

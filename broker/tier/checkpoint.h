@@ -1,0 +1,95 @@
+/*
+ * checkpoint.h - the objects from which `cairn restore` rebuilds a cluster. docs/restore.md has the format.
+ *
+ *     CLUSTER/GENERATION/checkpoints/BROKER/SEQUENCE-ID.metadata   the image, by one broker
+ *     CLUSTER/GENERATION/checkpoints/BROKER/SEQUENCE-ID.state      the broker's partitions and group offsets
+ *     CLUSTER/GENERATION/checkpoints/BROKER/SEQUENCE-ID.renewal    those two are still current
+ *
+ * None is ever overwritten. PURE.
+ */
+#ifndef BROKER_TIER_CHECKPOINT_H
+#define BROKER_TIER_CHECKPOINT_H
+
+#include "broker/metadata/image.h"
+#include "common/store.h"
+#include "common/tier_state.h"
+#include "common/vec.h"
+
+enum checkpoint_kind { CHECKPOINT_METADATA, CHECKPOINT_STATE, CHECKPOINT_RENEWAL, CHECKPOINT_KINDS };
+enum { CHECKPOINT_BYTES_MAX = 1 << 30 };
+#define COVERED_UNTIL_STAMP INT64_C(-1)
+
+struct checkpoint_name {
+    enum checkpoint_kind kind;
+    int32_t broker_id;
+    int64_t sequence;
+    uint64_t id;
+};
+
+struct checkpoint_stamp {    /* Times are since 1970. */
+    int64_t confirmed_ms;    /* The broker had all metadata that was committed before this time... */
+    int64_t metadata_offset; /* ...and it ends here. */
+    int64_t written_ms;      /* When the content was collected. */
+    int64_t interval_ms;     /* remote.log.upload.interval.ms */
+};
+
+struct checkpoint_topic { /* A tiered one. */
+    struct uuid id;
+    int32_t partition_count;
+};
+
+struct checkpoint_partition {
+    struct uuid topic_id;
+    int32_t index;
+    /*
+     * All records that were committed before this time are in `state`, and so is the end marker of each
+     * transaction among them. 0: no such time is known. COVERED_UNTIL_STAMP: the stamp's confirmed_ms.
+     */
+    int64_t covered_ms;
+    struct tier_state state;
+};
+
+struct checkpoint_offset {
+    struct str group, metadata;
+    struct uuid topic_id;
+    int32_t index;
+    int64_t offset;
+    bool transactional;
+};
+
+struct checkpoint_groups { /* All offsets in one partition of __consumer_offsets. */
+    int32_t index, leader_epoch;
+    VEC(struct checkpoint_offset) offsets;
+};
+
+struct tier_checkpoint { /* All zero: an empty one. Texts are borrowed. */
+    enum checkpoint_kind kind;
+    struct checkpoint_stamp stamp;
+    struct image *image; /* Of CHECKPOINT_METADATA. Mirrors are left out when it is encoded. */
+    VEC(struct checkpoint_topic) topics; /* These three are of CHECKPOINT_STATE. */
+    VEC(struct checkpoint_partition) partitions;
+    VEC(struct checkpoint_groups) groups;
+    uint64_t renews[CHECKPOINT_RENEWAL]; /* Of CHECKPOINT_RENEWAL: an id for each other kind; 0: none. */
+};
+
+/* "CLUSTER/GENERATION/checkpoints/" */
+void checkpoint_prefix(const char *cluster_id, uint64_t generation, char prefix[STORE_KEY_MAX]);
+void checkpoint_key(const char *prefix, const struct checkpoint_name *name, char key[STORE_KEY_MAX]);
+bool checkpoint_key_parse(const char *prefix, const char *key, struct checkpoint_name *name);
+
+void checkpoint_encode(const struct tier_checkpoint *checkpoint, struct buf *out); /* Appends. */
+/* ERR_CORRUPT. ERR_UNSUPPORTED: a later format. Texts point into `data`. Free the checkpoint in any case. */
+NODISCARD enum err checkpoint_decode(const uint8_t *data, size_t size, struct tier_checkpoint *checkpoint);
+/* Do two encoded ones differ in their stamps alone? */
+bool checkpoint_same_content(const struct buf *a, const struct buf *b);
+void checkpoint_free(struct tier_checkpoint *checkpoint);
+
+/* ---- whole objects; these block ---- */
+
+NODISCARD enum err checkpoint_put(struct store *store, const char *key, const struct buf *bytes,
+                                  struct buf *why);
+/* Replaces `bytes`. ERR_CORRUPT: it is larger than CHECKPOINT_BYTES_MAX, or empty. */
+NODISCARD enum err checkpoint_get(struct store *store, const struct store_object *object, struct buf *bytes,
+                                  struct buf *why);
+
+#endif

@@ -1,0 +1,165 @@
+/* checkpoint_writer.c - see checkpoint_writer.h. */
+#include "broker/tier/checkpoint_writer.h"
+
+#include <stdio.h>
+
+/* What has not changed is written again after so many rounds, so that a damaged object is replaced. */
+enum { ROUNDS_RENEWED = 64 };
+
+/* States go back three upload intervals: a restore needs group offsets from before its cut. */
+static const int kept[CHECKPOINT_KINDS] = {3, 12, 2};
+
+struct listing {
+    struct checkpoint_writer *writer;
+    struct checkpoint_name state; /* The newest. */
+    int64_t state_size;
+};
+
+static bool note_object(void *context, const struct store_object *object)
+{
+    struct listing *listing = context;
+    struct checkpoint_writer *writer = listing->writer;
+    struct checkpoint_name name;
+    if (!checkpoint_key_parse(writer->prefix, object->key, &name))
+        return true;
+    vec_push(&writer->names, name);
+    writer->sequence = name.sequence > writer->sequence ? name.sequence : writer->sequence;
+    if (name.kind == CHECKPOINT_STATE) {
+        listing->state = name;
+        listing->state_size = object->size;
+    }
+    return true;
+}
+
+static enum err list_objects(struct listing *listing)
+{
+    struct checkpoint_writer *writer = listing->writer;
+    char prefix[STORE_KEY_MAX + sizeof "2147483647/"];
+    snprintf(prefix, sizeof prefix, "%s%d/", writer->prefix, writer->broker_id);
+    writer->names.count = 0;
+    enum err err = writer->store->ops->list(writer->store, prefix, "", note_object, listing, &writer->why);
+    writer->listed = !err;
+    return err;
+}
+
+enum err checkpoint_writer_open(struct checkpoint_writer *writer)
+{
+    struct listing listing = {.writer = writer};
+    char key[STORE_KEY_MAX];
+    writer->why.size = 0;
+    enum err err = list_objects(&listing);
+    if (err || !listing.state_size)
+        return err;
+    checkpoint_key(writer->prefix, &listing.state, key);
+    err = checkpoint_get(writer->store, &(struct store_object){key, listing.state_size}, &writer->last_state,
+                         &writer->why);
+    return err == ERR_MISSING || err == ERR_CORRUPT ? OK : err;
+}
+
+static bool may_renew(const struct checkpoint_writer *writer, enum checkpoint_kind kind)
+{
+    return writer->last[kind].id && writer->sequence - writer->last[kind].sequence < ROUNDS_RENEWED;
+}
+
+bool checkpoint_writer_wants_image(const struct checkpoint_writer *writer, int64_t metadata_offset)
+{
+    return !may_renew(writer, CHECKPOINT_METADATA) || writer->last_metadata_offset != metadata_offset;
+}
+
+static enum err put_object(struct checkpoint_writer *writer, const struct checkpoint_round *round,
+                           enum checkpoint_kind kind, const struct buf *bytes)
+{
+    const struct checkpoint_name name = {kind, writer->broker_id, writer->sequence, round->id};
+    char key[STORE_KEY_MAX];
+    checkpoint_key(writer->prefix, &name, key);
+    enum err err = checkpoint_put(writer->store, key, bytes, &writer->why);
+    if (err)
+        return err;
+    vec_push(&writer->names, name);
+    if (kind != CHECKPOINT_RENEWAL)
+        writer->last[kind] = name;
+    return OK;
+}
+
+static enum err put_encoded(struct checkpoint_writer *writer, const struct checkpoint_round *round,
+                            const struct tier_checkpoint *checkpoint)
+{
+    struct buf bytes = {0};
+    checkpoint_encode(checkpoint, &bytes);
+    enum err err = put_object(writer, round, checkpoint->kind, &bytes);
+    buf_free(&bytes);
+    return err;
+}
+
+/* Puts that failed may have left newer ones than that which the renewals name. */
+static bool is_current(const struct checkpoint_writer *writer, const struct checkpoint_name *name)
+{
+    return name->kind != CHECKPOINT_RENEWAL && writer->last[name->kind].id == name->id;
+}
+
+static enum err prune(struct checkpoint_writer *writer)
+{
+    VEC(char *) keys = {0};
+    int newer[CHECKPOINT_KINDS] = {0};
+    for (size_t i = writer->names.count; i-- > 0 && keys.count < STORE_REMOVE_MAX;) {
+        const struct checkpoint_name *name = &writer->names.items[i];
+        if (newer[name->kind]++ < kept[name->kind] || is_current(writer, name))
+            continue;
+        vec_push(&keys, mem_alloc(STORE_KEY_MAX));
+        checkpoint_key(writer->prefix, name, vec_last(&keys));
+        vec_remove(&writer->names, i);
+    }
+    enum err err = keys.count ? writer->store->ops->remove(writer->store, (const char *const *)keys.items,
+                                                           keys.count, &writer->why)
+                              : OK;
+    for (size_t i = 0; i < keys.count; i++)
+        mem_free(keys.items[i]);
+    vec_free(&keys);
+    return err;
+}
+
+static enum err put_state(struct checkpoint_writer *writer, struct checkpoint_round *round)
+{
+    enum err err = put_object(writer, round, CHECKPOINT_STATE, &round->state);
+    if (err)
+        return err;
+    buf_free(&writer->last_state);
+    writer->last_state = round->state;
+    round->state = (struct buf){0};
+    return OK;
+}
+
+enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkpoint_round *round)
+{
+    struct tier_checkpoint renewal = {.kind = CHECKPOINT_RENEWAL, .stamp = round->stamp};
+    verify(round->id != 0);
+    verify(implies(round->image, round->has_metadata));
+    if (round->has_metadata && !round->image)
+        renewal.renews[CHECKPOINT_METADATA] = writer->last[CHECKPOINT_METADATA].id;
+    if (may_renew(writer, CHECKPOINT_STATE) && checkpoint_same_content(&round->state, &writer->last_state))
+        renewal.renews[CHECKPOINT_STATE] = writer->last[CHECKPOINT_STATE].id;
+    writer->why.size = 0;
+    enum err err = writer->listed ? OK : list_objects(&(struct listing){.writer = writer});
+    writer->sequence++;
+    if (!err && round->image) {
+        err = put_encoded(writer, round,
+                          &(struct tier_checkpoint){
+                              .kind = CHECKPOINT_METADATA, .stamp = round->stamp, .image = round->image});
+        writer->last_metadata_offset = err ? -1 : round->stamp.metadata_offset;
+    }
+    if (!err && !renewal.renews[CHECKPOINT_STATE])
+        err = put_state(writer, round);
+    if (!err && (renewal.renews[CHECKPOINT_METADATA] || renewal.renews[CHECKPOINT_STATE]))
+        err = put_encoded(writer, round, &renewal);
+    if (!err)
+        err = prune(writer);
+    writer->listed = !err; /* A request that failed may have taken effect. */
+    return err;
+}
+
+void checkpoint_writer_free(struct checkpoint_writer *writer)
+{
+    vec_free(&writer->names);
+    buf_free(&writer->last_state);
+    buf_free(&writer->why);
+}

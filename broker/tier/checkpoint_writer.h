@@ -1,0 +1,41 @@
+/*
+ * checkpoint_writer.h - one broker's checkpoints in the store: which it has written, and which it deletes.
+ *
+ * THREAD: the functions block on the store, so they run in a job, which has the writer to itself.
+ */
+#ifndef BROKER_TIER_CHECKPOINT_WRITER_H
+#define BROKER_TIER_CHECKPOINT_WRITER_H
+
+#include "broker/tier/checkpoint.h"
+
+struct checkpoint_writer {
+    struct store *store;
+    char prefix[STORE_KEY_MAX];
+    int32_t broker_id;
+
+    bool listed;                       /* `names` has all that are in the store. */
+    VEC(struct checkpoint_name) names; /* Oldest first. */
+    int64_t sequence;                  /* The highest so far. */
+    struct buf last_state;             /* The newest state object that was written or found. */
+    int64_t last_metadata_offset;
+    struct checkpoint_name last[CHECKPOINT_RENEWAL]; /* That this process has written; id 0: none. */
+    struct buf why;                                  /* Of the last error. */
+};
+
+struct checkpoint_round {
+    struct checkpoint_stamp stamp;
+    uint64_t id;         /* For the names; not 0. */
+    struct buf state;    /* Encoded. */
+    bool has_metadata;   /* This broker is the one to write it... */
+    struct image *image; /* ...and this is it; NULL: the last one is still current. */
+};
+
+/* Lists the broker's objects, and loads its newest state object, if one is intact, into `last_state`. */
+NODISCARD enum err checkpoint_writer_open(struct checkpoint_writer *writer);
+/* Does the next round need an image with this end offset? Does not block. */
+bool checkpoint_writer_wants_image(const struct checkpoint_writer *writer, int64_t metadata_offset);
+/* Writes what has changed, renews the rest, and then deletes old objects. */
+NODISCARD enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkpoint_round *round);
+void checkpoint_writer_free(struct checkpoint_writer *writer);
+
+#endif

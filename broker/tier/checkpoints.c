@@ -1,0 +1,322 @@
+/* checkpoints.c - see checkpoints.h. */
+#include "broker/group/group.h"
+#include "broker/metadata/mirrors.h"
+#include "broker/quorum/channel.h"
+#include "broker/replica/ownership.h"
+#include "broker/tier/work.h"
+
+/* In one remote.log.upload.interval.ms: */
+enum { ROUNDS = 4, TICKS = 16 };
+enum { TICK_MS_MIN = 25, SAMPLES_MAX = 48, ASK_MS = 10000, APPLIED_MS = 10, COMPLAIN_MS = 30000 };
+
+static int64_t interval_ms(const struct tiers *tiers)
+{
+    return broker_setting_int(&tiers->view->settings, "remote.log.upload.interval.ms");
+}
+
+static int64_t wall_ms(const struct tiers *tiers)
+{
+    int64_t ms = env_wall(tiers->runtime->env);
+    return ms > 0 ? ms : 0;
+}
+
+/* ---- coverage ---- */
+
+static bool is_covered(const struct partition *partition, int64_t end_offset)
+{
+    return end_offset <= partition->tier->state.head.stable_end ||
+           end_offset <= partition_start_offset(partition);
+}
+
+void checkpoints_sample(struct tier_work *work)
+{
+    const struct partition *partition = work->partition;
+    struct coverage *coverage = &work->coverage;
+    if (partition->role != PARTITION_LEADER || !partition->log)
+        return;
+    struct end_sample sample = {wall_ms(work->tiers), partition->log->end_offset};
+    size_t count = coverage->samples.count;
+    if (count == SAMPLES_MAX || (count && vec_last(&coverage->samples).end_offset >= sample.end_offset))
+        coverage->samples.count--;
+    vec_push(&coverage->samples, sample);
+}
+
+/* The broker has all metadata from before `asked_ms`, and the samples are of the leader epoch in it. */
+static void advance_coverage(struct tier_work *work, int64_t asked_ms)
+{
+    struct coverage *coverage = &work->coverage;
+    while (work->partition->log && coverage->samples.count &&
+           is_covered(work->partition, coverage->samples.items[0].end_offset)) {
+        coverage->covered_ms = coverage->samples.items[0].wall_ms;
+        vec_remove(&coverage->samples, 0);
+    }
+    if (coverage->covered_ms > asked_ms)
+        coverage->covered_ms = asked_ms;
+}
+
+static void take_over_coverage(struct tiers *tiers, const struct buf *bytes)
+{
+    struct tier_checkpoint last;
+    enum err err = checkpoint_decode(bytes->data, bytes->size, &last);
+    for (size_t i = 0; !err && i < last.partitions.count; i++) {
+        const struct checkpoint_partition *entry = &last.partitions.items[i];
+        struct partition *partition = replicas_find(tiers->replicas, entry->topic_id, entry->index);
+        if (partition && partition->tier)
+            partition->tier->work->coverage.covered_ms =
+                entry->covered_ms == COVERED_UNTIL_STAMP ? last.stamp.confirmed_ms : entry->covered_ms;
+    }
+    checkpoint_free(&last);
+}
+
+/* ---- the content ---- */
+
+static void add_topics(const struct tiers *tiers, struct tier_checkpoint *state)
+{
+    const struct topic *topic;
+    for (size_t at = 0; map_next(&tiers->view->image->topics, &at, &topic);)
+        if (topic_setting_bool(&tiers->view->settings, str_of(topic->name), "remote.storage.enable"))
+            vec_push(&state->topics, ((struct checkpoint_topic){topic->id, topic->partition_count}));
+}
+
+/* A former leader keeps its entry: the next one may take long to know any time at all. */
+static void add_partitions(struct tiers *tiers, struct tier_checkpoint *state)
+{
+    list_each(&tiers->all, link) {
+        struct tier_work *work = container_of(link, struct tier_work, in_all);
+        const struct partition *partition = work->partition;
+        partition_pause(work->partition);
+        advance_coverage(work, state->stamp.confirmed_ms);
+        int64_t covered_ms = work->coverage.covered_ms;
+        if (covered_ms || partition->role == PARTITION_LEADER)
+            vec_push(&state->partitions,
+                     ((struct checkpoint_partition){
+                         partition->topic_id, partition->index,
+                         covered_ms == state->stamp.confirmed_ms ? COVERED_UNTIL_STAMP : covered_ms,
+                         partition->tier->state}));
+    }
+}
+
+static void add_offsets(const struct image *image, const struct group *group, struct checkpoint_groups *out)
+{
+    const struct group_offset *offset;
+    for (size_t at = 0; map_next(&group->offsets, &at, &offset);) {
+        const struct topic *topic = image_topic(image, str_of(offset->topic));
+        if (!topic_partition(topic, offset->partition) || strlen(offset->metadata) > INT16_MAX ||
+            (!uuid_is_zero(offset->topic_id) && !uuid_eq(offset->topic_id, topic->id)))
+            continue;
+        vec_push(&out->offsets,
+                 ((struct checkpoint_offset){str_of(group->id), str_of(offset->metadata), topic->id,
+                                             offset->partition, offset->offset, offset->transactional}));
+    }
+}
+
+static void add_groups(const struct tiers *tiers, struct tier_checkpoint *state)
+{
+    const struct shard *shard;
+    for (size_t at = 0; map_next(&tiers->coordinators->shards[COORDINATOR_GROUP], &at, &shard);) {
+        if (shard->loading || shard->lost)
+            continue;
+        const struct groups *groups = shard->state;
+        const struct group *group;
+        struct checkpoint_groups *out = vec_add(&state->groups);
+        out->index = shard->partition->index;
+        out->leader_epoch = shard->leader_epoch;
+        for (size_t i = 0; map_next(&groups->by_id, &i, &group);)
+            if (strlen(group->id) <= INT16_MAX)
+                add_offsets(tiers->view->image, group, out);
+    }
+}
+
+/* ---- the job ---- */
+
+static void run_job(struct job *job)
+{
+    struct checkpoints *self = container_of(job, struct checkpoints, job);
+    self->err = self->round.id ? checkpoint_writer_write(&self->writer, &self->round)
+                               : checkpoint_writer_open(&self->writer);
+}
+
+static void free_round(struct checkpoint_round *round)
+{
+    buf_free(&round->state);
+    image_free(round->image);
+    *round = (struct checkpoint_round){0};
+}
+
+static void complain(struct tiers *tiers)
+{
+    struct checkpoints *self = &tiers->checkpoints;
+    const struct buf *why = &self->writer.why;
+    struct str text =
+        why->size ? (struct str){(char *)why->data, (int32_t)why->size} : str_of(err_text(self->err));
+    if (env_now(tiers->runtime->env) < self->complain_ms)
+        return;
+    self->complain_ms = env_now(tiers->runtime->env) + COMPLAIN_MS;
+    log_event(
+        &tiers->runtime->logger, LOG_WARN, "tier",
+        "cannot write a checkpoint to the remote store; retrying. Until then `cairn restore` would use an "
+        "older one",
+        "error=\"%.*s\"", STR_ARG(text));
+}
+
+static void on_job_done(struct job *job)
+{
+    struct tiers *tiers = container_of(job, struct tiers, checkpoints.job);
+    struct checkpoints *self = &tiers->checkpoints;
+    verify(self->phase == ROUND_OPENING || self->phase == ROUND_WRITING);
+    if (self->err)
+        complain(tiers);
+    if (self->phase == ROUND_OPENING && !self->err) {
+        self->opened = true;
+        take_over_coverage(tiers, &self->writer.last_state);
+    }
+    free_round(&self->round);
+    self->phase = ROUND_IDLE;
+}
+
+static void start_job(struct tiers *tiers, enum round_phase phase)
+{
+    struct checkpoints *self = &tiers->checkpoints;
+    self->phase = phase;
+    self->job = (struct job){.work = run_job, .done = on_job_done, .lane = self};
+    tiers->runtime->env->ops->submit(tiers->runtime->env, &self->job);
+}
+
+static void start_opening(struct tiers *tiers)
+{
+    const struct image *image = tiers->view->image;
+    struct checkpoint_writer *writer = &tiers->checkpoints.writer;
+    writer->store = tiers->store;
+    writer->broker_id = tiers->runtime->id;
+    checkpoint_prefix(image->cluster_id, image_tier_generations(image).ids[0], writer->prefix);
+    start_job(tiers, ROUND_OPENING);
+}
+
+static void start_writing(struct tiers *tiers)
+{
+    struct checkpoints *self = &tiers->checkpoints;
+    struct checkpoint_round *round = &self->round;
+    const struct image *image = tiers->view->image;
+    struct env *env = tiers->runtime->env;
+    round->stamp =
+        (struct checkpoint_stamp){self->asked_ms, image->next_offset, wall_ms(tiers), interval_ms(tiers)};
+    env->ops->random(env, &round->id, sizeof round->id);
+    round->id |= 1;
+
+    struct tier_checkpoint state = {.kind = CHECKPOINT_STATE, .stamp = round->stamp};
+    add_topics(tiers, &state);
+    add_partitions(tiers, &state);
+    add_groups(tiers, &state);
+    checkpoint_encode(&state, &round->state);
+    checkpoint_free(&state);
+
+    round->has_metadata = mirror_sync_broker(image) == tiers->runtime->id;
+    if (round->has_metadata && checkpoint_writer_wants_image(&self->writer, image->next_offset))
+        round->image = image_clone(image);
+    start_job(tiers, ROUND_WRITING);
+}
+
+/* ---- rounds ---- */
+
+static void on_applied(struct timer *timer)
+{
+    struct tiers *tiers = container_of(timer, struct tiers, checkpoints.applied);
+    verify(tiers->checkpoints.phase == ROUND_CATCHING_UP);
+    if (tiers->view->image->next_offset >= tiers->checkpoints.wanted_offset)
+        start_writing(tiers);
+    else
+        timer_set(&tiers->runtime->timers, timer, env_now(tiers->runtime->env) + APPLIED_MS);
+}
+
+static void on_confirmed(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct tiers *tiers = context;
+    struct checkpoints *self = &tiers->checkpoints;
+    const struct update_tier_response *response = body;
+    (void)arena;
+    verify(self->phase == ROUND_ASKING);
+    if (err || response->error_code || response->metadata_end_offset < 0 || tiers->runtime->closing) {
+        self->phase = ROUND_IDLE;
+        self->due_ms = 0;
+        return;
+    }
+    self->phase = ROUND_CATCHING_UP;
+    self->wanted_offset = response->metadata_end_offset;
+    timer_set(&tiers->runtime->timers, &self->applied, env_now(tiers->runtime->env));
+}
+
+static void ask_controller(struct tiers *tiers)
+{
+    struct arena arena = {0};
+    struct update_tier_request *request = wire_new(&arena, update_tier_request);
+    request->broker_id = tiers->runtime->id;
+    request->broker_epoch = tiers->replicas->broker_epoch;
+    tiers->checkpoints.phase = ROUND_ASKING;
+    channel_call(tiers->quorum, &(struct call){on_confirmed, tiers, API_UPDATE_TIER, 0, ASK_MS}, request);
+    arena_free(&arena);
+}
+
+static int64_t tick_ms(const struct tiers *tiers)
+{
+    int64_t ms = interval_ms(tiers) / TICKS;
+    return ms > TICK_MS_MIN ? ms : TICK_MS_MIN;
+}
+
+static void on_tick(struct timer *timer)
+{
+    struct tiers *tiers = container_of(timer, struct tiers, checkpoints.tick);
+    struct checkpoints *self = &tiers->checkpoints;
+    int64_t now = env_now(tiers->runtime->env);
+    bool may_begin = self->phase == ROUND_IDLE && tiers->runtime->state == NODE_RUNNING;
+    bool asks = may_begin && self->opened && now >= self->due_ms;
+    timer_set(&tiers->runtime->timers, timer, now + tick_ms(tiers));
+    if (asks)
+        self->asked_ms = wall_ms(tiers);
+    list_each(&tiers->all, link) {
+        struct tier_work *work = container_of(link, struct tier_work, in_all);
+        partition_pause(work->partition);
+        checkpoints_sample(work);
+    }
+    if (may_begin && !self->opened) {
+        /* Not at once: a restored cluster first uploads the records that it has only locally. */
+        self->due_ms = now + interval_ms(tiers) / ROUNDS;
+        start_opening(tiers);
+    } else if (asks) {
+        self->due_ms = now + interval_ms(tiers) / ROUNDS;
+        ask_controller(tiers);
+    }
+}
+
+void checkpoints_refresh(struct tiers *tiers)
+{
+    struct checkpoints *self = &tiers->checkpoints;
+    if (!tiers->store || tiers->runtime->closing || !image_tier_generations(tiers->view->image).count)
+        return;
+    int64_t now = env_now(tiers->runtime->env), latest_ms = now + interval_ms(tiers) / ROUNDS;
+    self->due_ms = self->due_ms < latest_ms ? self->due_ms : latest_ms;
+    self->tick.fire = on_tick;
+    self->applied.fire = on_applied;
+    timer_set(&tiers->runtime->timers, &self->tick, now);
+}
+
+void checkpoints_free(struct tiers *tiers)
+{
+    struct checkpoints *self = &tiers->checkpoints;
+    timer_cancel(&tiers->runtime->timers, &self->tick);
+    timer_cancel(&tiers->runtime->timers, &self->applied);
+    free_round(&self->round);
+    checkpoint_writer_free(&self->writer);
+}
+
+void checkpoints_check(const struct tiers *tiers)
+{
+    const struct checkpoints *self = &tiers->checkpoints;
+    verify(timer_is_set(&self->applied) == (self->phase == ROUND_CATCHING_UP));
+    verify((self->round.id != 0) == (self->phase == ROUND_WRITING));
+    verify(implies(self->phase > ROUND_OPENING, self->opened));
+    list_each(&tiers->all, link) {
+        const struct coverage *coverage = &container_of(link, struct tier_work, in_all)->coverage;
+        verify(coverage->samples.count <= SAMPLES_MAX);
+        verify(coverage->covered_ms >= 0);
+    }
+}

@@ -1,0 +1,285 @@
+"""`cairn restore` on the directory store."""
+import glob
+import json
+import os
+import shutil
+import subprocess
+import threading
+import time
+
+import confluent_kafka
+import pytest
+from clients import committed_offsets, kcat, lines_of
+from cluster import CAIRN, GUARD_S, wait_for
+from confluent_kafka import TopicPartition
+
+TIERED = {"remote_storage_enable": "true"}
+
+
+def settings(store, interval_ms=400, **more):
+    return {"remote_log_storage_system_enable": "true", "remote_log_storage_url": "file://%s" % store,
+            "remote_log_upload_interval_ms": interval_ms, "offsets_topic_num_partitions": 3,
+            "transaction_state_log_num_partitions": 3, **more}
+
+
+def command(node, *more):
+    return [CAIRN, "restore", node.configure()[-1], *more]
+
+
+def run(node, *more):
+    return subprocess.run(command(node, *more), capture_output=True, text=True, timeout=GUARD_S)
+
+
+def restore(node, *more):
+    done = run(node, "-o", "json", *more)
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)[0]
+
+
+def refusal(node, *more):
+    done = run(node, *more)
+    assert done.returncode == 1, done.stdout + done.stderr
+    return done.stderr
+
+
+def lose(cluster):
+    for node in cluster.nodes.values():
+        node.process.kill()
+    for node in cluster.nodes.values():
+        node.process.wait()
+        for disk in node.disks:
+            shutil.rmtree(disk)
+
+
+def wait_for_cut(node, *more):
+    """Until a restore would have all that was done so far. Returns the dry run's report."""
+    now_ms = time.time() * 1000
+
+    def report():
+        found = json.loads(run(node, "--dry-run", "--new", "-o", "json", *more).stdout)[0]
+        return found if (found["cut_ms"] or 0) > now_ms and not any("caught up" in note for note in found["differences"]) else None
+
+    return wait_for(report, "a checkpoint")
+
+
+def write(cluster, topic, values):
+    kcat(cluster, "-P", "-t", topic, "-p", 0, text="".join(value + "\n" for value in values))
+
+
+def values_of(cluster, topic):
+    return lines_of(cluster, topic, "%s", isolation_level="read_committed", fetch_wait_max_ms=10)
+
+
+def offsets_of(cluster, group, *partitions):
+    consumer = confluent_kafka.Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group})
+    found = [part.offset for part in committed_offsets(consumer, [TopicPartition(*part) for part in partitions])]
+    consumer.close()
+    return found
+
+
+def checkpoints(store, ending, generation="*"):
+    return sorted(glob.glob("%s/*/%s/checkpoints/*/*.%s" % (store, generation, ending)))
+
+
+class Transactions(threading.Thread):
+    """Transaction N writes to every partition of `orders`, and commits offset N + 1 of `input`. Each fifth aborts."""
+
+    def __init__(self, cluster, name):
+        super().__init__(name=name, daemon=True)
+        self.producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": name,
+                                                  "linger.ms": 0, "retry.backoff.ms": 10, "log_level": 0})
+        consumer = confluent_kafka.Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": name})
+        self.group = consumer.consumer_group_metadata()
+        consumer.close()
+        self.committed = {}  # Number -> when that was acknowledged.
+        self.lost = False
+
+    def patiently(self, call, *arguments):
+        while not self.lost:
+            try:
+                return call(*arguments, 0.5)
+            except confluent_kafka.KafkaException as error:
+                assert self.lost or error.args[0].retriable(), error
+
+    def run(self):
+        self.patiently(self.producer.init_transactions)
+        for number in range(10000):
+            if self.lost:
+                return
+            self.producer.begin_transaction()
+            for partition in range(3):
+                self.producer.produce("orders", "%s %d %d" % (self.name, number, partition), partition=partition)
+                self.producer.flush(0.01)
+            self.patiently(self.producer.send_offsets_to_transaction, [TopicPartition("input", 0, number + 1)], self.group)
+            self.patiently(self.producer.abort_transaction if number % 5 == 4 else self.producer.commit_transaction)
+            if number % 5 != 4 and not self.lost:
+                self.committed[number] = time.time()
+
+
+def describe(cluster):
+    topics = [(row["topic"], row["partition"], row["replicas"]) for row in cluster.ask("topic", "describe")]
+    return topics, cluster.ask("config", "list", "--topic", "plain"), cluster.ask("acl", "list"), cluster.ask("user", "list")
+
+
+def test_a_lost_cluster_comes_back_with_whole_transactions(clusters, tmp_path):
+    interval_s = 1.5
+    cluster = clusters(**settings(tmp_path, int(interval_s * 1000), super_users="User:ANONYMOUS",
+                                  authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
+    cluster.create("orders", 3, **TIERED)
+    cluster.create("input", **TIERED)
+    cluster.create("plain", retention_ms=12345678)
+    cluster.cairn("user", "add", "alice", text="secret\n")
+    cluster.cairn("acl", "add", "alice", "read", "--topic", "private")
+    inputs = [str(number) for number in range(10000)]
+    write(cluster, "input", inputs)
+    write(cluster, "plain", ["lost"])
+    reader = confluent_kafka.Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "readers"})
+    committed_offsets(reader, [TopicPartition("input", 0)])
+    reader.commit(offsets=[TopicPartition("input", 0, 77), TopicPartition("plain", 0, 1)], asynchronous=False)
+    reader.close()
+    writers = [Transactions(cluster, name) for name in ("a", "b", "c")]
+    for writer in writers:
+        writer.start()
+    wait_for(lambda: all(writer.committed for writer in writers), "commits")
+    before = describe(cluster)
+    wait_for_cut(cluster.nodes[1])
+    wait_for(lambda: time.time() - max(writer.committed[0] for writer in writers) > 2.2 * interval_s, "old commits")
+    lost_at = time.time()
+    for writer in writers:
+        writer.lost = True
+    lose(cluster)
+
+    # All at once: they agree on one plan.
+    runs = [subprocess.Popen(command(node, "-o", "json"), stdout=subprocess.PIPE) for node in cluster.nodes.values()]
+    reports = [json.loads(process.communicate(timeout=GUARD_S)[0])[0] for process in runs]
+    report = reports[0]
+    assert len({(one["generation"], one["cut_ms"], one["aborted_transactions"]) for one in reports}) == 1, reports
+    assert report["refusals"] == [] and report["empty_topics"] == ["plain"] and report["aborted_transactions"] > 0
+    assert lost_at - 2 * interval_s < report["cut_ms"] / 1000 < lost_at < (report["cut_ms"] + report["cut_age_ms"]) / 1000
+    cluster.start()
+    assert describe(cluster) == before
+    assert values_of(cluster, "input") == inputs and values_of(cluster, "plain") == []
+    assert offsets_of(cluster, "readers", ("input", 0), ("plain", 0)) == [77, 0]
+    found = [line.split() for line in values_of(cluster, "orders")]
+    for writer in writers:
+        writer.join()
+        parts = [[int(number) for name, number, part in found if (name, part) == (writer.name, str(p))] for p in range(3)]
+        assert parts[0] == parts[1] == parts[2] == [number for number in range(parts[0][-1] + 1) if number % 5 != 4]
+        assert {number for number, at in writer.committed.items() if at < report["cut_ms"] / 1000} <= set(parts[0])
+        assert offsets_of(cluster, writer.name, ("input", 0))[0] <= parts[0][-1] + 1
+    assert not any("UNCLEAN" in node.log() for node in cluster.nodes.values())
+
+    again = Transactions(cluster, "a")
+    again.start()
+    wait_for(lambda: len(again.committed) > 1, "a commit in the restored cluster")
+    again.lost = True
+    again.join()
+    assert len(values_of(cluster, "orders")) >= len(found) + 3
+
+
+@pytest.fixture
+def single(clusters, tmp_path):
+    cluster = clusters(nodes=1, **settings(tmp_path))
+    cluster.create("events", **TIERED)
+    write(cluster, "events", ["one"])
+    wait_for_cut(cluster.nodes[1])
+    return cluster
+
+
+def test_a_drill_leaves_the_original_alone(single, clusters, tmp_path):
+    original = wait_for_cut(single.nodes[1])["source_generation"]
+    segments = set(glob.glob("%s/*/%s/*/0/*.log" % (tmp_path, original)))
+    drill = clusters(nodes=2, disks=2, start=False, **settings(tmp_path))
+    first = restore(drill.nodes[2], "--brokers", "1,2")
+    write(single, "events", ["two"])
+    wait_for_cut(single.nodes[1])
+    assert "has another --brokers" in refusal(drill.nodes[1], "--brokers", "1")
+    second = restore(drill.nodes[1])
+    assert (second["generation"], second["cut_ms"]) == (first["generation"], first["cut_ms"])
+    drill.start()
+    write(drill, "events", ["drill"])
+    assert values_of(drill, "events") == ["one", "drill"]
+    wait_for(lambda: checkpoints(tmp_path, "metadata", first["generation"]), "the drill's checkpoint")
+    own = "%s/*/%s/*/0/*.log" % (tmp_path, first["generation"])
+    wait_for(lambda: glob.glob(own), "the drill's upload")
+    drill.cairn("topic", "delete", "events")
+    wait_for(lambda: not glob.glob(own), "the drill's segments to be deleted")
+    assert segments and all(map(os.path.exists, segments))
+    drill.close(keep=True)
+    assert wait_for_cut(single.nodes[1])["source_generation"] == original
+
+
+def test_a_restored_cluster_is_restored_and_an_empty_one_does_not_hide_it(single, tmp_path):
+    node = single.nodes[1]
+    lose(single)
+    first = restore(node)
+    single.start()
+    write(single, "events", ["two"])
+    assert wait_for_cut(node)["source_generation"] == first["generation"]
+    lose(single)
+    count = len(checkpoints(tmp_path, "metadata"))
+    single.start().create("mistake", **TIERED)
+    wait_for(lambda: len(checkpoints(tmp_path, "metadata")) > count, "the empty cluster's checkpoint")
+    lose(single)
+    assert restore(node)["source_generation"] == first["generation"]
+    assert values_of(single.start(), "events") == ["one", "two"]
+
+
+def test_deleted_segments_and_damaged_checkpoints(single, tmp_path):
+    node = single.nodes[1]
+    for value in "two", "three":
+        write(single, "events", [value])
+        wait_for_cut(node)
+    lose(single)
+    os.remove(min(glob.glob("%s/*/*/*/0/*.index" % tmp_path)))
+    newest = [checkpoints(tmp_path, ending)[-1] for ending in ("metadata", "state")]
+    for path in newest:
+        with open(path, "r+b") as file:
+            file.seek(os.path.getsize(path) // 2)
+            file.write(b"damage")
+    done = run(node)
+    assert done.returncode == 0 and " s ago" in done.stdout and "events-0 begins at offset 1 instead of 0" in done.stdout
+    assert all(os.path.relpath(path, tmp_path) + " is damaged" in done.stdout for path in newest)
+    assert values_of(single.start(), "events") in (["two"], ["two", "three"])
+
+
+def test_refusals(single, clusters, tmp_path):
+    node = single.nodes[1]
+    assert "is running: a process holds" in refusal(node)
+    assert "controller 1 is running" in refusal(node, "--override", "log.dirs=%s/other" % node.directory)
+    assert node.stop() == 0
+    assert "is not empty" in refusal(node)
+    export = subprocess.run([CAIRN, "export", node.configure()[-1], "--dry-run"], capture_output=True, text=True)
+    assert export.returncode == 1 and "topic events uses tiered storage" in export.stderr
+    lose(single)
+    os.mkdir(node.directory + "/store")
+    assert "has no intact metadata checkpoint" in refusal(node, "--override", "remote.log.storage.url=file://%s/store" % node.directory)
+    assert "--from " in refusal(node, "--from", "0123456789abcdef").splitlines()[1]
+    other = clusters(nodes=2, start=False, **settings(tmp_path)).nodes[2]
+    assert "had the brokers 1" in refusal(other)
+    assert run(node, "--brokers", "1,1").returncode == 2
+    assert not os.path.exists(node.disks[0]) and not os.path.exists(tmp_path / "restores")
+
+    generation = restore(node)["generation"]
+    os.truncate(node.disks[0] + "/.cairn-restore", 0)  # As an interruption leaves it.
+    start = subprocess.run(node.configure(), capture_output=True, text=True, timeout=GUARD_S)
+    assert start.returncode != 0 and "has not finished" in start.stderr
+    assert restore(node)["generation"] == generation
+    assert values_of(single.start(), "events") == ["one"]
+
+
+def test_a_node_of_another_restore_does_not_join(single, clusters, tmp_path):
+    cluster = clusters(start=False, **settings(tmp_path))
+    odd = cluster.nodes[3]
+    first = restore(odd, "--brokers", "1,2,3")
+    assert restore(cluster.nodes[1])["generation"] == first["generation"]
+    second = [restore(cluster.nodes[node_id], "--new", "--brokers", "1,2,3")["generation"] for node_id in (1, 2)]
+    assert second[0] == second[1] != first["generation"]
+    for node in cluster.nodes.values():
+        node.start()
+    assert odd.process.wait(GUARD_S) != 0  # Which message depends on whose snapshot has the higher offset.
+    assert "restored separately" in odd.log() or "log diverges from metadata" in odd.log()
+    shutil.rmtree(odd.disks[0])
+    odd.start(controller_quorum_auto_join_enable="true")
+    cluster.wait_ready()
+    assert values_of(cluster, "events") == ["one"]
