@@ -9,6 +9,7 @@ and the report says where the time went.
     PEER=none   Cairn alone                build/bench/ has results.csv and report.html
     W=growth    what partitions, connections, readers and old records cost, from few to many (growth.py)
     W=stall     creating and deleting 10,000 topics and 30,000 partitions beside a producer (stall.py)
+    W=mirror    a mirror beside MirrorMaker 2, both copying from Apache Kafka (mirror.py)
     W=scaling   each thread's share of the CPU time, and one core against two (scaling.py); also W=threads, W=shards
 """
 import contextlib
@@ -23,6 +24,7 @@ sys.path[:0] = [os.path.join(HERE, "..", "integration"), os.path.join(HERE, ".."
 
 import growth  # noqa: E402
 import machine  # noqa: E402
+import mirror  # noqa: E402
 import scaling  # noqa: E402
 import stall  # noqa: E402
 from cluster import ROOT, Cluster  # noqa: E402
@@ -125,7 +127,7 @@ def main():
     os.makedirs(OUT, exist_ok=True)
     print(machine.describe(), flush=True)
     tables = {"growth": growth.main, "scaling": scaling.main, "threads": scaling.main, "shards": scaling.main}
-    tables.update(stall.TABLES)
+    tables.update(stall.TABLES, mirror=mirror.main)
     if len(wanted) == 1 and wanted[0] in tables:
         tables[wanted[0]]()
         return
