@@ -59,7 +59,10 @@ static const char *read_line(const char *at, char name[300], long long *offset)
         return NULL;
     long partition = strtol(at + size, &rest, 10);
     *offset = strtoll(rest, &end, 10);
-    if (rest == at + size || end == rest || *end != '\n' || *offset < 0 || *offset == INT64_MAX)
+    if (rest == at + size || end == rest || *offset < 0 || *offset == INT64_MAX)
+        return NULL;
+    end += strspn(end, " \t\r"); /* Kafka on Windows ends its lines with CRLF. */
+    if (*end != '\n')
         return NULL;
     snprintf(name, 300, "%.*s-%ld", (int)size, at, partition);
     return end + 1;
