@@ -23,6 +23,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "..", "integration"), os.path.join(HERE, "..", "interop")]
 
 import growth  # noqa: E402
+import importing  # noqa: E402
 import machine  # noqa: E402
 import mirror  # noqa: E402
 import scaling  # noqa: E402
@@ -128,6 +129,7 @@ def main():
     print(machine.describe(), flush=True)
     tables = {"growth": growth.main, "scaling": scaling.main, "threads": scaling.main, "shards": scaling.main}
     tables.update(stall.TABLES, mirror=mirror.main)
+    tables["import"] = importing.main
     if len(wanted) == 1 and wanted[0] in tables:
         tables[wanted[0]]()
         return

@@ -2,11 +2,16 @@
 import hashlib
 import json
 import os
+import struct
 import subprocess
+import tarfile
+from pathlib import Path
 
 import confluent_kafka
 
-from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, wait_for
+from clients import packed
+from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, Cluster, Node, wait_for
+from test_kafka_dirs import batch
 
 SASL_PORT = 9094
 USERS = {"alice": ("SCRAM-SHA-256", "alice's secret"), "bob": ("SCRAM-SHA-512", "bob's secret")}
@@ -116,10 +121,9 @@ def state(cluster, topics=("plain", "compacted", "txn")):
     described = cluster.cairn("kafka-topics", "--describe").split()
     return json.loads(json.dumps({
         "cluster id": lines("kafka-cluster", "cluster-id"),
-        "topic ids": sorted(zip((described[i - 1] for i, word in enumerate(described) if word == "TopicId:"),
-                                (described[i + 1] for i, word in enumerate(described) if word == "TopicId:"))),
-        "replicas": sorted((row["topic"], row["partition"], row["replicas"]) for topic in topics for row in cluster.ask("topic", "describe", topic)),
-        "records": {topic: records(cluster, topic) for topic in topics},
+        "topic ids": sorted((described[i - 1], described[i + 1]) for i, word in enumerate(described) if word == "TopicId:"),
+        "replicas": sorted((row["topic"], row["partition"], row["replicas"]) for name in topics for row in cluster.ask("topic", "describe", name)),
+        "records": {name: records(cluster, name) for name in topics},
         "committed records": records(cluster, "txn", "read_committed"),
         "topic configs": configs("topics", "--entity-name", "compacted"),
         "broker configs": configs("brokers", "--entity-default"),
@@ -157,3 +161,41 @@ def new_dir(node):
 
 def start_imported(node):
     return node.launch([CAIRN, "server", os.path.join(new_dir(node), "server.properties")])
+
+
+def unpack(name):
+    """A stopped Kafka cluster of kafka_dirs/, with a server.properties for each node."""
+    mixin, nodes, disks = (Alone, 1, 2) if name == "killed" else (Mixed, 4, 1)
+    cluster = type("Imported", (Brokers, Cluster), {"node_class": type("ImportedNode", (mixin, Node), {})})(nodes, disks)
+    with tarfile.open(Path(__file__).parent / "kafka_dirs" / (name + ".tar.xz")) as tar:
+        tar.extractall(cluster.directory)
+    cluster.expected = json.loads(Path(cluster.directory, "expected.json").read_text())
+    for node in cluster.nodes.values():
+        node.configure()
+        Path(node.directory, "log").touch()
+        node.sources = [path for path in Path(node.directory).iterdir() if path.is_dir()]
+        node.metadata = next(Path(node.directory).glob("*/__cluster_metadata-0"))
+    return cluster
+
+
+def append(node, *values):
+    """Adds one batch to the end of Kafka's metadata log."""
+    segment = max(node.metadata.glob("*.log"))
+    data, at = segment.read_bytes(), 0
+    while at < len(data):
+        base, size, epoch, delta = struct.unpack_from(">qii7xi", data, at)
+        at += 12 + size
+    first = base + delta + 1
+    more = batch(first, first + len(values) - 1, {first + i: (b"", value) for i, value in enumerate(values)})
+    segment.write_bytes(data + more[:12] + struct.pack(">i", epoch) + more[16:])
+
+
+def topic_records(name, *partitions):
+    """`partitions` are (index, replicas)."""
+    def ids(numbers):
+        return packed([struct.pack(">i", number) for number in numbers])
+
+    topic_id = name.encode().ljust(16)
+    return [b"\1\2\0" + packed(name) + topic_id + b"\0",
+            *(b"\1\3\0" + struct.pack(">i", index) + topic_id + ids(replicas) * 2 + ids([]) * 2 + struct.pack(">iii", 1, 7, 0) + b"\0"
+              for index, replicas in partitions)]

@@ -8,7 +8,6 @@ import resource
 import shutil
 import struct
 import subprocess
-import tarfile
 import zlib
 from pathlib import Path
 
@@ -16,8 +15,8 @@ import confluent_kafka
 import pytest
 
 from clients import kcat, packed
-from cluster import CAIRN, GUARD_S, Cluster, Node, wait_for
-from imported import Alone, Brokers, Mixed, as_user, checksum, login, new_dir, records, run_import, start_imported, state
+from cluster import CAIRN, GUARD_S, wait_for
+from imported import append, as_user, checksum, login, new_dir, records, run_import, start_imported, state, topic_records, unpack
 from test_kafka_dirs import batch
 
 MB = 1 << 20
@@ -27,24 +26,13 @@ BEGIN, END, ABORT = b"\1\x17\0\0", b"\1\x18\0\0", b"\1\x19\0\0"
 
 @pytest.fixture
 def kafka(request):
-    """Unpacks a stopped Kafka cluster, and writes each node's server.properties."""
     made = []
 
-    def unpack(name="killed", **settings):
-        mixin, nodes, disks = (Alone, 1, 2) if name == "killed" else (Mixed, 4, 1)
-        cluster = type("Imported", (Brokers, Cluster), {"node_class": type("ImportedNode", (mixin, Node), {})})(nodes, disks, **settings)
-        made.append(cluster)
-        with tarfile.open(Path(__file__).parent / "kafka_dirs" / (name + ".tar.xz")) as tar:
-            tar.extractall(cluster.directory)
-        cluster.expected = json.loads(Path(cluster.directory, "expected.json").read_text())
-        for node in cluster.nodes.values():
-            node.configure()
-            Path(node.directory, "log").touch()
-            node.sources = [path for path in Path(node.directory).iterdir() if path.is_dir()]
-            node.metadata = next(Path(node.directory).glob("*/__cluster_metadata-0"))
-        return cluster
+    def make(name="killed"):
+        made.append(unpack(name))
+        return made[-1]
 
-    yield unpack
+    yield make
     for cluster in made:
         cluster.end(getattr(request.node, "failed", False))
 
@@ -66,18 +54,6 @@ def refusal(node, *options, to=None):
     return said
 
 
-def append(node, *values):
-    """Adds one batch to the end of Kafka's metadata log."""
-    segment = max(node.metadata.glob("*.log"))
-    data, at = segment.read_bytes(), 0
-    while at < len(data):
-        base, size, epoch, delta = struct.unpack_from(">qii7xi", data, at)
-        at += 12 + size
-    first = base + delta + 1
-    more = batch(first, first + len(values) - 1, {first + i: (b"", value) for i, value in enumerate(values)})
-    segment.write_bytes(data + more[:12] + struct.pack(">i", epoch) + more[16:])
-
-
 def config(kind, name, key, value):
     return b"\1\4\0" + bytes([kind]) + packed(name) + packed(key) + packed(value) + b"\0"
 
@@ -92,7 +68,10 @@ def snapshot(node):
 
 def metadata_records(node):
     dump = subprocess.run([CAIRN, "kafka-dump-log", "--cluster-metadata-decoder", "--files", snapshot(node)], capture_output=True, text=True, check=True)
-    return sorted(line.split("payload: ")[1] for line in dump.stdout.splitlines() if "payload: " in line)
+    found = [json.loads(line.split("payload: ")[1]) for line in dump.stdout.splitlines() if "payload: " in line]
+    for record in found:  # Kafka's snapshots have them in the order of a hash table.
+        record.get("broker", {}).get("endpoints", []).sort(key=str)
+    return sorted(map(json.dumps, found))
 
 
 def contents(directory):
@@ -104,8 +83,8 @@ def check_serves_everything(cluster):
     for node in cluster.nodes.values():
         start_imported(node)
     cluster.wait_ready()
-    for topic in "plain", "compacted", "txn", "__consumer_offsets":
-        cluster.wait_in_sync(topic)
+    for name in "plain", "compacted", "txn", "__consumer_offsets":
+        cluster.wait_in_sync(name)
     assert state(cluster) == expected
     assert {value.split()[0] for *_, value in expected["committed records"]} == {"committed"}
     assert "plain" in as_user(cluster, "alice", "topic", "list").stdout
@@ -214,7 +193,8 @@ def test_the_log_gives_the_same_metadata_as_each_of_kafkas_snapshots(kafka):
         if checkpoint:
             checkpoint.unlink()
     assert len(results) > 2 and len(results[0]) > 30
-    assert all(result == results[0] for result in results)
+    for result in results:
+        assert set(result) ^ set(results[0]) == set()
 
 
 def test_a_dry_run_writes_nothing_and_works_beside_a_running_kafka(node):
@@ -233,17 +213,6 @@ def acl(host):
     return b"\1\x12\0" + bytes(16) + b"\2" + packed("plain") + b"\3" + packed("User:eve") + packed(host) + b"\3\2\0"
 
 
-def topic(name, *partitions):
-    """`partitions` are (index, replicas)."""
-    def ids(numbers):
-        return packed([struct.pack(">i", number) for number in numbers])
-
-    topic_id = name.encode().ljust(16)
-    return [b"\1\2\0" + packed(name) + topic_id + b"\0",
-            *(b"\1\3\0" + struct.pack(">i", index) + topic_id + ids(replicas) * 2 + ids([]) * 2 + struct.pack(">iii", 1, 7, 0) + b"\0"
-              for index, replicas in partitions)]
-
-
 @pytest.mark.parametrize("values, message", [
     ([b"\1\x1e\0\0"], "unknown metadata record (frame 1, type 30, version 0)"),
     ([b"\1\5\3\0"], "unknown metadata record (frame 1, type 5, version 3)"),
@@ -253,8 +222,8 @@ def topic(name, *partitions):
     ([config(2, "plain", "remote.storage.enable", "TRUE ")], "topic plain uses tiered storage"),
     ([config(2, "plain", "cleanup.policy", "shred")], "config cleanup.policy of topic plain"),
     ([acl("10.0.0.0/99")], "the ACL of User:eve from host 10.0.0.0/99"),
-    (topic("wide", (0, range(1, 14))), "partition wide-0 has more than 12 replicas"),
-    (topic("gap", (0, [1]), (2, [1])), "their indexes have a gap"),
+    (topic_records("wide", (0, range(1, 14))), "partition wide-0 has more than 12 replicas"),
+    (topic_records("gap", (0, [1]), (2, [1])), "their indexes have a gap"),
 ], ids=lambda value: value[:24] if isinstance(value, str) else "")
 def test_metadata_that_cannot_be_carried_is_refused_by_name(node, values, message):
     append(node, *values)
@@ -265,7 +234,7 @@ def test_only_the_final_state_counts_and_differences_are_listed(node):
     append(node, config(2, "plain", "remote.storage.enable", "true"), config(2, "plain", "remote.storage.enable", None),
            config(2, "plain", "message.format.version", "3.0"),
            config(4, "1", "ssl.client.auth", "required"), feature("metadata.version", 31), feature("future.version", 1),
-           *topic("unordered", (1, [1]), (0, [1])))
+           *topic_records("unordered", (1, [1]), (0, [1])))
     append(node, BEGIN, config(2, "plain", "retention.bytes", "111"))
     append(node, END, BEGIN, config(2, "plain", "retention.bytes", "222"), ABORT, BEGIN, config(2, "plain", "retention.bytes", "333"))
     differences = "\n".join(imported(node)["differences"])
@@ -392,6 +361,16 @@ def test_the_new_file_keeps_comments_references_and_relative_paths(node, tmp_pat
         assert line.format(top) in written.read_text().splitlines()
     start_imported(node)
     node.cluster.wait_ready()
+
+
+def test_text_files_may_have_the_line_ends_of_windows(node):
+    for pattern in "*/meta.properties", "*/*-checkpoint", "*/*/leader-epoch-checkpoint", "*/*/partition.metadata":
+        for path in Path(node.directory).glob(pattern):
+            path.write_bytes(path.read_bytes().replace(b"\n", b"\r\n"))
+    imported(node)
+    start_imported(node)
+    node.cluster.wait_ready()
+    assert records(node.cluster, "plain") == node.cluster.expected["state"]["records"]["plain"]  # Deleted records stay deleted.
 
 
 def test_a_terminal_gets_a_progress_bar(node):

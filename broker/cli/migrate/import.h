@@ -28,7 +28,7 @@
 enum { IMPORT_DIR_MAX = 600 };
 
 #define CLEAN_SHUTDOWN_FILE ".kafka_cleanshutdown"
-#define METADATA_PARTITION METADATA_TOPIC "-0"
+#define METADATA_PARTITION "__cluster_metadata-0"
 
 struct import_dir {
     const char *source, *target; /* Absolute, without links. */

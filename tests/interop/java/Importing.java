@@ -3,14 +3,19 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.kafka.clients.consumer.Consumer;
+import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.consumer.SubscriptionPattern;
 import org.apache.kafka.clients.producer.Producer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 
 public class Importing {
     private static final int PARTITIONS = 3;
@@ -45,24 +50,46 @@ public class Importing {
                         failure = new AssertionError("record " + number + " is at " + where, error);
                     ACKNOWLEDGED.incrementAndGet();
                 });
-                Thread.sleep(10);
+                Thread.sleep(30);
             }
         }
     }
 
-    /** Every record once and in order. It commits as it goes, and never resets its position after the first assignment. */
+    /**
+     * Every record once and in order. After any outage of all brokers the client rejoins its group and would resume at its last commit,
+     * so it checks that no acknowledged commit is lost, and then resumes where it was.
+     */
     private static void consume(String servers, String protocol, AtomicLong count) {
-        Map<Integer, Long> next = new HashMap<>();
-        try (Consumer<String, String> consumer = Clients.consumer(servers, "group.id", "live-" + protocol, "group.protocol", protocol, "enable.auto.commit", true,
-                                                                  "auto.commit.interval.ms", 100)) {
-            consumer.subscribe(List.of("live"));
-            while (consuming)
-                for (var record : consumer.poll(SHORT)) {
-                    long wanted = next.getOrDefault(record.partition(), (long) record.partition());
+        Map<Integer, Long> next = new HashMap<>(), acknowledged = new HashMap<>();
+        try (Consumer<String, String> consumer = Clients.consumer(servers, "group.id", "live-" + protocol, "group.protocol", protocol,
+                                                                  "default.api.timeout.ms", 600000, "max.poll.interval.ms", 600000)) {
+            consumer.subscribe(List.of("live"), new ConsumerRebalanceListener() {
+                public void onPartitionsRevoked(Collection<TopicPartition> partitions) {}
+
+                public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
+                    Map<TopicPartition, OffsetAndMetadata> stored = consumer.committed(Set.copyOf(partitions));
+                    for (TopicPartition partition : partitions) {
+                        long offset = stored.get(partition) == null ? 0 : stored.get(partition).offset(), position = next.getOrDefault(partition.partition(), 0L);
+                        Clients.check(offset >= acknowledged.getOrDefault(partition.partition(), 0L) && offset <= position,
+                                      "%s consumer: %s has the committed offset %d; acknowledged were %s", protocol, partition, offset, acknowledged);
+                        consumer.seek(partition, position);
+                    }
+                }
+            });
+            while (consuming) {
+                var records = consumer.poll(SHORT);
+                for (var record : records) {
+                    long wanted = next.getOrDefault(record.partition(), 0L) * PARTITIONS + record.partition();
                     Clients.check(Long.parseLong(record.value()) == wanted, "%s consumer: got %s instead of %d", protocol, record.value(), wanted);
-                    next.put(record.partition(), wanted + PARTITIONS);
+                    next.merge(record.partition(), 1L, Long::sum);
                     count.incrementAndGet();
                 }
+                if (!records.isEmpty())
+                    consumer.commitAsync(records.nextOffsets(), (offsets, error) -> {
+                        if (error == null)
+                            offsets.forEach((partition, offset) -> acknowledged.put(partition.partition(), offset.offset()));
+                    });
+            }
         }
     }
 
