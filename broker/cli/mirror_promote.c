@@ -131,8 +131,52 @@ static void report(struct promotion *self, struct table *table)
     }
 }
 
+/* Null: a whole sync has succeeded since the metadata had that offset. */
+static struct str find_sync_wait(const struct promotion *self, int64_t metadata_offset)
+{
+    if (!self->view.mirrors.count || self->view.metadata_offset < metadata_offset)
+        return STR("the brokers have not applied the request");
+    const struct describe_mirrors_response_mirror *about = self->view.mirrors.items[0].about;
+    if (about->synced || !str_is(about->state, mirror_state_name(MIRROR_MIRRORING)))
+        return STR_NULL;
+    return about->problems.count > 0 ? about->problems.items[0] : STR("the source has not responded");
+}
+
+/* The mirror takes no new topic once all are promoted, so it first looks at the source once more. */
+static bool sync_topics(struct promotion *self)
+{
+    struct alter_mirror_request request = {.name = self->request.name, .action = MIRROR_ALTER};
+    const struct alter_mirror_response *response = mirror_change(self->client, &request, &self->arena);
+    int64_t begin = client_now(self->client), report_ms = begin + REPORT_MS;
+    int64_t end = begin + (self->timeout_ms > REPORT_MS ? self->timeout_ms : REPORT_MS);
+    for (; response; cluster_pause(self->client, MIRROR_POLL_MS)) {
+        mirror_view_load(&self->view, self->client, request.name.data);
+        struct str wait = find_sync_wait(self, response->metadata_offset);
+        if (wait.size < 0)
+            break;
+        if (client_now(self->client) >= end) {
+            fprintf(stderr,
+                    "cairn: nothing was promoted, because the mirror cannot sync with its source: %.*s\n"
+                    "cairn: --force promotes what is here without it\n",
+                    TERMINAL_ARG(wait));
+            return false;
+        }
+        if (client_now(self->client) >= report_ms) {
+            fprintf(stderr, "Waiting for a sync with the source: %.*s\n", TERMINAL_ARG(wait));
+            report_ms += REPORT_MS;
+        }
+    }
+    const struct describe_mirrors_response_mirror *about =
+        response ? self->view.mirrors.items[0].about : NULL;
+    for (int32_t i = 0; about && i < about->problems.count; i++) /* Such as a topic that stays behind. */
+        fprintf(stderr, "cairn: warning: %.*s\n", TERMINAL_ARG(about->problems.items[i]));
+    return response != NULL;
+}
+
 static bool promote(struct promotion *self, struct table *table)
 {
+    if (!self->request.force && self->request.topics.count == 0 && !sync_topics(self))
+        return false;
     const struct alter_mirror_response *response = mirror_change(self->client, &self->request, &self->arena);
     if (!response)
         return false;

@@ -139,7 +139,8 @@ static void take_acl(const struct update *self, const struct update_mirror_reque
                                          .name = asked->name,
                                          .principal = asked->principal,
                                          .host = asked->host}};
-    if (acl_fault(&record.acl) || record.acl.resource == ACL_CLUSTER ||
+    int8_t type = asked->resource_type;
+    if (acl_fault(&record.acl) || (type != ACL_TOPIC && type != ACL_GROUP && type != ACL_TXN_ID) ||
         acls_has(&controller->image->acls, &record.acl) != asked->remove)
         return;
     const struct config_set *made =

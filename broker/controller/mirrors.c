@@ -137,6 +137,8 @@ static void set_settings(const struct alteration *self)
 {
     for (int32_t i = 0; i < self->request->configs.count; i++)
         set_own(self, self->request->configs.items[i].name, self->request->configs.items[i].value);
+    set_own(self, STR(MIRROR_KEY_REVISION),
+            arena_printf(self->arena, "%lld", (long long)self->controller->image->next_offset));
 }
 
 /* ---- the actions ---- */

@@ -27,7 +27,8 @@ enum { MIRRORS_MAX = 16, MIRROR_NAME_MAX = 64, MIRROR_NOTE_MAX = 2048, MIRROR_NO
 enum { MIRROR_EPOCH_MAX = 1 << 30 };
 
 #define MIRROR_KEY_ID "@id"
-#define MIRROR_KEY_STATE "@state" /* A name of enum mirror_state. */
+#define MIRROR_KEY_STATE "@state"       /* A name of enum mirror_state. */
+#define MIRROR_KEY_REVISION "@revision" /* Changes with each MIRROR_ALTER, which so begins a new sync. */
 #define MIRROR_KEY_CLUSTER "@source.cluster.id"
 
 #define MIRRORED_KEY_MIRROR "mirror"             /* Its name; removed when the mirror is deleted. */

@@ -66,6 +66,8 @@ struct mirror_copy {
     int64_t uncompacted_end; /* See struct source_batches. */
     enum copy_cut cut;
     int64_t cut_offset;
+    int64_t next_cut_ms; /* Each pauses all loops for two checkpoints, so a source cannot ask for many. */
+    bool cut_prepared;
     int32_t wanted_epoch;    /* It does not fetch before the partition has this leader epoch. */
     bool awaits_all;         /* Nor before all replicas have fetched in it. */
     bool failed;             /* As the metadata has it. */

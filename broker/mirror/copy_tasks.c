@@ -38,7 +38,8 @@ static bool may_cut(const struct mirror_copy *copy)
 
 static bool prepare_cut(struct mirror_copy *copy)
 {
-    if (!may_cut(copy))
+    copy->cut_prepared = may_cut(copy) && copier_now(copy->copier) >= copy->next_cut_ms;
+    if (!copy->cut_prepared)
         return false;
     mirrored_prepare_cut(copy->partition, copy->cut_offset, copy->cut != CUT_TAIL);
     return true;
@@ -60,13 +61,14 @@ static void tell_cut(struct mirror_copy *copy, enum mirror_note kind, const char
 static bool do_cut(struct mirror_copy *copy)
 {
     struct partition *partition = copy->partition;
-    if (!may_cut(copy) || partition->dir->points_unsaved)
+    if (!copy->cut_prepared || !may_cut(copy) || partition->dir->points_unsaved)
         return false;
     int64_t start = partition->log->start_offset, end = partition->log->end_offset;
     bool had_records = epochs_last(&partition->log->epochs) >= 0;
     enum copy_cut cut = copy->cut;
     enum err err = mirrored_cut(partition, copy->cut_offset, cut != CUT_TAIL);
     copy->cut = CUT_NONE;
+    copy->next_cut_ms = copier_now(copy->copier) + POLL_MS;
     copy->window_end = copy->uncompacted_end = 0;
     copy->awaits_all |= cut == CUT_ALL;
     if (cut != CUT_TO_START)

@@ -362,6 +362,7 @@ void sync_free(struct mirror *mirror)
 static bool take_settings(struct sync *sync, const struct config_set *set)
 {
     struct buf text = {0};
+    buf_printf(&text, "%.*s ", STR_ARG(str_of(map_get_str(&set->values, STR(MIRROR_KEY_REVISION)))));
     for (size_t i = 0; i < mirror_option_count; i++) {
         const char *value = mirror_setting(set, mirror_options[i].name);
         if (value)

@@ -3,12 +3,14 @@
  *
  * The source's ACLs must not reach beyond what is mirrored:
  *
- *   Topic            A literal one is copied if the mirror covers the name. A prefixed or wildcard one is
- * copied if the mirror covers all of it and no local topic falls under it. Otherwise each mirrored topic
- * under it gets a literal one. Group,           Copied if mirror.groups.include covers it; a prefixed or
- * wildcard DENY always. Beside local TransactionalId  topics a wildcard is copied only if it is a DENY that
- * locks nobody else out. Cluster, others  Never: the source's admins would be admins here, and with
- * allow.everyone.if.no.acl.found the first of them would lock out our brokers.
+ *   - A literal one on a topic is copied if the mirror covers the name. A prefixed or wildcard one is copied
+ *     if the mirror covers all of it and no local topic falls under it. Otherwise each mirrored topic under
+ *     it gets a literal one.
+ *   - One on a group is copied if mirror.groups.include covers all of it, and a prefixed or wildcard DENY or
+ *     one on a transactional id always. Beside local topics a wildcard is copied only if it is a DENY that
+ *     locks nobody else out.
+ *   - Others never are: the source's admins would be admins here, and with allow.everyone.if.no.acl.found
+ *     the first of them would lock out our brokers.
  *
  * A pattern that was copied stays when a local topic appears under it: a client that has moved may have
  * created it. The literal ACLs of a promoted topic are left alone. Only ACLs that the mirror has made are
@@ -31,7 +33,7 @@ struct comparison {
     const struct config_set *made; /* NULL: none. */
     /* Sorted. Topics that this mirror copies, and all others but internal ones and those that it promoted. */
     VEC(const char *) mirrored, local;
-    bool all_topics, all_groups, open;
+    bool open_ended_topics, open_ended_groups, all_groups, open;
     struct map wanted, present; /* Keys: of the ACLs that we are to have, and of those made that we have. */
     struct buf key;
     struct update_mirror_request *request;
@@ -74,6 +76,15 @@ static bool is_wildcard(const struct acl *acl)
     return acl->pattern == ACL_LITERAL && str_eq(acl->name, EVERYTHING);
 }
 
+/* Does the expression certainly match whatever begins with a name that it matches? */
+static bool is_open_ended(const char *expression)
+{
+    size_t size = strlen(expression);
+    return text_ends_with(expression, ".*") && (size == 2 || expression[size - 3] != '\\') &&
+           !strchr(expression, '|') && !strstr(expression, "(?") && !strstr(expression, "\\Q") &&
+           !strchr(expression, '$');
+}
+
 static bool is_under(const char *name, struct str prefix)
 {
     return strncmp(name, prefix.data, (size_t)prefix.size) == 0;
@@ -98,7 +109,7 @@ static void take_topic_pattern(struct comparison *self, const struct acl *acl)
     struct str prefix = is_wildcard(acl) ? STR("") : acl->name;
     size_t at = first_from(self->local.items, self->local.count, prefix);
     bool has_local = at < self->local.count && is_under(self->local.items[at], prefix);
-    bool covered = self->all_topics || (prefix.size && sync_selects(self->task->sync, prefix));
+    bool covered = self->open_ended_topics && sync_selects(self->task->sync, prefix);
     if (covered && (!has_local || was_made(self, acl))) {
         want(self, acl);
         return;
@@ -135,7 +146,8 @@ static void take_client_acl(struct comparison *self, const struct acl *acl)
     const struct pattern *groups = self->task->sync->groups;
     bool pattern = acl->pattern == ACL_PREFIXED || is_wildcard(acl), deny = acl->permission == ACL_DENY;
     bool covered = acl->resource == ACL_TXN_ID || self->all_groups ||
-                   (!is_wildcard(acl) && groups && pattern_matches(groups, acl->name));
+                   (!is_wildcard(acl) && (!pattern || self->open_ended_groups) && groups &&
+                    pattern_matches(groups, acl->name));
     if (is_wildcard(acl) && self->local.count && (self->open || !deny) && !was_made(self, acl))
         covered = false;
     else if (pattern && deny)
@@ -230,14 +242,16 @@ static void list_topics(struct comparison *self)
 static void compare(struct sync_task *task, const struct describe_acls_response *response)
 {
     const struct config_set *set = sync_settings(task);
-    struct comparison self = {.task = task,
-                              .image = sync_image(task),
-                              .made =
-                                  image_config_set(sync_image(task), RESOURCE_MIRROR_ACL, str_of(set->name)),
-                              .all_topics = strcmp(mirror_setting(set, "mirror.topics.include"), ".*") == 0,
-                              .all_groups = strcmp(mirror_setting(set, "mirror.groups.include"), ".*") == 0,
-                              .open = task->sync->mirror->mirrors->view->acl_rules.open,
-                              .request = sync_new_update(task)};
+    struct comparison self = {
+        .task = task,
+        .image = sync_image(task),
+        .made = image_config_set(sync_image(task), RESOURCE_MIRROR_ACL, str_of(set->name)),
+        .open_ended_topics =
+            is_open_ended(mirror_setting(set, "mirror.topics.include")) && !task->sync->exclude,
+        .open_ended_groups = is_open_ended(mirror_setting(set, "mirror.groups.include")),
+        .all_groups = strcmp(mirror_setting(set, "mirror.groups.include"), ".*") == 0,
+        .open = task->sync->mirror->mirrors->view->acl_rules.open,
+        .request = sync_new_update(task)};
     wire_array(&task->arena, &self.request->acls, update_mirror_request_acl, CHANGES_MAX);
     self.request->acls.count = 0;
     list_topics(&self);

@@ -190,8 +190,10 @@ void mirrored_append(struct partition *partition, struct source_batches *batches
     struct record_batch batch;
     size_t first = skip_known(log, batches), run = first, at = first;
     uint64_t records = 0;
+    int64_t begun_at = log->end_offset;
     enum err err = OK;
-    while (!err && next_batch(partition, batches, at, end, &batch)) {
+    /* Each SPAN_MAX offsets take a segment, so the rest waits for the next call. */
+    while (!err && end.offset - begun_at <= GAP_MAX && next_batch(partition, batches, at, end, &batch)) {
         bool fits = at - run + (size_t)batch.size <= (size_t)log->config.segment_bytes &&
                     batch_last_offset(&batch) - log->end_offset < SPAN_MAX;
         if (!fits && at > run && !(err = append_run(partition, batches->data + run, at - run, now_ms)))

@@ -11,7 +11,7 @@ import threading
 
 import pytest
 
-from clients import ask, packed
+from clients import kcat, ask, packed
 from cluster import BROKER_PORT, GUARD_S, Cluster, own_address, wait_for
 from schemas import Codec, api_keys, call
 
@@ -303,6 +303,28 @@ def test_acls_reach_only_what_is_mirrored(clusters):
     wait_for(lambda: acls(target) == {own}, "only the mirror's ACLs to go")
 
 
+@pytest.mark.parametrize("topics, settings", [("p.a", {}), (".*", {"mirror.topics.exclude": "p.a-secret"})])
+def test_a_prefix_that_reaches_topics_outside_the_mirror_is_not_copied(clusters, topics, settings):
+    source, target = (clusters(1, super_users="User:ANONYMOUS", **SMALL, **AUTHORIZER) for _ in range(2))
+    source.create("p.a")
+    add_acls(source, acl(TOPIC, "p.a", "bob", pattern=PREFIXED))
+    mirror(target, source, topics, **settings)
+    wait_for(lambda: acls(target), "the ACL")
+    assert acls(target) == {acl(TOPIC, "p.a", "bob")}
+
+
+def test_a_planned_promotion_of_all_takes_the_newest_topics_along(source, clusters):
+    target = clusters(1, **SMALL)
+    source.create("q.old")
+    mirror(target, source, r"q\..*", **{"metadata.max.age.ms": "3600000"})
+    wait_for(lambda: status(target)["synced"], "the first round")
+    source.create("q.new")
+    write(source, "q.new", 3)
+    target.cairn("mirror", "promote", "m")
+    assert [row["state"] for row in rows(target, "q.new")] == ["STOPPED"]
+    assert kcat(target, "-C", "-e", "-q", "-t", "q.new").split() == ["record"] * 3
+
+
 def test_a_planned_promotion_denies_writes_and_syncs_once_more(source, clusters):
     target = clusters(1, super_users="User:ANONYMOUS", **SMALL, **AUTHORIZER)
     source.create("f.one")
@@ -362,7 +384,7 @@ def test_another_broker_finishes_a_promotion(clusters):
     wait_for_offset(target, "reader", "h", 0)
     assert [len(row["replicas"]) for row in target.ask("topic", "describe", "h")] == [3, 3, 3]
     source.nodes[1].signal(signal.SIGSTOP)
-    target.run("mirror", "promote", "m", "--timeout", 0)
+    target.run("mirror", "promote", "m", "h", "--timeout", 0)
     wait_for(lambda: {row["state"] for row in rows(target, "h")} == {"STOPPING"}, "the promotion to begin")
     target.nodes[1].kill()
     source.nodes[1].signal(signal.SIGCONT)
