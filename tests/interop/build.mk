@@ -7,7 +7,7 @@ $(I)/jars/done: $(S)/pom.xml
 	mvn -q -B -f $< -Dmaven.repo.local=$(CURDIR)/$(I)/m2 -DoutputDirectory=$(CURDIR)/$(@D) dependency:copy-dependencies dependency:copy
 	@touch $@
 
-$(I)/kafka37/done: $(S)/kafka37.xml | $(I)/jars/done
+$(I)/kafka%/done: $(S)/kafka%.xml | $(I)/jars/done
 	@rm -rf $(@D) && mkdir -p $(@D)
 	mvn -q -B -f $< -Dmaven.repo.local=$(CURDIR)/$(I)/m2 -DoutputDirectory=$(CURDIR)/$(@D) dependency:copy-dependencies
 	@touch $@
@@ -50,7 +50,7 @@ $(B)/echo: $(B)/tests/interop/echo.o $(B)/libcairn.a
 $(B)/tests/interop/echo.o: $(B)/gen/data_messages.inc
 
 .PHONY: interop interop-fetched interop-built
-interop-fetched: $(I)/jars/done $(I)/kafka37/done $(I)/python/done $(I)/node/done $(I)/go/done
+interop-fetched: $(I)/jars/done $(I)/kafka37/done $(I)/kafka21/done $(I)/python/done $(I)/node/done $(I)/go/done
 interop-built: $(B)/cairn $(B)/echo $(I)/classes/done $(I)/franz/done
 interop: ## Run official clients and Kafka's own tools against three brokers
 	@deploy/deps.sh interop
