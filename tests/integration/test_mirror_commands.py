@@ -174,7 +174,8 @@ def test_a_promotion_outlasts_the_command_and_force_reports_the_loss(pair):
     wait_for(lambda: describe(target)["partitions"][0]["lag"] == 30, "the lag")
     source.nodes[1].kill()
     target.cairn("mirror", "resume", "m")
-    complaint = target.cairn("mirror", "promote", "m", "--timeout", 0, status=1)
+    assert "nothing was promoted" in target.cairn("mirror", "promote", "m", "--timeout", 0, status=1)
+    complaint = target.cairn("mirror", "promote", "m", "orders", "--timeout", 0, status=1)
     assert "timed out waiting for " in complaint and "the promotion goes on" in complaint
     wait_for(lambda: describe(target)["partitions"][0]["state"] == "STOPPING", "the state")
     assert "cannot compare orders-0 from offset 0 on" in target.cairn("mirror", "verify", "m", "--timeout", 0, status=1)
