@@ -7,7 +7,7 @@
 #include "broker/replica/ownership.h"
 #include "protocol/kafka_error.h"
 
-enum { BACKOFF_FIRST_MS = 50, BACKOFF_MAX_MS = 2000 };
+enum { LANES_PER_BROKER = 2, BACKOFF_FIRST_MS = 50, BACKOFF_MAX_MS = 2000 };
 enum { EPOCH_HEADROOM = 10 }; /* So many elections at the source need no further record here. */
 
 int64_t copier_now(const struct copier *copier)
@@ -64,13 +64,14 @@ void lane_end_call(struct lane *lane)
 void copy_join(struct mirror_copy *copy, int32_t broker_id)
 {
     struct copier *copier = copy->copier;
-    struct lane *lane = map_get_int(&copier->lanes, broker_id);
+    struct source_route route = {broker_id, (int32_t)(copier->joins++ % LANES_PER_BROKER)};
+    struct lane *lane = map_get(&copier->lanes, &route, sizeof route);
     verify(copy->step == STEP_LOCATE);
     if (!lane) {
         lane = mem_zalloc(sizeof *lane);
-        *lane = (struct lane){.copier = copier, .broker_id = broker_id, .timer.fire = on_lane_timer};
+        *lane = (struct lane){.copier = copier, .route = route, .timer.fire = on_lane_timer};
         list_init(&lane->copies);
-        map_put_int(&copier->lanes, broker_id, lane);
+        map_put(&copier->lanes, &route, sizeof route, lane);
     }
     list_unlink(&copy->link);
     list_push(&lane->copies, &copy->link);

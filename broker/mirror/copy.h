@@ -15,8 +15,9 @@
  * FLOW CONTROL. At most two responses are uncommitted, so the followers stay in sync and a partition below
  * min.insync.replicas stops.
  *
- * A copier has the copies of one mirror on one loop. A lane has those of them with the same source leader,
- * and one round of requests in flight.
+ * A copier has the copies of one mirror on one loop. A lane has some of them with the same source leader, a
+ * connection, and one round of requests in flight. Each source broker has two, so that it sends for one while
+ * the records of the other are written.
  */
 #ifndef BROKER_MIRROR_COPY_H
 #define BROKER_MIRROR_COPY_H
@@ -77,7 +78,7 @@ struct mirror_copy {
 
 struct lane {
     struct copier *copier;
-    int32_t broker_id;
+    struct source_route route;
     struct list copies; /* Those that got records last stand at the end. */
     struct timer timer;
     uint64_t round;
@@ -93,10 +94,10 @@ struct copier {
     struct loop *loop;
     struct source *source;
     struct list unlocated;
-    struct map lanes;        /* Source broker id -> struct lane. */
+    struct map lanes;        /* struct source_route -> struct lane. */
     struct map by_source_id; /* Source topic id -> our topic's id, as long as the copier lives. */
     struct timer timer;      /* The next Metadata request. */
-    uint64_t rounds, locate_round;
+    uint64_t rounds, locate_round, joins;
     bool locating, closing;
 };
 

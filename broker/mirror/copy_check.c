@@ -228,10 +228,10 @@ static void ask_offsets(struct lane *lane, const copy_list *copies, int64_t time
                 copies->items[i]->partition->index, copies->items[i]->source_epoch, timestamp};
     }
     lane->calls++;
-    source_call(lane->copier->source, lane->broker_id,
-                &(struct call){timestamp == OFFSET_LATEST ? on_ends : on_starts, lane, API_LIST_OFFSETS,
-                               LIST_OFFSETS_MAX, SOURCE_TIMEOUT_MS},
-                1, &arena, request);
+    source_call_on(lane->copier->source, lane->route,
+                   &(struct call){timestamp == OFFSET_LATEST ? on_ends : on_starts, lane, API_LIST_OFFSETS,
+                                  LIST_OFFSETS_MAX, SOURCE_TIMEOUT_MS},
+                   1, &arena, request);
 }
 
 static void ask_epoch_ends(struct lane *lane, const copy_list *copies)
@@ -253,8 +253,8 @@ static void ask_epoch_ends(struct lane *lane, const copy_list *copies)
         }
     }
     lane->calls++;
-    source_call(
-        lane->copier->source, lane->broker_id,
+    source_call_on(
+        lane->copier->source, lane->route,
         &(struct call){on_epoch_ends, lane, API_OFFSET_FOR_LEADER_EPOCH, EPOCH_END_MAX, SOURCE_TIMEOUT_MS}, 2,
         &arena, request);
 }

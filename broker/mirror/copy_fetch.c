@@ -359,7 +359,8 @@ bool lane_fetch(struct lane *lane)
     int16_t version = put_partitions(lane, count, &arena, request);
     lane->calls++;
     lane->asked_ms = now;
-    source_call(lane->copier->source, lane->broker_id,
-                &(struct call){on_fetched, lane, API_FETCH, version, SOURCE_TIMEOUT_MS}, 4, &arena, request);
+    source_call_on(lane->copier->source, lane->route,
+                   &(struct call){on_fetched, lane, API_FETCH, version, SOURCE_TIMEOUT_MS}, 4, &arena,
+                   request);
     return true;
 }

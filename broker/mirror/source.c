@@ -36,7 +36,7 @@ struct source {
     struct server *server;
     const struct source_access *access;
     struct login *login;
-    struct map conns; /* Broker id or SOURCE_ANY -> struct source_conn. */
+    struct map conns; /* Broker id or SOURCE_ANY, with the number in the upper half -> struct source_conn. */
     size_t attempts;  /* To connect to any broker. */
     int16_t reply_version;
     bool closing, login_refused;
@@ -282,7 +282,7 @@ static void on_refused(struct login *login, const struct peer *peer, struct str 
         peer->host, peer->port, STR_ARG(why));
 }
 
-static struct source_conn *conn_of(struct source *source, int32_t id)
+static struct source_conn *conn_of(struct source *source, int64_t id)
 {
     struct source_conn *conn = map_get_int(&source->conns, id);
     struct server *server = source->server;
@@ -342,7 +342,7 @@ bool source_take_broker(struct source *source, int32_t id, struct str host, int3
 {
     if (id < 0 || host.size <= 0 || host.size >= SOURCE_HOST_MAX || port < 1 || port > PORT_MAX)
         return true; /* A call to it says that its address is unknown. */
-    if (!map_get_int(&source->conns, id) && source->conns.count > SOURCE_BROKERS_MAX)
+    if (!map_get_int(&source->conns, id) && source->conns.count > 2 * (size_t)SOURCE_BROKERS_MAX)
         return false;
     struct source_conn *conn = conn_of(source, id);
     conn->ready &= conn->address.port == port && str_is(host, conn->address.host);
@@ -366,12 +366,18 @@ bool source_knows_broker(const struct source *source, int32_t id)
     return id >= 0 && map_get_int(&source->conns, id);
 }
 
-void source_call(struct source *source, int32_t broker_id, const struct call *call, int16_t min_version,
-                 struct arena *arena, const void *request)
+void source_call_on(struct source *source, struct source_route route, const struct call *call,
+                    int16_t min_version, struct arena *arena, const void *request)
 {
     verify(!source->closing);
     verify(call->key < WIRE_KAFKA_API_COUNT);
-    struct source_conn *conn = conn_of(source, broker_id);
+    struct source_conn *conn = conn_of(source, route.broker_id);
+    if (route.number) {
+        const struct source_address *address = &conn->address;
+        conn = conn_of(source, (int64_t)route.number << 32 | route.broker_id);
+        conn->ready &= conn->address.port == address->port && strcmp(conn->address.host, address->host) == 0;
+        conn->address = *address;
+    }
     struct source_pending *pending = mem_alloc(sizeof *pending);
     *pending = (struct source_pending){
         .conn = conn, .call = *call, .min_version = min_version, .arena = *arena, .request = request};
@@ -382,6 +388,12 @@ void source_call(struct source *source, int32_t broker_id, const struct call *ca
     }
     list_push(&conn->queue, &pending->link);
     timer_set(source->server->timers, &conn->timer, env_now(source->server->env));
+}
+
+void source_call(struct source *source, int32_t broker_id, const struct call *call, int16_t min_version,
+                 struct arena *arena, const void *request)
+{
+    source_call_on(source, (struct source_route){broker_id, 0}, call, min_version, arena, request);
 }
 
 int16_t source_reply_version(const struct source *source)

@@ -1,7 +1,7 @@
 /*
  * source.h - this broker as a Kafka client of a mirror's source cluster.
  *
- * There is one connection to each source broker that is called, and one to any of them. Each begins with
+ * There are connections to each source broker that is called, and one to any of them. Each begins with
  * ApiVersions and then logs in. A call names the highest version that the caller can handle, and goes out in
  * the highest one that both sides have.
  *
@@ -35,6 +35,11 @@ void source_access_free(struct env *env, struct source_access *access); /* After
 
 struct source;
 
+struct source_route {
+    int32_t broker_id;
+    int32_t number;
+};
+
 struct source *source_new(struct server *server, const struct source_access *access);
 /* Calls that wait end with ERR_CLOSED, and their callbacks must not call again. Not from within one. */
 void source_free(struct source *source);
@@ -51,6 +56,9 @@ bool source_knows_broker(const struct source *source, int32_t id);
  */
 void source_call(struct source *source, int32_t broker_id, const struct call *call, int16_t min_version,
                  struct arena *arena, const void *request);
+/* The same on one of several connections to that broker, which are numbered from 0. */
+void source_call_on(struct source *source, struct source_route route, const struct call *call,
+                    int16_t min_version, struct arena *arena, const void *request);
 /* During a callback: the version of its response. */
 int16_t source_reply_version(const struct source *source);
 /* Why the last call that failed did, for an operator. */
