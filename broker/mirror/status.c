@@ -35,18 +35,20 @@ bool mirror_status(const struct mirrors *mirrors, const struct partition *partit
     struct mirrored_topic topic = image_mirrored_topic(mirrors->view->image, str_of(partition->topic));
     int64_t now = env_now(mirrors->runtime->env), behind = copy->source_end - partition->isr.high_watermark;
     bool copying = partition->mirror.phase == PHASE_COPYING;
-    bool failed = copy->notes[NOTE_FAILED] || mirrored_note(&topic, NOTE_FAILED, partition->index);
+    /* `resume` undoes only a failure that the metadata has. */
+    bool recorded = mirrored_note(&topic, NOTE_FAILED, partition->index) != NULL;
+    bool failed = recorded || copy->notes[NOTE_FAILED];
     bool current = copy->source_end >= 0 && log->end_offset >= copy->source_end && !failed &&
                    now - copy->heard_ms < SILENT_MS;
-    *status = (struct copy_status){.state = failed && copying ? MIRROR_FAILED
-                                                              : mirrored_state(mirrors->view->image, &topic),
-                                   .problem = problem_of(copy, &topic),
-                                   .source_end = copy->source_end,
-                                   .lag_records = copy->source_end < 0 ? -1 : (behind > 0 ? behind : 0),
-                                   .lag_ms = current || !copying ? 0 : now - copy->caught_up_ms,
-                                   .verified = copy->step == STEP_FETCH && !copy_is_stopped(copy),
-                                   .settled = partition->isr.high_watermark == log->end_offset &&
-                                              (!log->producers.open.count || has_bug(BUG_SOURCE_TXN_OPEN))};
+    *status = (struct copy_status){
+        .state = recorded && copying ? MIRROR_FAILED : mirrored_state(mirrors->view->image, &topic),
+        .problem = problem_of(copy, &topic),
+        .source_end = copy->source_end,
+        .lag_records = copy->source_end < 0 ? -1 : (behind > 0 ? behind : 0),
+        .lag_ms = current || !copying ? 0 : now - copy->caught_up_ms,
+        .verified = copy->step == STEP_FETCH && !copy_is_stopped(copy),
+        .settled = partition->isr.high_watermark == log->end_offset &&
+                   (!log->producers.open.count || has_bug(BUG_SOURCE_TXN_OPEN))};
     for (int kind = 0; kind < NOTE_KINDS; kind++)
         status->settled &= !copy->notes[kind];
     return true;

@@ -126,7 +126,7 @@ def move_in(begin, source, target, load, mirror_options, faults):
     before = read_as_group(begin, source, lambda records: len({partition for partition, *_ in records}) == PARTITIONS)
     load.go_on()
     load.stop()
-    wait_for(lambda: not mirror.describe()["problems"], "the mirror to have no problem")
+    wait_for(lambda: not (problems := mirror.describe()["problems"]) or print(problems), "the mirror to have no problem")
     mirror.run("promote")
     assert all(not row["notes"] for row in mirror.partitions().values()), mirror.partitions()
     check_records(source, target, load)
@@ -185,7 +185,8 @@ def kafka(request):
 
 
 def test_a_mirror_follows_kafka_under_load_while_nodes_are_killed(begin, kafka, clusters, load_on, tmp_path):
-    target = clusters(auto_create_topics_enable="false")
+    target = clusters(auto_create_topics_enable="false", super_users="User:ANONYMOUS",
+                      authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer")
     create_topics(kafka)
     kafka.cairn("user", "add", "mirror", "--mechanism", "SCRAM-SHA-512", text="secret\n")
     for rights in (("--topic", "*", "--operation", "Read", "--operation", "DescribeConfigs"), ("--group", "*", "--operation", "Describe"),
@@ -212,6 +213,7 @@ def test_a_mirror_follows_kafka_under_load_while_nodes_are_killed(begin, kafka, 
             cluster.cairn("kafka-leader-election", "--election-type", "preferred", "--all-topic-partitions")
 
     move_in(begin, kafka, target, load, ("%s:%d" % (kafka.nodes[1].host, SASL_PORT), "--source-config", config), faults)
+    assert "User:mirror" in target.cairn("kafka-acls", "--list", "--topic", "*")
 
 
 # ---- Kafka 2.1 ----
