@@ -117,9 +117,10 @@ NODISCARD enum err tier_plan_retention(struct tier_access *access, struct tier_r
 
 struct tier_sweep {
     uint64_t generation;
-    bool is_own;          /* Otherwise nobody uploads there. */
-    int32_t leader_epoch; /* Of the caller, who has every state of earlier epochs. */
-    int64_t from, to;     /* Base offsets to look at. */
+    bool is_own;             /* Otherwise nobody uploads there. */
+    int32_t leader_epoch;    /* Of the caller, who has every state of earlier epochs. */
+    int32_t partition_count; /* For tier_sweep_topic(). */
+    int64_t from, to;        /* Base offsets to look at. */
     /* The result: */
     int64_t removed;
     bool more; /* It stopped at STORE_REMOVE_MAX. */
@@ -127,7 +128,8 @@ struct tier_sweep {
 
 /* Deletes the partition's objects that are not in the list and can never get into it. */
 NODISCARD enum err tier_sweep(struct tier_access *access, struct tier_sweep *sweep);
-/* Deletes the objects of all partitions of the topic that were uploaded before sweep->leader_epoch. */
+/* Deletes the objects of the topic's first partition_count partitions that were uploaded before leader_epoch.
+ */
 NODISCARD enum err tier_sweep_topic(struct tier_access *access, struct tier_sweep *sweep);
 
 #endif

@@ -8,6 +8,7 @@
 #include "storage/tier.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "common/bugs.h"
 #include "common/config.h"
@@ -60,6 +61,7 @@ enum err tier_plan_retention(struct tier_access *access, struct tier_retention *
 struct sweeping {
     struct tier_access *access;
     struct tier_sweep *sweep;
+    size_t prefix_size;
     VEC(char *) keys;
     enum err err;
 };
@@ -77,6 +79,7 @@ static enum err remove_listed(struct sweeping *sweeping, const char *prefix, con
     struct tier_access *access = sweeping->access;
     struct store *store = access->store;
     sweeping->sweep->more = false;
+    sweeping->prefix_size = strlen(prefix);
     enum err err = store->ops->list(store, prefix, after, each, sweeping, &access->why);
     err = err ? err : sweeping->err;
     if (!err && sweeping->keys.count)
@@ -128,6 +131,7 @@ static bool look_at_topic_object(void *context, const struct store_object *objec
     struct sweeping *sweeping = context;
     struct remote_segment segment;
     if (!tier_key_parse(object->key, &segment) ||
+        strtol(object->key + sweeping->prefix_size, NULL, 10) >= sweeping->sweep->partition_count ||
         (sweeping->sweep->is_own && segment.leader_epoch >= sweeping->sweep->leader_epoch))
         return true;
     return condemn(sweeping, object->key);

@@ -124,8 +124,9 @@ void controller_prepare_tiering(struct controller *controller, const struct topi
 
 static void note_deletion(struct controller *controller, struct uuid topic_id, int32_t below_epoch)
 {
-    char id[UUID_TEXT], text[2 * NUMBER_TEXT];
-    snprintf(text, sizeof text, "%d %lld", below_epoch, (long long)controller->wall_ms);
+    char id[UUID_TEXT], text[3 * NUMBER_TEXT];
+    snprintf(text, sizeof text, "%d %lld %d", below_epoch, (long long)controller->wall_ms,
+             image_topic_by_id(controller->image, topic_id)->partition_count);
     controller_set_config(controller, RESOURCE_TIER_DELETED, STR(""), str_of(uuid_print(topic_id, id)),
                           str_of(text));
 }

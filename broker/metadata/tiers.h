@@ -5,8 +5,9 @@
  *
  *     RESOURCE_TIER          name: a topic; key: a partition; value: its struct tier_state
  *     RESOURCE_TIER_CLUSTER  no name; TIER_KEY_GENERATION, TIER_KEY_INHERITED
- *     RESOURCE_TIER_DELETED  no name; key: a topic id; value: "EPOCH MS". The topic's objects of earlier
- * leader epochs are to be deleted, as was decided at that time.
+ *     RESOURCE_TIER_DELETED  no name; key: a topic id; value: "EPOCH MS PARTITIONS". The objects of
+ *                            earlier leader epochs are to be deleted, of the partitions that the topic had
+ *                            at that time. One that is added later begins with epoch 0.
  *
  * A GENERATION is a random part of every key that a cluster writes. So two clusters with the same id, such as
  * one and its restored copy, never touch each other's objects.

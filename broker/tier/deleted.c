@@ -79,6 +79,8 @@ static void start_sweep(struct tiers *tiers, struct str id, const struct tier_de
     uuid_print(topic_id, self->id);
     tier_access_init(&self->access, tiers->store, &place, &(struct tier_state){0});
     self->sweep.leader_epoch = (int32_t)strtol(deletion->text, NULL, 10);
+    const char *count = strrchr(deletion->text, ' ');
+    self->sweep.partition_count = count ? (int32_t)strtol(count, NULL, 10) : 0;
     tiers_sweep_generations(tiers, &self->generations);
     self->slot = tier_slot_take(&tiers->slots, &self->job);
     tiers->is_deleting = true;
