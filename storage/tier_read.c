@@ -277,6 +277,48 @@ static enum err search_page(struct tier_access *access, const struct remote_page
     return err;
 }
 
+static enum err largest_in_chunk(const struct iovec *chunk, int64_t start, int64_t *largest)
+{
+    const uint8_t *data = chunk->iov_base;
+    struct record_batch batch;
+    struct record_iter iter;
+    struct record record;
+    enum err err = OK;
+    for (size_t at = 0; !err && at < chunk->iov_len; at += (size_t)batch.size) {
+        if (batch_view(data + at, chunk->iov_len - at, &batch))
+            return ERR_CORRUPT;
+        if (batch.max_timestamp <= *largest || batch_next_offset(&batch) <= start)
+            continue;
+        err = record_iter_init(&iter, &batch, BATCH_UNPACKED_MAX);
+        while (!err && record_next(&iter, &record))
+            if (record.offset >= start && record.timestamp > *largest)
+                *largest = record.timestamp;
+        record_iter_free(&iter);
+    }
+    return err;
+}
+
+/* Of the segment that DeleteRecords has left a part of. */
+static enum err largest_after_start(struct tier_access *access, const struct remote_segment *segment,
+                                    int64_t *largest)
+{
+    const struct tier_index *index;
+    enum err err = download_index(&access->walk, segment, &index);
+    if (err)
+        return err;
+    size_t first = tier_index_chunk_at(index, access->state.start);
+    for (size_t i = first + 1; i < index->chunks.count; i++)
+        if (index->chunks.items[i].max_timestamp > *largest)
+            *largest = index->chunks.items[i].max_timestamp;
+    size_t size = (size_t)index->chunks.items[first].size;
+    struct iovec part = {mem_alloc(size), size};
+    err = tier_get_chunks(access, index, first, &part, 1);
+    if (!err)
+        err = largest_in_chunk(&part, access->state.start, largest);
+    mem_free(part.iov_base);
+    return err;
+}
+
 /* The first page that is left may have segments that are gone. */
 static enum err largest_timestamp(struct tier_access *access, const page_list *pages, int64_t *largest)
 {
@@ -288,14 +330,20 @@ static enum err largest_timestamp(struct tier_access *access, const page_list *p
     if (first == pages->count)
         return OK;
     enum err err = download_index(&access->walk, &pages->items[first].last, &index);
-    for (size_t i = 0; !err && i < index->segments.count; i++)
-        if (is_listed(&access->state, &index->segments.items[i]) &&
-            index->segments.items[i].max_timestamp > *largest)
-            *largest = index->segments.items[i].max_timestamp;
+    struct remote_segment cut = {.max_timestamp = -1};
+    for (size_t i = 0; !err && i < index->segments.count; i++) {
+        const struct remote_segment *segment = &index->segments.items[i];
+        if (!is_listed(&access->state, segment))
+            continue;
+        if (segment->base < access->state.start)
+            cut = *segment;
+        else if (segment->max_timestamp > *largest)
+            *largest = segment->max_timestamp;
+    }
     for (size_t i = first + 1; i < pages->count; i++)
         if (pages->items[i].max_timestamp > *largest)
             *largest = pages->items[i].max_timestamp;
-    return err;
+    return cut.max_timestamp > *largest ? largest_after_start(access, &cut, largest) : err;
 }
 
 enum err tier_find_time(struct tier_access *access, int64_t timestamp, struct plog_time *found)
