@@ -28,6 +28,7 @@ struct plog_config {
     double min_dirty_ratio;
     bool compact, remove; /* cleanup.policy */
     bool preallocate;
+    bool tiered; /* The records before its start may live on in the store, so their producers count. */
     int32_t promoted_epoch; /* See plog_promotion.c; 0: it was never mirrored. */
 };
 

@@ -154,7 +154,7 @@ enum err plog_cut_end(struct plog *log, int64_t offset)
         log->epochs_stale |= epochs_cut_end(&log->epochs, log->end_offset);
         return OK;
     }
-    if (offset <= log->start_offset)
+    if (offset < log->start_offset || (offset == log->start_offset && !log->config.tiered))
         return plog_restart(log, offset);
     size_t number = plog_segment_at(log, offset);
     struct segment *segment = log->segments.items[number];

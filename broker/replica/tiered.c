@@ -70,7 +70,10 @@ static void limit_segments(const struct partition *partition, struct plog_config
 
 void tiered_configure(struct partition *partition)
 {
-    if (!is_enabled(partition)) {
+    bool enabled = is_enabled(partition);
+    if (partition->log)
+        partition->log->config.tiered = enabled;
+    if (!enabled) {
         tiered_free(partition);
         return;
     }

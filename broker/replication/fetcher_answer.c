@@ -43,7 +43,8 @@ static enum err cut_back(struct partition *partition, int32_t epoch, int64_t lea
               (long long)log->end_offset, (long long)end, (long long)partition->isr.high_watermark);
     if (end < log->end_offset)
         partition->replicas->records_cut += (uint64_t)log->end_offset - (uint64_t)end;
-    if (end < log->end_offset && end <= log->start_offset)
+    bool keeps_producers = log->config.tiered && end == log->start_offset;
+    if (end < log->end_offset && end <= log->start_offset && !keeps_producers)
         return partition_begin_at(partition, end);
     enum err err = plog_cut_end(log, end);
     if (partition->isr.high_watermark > log->end_offset)
