@@ -10,6 +10,7 @@
 #include "tests/sim/client.h"
 
 #include "tests/sim/broker.h"
+#include "tests/sim/tier.h"
 
 enum { CALL_MS = 8000, PATIENCE_MS = 200, RETRY_MS = 100, SPREAD_MS = 2900, PARTITIONS_MAX = 6 };
 enum operation { OP_CREATE, OP_DELETE, OP_GROW, OP_CONFIGURE, OP_MOVE, OP_ELECT, OP_TRIM, OP_COUNT };
@@ -51,12 +52,15 @@ static void *create(struct admin *admin, struct arena *arena)
     topic->name = str_of(admin->subject->name);
     topic->num_partitions = admin->wanted;
     topic->replication_factor = (int16_t)plan->replicas;
-    wire_array(arena, &topic->configs, create_topics_request_config, 4);
+    wire_array(arena, &topic->configs, create_topics_request_config, 5);
     put_config(arena, &topic->configs.items[0], "segment.bytes", plan->segment_bytes);
     put_config(arena, &topic->configs.items[1], "index.interval.bytes", plan->index_bytes);
     put_config(arena, &topic->configs.items[2], "file.delete.delay.ms", 1000);
     topic->configs.items[3].name = STR("cleanup.policy");
     topic->configs.items[3].value = plan->compact ? STR("compact") : STR("delete");
+    topic->configs.items[4].name = STR("remote.storage.enable");
+    topic->configs.items[4].value = STR("true");
+    topic->configs.count -= !plan->tier.seed || plan->tier.enabled_later;
     return request;
 }
 
@@ -242,6 +246,10 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
     bool done = !error || error == operations[admin->operation].done;
     /* While brokers are missing a topic cannot be made, and one may hear of a change late. */
     bool may_pass = error == KE_NETWORK_EXCEPTION || error == KE_INVALID_REPLICATION_FACTOR;
+    /* The first tiered topic needs every controller to have registered. */
+    may_pass |= error == KE_INVALID_CONFIG && admin->operation == OP_CREATE &&
+                tier_awaits_nodes(
+                    world, ((const struct create_topics_response *)body)->topics.items[0].error_message);
     if (!done && !may_pass)
         world_fail(world, "A1", "the administrator cannot %s %s: %s", operations[admin->operation].name,
                    subject->name, kafka_error_name(error));

@@ -114,6 +114,7 @@ static void put_settings(const struct machine *machine, struct buf *out)
     buf_printf(out, "num.replica.fetchers=%d\n", plan->fetchers);
     if (plan->flush)
         buf_printf(out, "log.flush.interval.messages=1\n");
+    tier_plan_settings(&plan->tier, out);
     if (plan->trim)
         buf_printf(out,
                    "log.retention.bytes=%lld\nlog.retention.ms=%lld\nlog.retention.check.interval.ms=500\n",

@@ -4,6 +4,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/mirror.h"
+#include "tests/sim/tier.h"
 
 #include <stdio.h>
 
@@ -123,12 +124,23 @@ const struct role *client_role(const struct machine *machine)
         return before_source < 0 ? &source_broker_role
                : before_source   ? &mirror_admin_role
                                  : &mirror_writer_role;
+    if (plan->tier.seed && client == plan->producers + plan->readers)
+        return &tier_client_role;
     if (client > plan->clients - plan->takers)
         return &taker_role;
     return client <= plan->producers                       ? &writer_role
            : client <= plan->producers + plan->readers     ? &reader_role
            : client <= plan->producers + plan->readers + 1 ? &admin_role
                                                            : &member_role;
+}
+
+bool writers_are_done(const struct world *world, struct buf *why)
+{
+    for (int i = world->plan.nodes + 1; i <= world->machine_count; i++)
+        if (client_role(&world->machines[i]) == &writer_role &&
+            !writer_role.is_done(&world->machines[i], why))
+            return false;
+    return true;
 }
 
 static void turn(struct process *process)

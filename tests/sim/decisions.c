@@ -4,6 +4,7 @@
 #include "broker/cluster/replay.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/replication.h"
+#include "tests/sim/tier.h"
 
 #include <stdio.h>
 
@@ -70,6 +71,7 @@ static void check_epochs(const struct step *step)
         image_mirrored_topic(image, str_of(image_topic_by_id(image, next->topic_id)->name));
     bool may_jump =
         mirrored.set && (!mirrored.promoted_epoch || next->leader_epoch == mirrored.promoted_epoch);
+    may_jump |= tier_is_disabled(image, image_topic_by_id(image, next->topic_id)->name); /* So does that. */
     if (rise > 1 && may_jump && next->leader == old->leader)
         return;
     if (rise != 1 && (rise != 0 || next->leader != old->leader))

@@ -3,6 +3,7 @@
 
 #include "tests/sim/broker.h"
 #include "tests/sim/ledger.h"
+#include "tests/sim/tier.h"
 
 enum { CALL_MS = 5000, WAIT_MS = 300, RETRY_MS = 50, LANE_MAX = 30 };
 
@@ -61,14 +62,17 @@ static void take_records(struct feed *feed, struct lane *lane,
             lane->retry_ms = client_now(feed->client) + RETRY_MS;
             break;
         }
+        bool hidden =
+            batch_last_offset(&batch) >= lane->next && is_hidden(partition, lane->next, &batch, &aborted);
+        tier_check_read(world, lane->known->place, &batch,
+                        feed->committed_only && batch_last_offset(&batch) >= lane->next ? hidden : -1);
         if (!batch_crc_ok(&batch))
             world_fail(world, "P11", "%s got a damaged batch", feed->client->process.machine->host);
         if (batch_last_offset(&batch) < lane->next)
             continue; /* Read before: a fetch yields whole batches. */
         truth_read(world, lane->known->place, lane->next, &batch, feed->client->process.machine->host);
         if (feed->committed_only)
-            ledger_read(world, lane->known->place, &batch, is_hidden(partition, lane->next, &batch, &aborted),
-                        feed->client->process.machine->host);
+            ledger_read(world, lane->known->place, &batch, hidden, feed->client->process.machine->host);
         if (feed->on_batch)
             feed->on_batch(feed, lane, &batch);
         lane->next = batch_next_offset(&batch);
@@ -80,7 +84,8 @@ static void take_records(struct feed *feed, struct lane *lane,
 /* What it wants was deleted. It goes on where the records begin, as far as anybody knows now. */
 static void pass_over(struct feed *feed, struct lane *lane)
 {
-    int64_t start = truth_start(feed->client->process.world, lane->known->place);
+    const struct world *world = feed->client->process.world;
+    int64_t start = tier_start(world, lane->known->place, truth_start(world, lane->known->place));
     if (start > lane->next)
         lane->next = start;
     lane->retry_ms = client_now(feed->client) + RETRY_MS;
@@ -90,6 +95,7 @@ static void take_partition(struct feed *feed, struct lane *lane,
                            const struct fetch_response_partition *partition)
 {
     struct world *world = feed->client->process.world;
+    tier_check_error(world, lane->known->place, lane->next, partition->error_code);
     if (partition->error_code == KE_OFFSET_OUT_OF_RANGE && world->plan.trim) {
         pass_over(feed, lane);
         return;

@@ -7,6 +7,7 @@
 #include "tests/sim/truth.h"
 
 #include "common/crc32c.h"
+#include "tests/sim/tier.h"
 
 static void add_record(void *context, const struct meta_record *record)
 {
@@ -150,6 +151,8 @@ bool truth_is_well(struct world *world, struct buf *why)
         for (int32_t i = 0; i < topic->partition_count; i++)
             if (!partition_is_well(world, topic, &topic->partitions[i], why))
                 return false;
+    if (!tier_is_well(world, why))
+        return false;
     for (size_t at = 0; map_next(&leader->view.image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++)
             for (int32_t r = 0; r < topic->partitions[i].replicas.count; r++) {

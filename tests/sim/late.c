@@ -18,7 +18,7 @@ static const struct api_rule {
     {API_ALTER_PARTITION, 60, 40},       {API_WRITE_TXN_MARKERS, 30, 3},
     {API_ADD_PARTITIONS_TO_TXN, 10, 3},  {API_VOTE, 30, 0},
     {API_BEGIN_QUORUM_EPOCH, 30, 0},     {API_END_QUORUM_EPOCH, 100, 0},
-    {API_ALLOCATE_PRODUCER_IDS, 50, 25},
+    {API_ALLOCATE_PRODUCER_IDS, 50, 25}, {API_UPDATE_TIER, 20, 5},
 };
 
 struct late_copy {
@@ -141,7 +141,7 @@ static void on_response(void *context, enum err err, void *response, struct aren
 static int current_addressee(const struct world *world, const struct late_copy *copy)
 {
     const struct history *metadata = &world->truth->metadata;
-    if (copy->key == API_ALTER_PARTITION && metadata->leaders.count)
+    if ((copy->key == API_ALTER_PARTITION || copy->key == API_UPDATE_TIER) && metadata->leaders.count)
         return vec_last(&metadata->leaders);
     if (copy->key != API_WRITE_TXN_MARKERS)
         return copy->to;

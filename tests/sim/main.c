@@ -19,6 +19,7 @@
 #include "tests/sim/ledger.h"
 #include "tests/sim/shares.h"
 #include "tests/sim/spoil.h"
+#include "tests/sim/tier.h"
 #include "tests/sim/truncation.h"
 
 #include <malloc.h>
@@ -140,15 +141,6 @@ static struct machine *proposer_of(struct world *world, const struct machine *jo
     return NULL;
 }
 
-static bool writers_are_done(const struct world *world, struct buf *why)
-{
-    for (int i = world->plan.nodes + 1; i <= world->machine_count; i++)
-        if (client_role(&world->machines[i]) == &writer_role &&
-            !writer_role.is_done(&world->machines[i], why))
-            return false;
-    return true;
-}
-
 /*
  * A replica is proposed, and dies for good before anybody could say what became of that. The others are
  * enough and must not wait for it.
@@ -217,6 +209,7 @@ static void do_mischief(struct world *world)
     }
     if (late_reregister(world))
         get_well(world);
+    tier_ending(world, get_well);
     truncation_run(world);
 }
 
@@ -530,8 +523,8 @@ static int run_hunt(struct pool *pool, uint64_t count, const char *invariant)
         return hunt_untold(pool);
     uint64_t seed = run_first(pool, count, invariant);
     if (seed)
-        printf("%s found by seed %s%llu\n", invariant, seed & SEED_MIRROR ? "m" : "",
-               (unsigned long long)(seed & ~SEED_MIRROR));
+        printf("%s found by seed %s%llu\n", invariant, plan_seed_letter(seed),
+               (unsigned long long)plan_seed_number(seed));
     else
         printf("%s not found by %d seeds, of which %d failed in other ways\n", invariant,
                pool->passed + pool->failed, pool->failed);

@@ -297,7 +297,20 @@ uint64_t plan_seed(uint64_t number, const char *hunted)
 {
     const char *forced = getenv("MIRRORS");
     bool mirrors = hunted ? *hunted == 'L' : forced && *forced ? *forced != '0' : number % 6 == 0;
+    const char *tiers = getenv("TIERS"); /* The same for tiered storage. */
+    if (hunted ? *hunted == 'O' : tiers && *tiers ? *tiers != '0' : !mirrors && number % 6 == 3)
+        return number | SEED_TIERED;
     return mirrors ? number | SEED_MIRROR : number;
+}
+
+const char *plan_seed_letter(uint64_t seed)
+{
+    return seed & SEED_MIRROR ? "m" : seed & SEED_TIERED ? "t" : "";
+}
+
+uint64_t plan_seed_number(uint64_t seed)
+{
+    return seed & ~(SEED_MIRROR | SEED_TIERED);
 }
 
 const char *plan_topic(int i)
@@ -348,6 +361,7 @@ void plan_print(const struct plan *plan, struct buf *out)
         buf_printf(out, "; %d %% cold", plan->cold_percent);
     if (plan->source_brokers)
         buf_printf(out, "; mirrors from %d brokers", plan->source_brokers);
+    tier_plan_print(&plan->tier, out);
     if (plan->late_seed)
         buf_printf(out, "; late requests");
     if (plan->uneven)

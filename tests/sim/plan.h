@@ -9,6 +9,7 @@
 
 #include "common/buf.h"
 #include "common/prng.h"
+#include "tests/sim/tier_plan.h"
 
 enum { TOPICS_MAX = 4, GROUPS_MAX = 3 };
 
@@ -96,6 +97,8 @@ struct plan {
 
     int source_brokers; /* Of the cluster that is mirrored, the last machines; 0: there is none. */
 
+    struct tier_plan tier;
+
     int chaos_ms; /* How long things go wrong... */
     int fault_ms; /* ...and how often, on average; 0: never by chance. */
     bool faults[FAULT_COUNT];
@@ -106,6 +109,8 @@ struct plan {
 
 void plan_draw(struct plan *plan, struct prng *prng);
 void plan_add_mirror(struct plan *plan, struct prng *prng);
+const char *plan_seed_letter(uint64_t seed); /* That is written before its number. */
+uint64_t plan_seed_number(uint64_t seed);
 /* The seed that a swarm runs for `number`. `hunted`: an invariant, or NULL. */
 uint64_t plan_seed(uint64_t number, const char *hunted);
 /* false: this seed lacks the fault that the invariant is about, and a hunt can do without it. */

@@ -1,5 +1,6 @@
 /* process.c - turns, jobs and the end of a process; see world.h. */
 #include "tests/sim/loops.h"
+#include "tests/sim/store.h"
 #include "tests/sim/world.h"
 
 #include <stdio.h>
@@ -81,7 +82,8 @@ static void on_task(struct timer *timer)
     } else if (!task->worked) {
         task->worked = true;
         task->job->work(task->job);
-        timer_set(&world->events, timer, world->now_us + 1 + (int64_t)world_draw(world, 200));
+        timer_set(&world->events, timer,
+                  world->now_us + 1 + (int64_t)world_draw(world, 200) + store_spent_us(world));
     } else {
         list_unlink(&task->link);
         list_push(&process->finished, &task->link);
@@ -99,7 +101,7 @@ static void submit(struct env *env, struct job *job)
     list_push(&process->tasks, &task->link);
     timer_set(&world->events, &task->timer,
               world->now_us + world_between(world, world->plan.sync_min_us, world->plan.sync_max_us) +
-                  process->machine->slow_us);
+                  process->machine->slow_us + store_wait_us(process, job));
 }
 
 static void host_name(struct env *env, char *name, size_t size)
@@ -313,7 +315,8 @@ void process_start(struct process *process, struct machine *machine, const struc
     verify(machine->powered && !machine->process);
     machine->disk.disk.may_wait = machine->world->plan.cold_percent > 0;
     machine->disk.wall_ms = world->plan.source_brokers ? machine_wall_ms : NULL;
-    process->env = (struct env){&env_ops, machine->flaw.kind ? &machine->flaw.disk : &machine->disk.disk};
+    process->env = (struct env){&env_ops, machine->flaw.kind ? &machine->flaw.disk : &machine->disk.disk,
+                                store_of(machine)};
     process->control.process = process;
     process->current_loop = ENV_NO_LOOP;
     process->world = world;

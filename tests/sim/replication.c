@@ -4,6 +4,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/decisions.h"
 #include "tests/sim/mirror.h"
+#include "tests/sim/tier.h"
 
 enum { EPOCHS_KEPT = 4 };
 
@@ -299,7 +300,8 @@ void replication_watch(const struct world *world, const struct machine *machine,
     bool anew = !is_as_it_was(partition, &look.watched->last) && check_change(&look);
     if (partition->role == PARTITION_LEADER)
         watch_followers(&look, anew);
-    if (partition->log->end_offset < history->end && is_candidate(world, broker_node(machine), partition))
+    if (partition->log->end_offset < history->end && !tier_stands_in(world, history) &&
+        is_candidate(world, broker_node(machine), partition))
         world_fail(world, "P2", "%s: %s may lead any time, and has %lld of %lld committed records",
                    history->name, machine->host, (long long)partition->log->end_offset,
                    (long long)history->end);

@@ -242,9 +242,9 @@ static const char *const kinds[FLAW_KINDS] = {"none", "device", "full", "scarce"
 bool trial_parse(const char *text, struct trial *trial)
 {
     char *end;
-    bool mirrors = text[0] == 'm' && text[1] >= '0' && text[1] <= '9';
-    *trial = (struct trial){.seed = strtoull(text + mirrors, &end, 10) | (mirrors ? SEED_MIRROR : 0),
-                            .scenario = -1};
+    uint64_t kind = text[0] == 'm' ? SEED_MIRROR : text[0] == 't' ? SEED_TIERED : 0;
+    kind = kind && text[1] >= '0' && text[1] <= '9' ? kind : 0;
+    *trial = (struct trial){.seed = strtoull(text + (kind != 0), &end, 10) | kind, .scenario = -1};
     if (end != text)
         return true;
     size_t size = strcspn(text, ":");
@@ -266,8 +266,8 @@ bool trial_parse(const char *text, struct trial *trial)
 void trial_print(const struct trial *trial, char text[TRIAL_TEXT])
 {
     if (trial->scenario < 0)
-        snprintf(text, TRIAL_TEXT, "%s%llu", trial->seed & SEED_MIRROR ? "m" : "",
-                 (unsigned long long)(trial->seed & ~SEED_MIRROR));
+        snprintf(text, TRIAL_TEXT, "%s%llu", plan_seed_letter(trial->seed),
+                 (unsigned long long)plan_seed_number(trial->seed));
     else
         snprintf(text, TRIAL_TEXT, "%s:%s%s:%lld", scenarios[trial->scenario].name, kinds[trial->kind],
                  trial->lasts ? "+" : "", (long long)trial->at);

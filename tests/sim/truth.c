@@ -14,6 +14,7 @@
 #include "tests/sim/replication.h"
 #include "tests/sim/shares.h"
 #include "tests/sim/takings.h"
+#include "tests/sim/tier.h"
 
 #include <stdio.h>
 
@@ -40,6 +41,7 @@ void truth_init(struct world *world)
     platter_init(world);
     markers_init(world);
     mirror_begin(world);
+    tier_begin(world);
 }
 
 static void free_history(struct history *history)
@@ -75,6 +77,7 @@ void truth_free(struct world *world)
     platter_free(world);
     markers_free(world);
     mirror_end(world);
+    tier_end(world);
     shares_free(world);
     takings_free(world);
     void *next;
@@ -141,7 +144,7 @@ static void note_producer(const struct world *world, struct history *history, in
     }
     if (batch->producer_epoch > sequence->epoch)
         *sequence = (struct sequence){batch->producer_epoch, 0, INT64_MAX};
-    bool forgotten = sequence->end <= start_offset;
+    bool forgotten = sequence->end <= tier_start(world, history->place, start_offset);
     if (batch->producer_epoch != sequence->epoch || (batch->base_sequence != sequence->next && !forgotten))
         world_fail(world, "I1",
                    "%s: producer %lld wrote sequence %d of epoch %d at offset %lld; %d was to come",
@@ -161,7 +164,8 @@ static void extend(struct world *world, struct history *history, int64_t start_o
     vec_push(&history->batches, ((struct committed){.base = batch->base_offset,
                                                     .next = batch_next_offset(batch),
                                                     .epoch = batch->leader_epoch,
-                                                    .crc = batch->crc}));
+                                                    .crc = batch->crc,
+                                                    .max_timestamp = batch->max_timestamp}));
     history->end = batch_next_offset(batch);
     if (history->compacted)
         keys_note(history, batch);
@@ -290,6 +294,8 @@ static void watch_partition(struct world *world, struct machine *machine, const 
     int32_t led = history->leads[machine->number];
     isr_check(&partition->isr);
     plog_check(partition->log);
+    if (!tier_watch(world, machine, partition, history))
+        return;
     if (leads)
         note_leader(world, machine, history, partition->state.leader_epoch, partition->log->end_offset);
     else

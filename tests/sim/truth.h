@@ -27,6 +27,7 @@ struct committed { /* One batch: all replicas have it. */
     int64_t base, next;
     int32_t epoch;
     uint32_t crc;
+    int64_t max_timestamp;
     enum fate fate;      /* What became of its transaction. */
     int64_t producer_id; /* Of one with a transaction. */
 };
@@ -104,6 +105,7 @@ struct truth {
     struct platter *platters;    /* By machine; see platter.h. */
     struct markers *markers;     /* See markers.h. */
     struct mirror_truth *mirror; /* See mirror.h. */
+    struct tier_truth *tier;     /* See tier.h. */
     struct spot rot;
     VEC(struct place) rotted; /* Wherever that was the case. */
 };

@@ -16,6 +16,8 @@ void world_init(struct world *world, const struct trial *trial, bool trace)
         scenario_plan(&scenarios[trial->scenario], &world->plan);
     if (trial->seed & SEED_MIRROR)
         plan_add_mirror(&world->plan, &world->prng);
+    if (trial->seed & SEED_TIERED)
+        plan_add_tiers(&world->plan, &world->prng);
     world->machine_count = world->plan.nodes + world->plan.clients;
     verify(world->machine_count <= MACHINES_MAX);
     for (int i = 1; i <= world->machine_count; i++) {

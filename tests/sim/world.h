@@ -16,6 +16,7 @@
  *   loops.c    the data loops of a process
  *   late.c     late and duplicate requests      truncation.c   a log that is truncated repeatedly
  *   source*.c  a Kafka cluster to mirror        mirror*.c   its clients, and what must hold
+ *   store.c    the object store                 tier*.c     tiered topics, and what must hold
  *   scenario.c, flaw.c   a disk that fails at each of its operations, one after the other
  *
  * DEATH IN THE MIDDLE OF A TURN. A fuse can freeze a process at any of its disk operations. What the code
@@ -40,6 +41,7 @@ enum { SIM_LOOPS_MAX = 4 };
 
 struct late;
 struct sim_loops;
+struct sim_store;
 struct source_cluster;
 struct world;
 struct truth;
@@ -134,6 +136,7 @@ struct world {
     struct truth *truth;
     struct late *late;             /* See late.h; NULL: no request is late. */
     struct source_cluster *source; /* See source.h; NULL: nothing is mirrored. */
+    struct sim_store *store;       /* See store.h; NULL: nothing is tiered. */
     char *broken;                  /* Where world_fail() leaves the invariant's id for the parent process. */
     uint64_t hash;                 /* Of all that happened so far. */
     uint64_t turns, packets;

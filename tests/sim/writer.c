@@ -7,6 +7,7 @@
  */
 #include "common/crc32c.h"
 #include "tests/sim/client.h"
+#include "tests/sim/tier.h"
 
 #include <stdio.h>
 
@@ -142,8 +143,10 @@ void writer_committed(const struct world *world, struct place place, const struc
  */
 static bool begin_anew(const struct writer *writer, struct lane *lane)
 {
+    const struct world *world = writer->client.process.world;
     if (!writer->idempotent || lane->in_flight || lane->acknowledged_end == 0 ||
-        truth_start(writer->client.process.world, lane->known->place) < lane->acknowledged_end)
+        tier_start(world, lane->known->place, truth_start(world, lane->known->place)) <
+            lane->acknowledged_end)
         return false;
     lane->epoch++;
     lane->next_sequence = 0;

@@ -1,0 +1,32 @@
+/*
+ * store.h - the object store of tiered storage: one for the world, which each node reaches in its own way.
+ *
+ * Until the faults end, a call may fail or take long, and a node may have an outage. A put or a remove that
+ * failed may take effect all the same, at once or later. A get may return damaged bytes or another object's,
+ * and a listing may fail halfway. All of it comes from a random stream of its own.
+ *
+ * Each change is reported to tier.h, which knows what the metadata refers to.
+ */
+#ifndef TESTS_SIM_STORE_H
+#define TESTS_SIM_STORE_H
+
+#include "common/store.h"
+#include "tests/sim/world.h"
+
+void store_begin(struct world *world); /* Both do nothing if the plan has no tiered topics. */
+void store_end(struct world *world);
+struct store *store_of(const struct machine *machine); /* NULL: there is none. */
+
+/* A job does all its work at one moment, so the time that it takes comes before that and after it. */
+int64_t store_wait_us(const struct process *process, const struct job *job);
+int64_t store_spent_us(const struct world *world); /* By the calls since it was last asked. */
+
+void store_set_dead(struct world *world, bool dead); /* For all nodes, also after the faults have ended. */
+bool store_is_settled(const struct world *world);    /* No failed call is still to take effect. */
+
+/* ---- for the checkers, without faults ---- */
+
+struct store *store_direct(const struct world *world);
+const struct buf *store_peek(const struct world *world, const char *key); /* NULL: no such object. */
+
+#endif
