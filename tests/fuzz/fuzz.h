@@ -50,6 +50,10 @@ void fuzz_startup(const uint8_t *data, size_t size);
 /* mirror.c */
 void fuzz_mirror(const uint8_t *data, size_t size);
 void fuzz_mirror_settings(const uint8_t *data, size_t size);
+/* tier.c */
+void fuzz_tier_index(const uint8_t *data, size_t size);
+void fuzz_tier_state(const uint8_t *data, size_t size);
+void fuzz_tier_key(const uint8_t *data, size_t size);
 /* texts.c */
 void fuzz_principal(const uint8_t *data, size_t size);
 void fuzz_certificate(const uint8_t *data, size_t size);

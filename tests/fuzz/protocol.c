@@ -10,17 +10,19 @@
 enum { UNPACKED_MAX = 1 << 20 };
 
 /*
- * The corpus picks messages by number, so later ones come in a second pass: Cairn's own APIs, and the records
- * of Kafka's metadata log. NULL: this one is not in this pass.
+ * The corpus picks messages by number, so later ones come in later passes: Cairn's own APIs and the records
+ * of Kafka's metadata log in the second, and its APIs from UpdateTier on in the third. NULL: this one is not
+ * in this pass.
  */
-static const struct wire_message *message_at(size_t i, bool second_pass)
+static const struct wire_message *message_at(size_t i, size_t pass)
 {
     if (i >= (size_t)WIRE_API_COUNT * 2) {
         const struct wire_message *message = wire_data[i - (size_t)WIRE_API_COUNT * 2];
-        return (strncmp(message->name, "kafka_", strlen("kafka_")) == 0) == second_pass ? message : NULL;
+        return (strncmp(message->name, "kafka_", strlen("kafka_")) == 0 ? 1U : 0U) == pass ? message : NULL;
     }
     const struct wire_api *api = &wire_apis[i / 2];
-    if (!api->name || (i / 2 >= WIRE_KAFKA_API_COUNT) != second_pass)
+    size_t own_pass = i / 2 >= API_UPDATE_TIER ? 2 : i / 2 >= WIRE_KAFKA_API_COUNT;
+    if (!api->name || own_pass != pass)
         return NULL;
     return i % 2 ? api->response : api->request;
 }
@@ -29,8 +31,8 @@ static const struct wire_message *message_at(size_t i, bool second_pass)
 static const struct wire_message *pick(uint16_t number, int16_t *version)
 {
     size_t count = (size_t)WIRE_API_COUNT * 2 + wire_data_count;
-    for (size_t i = 0; i < 2 * count; i++) {
-        const struct wire_message *message = message_at(i % count, i >= count);
+    for (size_t i = 0; i < 3 * count; i++) {
+        const struct wire_message *message = message_at(i % count, i / count);
         int versions = message ? message->max_version - message->min_version + 1 : 0;
         if (number < versions) {
             *version = (int16_t)(message->min_version + number);

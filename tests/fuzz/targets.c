@@ -31,6 +31,9 @@ const struct fuzz_target fuzz_targets[] = {
     {"answers", fuzz_answers}, /* A broker whose controller and colleagues say anything. */
     {"mirror", fuzz_mirror},   /* A mirror whose source cluster says anything. */
     {"mirror_settings", fuzz_mirror_settings},
+    {"tier_index", fuzz_tier_index},   /* The index object of a remote segment, past its checksum. */
+    {"tier_state", fuzz_tier_state},   /* A partition's remote segments in the metadata. */
+    {"tier_key", fuzz_tier_key},       /* Keys in a listing of the object store. */
     {"startup", fuzz_startup},         /* What a node finds of the cluster's metadata when it starts. */
     {"export", fuzz_export},           /* The same, for `cairn export`. */
     {"admin", fuzz_admin},             /* HTTP to a living node. */

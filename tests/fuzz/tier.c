@@ -1,0 +1,99 @@
+/* tier.c - what tiered storage reads from the object store and from the metadata; see fuzz.h. */
+#include "storage/tier.h"
+#include "common/crc32c.h"
+#include "tests/fuzz/fuzz.h"
+
+enum { LIST_AT = 7, SEGMENT_BYTES = 96 };
+
+/* The index's own segment, as whatever names the index would have it. */
+static bool find_own(const uint8_t *data, size_t size, struct remote_segment *own)
+{
+    size_t count = size >= LIST_AT + 4 ? get_be32(data + LIST_AT) : 0;
+    if (count == 0 || count > (size - LIST_AT - 4) / SEGMENT_BYTES)
+        return false;
+    const uint8_t *at = data + LIST_AT + 4 + (count - 1) * SEGMENT_BYTES;
+    *own = (struct remote_segment){.sequence = (int64_t)get_be64(at),
+                                   .base = (int64_t)get_be64(at + 8),
+                                   .end = (int64_t)get_be64(at + 16),
+                                   .stable_end = (int64_t)get_be64(at + 24),
+                                   .size = (int64_t)get_be64(at + 32),
+                                   .id = get_be64(at + 72),
+                                   .index_size = (int32_t)size,
+                                   .index_crc = crc32c(0, data, size)};
+    return remote_segment_is_valid(own);
+}
+
+struct one_index {
+    struct tier_walk walk;
+    const struct tier_index *index;
+};
+
+static enum err get_index(struct tier_walk *walk, const struct remote_segment *segment,
+                          const struct tier_index **index)
+{
+    *index = container_of(walk, struct one_index, walk)->index;
+    return segment->sequence == tier_index_segment(*index)->sequence ? OK : ERR_MISSING;
+}
+
+static void use_index(const struct tier_index *index)
+{
+    const struct remote_segment *own = tier_index_segment(index);
+    struct tier_state state = {.first_sequence = 1, .head = *own};
+    struct one_index one = {{&state, get_index}, index};
+    struct remote_segment found;
+    page_list pages = {0};
+    for (size_t i = 0; i < index->segments.count; i++) {
+        int64_t offset = index->segments.items[i].base;
+        verify(!tier_find_offset(&one.walk, offset, &found) && found.base == offset);
+    }
+    verify(tier_find_offset(&one.walk, 0, &found) || found.base == 0);
+    verify(tier_list_pages(&one.walk, &pages) || pages.count > 0);
+    const struct remote_chunk *last = &index->chunks.items[tier_index_chunk_at(index, own->end - 1)];
+    verify((int64_t)last->pos + last->size == own->size);
+    vec_free(&pages);
+}
+
+void fuzz_tier_index(const uint8_t *data, size_t size)
+{
+    struct remote_segment own;
+    struct tier_index *index, *again;
+    struct buf bytes = {0};
+    if (!find_own(data, size, &own) || tier_index_decode(&own, data, size, &index))
+        return;
+    use_index(index);
+    tier_index_encode(index, &bytes);
+    verify(!tier_index_decode(tier_index_segment(index), bytes.data, bytes.size, &again));
+    verify(again->segments.count == index->segments.count && again->pages.count == index->pages.count);
+    verify(again->chunks.count == index->chunks.count && again->aborted.count == index->aborted.count);
+    tier_index_unref(again);
+    tier_index_unref(index);
+    buf_free(&bytes);
+}
+
+void fuzz_tier_state(const uint8_t *data, size_t size)
+{
+    struct tier_state state;
+    struct buf first = {0}, second = {0};
+    if (!tier_state_parse((struct str){(const char *)data, (int32_t)size}, &state))
+        return;
+    verify(tier_segment_count(&state) >= 0 && tier_size(&state) >= 0);
+    tier_state_print(&state, &first);
+    verify(tier_state_parse((struct str){(char *)first.data, (int32_t)first.size}, &state));
+    tier_state_print(&state, &second);
+    verify(first.size == second.size && memcmp(first.data, second.data, first.size) == 0);
+    buf_free(&first);
+    buf_free(&second);
+}
+
+/* A sweep deletes by this, so it may accept only what an upload would have written. */
+void fuzz_tier_key(const uint8_t *data, size_t size)
+{
+    char *text = mem_copy_text((const char *)data, size), key[STORE_KEY_MAX];
+    struct remote_segment segment = {0};
+    if (tier_key_parse(text, &segment)) {
+        const char *slash = strrchr(text, '/');
+        tier_key(&(struct tier_place){"cluster", {{1}}, 0}, &segment, strrchr(text, '.'), key);
+        verify(strcmp(strrchr(key, '/') + 1, slash ? slash + 1 : text) == 0);
+    }
+    mem_free(text);
+}
