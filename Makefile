@@ -33,7 +33,7 @@ has_static = $(filter /%,$(shell $(CC) -print-file-name=lib$(1).a 2>/dev/null))
 # Snappy is C++, whose run-time library would take more of a node's memory than all topics of a small cluster.
 SNAPPY := $(if $(and $(filter release debug,$(MODE)),$(call has_static,snappy),$(call has_static,stdc++)),\
 	-Wl$(comma)-Bstatic -lsnappy -lstdc++ -Wl$(comma)-Bdynamic -static-libgcc,-lsnappy)
-# Only commands parse JSON. Linked statically, its pages stay on disk in a node.
+# Only commands and S3 credentials need JSON. Linked statically, its pages stay on disk in a node.
 JANSSON := $(if $(call has_static,jansson),-l:libjansson.a,-ljansson)
 LIBS := -levent_core -lssl -lcrypto -lprotobuf-c -llz4 -lzstd -lz $(SNAPPY) -lisal -lpcre2-8 $(JANSSON)
 
@@ -204,6 +204,7 @@ $(B)/unit: $(UNIT_O) $(B)/libcairn.a
 FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/fuzz/*.c))
 FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c \
 	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c) \
+	$(addprefix broker/shell/,file_cache.c s3_http.c s3_profile.c s3_settings.c s3_xml.c) \
 	$(addprefix broker/cli/migrate/export_,configs.c snapshot.c state.c) \
 	$(addprefix broker/cli/migrate/import_,batches.c findings.c log.c plan.c records.c review.c) \
 	broker/shell/tls_name.c $(addprefix broker/cli/kafka/,json.c text_file.c dump.c dump_index.c system_records.c))
@@ -227,9 +228,14 @@ test: ## Install missing packages, build, and run the quick tests (SUITES="unit 
 	@$(MAKE) --no-print-directory -s -j$$(nproc) tests-built
 	@tests/run.sh $(MODE) $(or $(SUITES),unit fuzz sim faults integration)
 
-.PHONY: test-long test-release
+.PHONY: test-long test-release test-s3
 test-long: ## Run all checks of .ci/run in full
 	@LONG=1 .ci/run
+
+test-s3: ## Test tiered storage against SeaweedFS behind a faulty proxy (needs micromamba and 10 GB of disk; MEGABYTES=2048)
+	@deploy/deps.sh
+	@$(MAKE) --no-print-directory -s -j$$(nproc) all
+	@CAIRN=build/cairn /usr/bin/python3 -m pytest -p no:cacheprovider -q -s -rs --tb=short tests/s3
 
 test-release: ## Test the packages, the image, the chart, the alert rules and the client examples (needs root; FILES="..." selects files)
 	@deploy/deps.sh

@@ -125,6 +125,8 @@ static enum err assume_role(struct fetch *fetch, const char *role, const char *t
     struct buf form = {0};
     if (s3_read_file(token_file, &fetch->arena, &token, fetch->why))
         return ERR_IO;
+    if (token.size == 0)
+        return fail(fetch, "its token file is empty");
     const struct s3_pair fields[] = {{"Action", "AssumeRoleWithWebIdentity"},
                                      {"RoleArn", role},
                                      {"RoleSessionName", session ? session : "cairn"},

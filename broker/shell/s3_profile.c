@@ -42,7 +42,7 @@ static struct str cut(struct str *rest, char separator)
 
 /* ---- files ---- */
 
-/* Windows editors write a byte order mark, and PowerShell writes UTF-16. Old Macs end lines with CR. */
+/* Editors write a byte order mark and CR, PowerShell writes UTF-16, and web pages have no-break spaces. */
 static void normalize(const struct buf *raw, struct buf *out)
 {
     bool little = raw->size >= 2 && memcmp(raw->data, "\xff\xfe", 2) == 0;
@@ -52,8 +52,12 @@ static void normalize(const struct buf *raw, struct buf *out)
         utf8_put(out, (uint32_t)raw->data[i + little] << 8 | raw->data[i + big]);
     if (!little && !big && raw->size > mark)
         buf_put(out, raw->data + mark, raw->size - mark);
-    for (size_t i = 0; i < out->size; i++)
-        out->data[i] = out->data[i] == '\r' ? '\n' : out->data[i];
+    for (size_t i = 0; i < out->size; i++) {
+        if (out->data[i] == '\r')
+            out->data[i] = '\n';
+        else if (i + 1 < out->size && memcmp(out->data + i, "\xc2\xa0", 2) == 0)
+            memset(out->data + i, ' ', 2);
+    }
 }
 
 enum err s3_read_file(const char *path, struct arena *arena, struct str *text, struct buf *why)
@@ -99,6 +103,7 @@ static struct str without_comment(struct str value)
 static bool is_section_of(struct str line, bool is_config, const char *profile)
 {
     const struct str word = STR("profile");
+    verify(profile != NULL);
     line = after(line, 1);
     struct str name = trim(cut(&line, ']'));
     if (name.size > word.size && memcmp(name.data, word.data, (size_t)word.size) == 0 &&

@@ -269,7 +269,7 @@ static enum err read_batch(const struct listing *listing, const char *base, stru
         return is_absent(errno) && has_root(listing->dir) ? OK
                                                           : fail(listing->dir, "list", path, listing->why);
     DIR *stream = fdopendir(fd);
-    mem_require(stream != NULL);
+    verify(stream != NULL);
     for (const struct dirent *entry; errno = 0, (entry = readdir(stream));)
         take_entry(listing, batch, base, fd, entry);
     enum err err = errno && !is_absent(errno) ? fail(listing->dir, "list", path, listing->why) : OK;

@@ -70,6 +70,8 @@ void fuzz_checkpoint(const uint8_t *data, size_t size);
 void fuzz_export(const uint8_t *data, size_t size);
 /* verify_compare.c */
 void fuzz_verify_compare(const uint8_t *data, size_t size);
+/* store.c */
+void fuzz_store(const uint8_t *data, size_t size);
 /* raft.c */
 void fuzz_raft(const uint8_t *data, size_t size);
 /* sasl.c */
