@@ -66,7 +66,7 @@ Test(config_review, keys_that_guard_nothing_get_a_warning)
         {"KAFKA_LOG_DIRS=/a", "did you mean log.dirs?"},
         {"retention.ms=1", "did you mean log.retention.ms?"},
         {"socket.send.bufer.bytes=1", NULL},
-        {"remote.log.storage.system.enabled=true", NULL},
+        {"remote.log.storage.system.enabled=true", "did you mean remote.log.storage.system.enable?"},
         {"kraft.mode=true", NULL},
         {"host.name=a", "removed from Kafka; did you mean listeners?"},
         {"inter.broker.protocol.version=3.9", "removed from Kafka"},
