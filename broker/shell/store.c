@@ -41,7 +41,7 @@ enum err store_body_scan(const struct store_body *body,
 /*
  * An upload hashes and copies for many milliseconds on end. With SCHED_BATCH its thread does not preempt an
  * event loop when it wakes. It keeps a third of a loop's share, so uploads go on while all cores are busy.
- * On Linux both calls apply to the calling thread, and they may fail without harm.
+ * On Linux these calls apply to the calling thread, and they may fail without harm.
  */
 void store_before_upload(const struct shell_store *store)
 {
@@ -49,7 +49,8 @@ void store_before_upload(const struct shell_store *store)
     if (!store->yields || is_lowered)
         return;
     is_lowered = true;
-    pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
+    if (sched_getscheduler(0) != SCHED_IDLE)
+        pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
     setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + UPLOAD_NICENESS);
 }
 

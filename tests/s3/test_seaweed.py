@@ -7,10 +7,12 @@ import os
 import pathlib
 import random
 import struct
+import time
 
 import confluent_kafka
 import pytest
 
+import test_restore
 from cluster import GUARD_S, wait_for
 from fault_proxy import FAULTS, FaultProxy
 from s3_mock import S3, first_probe, isolated
@@ -104,6 +106,11 @@ def disk_usage(node):
     return total
 
 
+def largest_disk(cluster):
+    time.sleep(0.2)  # Walking the directories would take a core.
+    return max(map(disk_usage, cluster.nodes.values()))
+
+
 def test_all_is_read_back_after_killed_leaders_and_a_faulty_store(seaweed, clusters, tmp_path):
     with FaultProxy(seaweed.address, rate=0.08) as proxy:
         cluster = clusters(environment=isolated(tmp_path), **seaweed.settings(proxy.address), **{S3 + "timeout.ms": 3000},
@@ -118,7 +125,9 @@ def test_all_is_read_back_after_killed_leaders_and_a_faulty_store(seaweed, clust
         assert sorted(load.acknowledged.values()) == list(range(load.written))
 
         cluster.wait_in_sync("t")
-        wait_for(lambda: max(map(disk_usage, cluster.nodes.values())) <= 2 * LOCAL, "local disks to shrink")
+        for bound in range(TOTAL, 2 * LOCAL, -LOCAL):  # In steps, since a wait is only a guard against hangs.
+            wait_for(lambda bound=bound: largest_disk(cluster) <= bound, "local disks to shrink")
+        wait_for(lambda: largest_disk(cluster) <= 2 * LOCAL, "local disks to shrink")
         remote = sum(size for key, size in seaweed.client().list(PREFIX).items() if key.endswith(".log"))
         assert remote >= TOTAL - 2 * LOCAL
 
@@ -144,3 +153,19 @@ def test_a_wrong_key_is_named(seaweed, start_isolated, name, cause):
 
 def test_a_prefix_that_needs_encoding_is_signed_correctly(seaweed, start_isolated):
     assert first_probe(start_isolated({**seaweed.settings(), "remote.log.storage.url": "s3://bucket/a b+c=$&\\u00e9"})) is None
+
+
+def test_a_cluster_is_restored_from_the_bucket_twice(seaweed, clusters, tmp_path):
+    """The second restore has to find the later of two generations."""
+    cluster = clusters(nodes=1, environment=isolated(tmp_path), remote_log_upload_interval_ms=400,
+                       **{**seaweed.settings(), "remote.log.storage.url": "s3://bucket/restored"})
+    cluster.create("t", remote_storage_enable="true")
+    values = []
+    for value in "first", "second":
+        values.append(value)
+        test_restore.write(cluster, "t", [value])
+        test_restore.wait_for_cut(cluster.nodes[1])
+        test_restore.lose(cluster)
+        test_restore.restore(cluster.nodes[1])
+        cluster.start()
+        assert test_restore.values_of(cluster, "t") == values
