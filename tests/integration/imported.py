@@ -178,8 +178,8 @@ def unpack(name):
     return cluster
 
 
-def append(node, *values):
-    """Adds one batch to the end of Kafka's metadata log."""
+def append(node, *values, new_epoch=None):
+    """Adds one batch to the end of Kafka's metadata log, in `new_epoch` or that of the last batch."""
     segment = max(node.metadata.glob("*.log"))
     data, at = segment.read_bytes(), 0
     while at < len(data):
@@ -187,7 +187,7 @@ def append(node, *values):
         at += 12 + size
     first = base + delta + 1
     more = batch(first, first + len(values) - 1, {first + i: (b"", value) for i, value in enumerate(values)})
-    segment.write_bytes(data + more[:12] + struct.pack(">i", epoch) + more[16:])
+    segment.write_bytes(data + more[:12] + struct.pack(">i", new_epoch or epoch) + more[16:])
 
 
 def topic_records(name, *partitions):

@@ -107,7 +107,7 @@ def test_what_kafka_rejects_is_left_out_and_listed(node):
     import_and_start(node.cluster)
     configs = node.cluster.cairn("kafka-configs", "--describe", "--entity-type", "topics", "--entity-name", "t")
     assert "compression.type=uncompressed" in configs and "segment.bytes" not in configs
-    assert {row["host"] for row in node.cluster.ask("acl", "list")} == {"10.1.0.0/16", "0:0:0:0:0:0:0:1"}
+    assert {row["host"] for row in node.cluster.ask("acl", "list")} == {"0:0:0:0:0:0:0:1"}  # The import leaves out the subnet.
 
 
 def test_the_new_file_has_what_kafka_requires_and_no_resolved_secret(node, tmp_path):

@@ -169,6 +169,23 @@ def test_plan_files_that_do_not_fit_are_refused(kafka):
     assert "Kafka has run since" in refusal(first, "--plan", plan)
 
 
+def test_plan_files_of_a_rehearsal_are_refused(kafka):
+    cluster = kafka("stopped")
+    first, broker = cluster.nodes[1], cluster.nodes[4]
+    plan = write_plans(cluster, 1, 2, 3)
+    write_plans(cluster, 1)  # Its log has not changed.
+    for node in cluster.nodes.values():
+        append(node, NO_OP, new_epoch=100)
+    assert "from before the election" in refusal(broker, "--plan", plan)
+    assert "Delete them on all nodes" in run_import(first, "--plan", plan, status=1)
+    (plan / "controller-1.plan").unlink()
+    write_plans(cluster, 1)
+    for node in first, broker:
+        assert re.search(r"from before the election of epoch 100: 2, 3\.", refusal(node, "--plan", plan))
+    shutil.rmtree(plan)
+    imported(first, "--plan", write_plans(cluster, 1, 2, 3))
+
+
 def test_a_minority_of_controllers_may_be_lost(kafka):
     cluster = kafka("stopped")
     plan = write_plans(cluster, 1, 2)
@@ -209,8 +226,34 @@ def test_a_dry_run_writes_nothing_and_works_beside_a_running_kafka(node):
     assert checksum(node.cluster.directory) == before
 
 
-def acl(host):
-    return b"\1\x12\0" + bytes(16) + b"\2" + packed("plain") + b"\3" + packed("User:eve") + packed(host) + b"\3\2\0"
+def acl(host, topic="plain", allow=False):
+    return (b"\1\x12\0" + host.encode().ljust(16) + b"\2" + packed(topic) + b"\3" + packed("User:eve") + packed(host)
+            + bytes([3, 3 if allow else 2, 0]))
+
+
+def test_an_acl_with_a_subnet_gives_no_rights(node):
+    append(node, acl("10.1.0.0/16", "shared", allow=True), acl("10.2.0.0/16", "shared"), acl("10.3.0.0/16", "alone", allow=True))
+    differences = "\n".join(imported(node)["differences"])
+    for message in "10.1.0.0/16 is not carried", "10.2.0.0/16 takes effect", '10.3.0.0/16 gets the host "none"':
+        assert message in differences
+    carried = [record for record in metadata_records(node) if "User:eve" in record]
+    assert len(carried) == 2
+    assert any('"shared"' in record and '"10.2.0.0/16"' in record for record in carried)
+    assert any('"alone"' in record and '"none"' in record for record in carried)  # Or allow.everyone.if.no.acl.found would open it.
+
+
+@pytest.mark.parametrize("key", ["principal.builder.class", "listener.name.sasl.principal.builder.class",
+                                 "listener.name.sasl.scram-sha-256.sasl.server.callback.handler.class"])
+def test_a_security_plugin_in_a_dynamic_config_is_refused(node, key):
+    append(node, config(4, "1", key, "com.example.Plugin"))
+    assert "--override %s=" % key in refusal(node)
+    imported(node, "--override", key + "=")
+
+
+def test_an_override_wins_over_a_dynamic_config(node):
+    append(node, config(4, "1", "ssl.client.auth", "requested"))
+    assert "--override replaces it" in "\n".join(imported(node, "--override", "ssl.client.auth=required")["differences"])
+    assert re.findall(r"ssl.client.auth=(.*)", Path(new_dir(node), "server.properties").read_text()) == ["required"]
 
 
 @pytest.mark.parametrize("values, message", [
@@ -301,6 +344,25 @@ def test_the_new_directory_is_outside_of_kafkas_and_holds_nothing_else(kafka, no
     assert "disk2 has been used by Cairn" in refusal(node, *mapping, to=top / "again")
 
 
+def test_a_used_directory_is_found_through_the_earlier_server_properties(node):
+    moved = {source: Path(node.directory, "moved-" + source.name) for source in node.sources}
+    imported(node, *(word for pair in moved.items() for word in ("--log-dir", "%s=%s" % pair)))
+    for target in moved.values():
+        (target / ".lock").touch()
+        assert "has been used by Cairn" in refusal(node)
+        (target / ".lock").unlink()
+    imported(node)
+
+
+def test_every_edited_server_properties_is_kept(node):
+    for edit in "first", None, "second", None:
+        imported(node)
+        if edit:
+            Path(new_dir(node), "server.properties").write_text(edit)
+    kept = {path.name: path.read_text() for path in Path(new_dir(node)).glob("server.properties.*")}
+    assert kept == {"server.properties.previous": "first", "server.properties.previous.2": "second"}
+
+
 def test_an_interrupted_import_is_repeated(node):
     """A limit on the size of files stops it at the first file that is larger."""
     partition = Path(node.disks[1], "plain-0")
@@ -341,6 +403,10 @@ def test_free_space_is_checked_first(node):
         assert imported(node)["cloned_bytes"] > size
     else:
         assert "not enough free space" in run_import(node, "--to", new_dir(node), status=1)
+        with open(Path(node.disks[1], ".lock"), "r+") as lock:
+            fcntl.lockf(lock, fcntl.LOCK_EX)
+            said = run_import(node, "--dry-run", "--to", new_dir(node), status=1)
+        assert "Kafka is running" in said and "not enough free space" in said
         assert not os.path.exists(new_dir(node))
 
 

@@ -65,6 +65,7 @@ struct import {
     const char *new_dir;  /* Absolute; "NEW_DIR" without --to. */
     const char *plan_dir; /* NULL: not given. */
     bool dry_run, has_target;
+    bool targets_are_valid;
     struct arena arena;
     struct findings findings;
 

@@ -237,8 +237,31 @@ static void refuse_stale(struct import *import)
     findings_refuse(
         &import->findings,
         "the plan files in %s do not match this node's metadata log: %s has run since they were written. "
-        "Write them again on all controllers, and repeat the %s on all nodes",
+        "Delete them on all nodes, write them again on all controllers, and repeat the %s on all nodes",
         import->plan_dir, import->direction->source, import->direction->command);
+}
+
+/* The leader of `epoch` had the votes of a majority, whose files show that unless they are older. */
+static bool has_seen_election(const struct choice *choice, const struct import_plan *plan, int32_t epoch)
+{
+    struct import *import = choice->import;
+    struct buf behind = {0};
+    int32_t count = 0;
+    for (int32_t i = 0; i < plan->voter_count; i++) {
+        const struct import_plan *voter = plan_of(choice, plan->voters[i]); /* A lost one may have voted. */
+        if (voter && voter->quorum_epoch < epoch)
+            buf_printf(&behind, "%s%d", count++ ? ", " : "", voter->node_id);
+    }
+    bool seen = 2 * count < plan->voter_count;
+    if (!seen)
+        findings_refuse(&import->findings,
+                        "the plan files of these controllers are from before the election of epoch %d: %.*s. "
+                        "If %s has run since they were written, write them again; if not, run it until these "
+                        "controllers have caught up. Then copy the new files to all nodes, and repeat the %s "
+                        "on all nodes",
+                        epoch, BUF_ARG(behind), import->direction->source, import->direction->command);
+    buf_free(&behind);
+    return seen;
 }
 
 /* NULL, and a refusal: there is none. `own` may be empty. */
@@ -251,7 +274,8 @@ static struct import_plan *choose(struct choice *choice, const struct import_pla
     if (!(latest || own->image) || !is_complete(choice, latest ? latest : own))
         return NULL;
     struct import_plan *best = newest(choice, latest);
-    if (!is_complete(choice, best))
+    if (!is_complete(choice, best) ||
+        !has_seen_election(choice, best, own->epoch > best->epoch ? own->epoch : best->epoch))
         return NULL;
     for (size_t i = 0; i < choice->plans.count; i++)
         if (choice->plans.items[i].quorum_epoch > best->quorum_epoch)
@@ -261,6 +285,28 @@ static struct import_plan *choose(struct choice *choice, const struct import_pla
         return NULL;
     }
     return best;
+}
+
+static void choice_free(struct choice *choice)
+{
+    for (size_t i = 0; i < choice->plans.count; i++)
+        import_plan_free(&choice->plans.items[i]);
+    vec_free(&choice->plans);
+}
+
+/* If this controller's earlier file is out of date, those beside it may be too, and cannot show it. */
+static void check_earlier_files(struct import *import, const struct import_plan *own)
+{
+    struct choice choice = {.import = import};
+    struct findings kept = import->findings;
+    import->findings = (struct findings){0}; /* Files that cannot be read are refused with --to. */
+    enum err err = shell_disk.ops->list(&shell_disk, import->plan_dir, read_plan, &choice);
+    findings_free(&import->findings);
+    import->findings = kept;
+    const struct import_plan *saved = err ? NULL : plan_of(&choice, import->node_id);
+    if (saved && choice.plans.count > 1 && (saved->offset != own->offset || saved->epoch != own->epoch))
+        refuse_stale(import);
+    choice_free(&choice);
 }
 
 /* Consumes `own`. */
@@ -284,9 +330,7 @@ static void choose_among_files(struct import *import, struct import_plan *own)
         import->plan = *best;
         *best = (struct import_plan){0};
     }
-    for (size_t i = 0; i < choice.plans.count; i++)
-        import_plan_free(&choice.plans.items[i]);
-    vec_free(&choice.plans);
+    choice_free(&choice);
     import_plan_free(own);
 }
 
@@ -309,6 +353,8 @@ void import_choice_make(struct import *import)
                             "only controllers write plan files. On this broker, add --to NEW_DIR once "
                             "%s has the files of all controllers",
                             import->plan_dir);
+        else if (own.image)
+            check_earlier_files(import, &own);
     }
     if (!import->has_target)
         import->plan = own;

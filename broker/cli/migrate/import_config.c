@@ -7,6 +7,7 @@
 #include "broker/cli/migrate/import.h"
 
 #include "broker/config/config_review.h"
+#include "broker/config/guards.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/shell/config_file.h"
 #include "broker/shell/lookup.h"
@@ -146,6 +147,15 @@ static void read_overrides(struct import *import)
     }
 }
 
+static bool is_overridden(const struct import *import, struct str key)
+{
+    const char *text;
+    for (int at = 0; (text = arg_next(import->args, "--override", &at));)
+        if (str_eq(key, (struct str){text, (int32_t)strcspn(text, "=")}))
+            return true;
+    return false;
+}
+
 bool import_config_read(struct import *import)
 {
     struct buf why = {0};
@@ -219,6 +229,11 @@ static void change_static_only(struct import *import, struct str broker)
     for (size_t at = 0; set && map_next_key(&set->values, &at, &key, &value);) {
         if (dynamic_config_of(key).effect != DYNAMIC_STATIC_ONLY)
             continue;
+        if (is_overridden(import, key)) {
+            findings_differ(&import->findings,
+                            "the dynamic config %.*s has no effect: --override replaces it", STR_ARG(key));
+            continue;
+        }
         change(import, key, value);
         findings_differ(
             &import->findings,
@@ -315,6 +330,37 @@ static void review_keys(struct import *import, const struct config *config)
     config_review_deinit(&review);
 }
 
+/* The dynamic configs of `broker` that `above` (may be NULL) does not replace. */
+static void review_dynamic_plugins(struct import *import, const struct config *config,
+                                   const struct config_set *broker, const struct config_set *above)
+{
+    struct str key;
+    const char *value;
+    for (size_t at = 0; broker && map_next_key(&broker->values, &at, &key, &value);) {
+        struct dynamic_config dynamic = dynamic_config_of(key);
+        struct buf why = {0};
+        /* Those that went into the new file are reviewed with it. */
+        if (!dynamic.option || dynamic.effect == DYNAMIC_STATIC_ONLY || is_overridden(import, key) ||
+            (above && map_get_str(&above->values, key)))
+            continue;
+        if (guard_needs_java(config, dynamic.option->name, value, &why))
+            findings_refuse(
+                &import->findings,
+                "dynamic config %.*s of broker %s: %.*s. To import without it, add --override %.*s=",
+                STR_ARG(key), *broker->name ? broker->name : "<default>", BUF_ARG(why), STR_ARG(key));
+        buf_free(&why);
+    }
+}
+
+static void review_dynamic_configs(struct import *import, const struct config *config)
+{
+    const struct image *image = import->plan.image;
+    const struct config_set *own =
+        image_config_set(image, RESOURCE_BROKER, arena_printf(&import->arena, "%d", import->node_id));
+    review_dynamic_plugins(import, config, own, NULL);
+    review_dynamic_plugins(import, config, image_config_set(image, RESOURCE_BROKER, STR("")), own);
+}
+
 static bool has_jaas_config(const struct config *config)
 {
     struct str key;
@@ -374,6 +420,8 @@ void import_config_convert(struct import *import)
     } else {
         review_keys(import, &config);
         review_listeners(import, &config);
+        if (import->plan.image)
+            review_dynamic_configs(import, &config);
     }
     const char *key = config_given(&config, "delegation.token.secret.key");
     if (import->plan.image && import->plan.image->tokens.count > 0 && !(key && *key))

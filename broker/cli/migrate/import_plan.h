@@ -9,6 +9,11 @@
  * Kafka would have committed the rest. The files of all voters are required, so that every node takes the
  * same. Voters that the operator declares lost are left out, as long as a majority remains.
  *
+ * OLD FILES, from before Kafka ran again. A controller refuses its own if it does not match its log, and does
+ * not replace it while others lie beside it. Every node refuses files of which no majority has seen the
+ * election of the newest leader. One old file among new ones cannot be told from that of a controller that
+ * was down.
+ *
  * A FILE is record batches. The first has the numbers of `struct import_plan` and then the differences, one a
  * record. The others are the snapshot, which goes to each node byte for byte.
  *

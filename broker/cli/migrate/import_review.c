@@ -222,6 +222,46 @@ static int32_t review_partitions(struct review *review)
 
 /* ---- ACLs ---- */
 
+static bool has_subnet(const struct acl *acl)
+{
+    return acl->host.size > 0 && memchr(acl->host.data, '/', (size_t)acl->host.size);
+}
+
+static void add_acl(struct review *review, const struct acl *acl)
+{
+    struct meta_record record = {.type = META_ACL, .acl = *acl};
+    if (image_fits(review->image, &record))
+        image_apply(review->image, &record);
+}
+
+/* Kafka 4.3 compares hosts as text, so a subnet matches no client there. After all other ACLs are added. */
+static void review_subnet(struct review *review, struct acl acl)
+{
+    const char *what = arena_printf(&review->arena, "%.*s to %s on %s %.*s from %.*s", STR_ARG(acl.principal),
+                                    acl_operation_name(acl.operation), acl_resource_name(acl.resource),
+                                    STR_ARG(acl.name), STR_ARG(acl.host))
+                           .data;
+    if (acl.permission == ACL_DENY) {
+        findings_differ(
+            review->findings,
+            "the ACL that denies %s takes effect: Kafka 4.3 has no subnets in ACLs, but Cairn has", what);
+    } else if (map_get_str(&review->image->acls.sets[acl.resource][acl.pattern], acl.name)) {
+        findings_differ(review->findings,
+                        "the ACL that allows %s is not carried: it allows nothing in Kafka 4.3, which has no "
+                        "subnets in ACLs. To allow the subnet, add it with `cairn acl`",
+                        what);
+    } else {
+        acl.host = STR("none");
+        add_acl(review, &acl);
+        findings_differ(
+            review->findings,
+            "the ACL that allows %s gets the host \"none\": it allows nothing in Kafka 4.3, which "
+            "has no subnets in ACLs, and without any ACL allow.everyone.if.no.acl.found would "
+            "apply. To allow the subnet, add it with `cairn acl`",
+            what);
+    }
+}
+
 /*
  * An ACL that is left out could open a resource: it may deny, or be the only one that keeps
  * allow.everyone.if.no.acl.found from applying.
@@ -230,7 +270,6 @@ static void review_acls(struct review *review, const struct map *acls)
 {
     const struct acl *acl;
     for (size_t at = 0; map_next(acls, &at, &acl);) {
-        struct meta_record record = {.type = META_ACL, .acl = *acl};
         const char *fault = acl_fault(acl);
         if (fault)
             findings_refuse(
@@ -239,9 +278,12 @@ static void review_acls(struct review *review, const struct map *acls)
                 "Kafka with kafka-acls",
                 STR_ARG(acl->principal), STR_ARG(acl->host), acl_resource_name(acl->resource),
                 STR_ARG(acl->name), fault);
-        else if (image_fits(review->image, &record))
-            image_apply(review->image, &record);
+        else if (!has_subnet(acl) || acl->permission == ACL_DENY)
+            add_acl(review, acl);
     }
+    for (size_t at = 0; map_next(acls, &at, &acl);)
+        if (has_subnet(acl) && !acl_fault(acl))
+            review_subnet(review, *acl);
 }
 
 void import_review(struct kafka_metadata *metadata, const char *cluster_id, struct findings *findings)

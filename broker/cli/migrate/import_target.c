@@ -117,6 +117,27 @@ bool import_target_was_started_on(struct import *import, const char *dir)
            access(join(import, dir, METADATA_PARTITION "/quorum-flushed"), F_OK) == 0;
 }
 
+/* The server.properties of an earlier run may name directories that this run does not use. */
+static bool names_used_dir(struct import *import)
+{
+    static const char *const keys[] = {"log.dirs", "log.dir", "metadata.log.dir"};
+    const char *path = join(import, import->new_dir, "server.properties");
+    struct buf text = {0};
+    struct draft draft = {0};
+    struct str item;
+    bool used = false;
+    if (!plog_read_file(&shell_disk, path, &text))
+        draft_add_file(&draft, path, (struct str){(char *)text.data, (int32_t)text.size});
+    for (size_t i = 0; i < countof(keys); i++) {
+        const struct draft_line *line = draft_last(&draft, str_of(keys[i]));
+        for (const char *at = line ? line->value.data : ""; list_next(&at, &item);)
+            used |= import->direction->was_started_on(import, arena_str(&import->arena, item).data);
+    }
+    draft_free(&draft);
+    buf_free(&text);
+    return used;
+}
+
 static const char *content_fault(struct import *import, const char *dir, DIR *entries)
 {
     struct buf marker = {0};
@@ -124,7 +145,8 @@ static const char *content_fault(struct import *import, const char *dir, DIR *en
     bool ours =
         marked && str_is((struct str){(char *)marker.data, (int32_t)marker.size}, marker_text(import));
     bool foreign = marked && !ours && marker.size > 0, empty = true;
-    bool started = ours && import->direction->was_started_on(import, dir);
+    bool started = ours && (import->direction->was_started_on(import, dir) ||
+                            (dir == import->new_dir && names_used_dir(import)));
     buf_free(&marker);
     for (const struct dirent *entry; (entry = readdir(entries));) {
         const char *name = entry->d_name;
@@ -206,7 +228,7 @@ static void check_disks(struct import *import, const struct import_dir *dir, con
 void import_target_place(struct import *import)
 {
     struct arena *arena = &import->arena;
-    size_t data_count = 0;
+    size_t data_count = 0, refusals = import->findings.refusals.count;
     for (size_t i = 0; i < import->dirs.count; i++)
         data_count += import->dirs.items[i].has_data;
     for (size_t i = 0; i < import->dirs.count; i++) {
@@ -233,12 +255,14 @@ void import_target_place(struct import *import)
         if (good && i > 0)
             check_disks(import, dir, dir - 1);
     }
+    import->targets_are_valid = good && import->findings.refusals.count == refusals;
 }
 
 void import_target_check_space(struct import *import)
 {
     struct map needs = {0}; /* Device -> the bytes of the directories so far. */
-    for (size_t i = 0; i < import->dirs.count && import->findings.refusals.count == 0; i++) {
+    bool fits = true;
+    for (size_t i = 0; import->targets_are_valid && fits && i < import->dirs.count; i++) {
         const struct import_dir *dir = &import->dirs.items[i];
         const char *existing = existing_part(&import->arena, dir->target);
         struct statvfs space;
@@ -253,7 +277,8 @@ void import_target_check_space(struct import *import)
         bool clones = dir->sample && import_copy_can_clone(dir->sample, existing);
         *needed += (clones ? 0 : dir->needed_bytes) + dir->name_count * (int64_t)space.f_frsize +
                    SPARE_BYTES + (dir->has_metadata ? (int64_t)import->plan.snapshot.size : 0);
-        if (*needed > available)
+        fits = *needed <= available;
+        if (!fits)
             findings_refuse(
                 &import->findings,
                 "not enough free space for %s: the copy needs %s, and its file system has %s. Free some, or "
@@ -303,14 +328,28 @@ static bool is_identity(const void *context, const char *name)
     return strcmp(name, "meta.properties") == 0 || strcmp(name, METADATA_PARTITION) == 0;
 }
 
+/* Where `file` is to be kept: a name that is free. If an interrupted run has moved it, the last that is
+ * taken. */
+static const char *previous_name(struct import *import, const char *file)
+{
+    const char *name = arena_printf(&import->arena, "%s.previous", file).data, *taken = name;
+    struct stat found;
+    for (int number = 2; lstat(name, &found) == 0; number++) {
+        taken = name;
+        name = arena_printf(&import->arena, "%s.previous.%d", file, number).data;
+    }
+    return lstat(file, &found) == 0 ? name : taken;
+}
+
 /* First makes an earlier import unusable. Its server.properties is kept, as the operator may have edited it.
  */
-static bool begin(struct import *import, const char *file, const char *previous)
+static bool begin(struct import *import, const char *file, const char **previous)
 {
     bool good = claim(import, import->new_dir);
     for (size_t i = 0; good && i < import->dirs.count; i++)
         good = claim(import, import->dirs.items[i].target);
-    if (good && rename(file, previous) != 0 && errno != ENOENT)
+    *previous = previous_name(import, file);
+    if (good && rename(file, *previous) != 0 && errno != ENOENT)
         return import_failed(import, "rename", file);
     good = good && report(import, plog_sync_parent(&shell_disk, file), import->new_dir);
     for (size_t i = 0; good && i < import->dirs.count; i++) {
@@ -392,9 +431,9 @@ bool import_target_write(struct import *import)
     verify(import->findings.refusals.count == 0);
     verify(import->plan.offset > 0);
     const char *file = join(import, import->new_dir, "server.properties");
-    const char *previous = join(import, import->new_dir, "server.properties.previous");
+    const char *previous;
     struct import_dir *dirs = import->dirs.items;
-    bool good = begin(import, file, previous);
+    bool good = begin(import, file, &previous);
     for (size_t i = 0; good && i < import->dirs.count; i++)
         good = import_copy_dir(import, &dirs[i]);
     for (size_t i = 0; good && i < import->dirs.count; i++)
