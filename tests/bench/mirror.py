@@ -51,7 +51,10 @@ def wait_for_records(target, count):
         answers = [call(node, "list_offsets", 1, replica_id=-1, topics=[{"name": TOPIC, "partitions": [
             {"partition_index": partition, "timestamp": -1} for partition in range(PARTITIONS) if leaders[partition] is node]}])
             for node in set(leaders)]
-        stored = sum(max(0, row["offset"]) for answer in answers for row in answer["topics"][0]["partitions"])
+        rows = [row for answer in answers for row in answer["topics"][0]["partitions"]]
+        if any(row["error_code"] for row in rows):  # A broker that waits for a saturated disk can lose its partitions.
+            leaders = [leader(target, TOPIC, partition)[0] for partition in range(PARTITIONS)]
+        stored = sum(max(0, row["offset"]) for row in rows)
         if stored >= count:
             return stored, time.monotonic()
         assert time.monotonic() < end, "%d of %d records were copied" % (stored, count)

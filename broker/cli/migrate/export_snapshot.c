@@ -457,7 +457,7 @@ static void put_record(void *context, const struct meta_record *record)
     case META_BROKER_GONE:
     case META_TOPIC_GONE:
     case META_ACL_GONE:
-    case META_TOKEN_GONE: verify(!"an image lists no removals");
+    case META_TOKEN_GONE: verify(false); /* An image lists no removals. */
     }
     arena_free(&writer->arena);
 }
