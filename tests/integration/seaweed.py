@@ -68,6 +68,8 @@ class Seaweed:
                                             env={"HOME": str(self.directory), "TMPDIR": str(self.directory)})
         try:
             wait_for(self.takes_objects, "SeaweedFS to start")
+            # The first object makes it create volumes, and the second waits some 13 s until all of them exist.
+            wait_for(self.takes_objects, "SeaweedFS to create its volumes")
             with contextlib.closing(S3Client(self.address, BUCKET, KEY_ID, "wrong")) as stranger:
                 assert stranger.request("GET")[0] == 403, "SeaweedFS does not check signatures"
         except BaseException:
