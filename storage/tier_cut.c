@@ -235,7 +235,7 @@ static enum err copy_batches(struct tier_tail *tail, struct plog *log, const str
         }
     }
     /* Without a segment before it, the log begins with the first batch, wherever that does. */
-    if (!err && !tail->kept.head.sequence && log->end_offset == 0 && get_be64(out.data) > 0) {
+    if (!err && out.size && !tail->kept.head.sequence && log->end_offset == 0 && get_be64(out.data) > 0) {
         err = plog_restart(log, (int64_t)get_be64(out.data));
         tail->local_fault = err != OK;
     }

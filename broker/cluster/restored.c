@@ -44,7 +44,7 @@ void restored_review(struct log_dirs *log_dirs, const struct image *image)
         log_event(
             &log_dirs->runtime->logger, LOG_ERROR, "broker",
             "shutting down because this node was restored separately from the cluster that it has joined. "
-            "Empty its directories and start it without a restore",
+            "Empty its directories and start it like a node whose disk was replaced",
             "generation=%016llx cluster_generation=%016llx", (unsigned long long)own,
             (unsigned long long)other);
     log_dirs->runtime->failed = true;

@@ -6,8 +6,10 @@
 /* What has not changed is written again after so many rounds, so that a damaged object is replaced. */
 enum { ROUNDS_RENEWED = 64 };
 
-/* States go back three upload intervals: a restore needs group offsets from before its cut. */
+/* The newest of each kind. A restore needs group offsets from before its cut, so some older states stay too.
+ */
 static const int kept[CHECKPOINT_KINDS] = {3, 12, 2};
+enum { ROUNDS_THINNED = 256 };
 
 struct listing {
     struct checkpoint_writer *writer;
@@ -97,13 +99,27 @@ static bool is_current(const struct checkpoint_writer *writer, const struct chec
     return name->kind != CHECKPOINT_RENEWAL && writer->last[name->kind].id == name->id;
 }
 
+/* Is it the oldest state among those whose age, in rounds, has as many binary digits? */
+static bool is_milestone(const struct checkpoint_writer *writer, size_t number)
+{
+    const struct checkpoint_name *names = writer->names.items;
+    uint64_t age = (uint64_t)(writer->sequence - names[number].sequence) | 1;
+    if (names[number].kind != CHECKPOINT_STATE || age >= ROUNDS_THINNED)
+        return false;
+    while (number-- > 0)
+        if (names[number].kind == CHECKPOINT_STATE)
+            return __builtin_clzll((uint64_t)(writer->sequence - names[number].sequence) | 1) !=
+                   __builtin_clzll(age);
+    return true;
+}
+
 static enum err prune(struct checkpoint_writer *writer)
 {
     VEC(char *) keys = {0};
     int newer[CHECKPOINT_KINDS] = {0};
     for (size_t i = writer->names.count; i-- > 0 && keys.count < STORE_REMOVE_MAX;) {
         const struct checkpoint_name *name = &writer->names.items[i];
-        if (newer[name->kind]++ < kept[name->kind] || is_current(writer, name))
+        if (newer[name->kind]++ < kept[name->kind] || is_current(writer, name) || is_milestone(writer, i))
             continue;
         vec_push(&keys, mem_alloc(STORE_KEY_MAX));
         checkpoint_key(writer->prefix, name, vec_last(&keys));

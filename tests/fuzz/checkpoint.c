@@ -1,7 +1,9 @@
-/* checkpoint.c - the checkpoints that `cairn restore` and a starting broker read from the remote store. */
-#include "broker/tier/checkpoint.h"
+/* checkpoint.c - what `cairn restore` and a starting broker read from the store: checkpoints and plans. */
+#include "broker/cli/migrate/restore.h"
+#include "broker/cluster/restored.h"
 #include "common/crc32c.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/unit/disk.h"
 
 static void check_key(const uint8_t *data, size_t size)
 {
@@ -14,7 +16,24 @@ static void check_key(const uint8_t *data, size_t size)
     verify(strcmp(key, again) == 0);
 }
 
-/* The input is an object without its checksum, or a key. */
+static void check_marker(const uint8_t *data, size_t size)
+{
+    char path[] = "/d";
+    struct config config = {0};
+    struct buf why = {0};
+    struct log_dir dir = {.disk = disk_begin(1), .path = path};
+    struct log_dirs log_dirs = {.runtime = &(struct runtime){.config = &config}};
+    vec_push(&log_dirs.dirs, &dir);
+    verify(config_set(&config, STR("remote.log.storage.system.enable"), STR("true"), &why) == OK);
+    verify(dir.disk->ops->make_dir(dir.disk, path) == OK);
+    verify(plog_write_file(dir.disk, "/d/" RESTORE_MARKER, data, size, NULL) == OK);
+    verify(restored_open(&log_dirs, &why) == OK);
+    vec_free(&log_dirs.dirs);
+    config_free(&config);
+    disk_end();
+}
+
+/* The input is an object without its checksum, a key, or a directory's marker. */
 void fuzz_checkpoint(const uint8_t *data, size_t size)
 {
     struct tier_checkpoint first, second = {0};
@@ -22,6 +41,7 @@ void fuzz_checkpoint(const uint8_t *data, size_t size)
     if (size == 0)
         return;
     check_key(data, size);
+    check_marker(data, size);
     buf_put(&object, data, size);
     buf_put_u32(&object, crc32c(0, data, size));
     if (checkpoint_decode(object.data, object.size, &first) == OK) {
@@ -33,7 +53,94 @@ void fuzz_checkpoint(const uint8_t *data, size_t size)
     }
     checkpoint_free(&first);
     checkpoint_free(&second);
-    buf_free(&object);
+    struct restore_plan plan = {.bytes = object};
+    verify(restore_plan_decode(&plan) != OK || plan.metadata.image->cluster_id);
+    restore_plan_free(&plan);
     buf_free(&once);
     buf_free(&twice);
+}
+
+/* ---- a remote segment with any batches, whose checksums are right ---- */
+
+struct one_segment {
+    struct store store; /* First. */
+    struct buf log, index;
+};
+
+static enum err get(struct store *store, const char *key, int64_t pos, const struct iovec *parts, int count,
+                    struct buf *why)
+{
+    const struct one_segment *self = (struct one_segment *)store;
+    const struct buf *bytes = text_ends_with(key, ".log") ? &self->log : &self->index;
+    (void)why;
+    verify(count == 1 && (size_t)pos + parts->iov_len <= bytes->size);
+    memcpy(parts->iov_base, bytes->data + pos, parts->iov_len);
+    return OK;
+}
+
+static enum err list(struct store *store, const char *prefix, const char *after,
+                     bool (*each)(void *context, const struct store_object *object), void *context,
+                     struct buf *why)
+{
+    char key[STORE_KEY_MAX];
+    (void)store, (void)prefix, (void)after, (void)why;
+    for (int i = 0; i < 2; i++) {
+        tier_key(&(struct tier_place){0}, &(struct remote_segment){0}, i ? ".log" : ".index", key);
+        each(context, &(struct store_object){key, 1});
+    }
+    return OK;
+}
+
+static struct tier_state make_segment(struct one_segment *self, bool has_open_txn)
+{
+    enum { END = 1000 };
+    struct tier_index *index = tier_index_new();
+    struct buf producers = {0};
+    const struct buf *log = &self->log;
+    producers_save(&(struct producers){0}, &producers);
+    index->producers_size = (int32_t)producers.size;
+    index->producers_crc = crc32c(0, producers.data, producers.size);
+    vec_push(&index->chunks,
+             ((struct remote_chunk){END, INT64_MAX, 0, (int32_t)log->size, crc32c(0, log->data, log->size)}));
+    vec_push(&index->segments, ((struct remote_segment){.sequence = 1,
+                                                        .end = END,
+                                                        .stable_end = has_open_txn ? 0 : END,
+                                                        .size = (int64_t)log->size,
+                                                        .max_timestamp = INT64_MAX}));
+    tier_index_encode(index, &self->index);
+    buf_put(&self->index, producers.data, producers.size);
+    struct tier_state state = {.version = 1, .first_sequence = 1, .head = *tier_index_segment(index)};
+    tier_index_unref(index);
+    buf_free(&producers);
+    return state;
+}
+
+void fuzz_restore_tail(const uint8_t *data, size_t size)
+{
+    static const struct store_ops ops = {.get = get, .list = list};
+    static const struct logger silent;
+    static const struct plog_config config = {.segment_bytes = 1 << 20,
+                                              .segment_ms = INT64_MAX,
+                                              .index_interval_bytes = 4096,
+                                              .segment_index_bytes = 1 << 20};
+    if (size < BATCH_HEADER)
+        return;
+    struct one_segment self = {.store = {&ops, "memory"}, .log = {fuzz_sign_all(data, size), size, size}};
+    struct tier_state state = make_segment(&self, data[size - 1] == 0);
+    struct tier_cut cut = {.cut_ms = 1};
+    struct tier_access access;
+    tier_access_init(&access, &self.store, &(struct tier_place){0}, &state);
+    if (tier_plan_cut(&access, &cut) == OK && cut.tail.head.sequence) {
+        struct tier_tail tail = {.kept = cut.kept, .cut_ms = cut.cut_ms, .leader_epoch = INT32_MAX};
+        struct plog_how how = {.disk = disk_begin(1), .logger = &silent, .dir = "/t-0", .config = &config};
+        struct plog *log;
+        verify(plog_open(&how, &log) == OK);
+        verify(tier_copy_tail(&access, &tail, log) != OK ||
+               producers_first_unstable(&log->producers) == INT64_MAX);
+        plog_close(log);
+        disk_end();
+    }
+    tier_access_free(&access);
+    buf_free(&self.log);
+    buf_free(&self.index);
 }

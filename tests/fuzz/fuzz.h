@@ -65,6 +65,7 @@ void fuzz_import(const uint8_t *data, size_t size);
 void fuzz_keystore(const uint8_t *data, size_t size);
 /* checkpoint.c */
 void fuzz_checkpoint(const uint8_t *data, size_t size);
+void fuzz_restore_tail(const uint8_t *data, size_t size);
 
 /* export.c */
 void fuzz_export(const uint8_t *data, size_t size);

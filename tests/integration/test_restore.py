@@ -16,7 +16,7 @@ from confluent_kafka import TopicPartition
 TIERED = {"remote_storage_enable": "true"}
 
 
-def settings(store, interval_ms=400, **more):
+def settings(store, interval_ms=200, **more):
     return {"remote_log_storage_system_enable": "true", "remote_log_storage_url": "file://%s" % store,
             "remote_log_upload_interval_ms": interval_ms, "offsets_topic_num_partitions": 3,
             "transaction_state_log_num_partitions": 3, **more}
@@ -92,6 +92,7 @@ class Transactions(threading.Thread):
         self.group = consumer.consumer_group_metadata()
         consumer.close()
         self.committed = {}  # Number -> when that was acknowledged.
+        self.longest_s = 0
         self.lost = False
 
     def patiently(self, call, *arguments):
@@ -106,12 +107,15 @@ class Transactions(threading.Thread):
         for number in range(10000):
             if self.lost:
                 return
+            begun = time.time()
             self.producer.begin_transaction()
             for partition in range(3):
                 self.producer.produce("orders", "%s %d %d" % (self.name, number, partition), partition=partition)
                 self.producer.flush(0.01)
             self.patiently(self.producer.send_offsets_to_transaction, [TopicPartition("input", 0, number + 1)], self.group)
             self.patiently(self.producer.abort_transaction if number % 5 == 4 else self.producer.commit_transaction)
+            if number > 0 and not self.lost:  # The first one waits for the internal topics, long before the loss.
+                self.longest_s = max(self.longest_s, time.time() - begun)
             if number % 5 != 4 and not self.lost:
                 self.committed[number] = time.time()
 
@@ -155,7 +159,9 @@ def test_a_lost_cluster_comes_back_with_whole_transactions(clusters, tmp_path):
     report = reports[0]
     assert len({(one["generation"], one["cut_ms"], one["aborted_transactions"]) for one in reports}) == 1, reports
     assert report["refusals"] == [] and report["empty_topics"] == ["plain"] and report["aborted_transactions"] > 0
-    assert lost_at - 2 * interval_s < report["cut_ms"] / 1000 < lost_at < (report["cut_ms"] + report["cut_age_ms"]) / 1000
+    # Open transactions hold up both the upload and the cut. Half an interval is set aside for that; a busy machine can take more.
+    overrun_s = max(0, 2 * max(writer.longest_s for writer in writers) - interval_s / 2)
+    assert lost_at - 2 * interval_s - overrun_s < report["cut_ms"] / 1000 < lost_at < (report["cut_ms"] + report["cut_age_ms"]) / 1000
     cluster.start()
     assert describe(cluster) == before
     assert values_of(cluster, "input") == inputs and values_of(cluster, "plain") == []
@@ -243,6 +249,30 @@ def test_deleted_segments_and_damaged_checkpoints(single, tmp_path):
     assert values_of(single.start(), "events") in (["two"], ["two", "three"])
 
 
+def test_an_open_transaction_holds_the_cut_back(single, tmp_path):
+    node = single.nodes[1]
+    single.create("other", **TIERED)
+    wait_for_cut(node)
+    slow, quick = (confluent_kafka.Producer({"bootstrap.servers": single.bootstrap, "transactional.id": name, "log_level": 0,
+                                             "retry.backoff.ms": 10}) for name in ("slow", "quick"))
+    for producer, topic in (slow, "events"), (quick, "other"):
+        producer.init_transactions(GUARD_S)
+        producer.begin_transaction()
+        producer.produce(topic, "late")
+        assert producer.flush(GUARD_S) == 0
+    quick.commit_transaction(GUARD_S)
+    write(single, "other", ["plain"])
+    wait_for(lambda: "events-0 holds the cut" in run(node, "--dry-run").stdout, "the report to name the partition")
+    wait_for(lambda: "other:0:2" in single.cairn("kafka-get-offsets", "--topic", "other", "--time", -5), "the upload")
+    segments = "%s/*/*/*/0/*.log" % tmp_path
+    wait_for(lambda: restore(node, "--dry-run")["bytes"] >= sum(map(os.path.getsize, glob.glob(segments))), "a checkpoint")
+    lose(single)
+    assert restore(node)["aborted_transactions"] == 1
+    single.start()
+    assert values_of(single, "events") == ["one"] and values_of(single, "other") == ["plain"]
+    assert sorted(lines_of(single, "other", "%s", isolation_level="read_uncommitted", fetch_wait_max_ms=10)) == ["late", "plain"]
+
+
 def test_refusals(single, clusters, tmp_path):
     node = single.nodes[1]
     assert "is running: a process holds" in refusal(node)
@@ -257,6 +287,7 @@ def test_refusals(single, clusters, tmp_path):
     assert "--from " in refusal(node, "--from", "0123456789abcdef").splitlines()[1]
     other = clusters(nodes=2, start=False, **settings(tmp_path)).nodes[2]
     assert "had the brokers 1" in refusal(other)
+    assert "would delete objects" in refusal(node, "--override", "remote.log.storage.delete.restored.enable=true")
     assert run(node, "--brokers", "1,1").returncode == 2
     assert not os.path.exists(node.disks[0]) and not os.path.exists(tmp_path / "restores")
 

@@ -144,6 +144,11 @@ static bool open_node(struct restore *restore)
         buf_printf(&why,
                    "a restored node needs tiered storage. Set remote.log.storage.system.enable=true in %s",
                    node->file);
+    if (!err && !why.size && !node->dry_run &&
+        config_bool(&node->config, "remote.log.storage.delete.restored.enable"))
+        buf_printf(&why,
+                   "with remote.log.storage.delete.restored.enable=true the restored cluster would delete "
+                   "objects of its source. Remove it, and set it again once the source is gone for good");
     if (err || why.size)
         findings_refuse(&node->findings, "%.*s", BUF_ARG(why));
     buf_free(&why);

@@ -5,7 +5,8 @@
  *   restore_source.c   the clusters in the store, and their checkpoints (broker/tier/checkpoint.h)
  *   restore_cut.c      the cut, each partition's segments, and the group offsets
  *   restore_image.c    the new cluster's metadata
- *   restore_plan.c     the plan's format, and how all nodes come to use the same one
+ *   restore_plan.c     how all nodes come to use the same plan
+ *   restore_format.c   the plan's bytes
  *   restore_target.c   the node's directories
  *   restore_report.c   text and JSON
  *
@@ -100,6 +101,11 @@ struct uuid restore_directory_id(uint64_t generation, int32_t node_id, const cha
 /* ---- restore_plan.c ---- */
 bool restore_plan_get(struct restore *restore);       /* Finds or makes `plan`. */
 bool restore_plan_mark_used(struct restore *restore); /* By this node. */
+
+/* ---- restore_format.c ---- */
+void restore_plan_encode(const struct restore_plan *plan, struct buf *out); /* `out` is empty. */
+/* From plan->bytes. ERR_CORRUPT. ERR_UNSUPPORTED: a later format. Free the plan in any case. */
+NODISCARD enum err restore_plan_decode(struct restore_plan *plan);
 void restore_plan_free(struct restore_plan *plan);
 
 /* ---- restore_target.c ---- */

@@ -1,5 +1,5 @@
 /*
- * restore_plan.c - the plan's format, and how all nodes come to use the same one; see restore.h.
+ * restore_plan.c - how all nodes come to use the same plan; see restore.h.
  *
  *     restores/VOTERS/ROUND.claim-NODE   the node is about to write the plan
  *     restores/VOTERS/ROUND.plan
@@ -12,8 +12,6 @@
  */
 #define _GNU_SOURCE
 #include "broker/cli/migrate/restore.h"
-#include "common/crc32c.h"
-#include "common/cursor.h"
 #include "common/siphash.h"
 
 #include <stdio.h>
@@ -21,7 +19,6 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-enum { PLAN_MAGIC = 0x43524e50 /* "CRNP" */, PLAN_VERSION = 1, CRC_BYTES = 4 };
 enum { CLAIM_TRIES = 40, CLAIM_PAUSE_MS = 500, STALE_MS = 3600000 };
 
 static uint64_t random_number(void)
@@ -29,56 +26,6 @@ static uint64_t random_number(void)
     uint64_t number;
     verify(getrandom(&number, sizeof number, 0) == (ssize_t)sizeof number);
     return number;
-}
-
-/* ---- the format ---- */
-
-void restore_plan_free(struct restore_plan *plan)
-{
-    import_plan_free(&plan->metadata);
-    checkpoint_free(&plan->locals);
-    buf_free(&plan->bytes);
-    *plan = (struct restore_plan){0};
-}
-
-static void encode(const struct restore_plan *plan, struct buf *out)
-{
-    struct buf locals = {0};
-    checkpoint_encode(&plan->locals, &locals);
-    buf_put_u32(out, PLAN_MAGIC);
-    buf_put_u16(out, PLAN_VERSION);
-    buf_put_u64(out, plan->generation);
-    buf_put_u64(out, plan->source_generation);
-    buf_put_u64(out, (uint64_t)plan->made_ms);
-    buf_put_u64(out, (uint64_t)plan->cut_ms);
-    buf_put_u32(out, (uint32_t)plan->leader_epoch);
-    buf_put_u32(out, (uint32_t)locals.size);
-    buf_put(out, locals.data, locals.size);
-    import_plan_encode(&plan->metadata, out);
-    buf_put_u32(out, crc32c(0, out->data, out->size));
-    buf_free(&locals);
-}
-
-/* From plan->bytes. */
-static enum err decode(struct restore_plan *plan)
-{
-    const struct buf *bytes = &plan->bytes;
-    size_t size = bytes->size - CRC_BYTES;
-    if (bytes->size <= CRC_BYTES || crc32c(0, bytes->data, size) != get_be32(bytes->data + size))
-        return ERR_CORRUPT;
-    struct cursor in = cursor_of(bytes->data, size);
-    if (cursor_u32(&in) != PLAN_MAGIC || cursor_u16(&in) != PLAN_VERSION)
-        return ERR_UNSUPPORTED;
-    plan->generation = cursor_u64(&in);
-    plan->source_generation = cursor_u64(&in);
-    plan->made_ms = (int64_t)(cursor_u64(&in) & INT64_MAX);
-    plan->cut_ms = (int64_t)(cursor_u64(&in) & INT64_MAX);
-    plan->leader_epoch = (int32_t)(cursor_u32(&in) & INT32_MAX);
-    size_t locals_size = cursor_u32(&in);
-    const uint8_t *locals = cursor_take(&in, locals_size);
-    enum err err = in.bad ? ERR_CORRUPT : checkpoint_decode(locals, locals_size, &plan->locals);
-    struct buf rest = {bytes->data + (in.at - bytes->data), cursor_left(&in), 0};
-    return err ? err : import_plan_decode(&plan->metadata, &rest);
 }
 
 /* ---- the objects ---- */
@@ -182,7 +129,7 @@ static bool read_plan(struct restore *restore, const struct rounds *rounds)
     restore->joined = true;
     enum err err = checkpoint_get(restore->store, &(struct store_object){key, rounds->plan_size},
                                   &restore->plan.bytes, &why);
-    if (!err && (err = decode(&restore->plan)))
+    if (!err && (err = restore_plan_decode(&restore->plan)))
         buf_printf(&why, "the plan %s is %s; delete that object and restore every node again", key,
                    err == ERR_UNSUPPORTED ? "of a later version of Cairn" : "damaged");
     return finish_request(restore, err, &why);
@@ -207,8 +154,8 @@ static bool make_plan(struct restore *restore)
     source.findings = (struct findings){0};
     bool good = restore_cut_make(restore, &draft) && restore_image_make(restore, &draft);
     if (good) { /* This node then reads the very bytes that the others will. */
-        encode(&draft.plan, &restore->plan.bytes);
-        verify(decode(&restore->plan) == OK);
+        restore_plan_encode(&draft.plan, &restore->plan.bytes);
+        verify(restore_plan_decode(&restore->plan) == OK);
     }
     restore_plan_free(&draft.plan);
     image_free(draft.image);
@@ -265,6 +212,12 @@ static bool read_history(struct restore *restore, struct history *history)
     source.generation = plan->source_generation;
     good = good && restore_source_load(restore, &source);
     history->stale |= source.newest_ms - plan->made_ms > STALE_MS;
+    if (source.newest_ms > plan->made_ms)
+        findings_differ(
+            &restore->plan.metadata.findings,
+            "the source has written checkpoints for %lld s since this plan was made. To restore the newest, "
+            "begin again with --new on node %d, then restore all others",
+            (long long)(source.newest_ms - plan->made_ms + 999) / 1000, plan->metadata.node_id);
     restore_source_free(&source);
     return good;
 }
