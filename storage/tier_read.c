@@ -335,7 +335,7 @@ static enum err largest_timestamp(struct tier_access *access, const page_list *p
         const struct remote_segment *segment = &index->segments.items[i];
         if (!is_listed(&access->state, segment))
             continue;
-        if (segment->base < access->state.start)
+        if (segment->base <= access->state.start) /* Its first batch may begin before its base. */
             cut = *segment;
         else if (segment->max_timestamp > *largest)
             *largest = segment->max_timestamp;
