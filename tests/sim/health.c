@@ -187,7 +187,10 @@ int64_t truth_stored(struct world *world)
         const struct node *node = broker_node(&world->machines[i]);
         const struct partition *partition;
         for (size_t at = 0; node && map_next(&node->replicas.partitions, &at, &partition);)
-            stored += partition->log ? partition->log->end_offset : 0;
+            stored += (partition->log ? partition->log->end_offset : 0) +
+                      (partition->tier
+                           ? tier_remote_end(world, (struct place){partition->topic_id, partition->index})
+                           : 0);
     }
     return stored;
 }

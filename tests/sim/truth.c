@@ -286,6 +286,27 @@ static void watch_quorum(struct world *world, struct machine *machine, struct qu
     quorum_watch_after(world, machine, quorum);
 }
 
+/*
+ * I2: a tiered log also knows the producers whose batches are only in the store. After a restart it may not:
+ * the snapshot at its first segment can be lost, and is not fetched from the store.
+ */
+static void check_remote_producers(const struct world *world, const struct machine *machine,
+                                   const struct partition *partition, const struct history *history)
+{
+    const struct sequence *sequence;
+    struct str key;
+    int64_t id, start = tier_start(world, history->place, 0);
+    if (truth_is_deleted(world, history->place) || !ids_has(&partition->state.isr, machine->number))
+        return;
+    for (size_t at = 0; map_next_key(&history->producers, &at, &key, &sequence);) {
+        memcpy(&id, key.data, sizeof id);
+        if (sequence->end > start && sequence->end <= partition->log->start_offset &&
+            !producers_find(&partition->log->producers, id))
+            world_fail(world, "I2", "%s: %s does not know the producer %lld, whose batches end at %lld",
+                       history->name, machine->host, (long long)id, (long long)sequence->end);
+    }
+}
+
 static void watch_partition(struct world *world, struct machine *machine, const struct partition *partition,
                             struct history *history)
 {
@@ -303,6 +324,8 @@ static void watch_partition(struct world *world, struct machine *machine, const 
     if (history->mirrored ? mirror_watch(world, machine, partition, history) : watermark != seen)
         agree(world, machine, partition->log, history, watermark, leads || led >= 0);
     replication_watch(world, machine, partition, history);
+    if (partition->tier && !world->truth->restarted[machine->number])
+        check_remote_producers(world, machine, partition, history);
     if (leads && watermark >= partition->isr.epoch_start)
         history->unseen = false; /* It has all that earlier leaders committed. */
 }
@@ -364,6 +387,7 @@ void truth_watch(struct world *world, struct machine *machine)
 void truth_restart(struct world *world, struct machine *machine)
 {
     struct history *history = &world->truth->metadata;
+    world->truth->restarted[machine->number] = true;
     quorum_truth_restart(world, machine);
     decisions_restart(world, machine);
     brokers_restart(world, machine);

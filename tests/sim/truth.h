@@ -106,6 +106,7 @@ struct truth {
     struct markers *markers;     /* See markers.h. */
     struct mirror_truth *mirror; /* See mirror.h. */
     struct tier_truth *tier;     /* See tier.h. */
+    bool restarted[MACHINES_MAX + 1];
     struct spot rot;
     VEC(struct place) rotted; /* Wherever that was the case. */
 };
@@ -148,7 +149,7 @@ bool truth_has_changed(const struct world *world, const char *topic, int64_t sin
 /* health.c. true: every node and partition is well, and all replicas are equal. `why` says what is missing.
  */
 bool truth_is_well(struct world *world, struct buf *why);
-int64_t truth_stored(struct world *world);    /* Records in all logs, as a measure of progress. */
+int64_t truth_stored(struct world *world);    /* Records in logs and uploads: a measure of progress. */
 bool truth_is_redundant(struct world *world); /* Every node runs, and every replica is in sync. */
 
 /* writer.c. I4: all that its producer has written to this partition before it is committed, too. */
