@@ -319,7 +319,7 @@ const struct option broker_options[] = {
     {.name = "controller.quorum.election.backoff.max.ms", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "1000", .min = 1, .max = INT64_MAX,
      .doc = "Maximum delay before a voter tries again after a failed KRaft election."},
     {.name = "metadata.log.max.record.bytes.between.snapshots", .type = OPTION_LONG, .scope = OPTION_STATIC, .value = "20971520", .min = 1, .max = INT64_MAX,
-     .doc = "Bytes written to the metadata log after which a new snapshot is taken."},
+     .doc = "Bytes written to the metadata log after which a new snapshot is taken. If it is not set, a cluster with tiered storage takes one sooner: at four times the last snapshot's size, but at least 512 KiB."},
     {.name = "metadata.max.retention.bytes", .type = OPTION_LONG, .scope = OPTION_STATIC, .value = "104857600", .min = -1, .max = INT64_MAX,
      .doc = "Size up to which the metadata log may grow while the next snapshot is postponed for a node that is catching up from the previous one; -1 for no limit."},
     {.name = "auto.leader.rebalance.enable", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC, .value = "true",

@@ -127,6 +127,7 @@ struct quorum {
     bool making_snapshot;
     int64_t snapshot_ms;       /* Not before is there another attempt: the last one failed. */
     int64_t snapshot_bytes;    /* The log may grow so much before there is a new one. */
+    int64_t made_bytes;        /* Of the last one that this process has written. */
     struct incoming *incoming; /* A snapshot that is being fetched; NULL: none. */
     struct map latecomers;     /* Node id -> until when it counts as catching up by this node's snapshot. */
     int next_server;           /* Whom an observer without a leader asks next. */

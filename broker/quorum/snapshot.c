@@ -12,6 +12,8 @@
 #include "broker/cluster/identity.h"
 #include "broker/cluster/replay.h"
 #include "broker/controller/controller.h"
+#include "broker/metadata/mirrors.h"
+#include "broker/metadata/tiers.h"
 #include "broker/quorum/quorum.h"
 #include "common/bugs.h"
 #include "protocol/record_iter.h"
@@ -295,6 +297,7 @@ static void write_done(struct job *job)
             dirs_metadata_failed(quorum->log_dirs, quorum->dir, making->err);
     } else if (making->id.offset >= quorum->snapshot.offset) {
         quorum->snapshot = making->id;
+        quorum->made_bytes = (int64_t)making->bytes.size;
         quorum->scrubber.snapshot_rotten = false;
         log_event(&quorum->runtime->logger, LOG_INFO, "raft", "wrote a metadata snapshot",
                   "offset=%lld bytes=%zu", (long long)making->id.offset, making->bytes.size);
@@ -343,11 +346,24 @@ void snapshot_make_now(struct quorum *quorum)
     write_done(job);
 }
 
+/*
+ * Each upload to the remote store adds a record that replaces the last one, so the log grows while the
+ * metadata does not. A start would mostly replay records that no longer count.
+ */
+static bool is_log_long(const struct quorum *quorum)
+{
+    enum { TIERED_BYTES_MIN = 512 << 10, SNAPSHOTS_IN_LOG = 4 };
+    int64_t size = plog_size(quorum->log);
+    return size >= quorum->snapshot_bytes ||
+           (size >= TIERED_BYTES_MIN && size >= SNAPSHOTS_IN_LOG * quorum->made_bytes &&
+            image_feature(quorum->view->image, CAIRN_FEATURE) >= CAIRN_TIERS &&
+            !config_given(quorum->runtime->config, "metadata.log.max.record.bytes.between.snapshots"));
+}
+
 void snapshot_make_if_due(struct quorum *quorum)
 {
     const struct image *image = quorum->view->image;
-    bool due = image->next_offset > quorum->snapshot.offset &&
-               plog_size(quorum->log) >= quorum->snapshot_bytes && !is_put_off(quorum);
+    bool due = image->next_offset > quorum->snapshot.offset && is_log_long(quorum) && !is_put_off(quorum);
     if (quorum->making_snapshot || quorum->incoming || !(due || quorum_wants_snapshot(quorum)) ||
         env_now(quorum->runtime->env) < quorum->snapshot_ms)
         return;

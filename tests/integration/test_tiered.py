@@ -5,14 +5,24 @@ import re
 import time
 
 import pytest
-from kafka.record.util import calc_crc32c
-
 from clients import Writer, delete_records, describe_dirs
 from cluster import GUARD_S, ROOT, wait_for
+from kafka.record.util import calc_crc32c
 from mirror_tools import Mirror, fetched, header, split, stored
 from schemas import call
-from tiered_tools import (EARLIEST, INVALID_CONFIG, LATEST, LOCAL, MAX_TIMESTAMP, OUT_OF_RANGE, PENDING, TIERED, base_of,
-                          remote_metrics, shared)
+from tiered_tools import (
+    EARLIEST,
+    INVALID_CONFIG,
+    LATEST,
+    LOCAL,
+    MAX_TIMESTAMP,
+    OUT_OF_RANGE,
+    PENDING,
+    TIERED,
+    base_of,
+    remote_metrics,
+    shared,
+)
 
 ON = {"remote.storage.enable": "true"}
 HOUR_MS = 3600000
@@ -43,8 +53,8 @@ def creation(cluster, configs, name="checked"):
      "Invalid value -1 for configuration local.retention.bytes: Value must not be -1 as retention.bytes value is set as 5."),
     ({"local.retention.ms": -3}, "Invalid value -3 for configuration local.retention.ms: Value must be at least -2"),
     ({"remote.log.copy.disable": "true", "local.retention.bytes": 5},
-     "When `remote.log.copy.disable` is set to true, the `local.retention.bytes` and `retention.bytes` must be set to the "
-     "identical value because there will be no more logs copied to the remote storage."),
+     ("When `remote.log.copy.disable` is set to true, the `local.retention.bytes` and `retention.bytes` must be set to the "
+      "identical value because there will be no more logs copied to the remote storage.")),
 ])
 def test_configs_are_rejected_with_kafkas_code_and_words(cluster, configs, message):
     assert creation(cluster, {**ON, **configs}) == (INVALID_CONFIG, message)
@@ -257,11 +267,21 @@ def test_a_mirror_copies_from_and_into_a_tiered_topic(cluster, target):
     wait_for(lambda: target.offset("mirrored", EARLIEST) == 100, "the start to follow")
 
 
+def test_the_metadata_log_is_cut_sooner_once_a_topic_is_tiered(target):
+    node = target.nodes[1]
+    target.create("t")
+    for number in range(24):  # Over 512 KiB of records that replace each other.
+        target.configure("t", leader_replication_throttled_replicas=",".join(f"{partition}:{number}" for partition in range(10000, 13500)))
+    assert "wrote a metadata snapshot" not in node.log()
+    target.tiered("tiered")
+    wait_for(lambda: "wrote a metadata snapshot" in node.log(), "a snapshot")
+
+
 def documented_layout():
     """{structure: [(field, type)]}, from the tables under "The index object"."""
     section = pathlib.Path(ROOT, "docs/tiered-storage.md").read_text().split("### The index object")[1].split("\n## ")[0]
     layout, name = {}, None
-    for structure, field, kind in re.findall(r"^\| (\w*) ?\| `(\w+)` \| ([\w ]+) \|", section, re.M):
+    for structure, field, kind in re.findall(r"^\| (\w*) ?\| `(\w+)` \| ([\w ]+) \|", section, re.MULTILINE):
         name = structure or name
         layout.setdefault(name, []).append((field, kind))
     return layout
@@ -302,7 +322,7 @@ def test_the_objects_are_as_the_docs_say(cluster):
         own, batches = index["segments"][-1], split(records)
         assert (index["magic"].to_bytes(4, "big"), index["version"]) == (b"CRIX", 1)
         assert (index["producers_size"], index["producers_crc"]) == (len(rest), crc32c(rest))
-        assert path.parts[-4] == "%016x" % own["generation"] and path.stem == "%(base)020d-%(leader_epoch)010d-%(id)016x" % own
+        assert path.parts[-4] == f"{own['generation']:016x}" and path.stem == "{base:020d}-{leader_epoch:010d}-{id:016x}".format(**own)
         assert (own["sequence"], own["size"], own["bytes_before"]) == (len(known) + 1, len(records), bytes_before)
         assert (own["end"], own["last_epoch"]) == header(batches[-1])[1:3] and own["stable_end"] == (602 if own["end"] == 602 else 0)
         assert own["max_timestamp"] == max(chunk["max_timestamp"] for chunk in index["chunks"]) <= own["uploaded_ms"] <= now_ms()

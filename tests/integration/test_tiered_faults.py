@@ -4,12 +4,20 @@ import pathlib
 import subprocess
 
 import pytest
-
 from clients import delete_records
 from cluster import GUARD_S, wait_for
 from mirror_tools import header
 from schemas import call
-from tiered_tools import EARLIEST, LOCAL, OUT_OF_RANGE, STORAGE_ERROR, TIMED_OUT, base_of, remote_metrics, shared
+from tiered_tools import (
+    EARLIEST,
+    LOCAL,
+    OUT_OF_RANGE,
+    STORAGE_ERROR,
+    TIMED_OUT,
+    base_of,
+    remote_metrics,
+    shared,
+)
 
 
 @pytest.fixture(scope="module")

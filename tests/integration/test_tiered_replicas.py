@@ -1,10 +1,16 @@
 """Tiered topics on three nodes: new replicas, new leaders and restarts."""
 import pytest
-
 from cluster import GUARD_S, wait_for
 from mirror_tools import fetched, header, stored
 from schemas import call
-from tiered_tools import EARLIEST, LATEST, LOCAL, MOVED_TO_TIERED, remote_metrics, shared
+from tiered_tools import (
+    EARLIEST,
+    LATEST,
+    LOCAL,
+    MOVED_TO_TIERED,
+    remote_metrics,
+    shared,
+)
 
 
 @pytest.fixture(scope="module")
@@ -48,9 +54,9 @@ def test_new_leaders_continue_the_uploads_and_sweep_orphans(cluster):
     cluster.wait_offloaded("t")
     first = cluster.objects("t")[0]
     epoch = cluster.partition("t")["epoch"]
-    orphans = [first.with_name("%020d-%010d-%016x.log" % (base, epoch, 1)) for base in (0, 1 << 40)]
+    orphans = [first.with_name(f"{base:020d}-{epoch:010d}-{1:016x}.log") for base in (0, 1 << 40)]
     # One of a later leader, and one that is not Cairn's.
-    kept = [first.with_name("%020d-%010d-%016x.log" % (1 << 40, 1 << 20, 1)), first.with_name("notes.txt")]
+    kept = [first.with_name(f"{1 << 40:020d}-{1 << 20:010d}-{1:016x}.log"), first.with_name("notes.txt")]
     for path in orphans + kept:
         path.write_bytes(b"x")
     old = cluster.leader("t")

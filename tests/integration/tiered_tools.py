@@ -64,7 +64,7 @@ class TieredCluster(Cluster):
         writer = Writer(self, topic, batch_num_messages=10, linger_ms=20, enable_idempotence=idempotent, max_in_flight=1)
         writer.producer.list_topics(topic, GUARD_S)  # Or it finds the leader only with its next timer.
         for number in range(count):
-            writer.write("%0100d" % number, **({"timestamp": first_ms + number} if first_ms else {}))
+            writer.write(f"{number:0100d}", **({"timestamp": first_ms + number} if first_ms else {}))
         writer.finish()
         return writer
 
