@@ -10,6 +10,7 @@ and the report says where the time went.
     W=growth    what partitions, connections, readers and old records cost, from few to many (growth.py)
     W=stall     creating and deleting 10,000 topics and 30,000 partitions beside a producer (stall.py)
     W=mirror    a mirror beside MirrorMaker 2, both copying from Apache Kafka (mirror.py)
+    W=tiered    reading, uploading, memory and 100,000 segments with tiered storage (tiered.py)
     W=scaling   each thread's share of the CPU time, and one core against two (scaling.py); also W=threads, W=shards
 """
 import contextlib
@@ -28,6 +29,7 @@ import machine  # noqa: E402
 import mirror  # noqa: E402
 import scaling  # noqa: E402
 import stall  # noqa: E402
+import tiered  # noqa: E402
 from cluster import ROOT, Cluster  # noqa: E402
 from report import write_report  # noqa: E402
 from targets import aim_text, verdict  # noqa: E402
@@ -122,6 +124,8 @@ def keep(rows, pairs):
 
 
 def main():
+    if os.environ.get("W") in tiered.TABLES:
+        tiered.install()  # While the package registry can be reached.
     machine.enter_room()
     wanted = [name for name in os.environ.get("W", "").split(",") if name] or list(WORKLOADS)
     pairs, peer = int(os.environ.get("PAIRS") or 1), os.environ.get("PEER") or "kafka"
@@ -130,6 +134,7 @@ def main():
     tables = {"growth": growth.main, "scaling": scaling.main, "threads": scaling.main, "shards": scaling.main}
     tables.update(stall.TABLES, mirror=mirror.main)
     tables["import"] = importing.main
+    tables.update(tiered.TABLES)
     if len(wanted) == 1 and wanted[0] in tables:
         tables[wanted[0]]()
         return
