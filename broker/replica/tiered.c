@@ -234,7 +234,7 @@ bool tiered_resume(struct partition *partition, int64_t offset, const struct epo
     if (err == ERR_IO || err == ERR_MISSING)
         partition_fail_dir(partition, err);
     log_event(replicas->logger, partition->tier->behind && end > start ? LOG_WARN : LOG_INFO, "tier",
-              "the local log begins anew after the remote segments",
+              "the local log restarts after the remote segments",
               "topic=%s partition=%d offset=%lld old_start=%lld old_end=%lld", partition->topic,
               partition->index, (long long)offset, (long long)start, (long long)end);
     if (partition->role == PARTITION_LEADER) {
