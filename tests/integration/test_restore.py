@@ -3,6 +3,7 @@ import glob
 import json
 import os
 import shutil
+import struct
 import subprocess
 import threading
 import time
@@ -200,6 +201,7 @@ def test_a_drill_leaves_the_original_alone(single, clusters, tmp_path):
     write(single, "events", ["two"])
     wait_for_cut(single.nodes[1])
     assert "has another --brokers" in refusal(drill.nodes[1], "--brokers", "1")
+    assert "warning: the source has written checkpoints" in run(drill.nodes[1], "--dry-run").stderr
     second = restore(drill.nodes[1])
     assert (second["generation"], second["cut_ms"]) == (first["generation"], first["cut_ms"])
     drill.start()
@@ -273,6 +275,49 @@ def test_an_open_transaction_holds_the_cut_back(single, tmp_path):
     assert sorted(lines_of(single, "other", "%s", isolation_level="read_uncommitted", fetch_wait_max_ms=10)) == ["late", "plain"]
 
 
+def write_state_without_topics(path, confirmed_ms):
+    data = b"CRNK" + struct.pack(">hb4q3i", 1, 1, confirmed_ms, 1, confirmed_ms, 200, 0, 0, 0)
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
+    with open(path, "wb") as file:
+        file.write(data + struct.pack(">I", crc ^ 0xFFFFFFFF))
+
+
+def test_a_topic_that_never_caught_up_is_named_and_old_checkpoints_do_not_hold_the_cut(single, tmp_path):
+    node = single.nodes[1]
+    single.create("backlog")
+    producer = confluent_kafka.Producer({"bootstrap.servers": single.bootstrap, "transactional.id": "open", "log_level": 0,
+                                         "retry.backoff.ms": 10})
+    producer.init_transactions(GUARD_S)
+    producer.begin_transaction()
+    producer.produce("backlog", "never covered")
+    assert producer.flush(GUARD_S) == 0
+    single.cairn("config", "set", "remote.storage.enable=true", "--topic", "backlog")
+    tiered_ms = int(time.time() * 1000)
+    wait_for(lambda: restore(node, "--dry-run")["cut_ms"] > tiered_ms, "the last checkpoint without the topic to be old")
+    lose(single)
+    newest = checkpoints(tmp_path, "state")[-1]
+    for confirmed_ms in tiered_ms - 30 * 86400 * 1000, int(time.time() * 1000):
+        write_state_without_topics(newest[:-len("0123456789abcdef.state")] + "0123456789abcdef.state", confirmed_ms)
+        report = restore(node, "--dry-run")
+        assert report["cut_ms"] > tiered_ms and not any("damaged" in note for note in report["differences"])
+        assert any("backlog-0 had not caught up" in note for note in report["differences"])
+
+
+def test_a_single_node_does_not_reuse_a_plan_that_its_source_has_outrun(single, clusters, tmp_path):
+    copy = clusters(nodes=1, start=False, **settings(tmp_path))
+    first = restore(copy.nodes[1])
+    shutil.rmtree(copy.nodes[1].disks[0])
+    write(single, "events", ["two"])
+    wait_for_cut(single.nodes[1])
+    lose(single)
+    assert restore(copy.nodes[1])["generation"] != first["generation"]
+    assert values_of(copy.start(), "events") == ["one", "two"]
+
+
 def test_refusals(single, clusters, tmp_path):
     node = single.nodes[1]
     assert "is running: a process holds" in refusal(node)
@@ -288,6 +333,9 @@ def test_refusals(single, clusters, tmp_path):
     other = clusters(nodes=2, start=False, **settings(tmp_path)).nodes[2]
     assert "had the brokers 1" in refusal(other)
     assert "would delete objects" in refusal(node, "--override", "remote.log.storage.delete.restored.enable=true")
+    done = subprocess.run(command(node), capture_output=True, text=True, timeout=GUARD_S,
+                          env={**os.environ, "KAFKA_REMOTE_LOG_STORAGE_DELETE_RESTORED_ENABLE": "true"})
+    assert done.returncode == 1 and "would delete objects" in done.stderr
     assert run(node, "--brokers", "1,1").returncode == 2
     assert not os.path.exists(node.disks[0]) and not os.path.exists(tmp_path / "restores")
 

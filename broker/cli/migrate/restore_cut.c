@@ -10,13 +10,14 @@
 
 #include <stdio.h>
 
-enum { MARGINS_IN_INTERVAL = 8, MARGIN_MS_MAX = 10000, INTERVALS_EXPECTED = 2 };
+enum { MARGINS_IN_INTERVAL = 8, MARGIN_MS_MAX = 10000, INTERVALS_EXPECTED = 2, INTERVALS_RECENT = 3 };
 
 struct known { /* Of one tiered partition. */
     struct tier_state state;
     int64_t metadata_offset; /* That the state is of. */
-    int64_t covered_ms;
-    int64_t end; /* Of its restored records. */
+    int64_t covered_ms;      /* As its leaders report it. */
+    int64_t untiered_ms;     /* When it was not tiered yet, if that was recent. */
+    int64_t end;             /* Of its restored records. */
 };
 
 struct cutting {
@@ -57,7 +58,7 @@ static void take_metadata(struct cutting *self)
         struct known *all = arena_zalloc(&self->arena, (size_t)topic->partition_count * sizeof *all);
         for (int32_t i = 0; i < topic->partition_count; i++)
             all[i] =
-                (struct known){image_tier_state(image, str_of(topic->name), i), image->next_offset, 0, 0};
+                (struct known){image_tier_state(image, str_of(topic->name), i), image->next_offset, 0, 0, 0};
         map_put(&self->topics, &topic->id, sizeof topic->id, all);
     }
 }
@@ -80,11 +81,12 @@ static void take_partitions(struct cutting *self, const struct tier_checkpoint *
 }
 
 /*
- * A partition that was not tiered yet has no records to miss from before then. Returns whether the metadata
- * checkpoint has all partitions that this one knows.
+ * Notes which partitions were not tiered yet. Only recent checkpoints count, as those of a removed broker
+ * stay forever. Returns whether the metadata checkpoint has all partitions that this one knows.
  */
 static bool take_topics(struct cutting *self, const struct tier_checkpoint *checkpoint)
 {
+    const struct restore_source *source = self->draft->source;
     struct map counts = {0};
     const struct topic *topic;
     bool complete = true;
@@ -94,11 +96,13 @@ static bool take_topics(struct cutting *self, const struct tier_checkpoint *chec
         complete &= known_of(self, listed->id, listed->partition_count - 1) != NULL;
     }
     bool is_older = checkpoint->stamp.metadata_offset < self->settings.image->next_offset;
-    for (size_t at = 0; is_older && map_next(&self->settings.image->topics, &at, &topic);) {
+    bool is_recent = (source->newest_ms - checkpoint->stamp.confirmed_ms) / INTERVALS_RECENT <=
+                     source->metadata->stamp.interval_ms;
+    for (size_t at = 0; is_older && is_recent && map_next(&self->settings.image->topics, &at, &topic);) {
         const struct checkpoint_topic *listed = map_get(&counts, &topic->id, sizeof topic->id);
         struct known *known;
         for (int32_t i = listed ? listed->partition_count : 0; (known = known_of(self, topic->id, i)); i++)
-            raise_to(&known->covered_ms, checkpoint->stamp.confirmed_ms);
+            raise_to(&known->untiered_ms, checkpoint->stamp.confirmed_ms);
     }
     map_free(&counts);
     return complete;
@@ -146,15 +150,18 @@ static void choose_time(struct cutting *self, int64_t covered_ms)
             findings_differ(&draft->findings, "topic %s %s, so it may lack its part of a transaction",
                             topic->name, reason);
         for (int32_t i = 0; !reason && (known = known_of(self, topic->id, i)); i++) {
-            if (!known->covered_ms)
+            /* A new partition lacks nothing from before it was tiered, but one with a backlog may. */
+            int64_t until_ms = known->covered_ms;
+            raise_to(&until_ms, known->untiered_ms);
+            if (!known->covered_ms || known->covered_ms < known->untiered_ms)
                 findings_differ(
                     &draft->findings,
                     "the uploads of %s-%d had not caught up in any checkpoint, so it may lack older "
                     "records, and its part of a transaction",
                     topic->name, i);
-            if (!known->covered_ms || known->covered_ms >= covered_ms)
+            if (!until_ms || until_ms >= covered_ms)
                 continue;
-            covered_ms = known->covered_ms;
+            covered_ms = until_ms;
             slowest = topic;
             index = i;
         }

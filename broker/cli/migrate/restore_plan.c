@@ -191,10 +191,11 @@ static bool publish_plan(struct restore *restore)
 
 /* ---- an earlier plan ---- */
 
-struct history {    /* Since the plan was made. */
-    bool started;   /* Its cluster has written checkpoints. */
-    bool took_part; /* This node has used it, or was in its cluster. */
-    bool stale;     /* Its source has gone on for long. */
+struct history {       /* Since the plan was made. */
+    bool started;      /* Its cluster has written checkpoints. */
+    bool took_part;    /* This node has used it, or was in its cluster. */
+    bool stale;        /* Its source has gone on for long. */
+    int64_t missed_ms; /* For how long its source has gone on; 0 or less: it has not. */
 };
 
 static bool read_history(struct restore *restore, struct history *history)
@@ -212,14 +213,31 @@ static bool read_history(struct restore *restore, struct history *history)
     source.generation = plan->source_generation;
     good = good && restore_source_load(restore, &source);
     history->stale |= source.newest_ms - plan->made_ms > STALE_MS;
-    if (source.newest_ms > plan->made_ms)
-        findings_differ(
-            &restore->plan.metadata.findings,
-            "the source has written checkpoints for %lld s since this plan was made. To restore the newest, "
-            "begin again with --new on node %d, then restore all others",
-            (long long)(source.newest_ms - plan->made_ms + 999) / 1000, plan->metadata.node_id);
+    history->missed_ms = source.newest_ms - plan->made_ms;
     restore_source_free(&source);
     return good;
+}
+
+/* Otherwise another node may be using the plan at this moment, so only --new replaces it. */
+static bool is_only_node(const struct restore *restore)
+{
+    const struct image *image = restore->plan.metadata.image;
+    return restore->voters->voters.count == 1 &&
+           restore->voters->voters.items->voter_id == restore->node.node_id && image->brokers.count == 1 &&
+           image_broker(image, restore->node.node_id);
+}
+
+static void warn_of_old_plan(struct restore *restore, int64_t missed_ms)
+{
+    struct str text = arena_printf(
+        &restore->node.arena,
+        "the source has written checkpoints for %lld s since this plan was made, and the records of that "
+        "time "
+        "are not restored. To restore them, begin again with empty directories and --new on node %d, then "
+        "restore all others",
+        (long long)(missed_ms + 999) / 1000, restore->plan.metadata.node_id);
+    findings_differ(&restore->plan.metadata.findings, "%s", text.data);
+    fprintf(stderr, "cairn: warning: %s\n", text.data);
 }
 
 static bool has_same_brokers(const struct restore *restore)
@@ -267,6 +285,7 @@ bool restore_plan_get(struct restore *restore)
     /* So --new may be given on every node: the first makes a plan that the others have no part in yet. */
     bool is_own = history.took_part || restore->plan.metadata.node_id == restore->node.node_id;
     bool renews = !rounds.latest || history.stale || (history.took_part && history.started) ||
+                  (history.missed_ms > 0 && is_only_node(restore)) ||
                   (is_own && arg_flag(restore->node.args, "--new"));
     if ((renews || history.took_part) && !restore->node.dry_run && !restore_voters_are_stopped(restore))
         return false;
@@ -274,6 +293,8 @@ bool restore_plan_get(struct restore *restore)
         restore->round = rounds.latest + 1;
         if (!make_plan(restore) || (!restore->node.dry_run && !publish_plan(restore)))
             return false;
+    } else if (history.missed_ms > 0) {
+        warn_of_old_plan(restore, history.missed_ms);
     }
     return fits_node(restore);
 }
