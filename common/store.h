@@ -15,6 +15,8 @@
 
 enum { STORE_KEY_MAX = 512, STORE_REMOVE_MAX = 1000 };
 
+#define STORE_PROBE_PART "/probe/" /* In the keys of a broker's check of the store, and in no others. */
+
 struct store_body {
     const void *data; /* NULL: the bytes are in `file`, from `pos` on. */
     struct file *file;
@@ -42,6 +44,9 @@ struct store_ops {
                      struct buf *why);
     /* Up to STORE_REMOVE_MAX. A key that is not there is fine. */
     enum err (*remove)(struct store *store, const char *const *keys, size_t count, struct buf *why);
+    /* May be NULL, and does not block. The cluster has segments here: a store that looks unused is an error.
+     */
+    void (*expect_used)(struct store *store);
 };
 
 struct store {

@@ -5,6 +5,10 @@
  * never shows such a file; it removes those that a crash has left. Several processes share the directory, and
  * each removes subdirectories that become empty. The root is never created again once the store is open: if
  * it is gone, as when a mount is, that is an error and not an empty store.
+ *
+ * THE MARKER is a file in the root, which tells the store from an empty mount point. A broker creates it with
+ * its first object, unless the cluster has segments already. From then on a root without it counts as gone.
+ * A probe does not create it, as that may run before the broker has the metadata.
  */
 #define _GNU_SOURCE
 #include "broker/shell/store.h"
@@ -24,6 +28,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#define MARKER "cairn~store"
+
 enum { CREATE_TRIES = 16, FIRST_BATCH = 2048, BATCH_GROWTH = 8, ABANDONED_SECONDS = 3600 };
 
 struct dir_store {
@@ -31,6 +37,8 @@ struct dir_store {
     char *url;
     const char *root; /* In `url`. */
     size_t root_size;
+    bool creates;
+    bool needs_marker; /* Atomic. */
 };
 
 static struct dir_store *dir_of(struct store *store)
@@ -43,10 +51,33 @@ static void path_of(const struct dir_store *dir, const char *key, char path[PATH
     verify(snprintf(path, PATH_MAX, "%s/%s", dir->root, key) < PATH_MAX);
 }
 
-static bool has_root(const struct dir_store *dir)
+static bool has_directory(const struct dir_store *dir)
 {
     struct stat status;
     return stat(dir->root, &status) == 0 && S_ISDIR(status.st_mode);
+}
+
+static bool needs_marker(const struct dir_store *dir)
+{
+    return __atomic_load_n(&dir->needs_marker, __ATOMIC_ACQUIRE);
+}
+
+static void dir_expect_used(struct store *store)
+{
+    __atomic_store_n(&dir_of(store)->needs_marker, true, __ATOMIC_RELEASE);
+}
+
+/* Sets errno if so. */
+static bool lacks_marker(const struct dir_store *dir)
+{
+    char path[PATH_MAX];
+    path_of(dir, MARKER, path);
+    return needs_marker(dir) && access(path, F_OK) != 0;
+}
+
+static bool has_root(const struct dir_store *dir)
+{
+    return has_directory(dir) && !lacks_marker(dir);
 }
 
 static bool is_absent(int error)
@@ -58,8 +89,15 @@ static bool is_absent(int error)
 static enum err fail(const struct dir_store *dir, const char *action, const char *path, struct buf *why)
 {
     int error = errno;
-    if (is_absent(error) && !has_root(dir)) {
+    if (is_absent(error) && !has_directory(dir)) {
         buf_printf(why, "the directory %s of the remote store does not exist; create or mount it", dir->root);
+        return ERR_IO;
+    }
+    if (is_absent(error) && lacks_marker(dir)) {
+        buf_printf(why,
+                   "the directory %s lacks the file " MARKER ", so it is not the remote store that this "
+                   "cluster has used; mount that. If the objects are there, create the file",
+                   dir->root);
         return ERR_IO;
     }
     buf_printf(why, "cannot %s %s: %s", action, path, strerror(error));
@@ -139,23 +177,43 @@ static void remove_empty_parents(const struct dir_store *dir, char *path)
     }
 }
 
+/* The put that follows syncs the root. */
+static enum err check_marker(struct store *store, const char *key, struct buf *why)
+{
+    const struct dir_store *dir = dir_of(store);
+    char path[PATH_MAX];
+    path_of(dir, MARKER, path);
+    if (dir->creates && !needs_marker(dir) && !strstr(key, STORE_PROBE_PART)) {
+        int fd = file_cache_open_briefly(path, O_WRONLY | O_CREAT);
+        if (fd < 0 || close_briefly_opened(fd))
+            return fail(dir, "create", path, why);
+        dir_expect_used(store);
+    }
+    return lacks_marker(dir) ? fail(dir, "find", path, why) : OK;
+}
+
 static enum err dir_put(struct store *store, const char *key, const struct store_body *body, struct buf *why)
 {
     const struct dir_store *dir = dir_of(store);
     char path[PATH_MAX], temporary[PATH_MAX + 32];
     unsigned long long random = 0;
     verify(getrandom(&random, sizeof random, 0) == sizeof random);
+    enum err err = check_marker(store, key, why);
+    if (err)
+        return err;
     store_before_upload(&dir->base);
     path_of(dir, key, path);
     snprintf(temporary, sizeof temporary, "%s~%016llx", path, random);
     struct writing writing = {dir, path, create_file(dir, temporary), why};
     if (writing.fd < 0)
         return fail(dir, "create", path, why);
-    enum err err = store_body_scan(body, write_piece, &writing, why);
+    err = store_body_scan(body, write_piece, &writing, why);
     if (!err && fdatasync(writing.fd))
         err = fail(dir, "sync", path, why);
     if (close_briefly_opened(writing.fd) && !err)
         err = fail(dir, "write", path, why);
+    if (!err) /* The mount may have gone just before the file was created. */
+        err = check_marker(store, key, why);
     if (!err && rename(temporary, path))
         err = fail(dir, "create", path, why);
     if (!err)
@@ -346,7 +404,7 @@ static void dir_close(struct shell_store *store)
 
 struct shell_store *store_dir_open(const char *path, bool create)
 {
-    static const struct store_ops ops = {dir_put, dir_get, dir_list, dir_remove};
+    static const struct store_ops ops = {dir_put, dir_get, dir_list, dir_remove, dir_expect_used};
     struct dir_store *dir = mem_zalloc(sizeof *dir);
     struct buf url = {0};
     size_t size = strlen(path);
@@ -356,6 +414,7 @@ struct shell_store *store_dir_open(const char *path, bool create)
     dir->url = (char *)url.data;
     dir->root = dir->url + strlen("file://");
     dir->root_size = size;
+    dir->creates = create;
     dir->base = (struct shell_store){.store = {&ops, dir->url}, .close = dir_close};
     /* If this fails, every call says so: the node starts all the same. */
     if (create && !has_root(dir) && shell_disk.ops->make_dir(&shell_disk, dir->root) == OK)

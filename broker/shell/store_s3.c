@@ -367,7 +367,7 @@ static void s3_close(struct shell_store *store)
 enum err store_s3_open(const struct config *config, const struct store_location *location,
                        struct shell_store **store, struct buf *why)
 {
-    static const struct store_ops ops = {s3_put, s3_get, s3_list, s3_remove};
+    static const struct store_ops ops = {s3_put, s3_get, s3_list, s3_remove, NULL};
     struct s3_store *s3 = mem_zalloc(sizeof *s3);
     struct s3_settings *settings = &s3->client.settings;
     enum err err = s3_settings_read(config, location, settings, why);

@@ -1,8 +1,11 @@
 /*
  * probe.c - checks that this broker can use the store, before any topic depends on it.
  *
- * A probe writes CLUSTER/probe/NODE/ID, reads it, lists it and deletes it, along with what earlier probes
- * have left. It runs at the start, at intervals, and soon after another request to the store has failed.
+ * A probe writes CLUSTER/probe/NODE/ID, reads it, lists it and deletes it. It runs at the start, at
+ * intervals, and soon after another request to the store has failed.
+ *
+ * It deletes another probe's object only if the previous probe has listed that too: a restored copy of the
+ * cluster has the same prefix, and its probe may be in flight.
  */
 #include "broker/tier/work.h"
 
@@ -16,7 +19,6 @@ enum {
     SUSPECT_MS = 10000,     /* After other requests have failed. */
     BACKOFF_MS_MAX = 30000, /* After probes have. */
     STALE_MS = 60000,       /* A task that still fails would have failed again by then. */
-    LEFT_MAX = 16,
 };
 
 struct probing {
@@ -24,8 +26,9 @@ struct probing {
     struct tiers *tiers;
     struct store *store;
     char prefix[STORE_KEY_MAX], key[STORE_KEY_MAX];
-    char listed[LEFT_MAX][STORE_KEY_MAX];
+    char listed[PROBE_LEFT_MAX][STORE_KEY_MAX];
     size_t listed_count;
+    struct probe_leftovers previous, leftovers;
     enum err err;
     struct buf why;
 };
@@ -34,7 +37,7 @@ static bool note_listed(void *context, const struct store_object *object)
 {
     struct probing *self = context;
     text_join(self->listed[self->listed_count++], STORE_KEY_MAX, str_of(object->key), "");
-    return self->listed_count < LEFT_MAX;
+    return self->listed_count < PROBE_LEFT_MAX;
 }
 
 /* The object's content is its key. Reading from its second byte shows that ranges work. */
@@ -55,17 +58,28 @@ static enum err write_and_read(struct probing *self)
     return ERR_CORRUPT;
 }
 
+/* Returns whether the previous probe has listed it too. */
+static bool note_leftover(struct probing *self, const char *key)
+{
+    uint32_t crc = crc32c(0, key, strlen(key));
+    self->leftovers.key_crcs[self->leftovers.count++] = crc;
+    for (size_t i = 0; i < self->previous.count; i++)
+        if (self->previous.key_crcs[i] == crc)
+            return true;
+    return false;
+}
+
 static enum err list_and_remove(struct probing *self)
 {
     struct store *store = self->store;
-    const char *keys[LEFT_MAX + 1] = {self->key};
+    const char *keys[PROBE_LEFT_MAX + 1] = {self->key};
     size_t count = 1;
     enum err err = store->ops->list(store, self->prefix, "", note_listed, self, &self->why);
     for (size_t i = 0; i < self->listed_count; i++)
-        if (strcmp(self->listed[i], self->key) != 0)
+        if (strcmp(self->listed[i], self->key) != 0 && note_leftover(self, self->listed[i]))
             keys[count++] = self->listed[i];
     err = err ? err : store->ops->remove(store, keys, count, &self->why);
-    if (err || count == self->listed_count || self->listed_count == LEFT_MAX)
+    if (err || self->leftovers.count < self->listed_count || self->listed_count == PROBE_LEFT_MAX)
         return err;
     buf_printf(&self->why, "%s does not list an object that was just written; its lists must be consistent",
                store->url);
@@ -98,6 +112,7 @@ static void on_probed(struct job *job)
     if (self->err && !self->why.size)
         buf_printf(&self->why, "%s", err_text(self->err));
     char *problem = self->err ? mem_copy_text((char *)self->why.data, self->why.size) : NULL;
+    probe->leftovers = self->leftovers;
     buf_free(&self->why);
     mem_free(self);
     if (tiers->runtime->closing) {
@@ -125,7 +140,9 @@ static void start_probe(struct tiers *tiers)
     self->job = (struct job){.work = run_probe, .done = on_probed, .lane = &tiers->probe};
     self->tiers = tiers;
     self->store = tiers->store;
-    snprintf(self->prefix, sizeof self->prefix, "%s/probe/%d/", place.cluster, tiers->runtime->id);
+    self->previous = tiers->probe.leftovers;
+    snprintf(self->prefix, sizeof self->prefix, "%s" STORE_PROBE_PART "%d/", place.cluster,
+             tiers->runtime->id);
     snprintf(name, sizeof name, "%016llx", id);
     text_join(self->key, sizeof self->key, str_of(self->prefix), name);
     env->ops->submit(env, &self->job);

@@ -228,6 +228,27 @@ void tiers_configure(struct tiers *tiers)
     set_rate(tiers, &tiers->fetch_rate, "remote.log.manager.fetch.max.bytes.per.second");
 }
 
+static bool has_segments(const struct image *image)
+{
+    const struct config_set *set;
+    const char *text;
+    struct tier_state state;
+    for (size_t at = 0; map_next(&image->configs, &at, &set);)
+        for (size_t i = 0; set->type == RESOURCE_TIER && map_next(&set->values, &i, &text);)
+            if (tier_state_parse(str_of(text), &state) && state.head.sequence)
+                return true;
+    return false;
+}
+
+static void note_store_use(struct tiers *tiers)
+{
+    struct store *store = tiers->store;
+    if (!store || !store->ops->expect_used || tiers->store_is_used || !has_segments(tiers->view->image))
+        return;
+    tiers->store_is_used = true;
+    store->ops->expect_used(store);
+}
+
 void tiers_on_record(struct tiers *tiers, const struct meta_record *record)
 {
     char key[TIER_INDEX_KEY];
@@ -237,6 +258,7 @@ void tiers_on_record(struct tiers *tiers, const struct meta_record *record)
         checkpoints_refresh(tiers);
     if (record->type != META_CONFIG || record->config.type != RESOURCE_TIER)
         return;
+    note_store_use(tiers);
     text_join(key, sizeof key, record->config.key, "");
     struct partition *partition =
         replicas_find_named(tiers->replicas, record->config.name, (int32_t)strtol(key, NULL, 10));
@@ -247,6 +269,7 @@ void tiers_on_record(struct tiers *tiers, const struct meta_record *record)
 void tiers_refresh(struct tiers *tiers)
 {
     tiers_configure(tiers);
+    note_store_use(tiers);
     probe_begin(tiers);
     checkpoints_refresh(tiers);
     if (has_deletions(tiers))

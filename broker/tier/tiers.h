@@ -44,10 +44,18 @@ struct tier_slots {
     int count;
 };
 
+enum { PROBE_LEFT_MAX = 16 };
+
+struct probe_leftovers { /* The objects of other probes that one has listed. */
+    uint32_t key_crcs[PROBE_LEFT_MAX];
+    size_t count;
+};
+
 struct tier_probe {
     struct timer timer; /* Not set while a probe runs. */
     char *problem;      /* Why the last one failed; NULL: it did not. */
     bool has_run;
+    struct probe_leftovers leftovers;
     int64_t ended_ms, backoff_ms;
     uint64_t errors;  /* Of all other requests, when they were last counted... */
     int64_t error_ms; /* ...and when that number changed. */
@@ -71,6 +79,7 @@ struct tiers {
     char *problem;      /* Why the last task failed; NULL: it did not. */
     int64_t problem_ms; /* Since when tasks have failed. */
     int64_t complain_ms;
+    bool store_is_used; /* The metadata has had a remote segment. */
     struct tier_probe probe;
 
     struct list all, due, reporting; /* struct tier_work */

@@ -28,8 +28,19 @@ def write_tiered(cluster, topic="t"):
 
 
 def leave_old_probes(s3):
-    """The next probe finds objects to delete, over several pages of a list."""
-    s3.on_put = lambda key: s3.objects.update({f"{key.rpartition('/')[0]}/old{n}": b"x" for n in range(7)})
+    """The second probe finds objects to delete, over several pages of a list. It comes soon, as the first cannot delete."""
+    keys = []
+
+    def on_put(key):
+        if not keys:
+            s3.objects.update({f"{key.rpartition('/')[0]}/old{n}": b"x" for n in range(7)})
+            s3.responses["delete"] = 403, error_body("AccessDenied")
+        else:
+            s3.objects.pop(keys[-1], None)
+            s3.responses.pop("delete", None)
+        keys.append(key)
+
+    s3.on_put = on_put
 
 
 def test_records_survive_each_fault_and_are_deleted_with_the_topic(start_isolated, s3):
@@ -140,8 +151,10 @@ def test_objects_are_deleted_together_or_one_by_one_over_one_connection(start_is
     leave_old_probes(s3)
     if status:
         s3.responses["delete_many"] = status, error_body("NotImplemented")
-    assert first_probe(start_isolated(s3.settings())) is None
-    assert s3.operations() == ["put", "get", *["list"] * 3, "delete_many", *["delete"] * (8 if status else 0)]
+    node = start_isolated(s3.settings())
+    wait_for(lambda: "the remote store works" in node.log(), "the second check")
+    check = ["put", "get", *["list"] * 3]  # The first one deletes only its own object: the others may be in use.
+    assert s3.operations() == [*check, "delete", *check, "delete_many", *["delete"] * (8 if status else 0)]
     assert not s3.objects and len(s3.connections) == 1
 
 

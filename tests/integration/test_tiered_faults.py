@@ -90,6 +90,24 @@ def test_without_the_store_only_readers_of_old_records_wait(cluster):
     cluster.wait_offloaded("live")
 
 
+def test_an_empty_mount_point_is_not_taken_for_the_store(cluster):
+    node = cluster.nodes[1]
+    cluster.tiered("mounted")
+    writer = cluster.fill("mounted")
+    cluster.wait_offloaded("mounted")
+    assert node.stop() == 0
+    with cluster.store_gone():
+        cluster.store.mkdir()
+        cluster.start().tiered("unmounted")
+        later = cluster.fill("unmounted")
+        wait_for(lambda: remote_metrics(node, "unmounted")["remotecopyerrors_total"] > 1, "uploads to fail")
+        assert "lacks the file cairn~store" in node.log() and cluster.offset("unmounted", LOCAL) == 0
+        cluster.store.rmdir()  # Fails unless it is empty.
+    cluster.wait_offloaded("unmounted")
+    cluster.check_complete("mounted", writer)
+    cluster.check_complete("unmounted", later)
+
+
 def test_a_store_that_hangs_holds_up_nobody_else(cluster):
     """Opening a FIFO blocks until it has a writer."""
     cluster.tiered("hung")

@@ -315,7 +315,7 @@ static void restore_without_front(struct world *world, int index, int64_t cut_ms
 
 Test(restore_cut, keeps_exactly_the_transactions_committed_before_it)
 {
-    static const struct store_ops ops = {put, get, list, NULL};
+    static const struct store_ops ops = {put, get, list, NULL, NULL};
     int whole = 0, aborted = 0;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *world = mem_zalloc(sizeof *world);
