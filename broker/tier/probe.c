@@ -16,7 +16,7 @@
 enum {
     TICK_MS = 1000,
     HEALTHY_MS = 300000,
-    SUSPECT_MS = 10000,     /* After other requests have failed. */
+    SUSPECT_MS = 10000,     /* After other requests have failed, or other objects were listed. */
     BACKOFF_MS_MAX = 30000, /* After probes have. */
     STALE_MS = 60000,       /* A task that still fails would have failed again by then. */
 };
@@ -160,9 +160,9 @@ static void on_tick(struct timer *timer)
     probe->errors = errors;
     if (tiers->problem && !probe->problem && now - probe->error_ms >= STALE_MS)
         tiers_note_result(tiers, OK, &(struct buf){0});
-    int64_t wait_ms = probe->problem                      ? probe->backoff_ms
-                      : probe->error_ms > probe->ended_ms ? SUSPECT_MS
-                                                          : HEALTHY_MS;
+    int64_t wait_ms = probe->problem                                                ? probe->backoff_ms
+                      : probe->error_ms > probe->ended_ms || probe->leftovers.count ? SUSPECT_MS
+                                                                                    : HEALTHY_MS;
     if (now - probe->ended_ms >= wait_ms)
         start_probe(tiers);
     else
