@@ -8,11 +8,12 @@ from clients import kcat, lines_of
 from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, wait_for
 from exporting import SECURED, Contents, config_of, export_all, properties_of, run_export, start, target_of
 from jvm import FLAGS, class_path, java
+from only_long import ONLY_LONG
 from test_sasl import guarded  # noqa: F401
 from test_tokens import Person
 from transcript import RECORD
 
-pytestmark = pytest.mark.skipif(RECORD, reason="needs no referee")
+pytestmark = [ONLY_LONG, pytest.mark.skipif(RECORD, reason="needs no referee")]
 
 
 def start_kafka(cluster, brokers=None):

@@ -11,9 +11,11 @@ from exporting import run_export, target_of
 from imported import CONFIGS, USERS, Brokers, as_user, checksum, listeners, login, new_dir, records, run_import, start_imported, state
 from jvm import BUILT, FLAGS
 from kafka_data import PARTITIONS, fill_new_groups, fill_security, fill_topics, fill_transactions, small, write
+from only_long import ONLY_LONG
 from referee import KafkaCluster, KafkaNode
 from transcript import TOOLS
 
+pytestmark = ONLY_LONG
 LIVE = {"live": 3, "live-txn": 1}  # The topics of Importing.java, and their partitions.
 
 

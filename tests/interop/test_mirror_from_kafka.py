@@ -12,10 +12,12 @@ from clients import Writer, kcat, read_all
 from cluster import CONTROLLER_PORT, GUARD_S, Cluster, Node, wait_for
 from jvm import BUILT, FLAGS, NEW
 from mirror_tools import Mirror, fetched, leader, offsets
+from only_long import ONLY_LONG
 from programs import Java
 from referee import KafkaCluster, KafkaNode
 from schemas import call
 
+pytestmark = ONLY_LONG
 PARTITIONS, KEYS, GROUP = 3, 50, "readers"
 TOPICS = {"plain": {}, "transactional": {},
           "compacted": {"cleanup.policy": "compact", "segment.ms": "500", "min.cleanable.dirty.ratio": "0.01"}}
