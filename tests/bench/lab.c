@@ -541,7 +541,7 @@ void lab_begin(int nodes)
         struct place *place = &lab.places[i];
         place->machine.process = &place->process;
         sim_disk_init(&place->machine.disk, &place->machine);
-        place->env = (struct env){&env_ops, &place->machine.disk.disk};
+        place->env = (struct env){.ops = &env_ops, .disk = &place->machine.disk.disk};
         place->loops[0].place = place;
         place->prng.state = (uint64_t)i;
         list_init(&place->tubes);

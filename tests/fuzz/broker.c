@@ -83,7 +83,7 @@ void fuzz_metadata(const uint8_t *data, size_t size)
 void fuzz_quorum_state(const uint8_t *data, size_t size)
 {
     struct disk *disk = disk_begin(1);
-    struct env env = {&still, disk};
+    struct env env = {.ops = &still, .disk = disk};
     struct runtime runtime = {.env = &env};
     struct quorum *quorum = &(struct quorum){.runtime = &runtime};
     struct raft_durable durable = {0};
@@ -122,7 +122,7 @@ void fuzz_coordinator(const uint8_t *data, size_t size)
     struct cursor in = cursor_of(data, size);
     uint8_t which = cursor_u8(&in);
     const struct coordinator_kind *kind = which & 1 ? &txn_kind : which & 2 ? &share_kind : &group_kind;
-    struct env env = {&still, NULL};
+    struct env env = {.ops = &still};
     struct timers timers = {0};
     struct config config = {0};
     struct logger logger = {0};
