@@ -66,7 +66,7 @@ static void begin(void)
     struct disk *disk = disk_begin(1);
     struct buf why = {0};
     bool trusted;
-    world.env = (struct env){&env_ops, disk};
+    world.env = (struct env){.ops = &env_ops, .disk = disk};
     world.image = image_new();
     world.settings = (struct settings){&world.config, world.image, NODE};
     world.replicas = (struct replicas){.env = &world.env,

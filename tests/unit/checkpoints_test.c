@@ -68,7 +68,7 @@ static void begin(struct replicas *replicas, uint64_t seed)
                                   .timers = mem_zalloc(sizeof *replicas->timers),
                                   .logger = &quiet,
                                   .settings = &settings};
-    world.env = (struct env){&env_ops, disk};
+    world.env = (struct env){.ops = &env_ops, .disk = disk};
     for (size_t i = 0; i < countof(paths); i++)
         cr_assert_eq(log_dir_open(disk, &quiet, paths[i], 1, UUID_ZERO, vec_add(&replicas->dirs), &why), OK);
     cr_assert_eq(replicas_init(replicas, &trusted, &why), OK);

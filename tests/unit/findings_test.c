@@ -54,7 +54,7 @@ static void begin(void)
     static const struct env_ops env_ops = {.now_ms = get_time, .wall_ms = get_time, .finish = finish};
     static const struct logger quiet;
     struct disk *disk = disk_begin(1);
-    start.env = (struct env){&env_ops, disk};
+    start.env = (struct env){.ops = &env_ops, .disk = disk};
     start.image = image_new();
     start.settings = (struct settings){&start.config, start.image, 1};
     start.replicas = (struct replicas){

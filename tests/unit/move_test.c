@@ -71,7 +71,7 @@ static struct partition *begin(struct log_dir **next)
     bool trusted;
     now_ms = 1;
     memset(&world, 0, sizeof world);
-    world.env = (struct env){&env_ops, disk};
+    world.env = (struct env){.ops = &env_ops, .disk = disk};
     world.image = image_new();
     world.settings = (struct settings){&world.config, world.image, 1};
     *replicas = (struct replicas){.env = &world.env,
