@@ -167,6 +167,12 @@ enum err plog_catch_up(struct plog *log)
 
 /* ---- rolling ---- */
 
+/* A snapshot would hide that the rest has to come from the store: see plog_learn_producers(). */
+static bool lacks_producers(const struct plog *log)
+{
+    return log->config.tiered && log->producers.unknown_before > 0;
+}
+
 static enum err save_producers(struct plog *log, struct file **keep)
 {
     char path[SEGMENT_PATH_MAX];
@@ -189,7 +195,7 @@ static void save_midway(struct plog *log)
     const struct segment *segment = plog_active(log);
     int64_t oldest = log->midway[0];
     if (segment->size - log->midway_pos < log->config.segment_bytes / PARTS ||
-        log->producers.by_id.count > PRODUCERS_MOST)
+        log->producers.by_id.count > PRODUCERS_MOST || lacks_producers(log))
         return;
     log->midway_pos = segment->size; /* If there is no room, the next one will do. */
     if (save_producers(log, NULL))
@@ -220,7 +226,7 @@ static enum err finish_segment(struct plog *log, struct segment *segment)
 {
     struct file *file = NULL;
     enum err err = plog_save_index(log, segment);
-    if (err || log->producers_provisional)
+    if (err || log->producers_provisional || lacks_producers(log))
         return err;
     err = save_producers(log, &file);
     if (!err)

@@ -161,6 +161,8 @@ NODISCARD enum err plog_cut_end(struct plog *log, int64_t offset);
 NODISCARD enum err plog_restart(struct plog *log, int64_t offset);
 /* After plog_restart(): it continues a log with these epochs and this producer snapshot. */
 NODISCARD enum err plog_resume(struct plog *log, const struct epochs *epochs, const struct buf *snapshot);
+/* Rebuilds the producers from this snapshot of `offset` and the batches that follow it. */
+NODISCARD enum err plog_learn_producers(struct plog *log, int64_t offset, const struct buf *snapshot);
 /* Moves the start forward; segments that end below it become garbage. */
 void plog_cut_start(struct plog *log, int64_t offset);
 /* Applies retention to whole segments below `limit`. true: the start has moved. */

@@ -83,6 +83,7 @@ enum err plog_restart(struct plog *log, int64_t offset)
         return err;
     err = plog_drop_from(log, 0);
     producers_clear(&log->producers);
+    log->producers.unknown_before = offset;
     struct segment *segment = segment_new(log->disk, log->dir, offset);
     vec_push(&log->segments, segment);
     end_at(log, offset);

@@ -55,7 +55,7 @@ static enum err load_snapshot(struct plog *log, int64_t most, struct producers *
     enum err err = log->disk->ops->list(log->disk, log->dir, note_snapshot, &snapshots);
     if (err)
         snapshots.offsets.count = 0;
-    int64_t from = log->segments.items[0]->base;
+    int64_t from = log->segments.items[0]->base, unknown_before = from;
     for (size_t i = snapshots.offsets.count; i > 0 && !err_may_pass(err); i--) {
         int64_t offset = snapshots.offsets.items[i - 1];
         if (offset > most || offset < from)
@@ -68,12 +68,14 @@ static enum err load_snapshot(struct plog *log, int64_t most, struct producers *
         buf_free(&bytes);
         if (good) {
             from = offset;
+            unknown_before = 0;
             break;
         }
         producers_clear(producers);
     }
     vec_free(&snapshots.offsets);
     producers->from = from;
+    producers->unknown_before = unknown_before;
     return err_may_pass(err) ? err : OK;
 }
 

@@ -233,7 +233,7 @@ void producers_clear(struct producers *producers)
     map_free(&producers->by_id);
     vec_free(&producers->open);
     vec_free(&producers->unreplicated);
-    producers->forgotten_end = producers->gap_end = 0;
+    producers->forgotten_end = producers->gap_end = producers->unknown_before = 0;
 }
 
 /* ---- end markers: key {int16 0, int16 type}, value {int16 0, int32 coordinator epoch} ---- */

@@ -56,6 +56,7 @@ struct open_txn {
 struct producers {
     struct map by_id;
     int64_t from;              /* Made from a snapshot of this offset: what ended before is not listed. */
+    int64_t unknown_before;    /* No snapshot told of the batches below it; 0: none are left out. */
     int64_t forgotten_end;     /* Below it are ids that were forgotten before their time; 0: none was. */
     int64_t gap_end;           /* Of the last gap in what this process has copied from a compacted log. */
     VEC(struct open_txn) open; /* By first_offset. */

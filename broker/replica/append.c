@@ -157,6 +157,10 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
         error = overtakes(partition, &batch, how->wall_ms)
                     ? KE_OUT_OF_ORDER_SEQUENCE_NUMBER
                     : producers_check(&partition->log->producers, &batch, &duplicate);
+        if (tiered_lacks_producers(partition) &&
+            (error || producers_lack(&partition->log->producers, &batch)))
+            return refuse(result, KE_KAFKA_STORAGE_ERROR,
+                          "the producer state is being loaded from the remote store");
         if (error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER)
             producers_doubt(&partition->log->producers, batch.producer_id,
                             expired_ms(partition, how->wall_ms));

@@ -191,6 +191,9 @@ void tiered_trim(struct partition *partition)
     int64_t start = log->start_offset, damaged = end_of_damage(partition);
     size_t rotten = log->rotten.count;
     follow_start(partition);
+    if (log->producers.unknown_before <= partition->tier->state.start ||
+        (partition->role == PARTITION_LEADER && !partition->tier->behind && !has_remote_part(partition)))
+        log->producers.unknown_before = 0; /* Those batches are deleted. */
     if (damaged > log->start_offset) {
         log_event(partition->replicas->logger, LOG_WARN, "tier",
                   "dropped a corrupt local segment; its records are read from the remote store",
@@ -246,6 +249,34 @@ bool tiered_resume(struct partition *partition, int64_t offset, const struct epo
         replicas_checkpoint(replicas, true);
     tiered_take_state(partition);
     partition_tell_role(partition);
+    return true;
+}
+
+bool tiered_lacks_producers(const struct partition *partition)
+{
+    return partition->tier && partition->log &&
+           partition->log->producers.unknown_before > partition->tier->state.start &&
+           has_remote_part(partition);
+}
+
+bool tiered_learn_producers(struct partition *partition, const struct remote_segment *segment,
+                            const struct buf *snapshot)
+{
+    struct plog *log = partition->log;
+    /* A follower may have to fetch or truncate first. */
+    if (segment->end < log->start_offset || segment->end > log->end_offset ||
+        (segment->end > log->start_offset && partition->role != PARTITION_LEADER &&
+         epochs_at(&log->epochs, segment->end - 1) != segment->last_epoch))
+        return false;
+    enum err err = plog_learn_producers(log, segment->end, snapshot);
+    if (err == ERR_IO || err == ERR_MISSING)
+        partition_fail_dir(partition, err);
+    if (err)
+        return false;
+    log_event(partition->replicas->logger, LOG_INFO, "tier",
+              "loaded the producer state from the remote store", "topic=%s partition=%d offset=%lld",
+              partition->topic, partition->index, (long long)segment->end);
+    partition_touch(partition);
     return true;
 }
 

@@ -65,8 +65,14 @@ void tiered_trim(struct partition *partition);
 bool tiered_resume(struct partition *partition, int64_t offset, const struct epochs *epochs,
                    const struct buf *producers);
 
+/* With the snapshot at the end of this remote segment. false: not yet. */
+bool tiered_learn_producers(struct partition *partition, const struct remote_segment *segment,
+                            const struct buf *snapshot);
+
 /* ---- any loop ---- */
 
+/* A crash has taken the snapshot that told of the producers of remote batches. The store has another. */
+bool tiered_lacks_producers(const struct partition *partition);
 /* true: it has dealt with the read of a consumer, as the offset is below the local start. */
 bool tiered_read(struct partition *partition, const struct read_want *want, struct read_result *result);
 /* A follower is told that the leader's log begins at `leader_start`. true: it waits for tiered_resume(). */

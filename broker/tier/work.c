@@ -78,7 +78,8 @@ void work_make_due(struct tier_work *work)
     const struct partition *partition = work->partition;
     if (work_has_report(work) && !work->in_reporting.next)
         list_push(&work->tiers->reporting, &work->in_reporting);
-    if (!work->in_due.next && (partition->role == PARTITION_LEADER || partition->tier->resume_at))
+    if (!work->in_due.next && (partition->role == PARTITION_LEADER || partition->tier->resume_at ||
+                               tiered_lacks_producers(partition)))
         list_push(&work->tiers->due, &work->in_due);
 }
 
@@ -205,8 +206,12 @@ static void take_resume_point(struct tier_work *work, const struct task *task)
     bool wanted = tier->behind ? segment->end == tier->state.head.end
                                : tier->resume_at && tier->resume_at <= segment->end;
     replicas_pause_all(partition->replicas);
-    if (wanted &&
-        !tiered_resume(partition, segment->end, &task->resume_index->epochs, &task->resume_producers))
+    bool done = true;
+    if (wanted)
+        done = tiered_resume(partition, segment->end, &task->resume_index->epochs, &task->resume_producers);
+    else if (!tier->behind && !tier->resume_at && tiered_lacks_producers(partition))
+        done = tiered_learn_producers(partition, segment, &task->resume_producers);
+    if (!done)
         back_off(work, TASK_RESUME);
 }
 
@@ -401,7 +406,14 @@ static bool plan(struct tier_work *work, struct task *task)
     const struct partition *partition = work->partition;
     const struct tiered *tier = partition->tier;
     bool resumes = tier->behind || tier->resume_at;
-    if (now_of(work) < work->due_ms[task->kind] || resumes != (task->kind == TASK_RESUME))
+    if (now_of(work) < work->due_ms[task->kind])
+        return false;
+    if (!resumes && task->kind == TASK_RESUME) {
+        task->resume_at = tier->state.head.end;
+        return work->tiers->store && tiered_lacks_producers(partition) &&
+               task->resume_at <= partition->log->end_offset;
+    }
+    if (resumes && task->kind != TASK_RESUME)
         return false;
     if (resumes)
         return plan_resume(work, task);

@@ -1,6 +1,7 @@
 /* truth.c - see truth.h. */
 #include "tests/sim/truth.h"
 
+#include "broker/replica/tiered.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/decisions.h"
@@ -286,10 +287,7 @@ static void watch_quorum(struct world *world, struct machine *machine, struct qu
     quorum_watch_after(world, machine, quorum);
 }
 
-/*
- * I2: a tiered log also knows the producers whose batches are only in the store. After a restart it may not:
- * the snapshot at its first segment can be lost, and is not fetched from the store.
- */
+/* I2: a tiered log knows the producers whose batches are only in the store, or waits for their snapshot. */
 static void check_remote_producers(const struct world *world, const struct machine *machine,
                                    const struct partition *partition, const struct history *history)
 {
@@ -324,7 +322,8 @@ static void watch_partition(struct world *world, struct machine *machine, const 
     if (history->mirrored ? mirror_watch(world, machine, partition, history) : watermark != seen)
         agree(world, machine, partition->log, history, watermark, leads || led >= 0);
     replication_watch(world, machine, partition, history);
-    if (partition->tier && !world->truth->restarted[machine->number])
+    if (partition->tier &&
+        (leads ? !tiered_lacks_producers(partition) : !partition->log->producers.unknown_before))
         check_remote_producers(world, machine, partition, history);
     if (leads && watermark >= partition->isr.epoch_start)
         history->unseen = false; /* It has all that earlier leaders committed. */
@@ -387,7 +386,6 @@ void truth_watch(struct world *world, struct machine *machine)
 void truth_restart(struct world *world, struct machine *machine)
 {
     struct history *history = &world->truth->metadata;
-    world->truth->restarted[machine->number] = true;
     quorum_truth_restart(world, machine);
     decisions_restart(world, machine);
     brokers_restart(world, machine);

@@ -106,7 +106,6 @@ struct truth {
     struct markers *markers;     /* See markers.h. */
     struct mirror_truth *mirror; /* See mirror.h. */
     struct tier_truth *tier;     /* See tier.h. */
-    bool restarted[MACHINES_MAX + 1];
     struct spot rot;
     VEC(struct place) rotted; /* Wherever that was the case. */
 };
