@@ -136,8 +136,9 @@ static void look_for_damage(struct partition *partition, int64_t offset)
 
 int16_t partition_proof_error(const struct partition *partition, enum err err)
 {
-    return err == ERR_CORRUPT && partition->state.replicas.count == 1 ? KE_CORRUPT_MESSAGE
-                                                                      : KE_KAFKA_STORAGE_ERROR;
+    bool has_other_copy = partition->state.replicas.count != 1 ||
+                          (partition->tier && tier_segment_count(&partition->tier->state) > 0);
+    return err == ERR_CORRUPT && !has_other_copy ? KE_CORRUPT_MESSAGE : KE_KAFKA_STORAGE_ERROR;
 }
 
 int16_t partition_fail_proof(struct partition *partition, const struct proof *proof)

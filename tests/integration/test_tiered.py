@@ -100,7 +100,7 @@ def test_a_consumer_reads_across_both_tiers(cluster):
 
 def test_read_committed_skips_an_abort_whose_marker_is_in_a_later_segment(cluster):
     cluster.tiered("txn")
-    writer = Writer(cluster, "txn", transactional_id="txn")
+    writer = Writer(cluster, "txn", transactional_id="txn", transaction_timeout_ms=GUARD_S * 1000)
     writer.producer.init_transactions(GUARD_S)
     writer.producer.begin_transaction()
     writer.write("aborted")
@@ -306,7 +306,7 @@ def crc32c(data):
 
 def test_the_objects_are_as_the_docs_say(cluster):
     cluster.tiered("format")
-    writer = Writer(cluster, "format", transactional_id="format")
+    writer = Writer(cluster, "format", transactional_id="format", transaction_timeout_ms=GUARD_S * 1000)
     writer.producer.init_transactions(GUARD_S)
     writer.producer.begin_transaction()
     writer.write("aborted")
