@@ -67,6 +67,7 @@ static void put_notes(const struct mirrored_topic *mirrored, struct arena *arena
     for (size_t at = 0; map_next_key(&mirrored->set->values, &at, &key, &text);)
         for (int kind = 0; kind < NOTE_KINDS; kind++) {
             struct str name = str_of(mirror_note_name((enum mirror_note)kind));
+            verify(name.data);
             if (key.size > name.size && memcmp(key.data, name.data, (size_t)name.size) == 0)
                 out->notes.items[out->notes.count++] = (struct describe_mirrors_response_note){
                     (int32_t)strtol(arena_str(arena, key).data + name.size + 1, NULL, 10), name,
