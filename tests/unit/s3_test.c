@@ -211,6 +211,7 @@ static void check_profile(const char *variable, const void *bytes, size_t size)
     cr_expect_str_eq(profile.secret, "s/e+c=#;");
     cr_expect_null(profile.region);
     arena_free(&arena);
+    buf_free(&why);
 }
 
 #define KEYS(end) "aws_access_key_id=id" end "aws_secret_access_key=s/e+c=#;"

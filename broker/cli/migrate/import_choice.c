@@ -274,7 +274,7 @@ static struct import_plan *choose(struct choice *choice, const struct import_pla
     if (!(latest || own->image) || !is_complete(choice, latest ? latest : own))
         return NULL;
     struct import_plan *best = newest(choice, latest);
-    verify(best); /* A majority of the voters has a plan. */
+    verify(best && choice->plans.items); /* A majority of the voters has a plan. */
     if (!is_complete(choice, best) ||
         !has_seen_election(choice, best, own->epoch > best->epoch ? own->epoch : best->epoch))
         return NULL;
