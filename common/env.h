@@ -182,6 +182,8 @@ struct client_tls_settings {
 
 struct buf;
 struct client_tls;
+struct kerberos_ops;
+struct oauth_ops;
 struct store;
 
 struct usage {        /* What the process costs the machine. */
@@ -229,6 +231,9 @@ struct env_ops {
         struct env *env); /* Of the caller, once a loop was started: its number or ENV_NO_LOOP. */
     /* Of the caller's loop, or a paused one. May be NULL. */
     void (*loop_usage)(struct env *env, struct loop_usage *usage);
+
+    const struct oauth_ops *oauth;       /* See oauth.h. NULL: there is no identity provider to reach. */
+    const struct kerberos_ops *kerberos; /* See kerberos.h. NULL: there is no Kerberos. */
 };
 
 struct env {
