@@ -33,7 +33,7 @@ has_static = $(filter /%,$(shell $(CC) -print-file-name=lib$(1).a 2>/dev/null))
 # Snappy is C++, whose run-time library would take more of a node's memory than all topics of a small cluster.
 SNAPPY := $(if $(and $(filter release debug,$(MODE)),$(call has_static,snappy),$(call has_static,stdc++)),\
 	-Wl$(comma)-Bstatic -lsnappy -lstdc++ -Wl$(comma)-Bdynamic -static-libgcc,-lsnappy)
-# Only commands and S3 credentials need JSON. Linked statically, its pages stay on disk in a node.
+# Only commands, OAuth and S3 credentials need JSON. Linked statically, its pages stay on disk in a node.
 JANSSON := $(if $(call has_static,jansson),-l:libjansson.a,-ljansson)
 LIBS := -levent_core -lssl -lcrypto -lprotobuf-c -llz4 -lzstd -lz $(SNAPPY) -lisal -lpcre2-8 $(JANSSON)
 

@@ -6,7 +6,7 @@ build='build-essential libevent-dev libprotobuf-c-dev protobuf-c-compiler protob
     liblz4-dev zlib1g-dev libzstd-dev libsnappy-dev libisal-dev libjansson-dev libpcre2-dev libcurl4-openssl-dev
     libexpat1-dev'
 tests='libcriterion-dev librdkafka-dev kcat openssl python3-pytest-xdist python3-kafka python3-confluent-kafka python3-yaml
-    wamerican strace systemd'
+    python3-cryptography wamerican strace systemd'
 gates='clang clang-format docker-compose valgrind'
 engine='docker.io docker-compose iptables'
 debian='debootstrap'

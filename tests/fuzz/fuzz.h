@@ -78,6 +78,8 @@ void fuzz_raft(const uint8_t *data, size_t size);
 /* sasl.c */
 void fuzz_sasl(const uint8_t *data, size_t size);
 void fuzz_jaas(const uint8_t *data, size_t size);
+/* jwt.c */
+void fuzz_jwt(const uint8_t *data, size_t size);
 
 /* Makes the checksum of a batch right, so that what stands behind it is looked at. */
 void fuzz_sign(uint8_t *batch, size_t size);

@@ -23,6 +23,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"variables", fuzz_variables},     /* A container's environment, its secrets and its JAAS file. */
     {"sasl", fuzz_sasl},               /* Tokens of those who want to come in, and the answers to ours. */
     {"jaas", fuzz_jaas},               /* Names and passwords in settings and in the metadata. */
+    {"jwt", fuzz_jwt},                 /* OAUTHBEARER messages, tokens and JWKS documents. */
     {"frames", fuzz_frames},           /* Messages out of a stream that is cut anywhere. */
     {"follow", fuzz_follow},           /* Records as a leader sends them. */
     {"verify_compare", fuzz_verify_compare}, /* Batches of a mirror and of its source. */

@@ -20,7 +20,9 @@ PURE = re.compile(
     abort | _Exit | fprintf | stderr | __assert_fail |         # common/err.c, mem.c: the end after a bug, or without memory
     __(\w+)_chk | __stack_chk_fail | _GLOBAL_OFFSET_TABLE_ |   # the compiler's own
     LZ4F_\w+ | ZSTD_\w+ | snappy_\w+ | EVP_(Digest|sha\d+) | HMAC | PKCS5_PBKDF2_HMAC | CRYPTO_memcmp |
-     (de|in)flate\w* | crc32_iscsi | protobuf_c_\w+ | pcre2_\w+
+     (de|in)flate\w* | crc32_iscsi | protobuf_c_\w+ | pcre2_\w+ |
+    json_(loadb|delete|object\w*|array\w*|string\w*|number_value) |   # broker/sasl/jwt*.c: tokens and their signatures
+    BN_\w+ | OSSL_PARAM_\w+ | EVP_(PKEY_|MD_CTX_|DigestVerify)\w* | (i2d_)?ECDSA_SIG\w* | ERR_clear_error | CRYPTO_free
     )""", re.VERBOSE)
 WRITABLE = re.compile(r"\.(data(?!\.rel\.ro)|bss|tdata|tbss)|\*COM\*")
 

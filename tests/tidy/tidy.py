@@ -76,6 +76,7 @@ MAY_SEE = {
 }
 FREE = ("tests/", "protocol/gen/")           # Tests see everything; the schema compiler runs at build time.
 PROTOBUF = {"broker/metadata/meta_codec.c", "broker/telemetry/figures.c"}
+CRYPTO = {"common/crypto.c", "broker/sasl/jwt_keys.c"}    # Use OpenSSL only to compute.
 OUTER = broker("shell", "client", "server", "cli", "cli/kafka", "cli/migrate")       # May know the operating system.
 SYSTEM = re.compile(r"event2/|pthread|threads\.h|openssl/|unistd|fcntl|dirent|signal\.h|sys/(?!uio)|netdb|"
                     r"netinet|arpa|poll\.h")
@@ -135,7 +136,7 @@ def check_includes(report, path, lines):
                     report.say(path, number, "only %s know the generated protobuf code" % " and ".join(sorted(PROTOBUF)))
             elif other != folder and other not in MAY_SEE[folder]:
                 report.say(path, number, f"{folder}/ must not know {own.group(1)}")
-        elif system and SYSTEM.match(system.group(1)) and folder not in OUTER and path != "common/crypto.c":
+        elif system and SYSTEM.match(system.group(1)) and folder not in OUTER and path not in CRYPTO:
             report.say(path, number, f"<{system.group(1)}>: only broker/shell/ knows the operating system")
 
 
