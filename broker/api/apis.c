@@ -6,6 +6,7 @@
 #include "broker/api/common/first_topics.h"
 #include "broker/api/common/quotas.h"
 #include "broker/api/common/seekers.h"
+#include "broker/api/security/sasl_steps.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/partition.h"
 
@@ -142,8 +143,10 @@ void api_free(struct apis *all)
 void api_on_closed(struct apis *all, struct conn *conn)
 {
     fetch_conn_closed(&all->fetch, conn);
-    if (all->common.loop->number == CONTROL_LOOP)
-        sharing_conn_closed(&all->share, conn);
+    if (all->common.loop->number != CONTROL_LOOP)
+        return;
+    sharing_conn_closed(&all->share, conn);
+    sasl_step_cancel(conn);
 }
 
 void api_on_metadata(struct apis *all, const struct meta_record *record)

@@ -51,7 +51,7 @@ users_request(struct client *client, struct arena *arena, const struct user_chan
 static int mechanism_of(const struct args *args)
 {
     int mechanism = sasl_find(str_of(arg_text(args, "--mechanism", "SCRAM-SHA-512")));
-    if (mechanism >= SASL_SCRAM_256)
+    if (sasl_is_scram(mechanism))
         return mechanism;
     fprintf(stderr, "cairn: --mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512\n");
     exit(2);

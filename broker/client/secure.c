@@ -6,6 +6,7 @@
 #include "broker/config/config_review.h"
 #include "broker/config/config_sources.h"
 #include "broker/net/login.h"
+#include "broker/sasl/providers.h"
 #include "broker/shell/lookup.h"
 #include "broker/shell/tls.h"
 
@@ -34,8 +35,13 @@ static void replace(char **text, const char *value)
 
 bool secure_knows(const char *name)
 {
-    if (strncmp(name, "ssl.", 4) == 0 && broker_option(str_of(name)))
-        return true;
+    static const char *const prefixes[] = {"ssl.", "sasl.oauthbearer.", "sasl.kerberos.", "sasl.login."};
+    for (size_t i = 0; i < countof(prefixes); i++) {
+        const struct option *option =
+            strncmp(name, prefixes[i], strlen(prefixes[i])) == 0 ? broker_option(str_of(name)) : NULL;
+        if (option && (i == 0 || !option_is_inert(option)))
+            return true;
+    }
     return strcmp(name, "security.protocol") == 0 || strcmp(name, "sasl.mechanism") == 0 ||
            strcmp(name, "sasl.jaas.config") == 0 || librdkafka_knows(name);
 }
@@ -120,19 +126,18 @@ static void on_refused(struct login *login, const struct peer *peer, struct str 
 }
 
 /* sasl.jaas.config, or else sasl.username and sasl.password, or else the JAAS file. */
-static const char *find_login(void)
+static void find_login(enum sasl_mechanism mechanism)
 {
     struct config_sources sources = {.world = &lookup_world, .environment = environ};
     struct buf why = {0};
     if (librdkafka_apply_sasl(&chosen.librdkafka, &chosen.config, &why))
         fail(&why);
     if (!config_given(&chosen.config, "sasl.jaas.config") &&
-        jaas_configure_client(&sources, &chosen.config, &why))
+        jaas_configure_client(&sources, mechanism, &chosen.config, &why))
         fail(&why);
     for (size_t i = 0; i < sources.warnings.count; i++)
         fprintf(stderr, "cairn: %s\n", sources.warnings.items[i]);
     sources_free(&sources);
-    return config_given(&chosen.config, "sasl.jaas.config");
 }
 
 static void open_tls(struct client *client)
@@ -156,12 +161,19 @@ static void log_in(struct client *client)
     const char *name = chosen.mechanism ? chosen.mechanism : librdkafka_mechanism(&chosen.librdkafka);
     int mechanism = sasl_find_any_case(str_of(name ? name : "GSSAPI"));
     if (mechanism < 0) {
-        buf_printf(&why, "sasl.mechanism: must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
+        buf_printf(&why, "sasl.mechanism: must be " SASL_NAMES_TEXT);
         fail(&why);
     }
-    const char *jaas = find_login();
-    if (login_new((enum sasl_mechanism)mechanism, str_of(jaas ? jaas : ""), &client->login, &why))
+    const struct sasl_setup setup = {.env = &client->shell.env,
+                                     .timers = &client->timers,
+                                     .config = &chosen.config,
+                                     .mechanism = (enum sasl_mechanism)mechanism};
+    find_login(setup.mechanism);
+    if (login_open(&setup, &client->login, &why)) {
+        if (!name)
+            buf_printf(&why, "; sasl.mechanism is not set, so it is GSSAPI. It can be " SASL_NAMES_TEXT);
         fail(&why);
+    }
     client->login->on_refused = on_refused;
 }
 

@@ -3,9 +3,9 @@
 
 #include "broker/net/conn.h"
 #include "broker/net/login.h"
+#include "broker/sasl/providers.h"
 #include "messages.h"
 
-#include <ctype.h>
 #include <stdio.h>
 
 /* ---- logging in to other nodes ---- */
@@ -13,15 +13,8 @@
 const char *mechanism_setting(const struct config *config, const char *listener,
                               enum sasl_mechanism mechanism, const char *name)
 {
-    char own[OPTION_NAME_MAX], full[OPTION_NAME_MAX];
-    snprintf(own, sizeof own, "%s.%s", sasl_names[mechanism], name);
-    for (char *at = own; *at; at++)
-        *at = (char)tolower((unsigned char)*at);
-    listener_option_name(listener, own, full);
-    const char *value = config_given(config, full);
-    if (!value)
-        value = config_listener_text(config, listener, name);
-    return value && *value ? value : NULL;
+    return sasl_config(&(struct sasl_setup){.config = config, .listener = listener, .mechanism = mechanism},
+                       name);
 }
 
 static void on_refused(struct login *login, const struct peer *peer, struct str why)
@@ -45,16 +38,20 @@ static enum err open_login(struct peers *peers, enum remote remote, struct buf *
     if (way->security < SECURITY_SASL_PLAINTEXT)
         return OK;
     if (mechanism < 0) {
-        buf_printf(why, "%s: unsupported SASL mechanism %s; use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", name,
-                   wanted);
+        buf_printf(why, "%s: unsupported SASL mechanism %s; use " SASL_NAMES_TEXT, name, wanted);
         return ERR_UNSUPPORTED;
     }
-    const char *jaas = mechanism_setting(peers->runtime->config, way->listener,
-                                         (enum sasl_mechanism)mechanism, "sasl.jaas.config");
-    enum err err =
-        login_new((enum sasl_mechanism)mechanism, str_of(jaas ? jaas : ""), &peers->logins[remote], why);
+    struct runtime *runtime = peers->runtime;
+    const struct sasl_setup setup = {runtime->env,    &runtime->timers, &runtime->logger,
+                                     runtime->config, way->listener,    (enum sasl_mechanism)mechanism};
+    enum err err = OK;
+    if (peers->control && sasl_has_provider(mechanism))
+        peers->logins[remote] = login_share(peers->control->logins[remote]);
+    else
+        err = login_open(&setup, &peers->logins[remote], why);
     if (err) {
-        buf_printf(why, " (for this node's own login to other nodes on listener %s)", way->listener);
+        buf_printf(why, " (for this node's own login to other nodes on listener %s; %s is %s)", way->listener,
+                   name, wanted);
         return err;
     }
     peers->logins[remote]->owner = peers;

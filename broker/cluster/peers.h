@@ -15,6 +15,7 @@ struct peers {
     struct runtime *runtime;
     struct cluster_view *view;
     struct server *server;
+    const struct peers *control; /* In a data loop: those of the control loop, whose providers it uses. */
     struct login *logins[REMOTE_KINDS]; /* NULL: nobody asks this node. */
     uint64_t last_sender;               /* Its peers are told apart by numbers from a random one on. */
     struct map colleagues;              /* struct peer, two for each broker: see ask_broker(). */

@@ -107,7 +107,7 @@ void scram_fallback_on_metadata(struct listener_auth *auth)
     image_free(auth->login_image);
     auth->login_image = NULL;
     for (int i = 0; i < auth->view->listeners.count; i++)
-        for (enum sasl_mechanism m = SASL_SCRAM_256; auth->doors[i] && m < SASL_MECHANISMS; m++)
+        for (enum sasl_mechanism m = SASL_SCRAM_256; auth->doors[i] && m <= SASL_SCRAM_512; m++)
             /* A new cluster writes its secret after the users of `kafka-storage format --add-scram`. */
             if (auth->doors[i]->nodes[m] && is_accepted(auth, i, m) &&
                 image_config(auth->view->image, RESOURCE_SECRET, STR(""), SECRET_SALTS))

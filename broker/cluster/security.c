@@ -4,6 +4,7 @@
 #include "broker/cluster/peers.h"
 #include "broker/cluster/scram_fallback.h"
 #include "broker/sasl/jaas.h"
+#include "broker/sasl/providers.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -107,6 +108,24 @@ static void know_nodes(struct sasl_door *door, const struct jaas *jaas, enum sas
     own->password = mem_copy_text(password, strlen(password));
 }
 
+/* One that cannot be opened stays off, and `problems` says why. */
+static void open_provider(struct listener_auth *auth, struct sasl_door *door, const char *listener,
+                          enum sasl_mechanism mechanism, struct buf *problems)
+{
+    struct runtime *runtime = auth->runtime;
+    const struct sasl_setup setup = {runtime->env,    &runtime->timers, &runtime->logger,
+                                     runtime->config, listener,         mechanism};
+    const char *session = sasl_config(&setup, "connections.max.reauth.ms");
+    struct buf why = {0};
+    door->has[mechanism] = !sasl_server_open(&setup, &door->providers[mechanism], &why);
+    door->session_ms[mechanism] = session ? span_of(strtoll(session, NULL, 10)) : 0;
+    if (!door->has[mechanism])
+        buf_printf(problems, "%ssasl.enabled.mechanisms: listener %s cannot use %s: %.*s",
+                   problems->size ? "; " : "", listener, sasl_names[mechanism], (int)why.size,
+                   (char *)why.data);
+    buf_free(&why);
+}
+
 static enum err open_mechanism(struct listener_auth *auth, struct sasl_door *door, const char *listener,
                                enum sasl_mechanism mechanism, struct buf *why)
 {
@@ -128,17 +147,17 @@ static enum err open_mechanism(struct listener_auth *auth, struct sasl_door *doo
     return err;
 }
 
-/* A mechanism that admits nobody stops the start only if the listener has no other. */
+/* A mechanism that admits nobody stops the start only if the listener has no other. Frees `problem`. */
 static enum err check_mechanisms(struct listener_auth *auth, const struct sasl_door *door,
-                                 const char *listener, struct str unsupported, struct buf *why)
+                                 const char *listener, struct str unsupported, struct buf problem,
+                                 struct buf *why)
 {
-    bool usable = door->passwords.count > 0 || door->has[SASL_SCRAM_256] || door->has[SASL_SCRAM_512];
-    struct buf problem = {0};
-    if (unsupported.size >= 0 || (!usable && !door->has[SASL_PLAIN]))
-        buf_printf(
-            &problem,
-            "sasl.enabled.mechanisms: listener %s supports PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512, not %.*s",
-            listener, STR_ARG(unsupported.size > 0 ? unsupported : STR("an empty list")));
+    bool usable = door->passwords.count > 0 || door->has[SASL_SCRAM_256] || door->has[SASL_SCRAM_512] ||
+                  door->has[SASL_OAUTHBEARER] || door->has[SASL_GSSAPI];
+    if (unsupported.size >= 0 || (!usable && !door->has[SASL_PLAIN] && !problem.size))
+        buf_printf(&problem, "%ssasl.enabled.mechanisms: listener %s supports " SASL_NAMES_TEXT ", not %.*s",
+                   problem.size ? "; " : "", listener,
+                   STR_ARG(unsupported.size > 0 ? unsupported : STR("an empty list")));
     if (door->has[SASL_PLAIN] && door->passwords.count == 0) {
         char key[OPTION_NAME_MAX];
         listener_option_name(listener, "plain.sasl.jaas.config", key);
@@ -161,6 +180,7 @@ static enum err open_door(struct listener_auth *auth, const char *listener, stru
     struct sasl_door *door = *out = mem_zalloc(sizeof *door);
     const char *at = config_listener_text(auth->runtime->config, listener, "sasl.enabled.mechanisms");
     struct str item, unsupported = STR_NULL;
+    struct buf problems = {0};
     enum err err = OK;
     door->owner = auth;
     door->find = find_credential;
@@ -171,10 +191,14 @@ static enum err open_door(struct listener_auth *auth, const char *listener, stru
         int mechanism = sasl_find_any_case(item);
         if (mechanism < 0)
             unsupported = item;
+        else if (!door->has[mechanism] && sasl_has_provider(mechanism))
+            open_provider(auth, door, listener, (enum sasl_mechanism)mechanism, &problems);
         else if (!door->has[mechanism])
             err = open_mechanism(auth, door, listener, (enum sasl_mechanism)mechanism, why);
     }
-    return err ? err : check_mechanisms(auth, door, listener, unsupported, why);
+    if (err)
+        buf_free(&problems);
+    return err ? err : check_mechanisms(auth, door, listener, unsupported, problems, why);
 }
 
 enum err security_open(struct listener_auth *auth, struct buf *why)
@@ -199,6 +223,8 @@ void security_close(struct listener_auth *auth)
                 mem_free(door->nodes[m]->password);
             }
             mem_free(door->nodes[m]);
+            if (door->has[m] && door->providers[m])
+                door->providers[m]->close(door->providers[m]);
         }
         if (door) {
             map_free(&door->passwords);

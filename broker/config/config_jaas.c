@@ -10,7 +10,7 @@
 #include "broker/net/listeners.h"
 #include "broker/sasl/jaas.h"
 #include "broker/sasl/jaas_file.h"
-#include "broker/sasl/sasl.h"
+#include "broker/sasl/providers.h"
 
 #include <ctype.h>
 
@@ -150,14 +150,36 @@ static struct str describe_fault(struct reader *reader)
 struct need {
     const char *entry, *fallback; /* The second counts if the file lacks the first. */
     bool login, users;
+    enum sasl_mechanism mechanism;
 };
 
 static bool is_needed(const struct need *need, const struct jaas_module *module, struct str option)
 {
+    if (sasl_has_provider(need->mechanism))
+        return jaas_known_module(module->class) == jaas_known_module(sasl_login_module(need->mechanism));
+    if (strcmp(module->class, JAAS_PLAIN_MODULE) != 0 && strcmp(module->class, JAAS_SCRAM_MODULE) != 0)
+        return false;
     if (option.size > 5 && memcmp(option.data, "user_", 5) == 0)
         return need->users && strcmp(module->class, JAAS_PLAIN_MODULE) == 0;
     return need->login &&
            (str_is(option, "username") || str_is(option, "password") || str_is(option, "tokenauth"));
+}
+
+static bool is_supported(const char *class)
+{
+    const char *known = jaas_known_module(class);
+    return known && (strcmp(known, class) == 0 || strcmp(known, JAAS_KERBEROS_MODULE) == 0);
+}
+
+static bool has_module(const struct reader *reader, const char *entry, const char *class)
+{
+    for (size_t i = 0; i < reader->file.modules.count; i++) {
+        const struct jaas_module *module = &reader->file.modules.items[i];
+        if (strcmp(module->entry, entry) == 0 && is_supported(module->class) &&
+            strcmp(jaas_known_module(module->class), class) == 0)
+            return true;
+    }
+    return false;
 }
 
 /* As in Kafka the first module that has an option wins, whichever mechanism it is for. */
@@ -167,11 +189,12 @@ static bool collect(struct reader *reader, const struct need *need, const char *
         const struct jaas_module *module = &reader->file.modules.items[i];
         if (strcmp(module->entry, entry) != 0)
             continue;
-        if (strcmp(module->class, JAAS_PLAIN_MODULE) != 0 && strcmp(module->class, JAAS_SCRAM_MODULE) != 0) {
+        if (!is_supported(module->class)) {
             sources_warn(reader->sources,
                          arena_printf(&reader->sources->arena,
                                       "a login module of the entry %s in %s is ignored: only Kafka's "
-                                      "PlainLoginModule and ScramLoginModule are supported",
+                                      "PlainLoginModule, ScramLoginModule and OAuthBearerLoginModule, and "
+                                      "Java's Krb5LoginModule are supported",
                                       entry, reader->path));
             continue;
         }
@@ -192,6 +215,13 @@ static bool collect(struct reader *reader, const struct need *need, const char *
 static bool is_enough(struct reader *reader, const struct need *need, const char *entry,
                       const struct map *options)
 {
+    if (sasl_has_provider(need->mechanism)) {
+        bool found = has_module(reader, entry, sasl_login_module(need->mechanism));
+        if (!found)
+            buf_printf(&reader->fault, "the entry %s needs the login module %s for %s", entry,
+                       sasl_login_module(need->mechanism), sasl_names[need->mechanism]);
+        return found;
+    }
     if (!need->login || (map_get_str(options, STR("username")) && map_get_str(options, STR("password"))))
         return true;
     buf_printf(&reader->fault,
@@ -200,7 +230,7 @@ static bool is_enough(struct reader *reader, const struct need *need, const char
 }
 
 /* Writes what is needed as one sasl.jaas.config. false: reader->fault says why not. */
-static bool put_line(struct reader *reader, const struct need *need, const char *module, struct buf *line)
+static bool put_line(struct reader *reader, const struct need *need, struct buf *line)
 {
     if (!open_file(reader))
         return false;
@@ -216,7 +246,7 @@ static bool put_line(struct reader *reader, const struct need *need, const char 
     struct str name;
     const char *value;
     bool good = collect(reader, need, entry, &options) && is_enough(reader, need, entry, &options);
-    buf_printf(line, "%s required", module);
+    buf_printf(line, "%s required", sasl_login_module(need->mechanism));
     for (size_t at = 0; good && map_next_key(&options, &at, &name, &value);)
         jaas_put_option(line, name, str_of(value));
     buf_put_u8(line, ';');
@@ -261,13 +291,14 @@ static enum err configure(struct reader *reader, const struct use *use, struct c
     const struct need need = {.entry = arena_printf(arena, "%s.KafkaServer", listener).data,
                               .fallback = "KafkaServer",
                               .login = use->logs_in,
-                              .users = use->accepts && plain};
+                              .users = use->accepts && plain,
+                              .mechanism = (enum sasl_mechanism)use->mechanism};
     if (config_given(config, key.data))
         return OK;
     const char *general = config_listener_text(config, use->listener, "sasl.jaas.config");
     struct buf line = {0};
     enum err err = OK;
-    bool found = put_line(reader, &need, plain ? JAAS_PLAIN_MODULE : JAAS_SCRAM_MODULE, &line);
+    bool found = put_line(reader, &need, &line);
     if (found && need.users && general && *general && !has_users(&line)) {
         sources_warn(
             reader->sources,
@@ -343,14 +374,15 @@ enum err jaas_configure_node(struct config_sources *sources, struct config *conf
 
 /* ---- commands ---- */
 
-enum err jaas_configure_client(struct config_sources *sources, struct config *config, struct buf *why)
+enum err jaas_configure_client(struct config_sources *sources, enum sasl_mechanism mechanism,
+                               struct config *config, struct buf *why)
 {
-    const struct need need = {.entry = "KafkaClient", .login = true};
+    const struct need need = {.entry = "KafkaClient", .login = true, .mechanism = mechanism};
     struct reader reader;
     struct buf line = {0};
     enum err err = OK;
     reader_init(&reader, sources);
-    if (reader.path && put_line(&reader, &need, JAAS_PLAIN_MODULE, &line)) {
+    if (reader.path && put_line(&reader, &need, &line)) {
         err = config_set(config, STR("sasl.jaas.config"), (struct str){(char *)line.data, (int32_t)line.size},
                          why);
     } else if (reader.path) {

@@ -11,6 +11,7 @@
 #ifndef BROKER_CONFIG_CONFIG_SOURCES_H
 #define BROKER_CONFIG_CONFIG_SOURCES_H
 
+#include "broker/sasl/sasl.h"
 #include "common/providers.h"
 
 /* A store's password as it was written, where reading it as a properties value changed it. */
@@ -51,7 +52,7 @@ NODISCARD enum err image_defaults_apply(struct config_sources *sources, const st
 NODISCARD enum err jaas_configure_node(struct config_sources *sources, struct config *config,
                                        struct buf *why);
 /* Sets sasl.jaas.config from the entry KafkaClient, if there is a JAAS file. */
-NODISCARD enum err jaas_configure_client(struct config_sources *sources, struct config *config,
-                                         struct buf *why);
+NODISCARD enum err jaas_configure_client(struct config_sources *sources, enum sasl_mechanism mechanism,
+                                         struct config *config, struct buf *why);
 
 #endif

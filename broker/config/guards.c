@@ -6,6 +6,7 @@
 /* ---- guards that name Java code ---- */
 
 #define SECURITY "org.apache.kafka.common.security."
+#define OAUTH_CLASSES(name) SECURITY "oauthbearer." name "," SECURITY "oauthbearer.secured." name
 #define NO_LOGINS \
     "remove the key, and create the users with `cairn user` (SCRAM) or in sasl.jaas.config (PLAIN)"
 #define OWN_LOGIN "remove the key, and put this node's username and password into sasl.jaas.config"
@@ -31,11 +32,13 @@ static const struct java_guard {
     {"sasl.server.callback.handler.class",
      SECURITY "plain.internals.PlainServerCallbackHandler," SECURITY
               "scram.internals.ScramServerCallbackHandler," SECURITY
-              "authenticator.SaslServerCallbackHandler",
+              "authenticator.SaslServerCallbackHandler," OAUTH_CLASSES("OAuthBearerValidatorCallbackHandler"),
      NO_LOGINS, false},
     {"sasl.client.callback.handler.class", SECURITY "authenticator.SaslClientCallbackHandler", OWN_LOGIN,
      false},
-    {"sasl.login.callback.handler.class", SECURITY "authenticator.AbstractLogin$DefaultLoginCallbackHandler",
+    {"sasl.login.callback.handler.class",
+     SECURITY "authenticator.AbstractLogin$DefaultLoginCallbackHandler," OAUTH_CLASSES(
+         "OAuthBearerLoginCallbackHandler"),
      OWN_LOGIN, false},
     {"sasl.login.class", SECURITY "authenticator.DefaultLogin", OWN_LOGIN, false},
     {"security.providers", "", OPENSSL, false},
@@ -102,6 +105,10 @@ static const struct native_guard {
     {"inter.broker.listener.name", "PLAINTEXT"},
     {"listener.security.protocol.map", ""},
     {"listeners", ""},
+    {"sasl.kerberos.principal.to.local.rules", "DEFAULT"},
+    {"sasl.oauthbearer.expected.audience", ""},
+    {"sasl.oauthbearer.expected.issuer", ""},
+    {"sasl.oauthbearer.sub.claim.name", "sub"},
     {"security.inter.broker.protocol", "PLAINTEXT"},
     {"ssl.cipher.suites", ""},
     {"ssl.client.auth", "none"},
@@ -112,7 +119,7 @@ static const struct native_guard {
     {"ssl.truststore.location", ""},
 };
 
-/* GSSAPI, the default, lets nobody in. */
+/* GSSAPI, the default, lets nobody in without a keytab. */
 static bool has_other_mechanism(const char *in_force, const char *wanted)
 {
     for (struct str item; list_next(&in_force, &item);) {

@@ -2,13 +2,13 @@
 #include "broker/config/listener_keys.h"
 
 #include "broker/config/guards.h"
+#include "broker/sasl/providers.h"
 
 #include <ctype.h>
 
 enum { WORD_MAX = 64, NOT_CLOSE = 3 };
 
 static const char *const mechanisms[] = {"plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "gssapi"};
-enum { SUPPORTED_MECHANISMS = 3 };
 
 struct listener_key {
     char listener[WORD_MAX]; /* In lower case, as it must be written. Empty: none is close. */
@@ -108,17 +108,19 @@ static bool is_for_other_nodes(const struct config *config, const char *text)
 
 /* ---- what the parts mean ---- */
 
-static bool is_per_mechanism(const char *name)
+static enum sasl_mechanism mechanism_of(const struct listener_key *key)
 {
-    return strcmp(name, "sasl.jaas.config") == 0 || strcmp(name, "connections.max.reauth.ms") == 0;
+    return (enum sasl_mechanism)sasl_find_any_case(str_of(key->mechanism));
 }
 
-static bool is_supported(const char *mechanism)
+static bool is_per_mechanism(const struct listener_key *key, const char *name)
 {
-    for (size_t i = 0; i < SUPPORTED_MECHANISMS; i++)
-        if (strcmp(mechanism, mechanisms[i]) == 0)
-            return true;
-    return false;
+    return key->mechanism && sasl_config_is_per_mechanism(mechanism_of(key), name);
+}
+
+static bool has_provider(const struct listener_key *key)
+{
+    return key->mechanism && sasl_has_provider(mechanism_of(key));
 }
 
 static bool is_plugin_or_client_key(const char *name)
@@ -136,9 +138,9 @@ static void put_hint(const struct listener_key *key, struct buf *reason)
     for (size_t i = 0; (option = broker_option_at(i)); i++)
         guess_try_option(&guess, key->name, option);
     const char *name = guess_hint(&guess, key->name);
-    if (!name || (key->mechanism && !is_supported(key->mechanism)))
+    if (!name)
         return;
-    bool mechanism = key->mechanism && is_per_mechanism(name);
+    bool mechanism = is_per_mechanism(key, name);
     buf_printf(reason, "; did you mean ");
     if (broker_option(str_of(name))->per_listener)
         buf_printf(reason, LISTENER_PREFIX "%s.%s%s", key->listener, mechanism ? key->mechanism : "",
@@ -167,11 +169,11 @@ static bool is_lost(const struct config *config, const struct listener_key *key,
     return guard_is_lost(option->name, value, in_force);
 }
 
-/* Kafka's own classes for a mechanism that cannot be enabled guard nothing. */
+/* A mechanism's provider knows which of Kafka's own classes it has, and stays off with any other. */
 static bool needs_java(const struct config *config, const struct listener_key *key, const char *value,
                        struct buf *reason)
 {
-    if (key->mechanism && !is_supported(key->mechanism) && starts_with(value, "org.apache.kafka."))
+    if (has_provider(key) && starts_with(value, "org.apache.kafka."))
         return false;
     return guard_needs_java(config, key->name, value, reason);
 }
@@ -191,10 +193,14 @@ static enum config_verdict review_of_own_listener(const struct config *config, c
                                                   const char *value, struct buf *reason)
 {
     const struct option *option = broker_option(str_of(key->name));
-    if (option && (option_is_inert(option) || (key->mechanism && !is_supported(key->mechanism))))
+    bool of_provider = option && has_provider(key) && !key->mechanism_misspelt;
+    if (of_provider && is_per_mechanism(key, key->name) &&
+        (!option_is_inert(option) || text_ends_with(key->name, ".class")))
+        return review_value(option, value, reason);
+    if (option && option_is_inert(option))
         return CONFIG_NO_EFFECT;
     if (option && option->per_listener && !key->mechanism_misspelt &&
-        (!key->mechanism || is_per_mechanism(key->name)))
+        (!key->mechanism || is_per_mechanism(key, key->name)))
         return review_value(option, value, reason);
     if (!option && is_plugin_or_client_key(key->name)) {
         option_explain_unknown(key->name, reason);

@@ -61,6 +61,8 @@ void controller_decide(struct controller *controller, const struct meta_record *
 {
     struct buf value = {0};
     verify(image_fits(controller->image, record)); /* Or no node could go on behind it, now or ever. */
+    if (controller->observer.decided)
+        controller->observer.decided(controller->observer.who, record);
     meta_encode(record, &value);
     batch_add(&controller->decided, &(struct record_data){.timestamp = controller->wall_ms,
                                                           .key = {NULL, -1},

@@ -74,6 +74,10 @@ struct controller {
                     struct str name, bool quiet);
         const void *who;
     } asker;
+    struct observer { /* Is shown each record that is decided for that request. All zero: nobody is. */
+        void (*decided)(const void *who, const struct meta_record *record);
+        const void *who;
+    } observer;
 };
 
 /* What one request decides has to fit into one batch of the log. To be asked for each item that can become

@@ -388,7 +388,7 @@ static int16_t check_deletion(const struct controller *controller, const struct 
     if (topic)
         name = str_of(topic->name);
     bool all = controller_may_quietly(controller, ACL_DELETE, ACL_CLUSTER, ACL_CLUSTER_NAME);
-    bool seen = all || (by_id && !topic) || controller_may_quietly(controller, ACL_DESCRIBE, ACL_TOPIC, name);
+    bool seen = all || (by_id && !topic) || controller_may(controller, ACL_DESCRIBE, ACL_TOPIC, name);
     if (!seen)
         return KE_TOPIC_AUTHORIZATION_FAILED;
     if (!topic) {

@@ -14,6 +14,7 @@
 
 #include "broker/loop/loops.h"
 #include "broker/net/admission.h"
+#include "broker/net/audit.h"
 #include "broker/net/budget.h"
 #include "broker/net/senders.h"
 #include "broker/net/stream.h"
@@ -79,6 +80,7 @@ struct server {
     struct turns turns;
     int64_t complain_ms; /* Complaints are paid for until then: see server_may_complain(). */
     uint64_t dropped[DROPPED_KINDS];
+    struct audit audit;
 };
 
 struct migration { /* See migration.h. */

@@ -3,6 +3,7 @@
 
 #include "broker/net/peer.h"
 #include "broker/sasl/jaas.h"
+#include "broker/sasl/providers.h"
 #include "messages.h"
 
 #include <strings.h>
@@ -12,6 +13,7 @@ enum { LOGIN_MS = 10000, NONCE_SIZE = 24 };
 enum err login_new(enum sasl_mechanism mechanism, struct str text, struct login **out, struct buf *why)
 {
     struct jaas jaas;
+    verify(!sasl_has_provider(mechanism));
     enum err err = jaas_parse(text, &jaas, why);
     if (err)
         return err;
@@ -32,10 +34,42 @@ enum err login_new(enum sasl_mechanism mechanism, struct str text, struct login 
     return err;
 }
 
+static struct login *with_provider(enum sasl_mechanism mechanism, struct sasl_provider *provider)
+{
+    struct login *login = mem_zalloc(sizeof *login);
+    const char *user = provider->user ? provider->user : "";
+    login->mechanism = mechanism;
+    login->user = mem_copy_text(user, strlen(user));
+    login->provider = provider;
+    return login;
+}
+
+enum err login_open(const struct sasl_setup *setup, struct login **login, struct buf *why)
+{
+    if (!sasl_has_provider(setup->mechanism)) {
+        const char *jaas = sasl_config(setup, "sasl.jaas.config");
+        return login_new(setup->mechanism, str_of(jaas ? jaas : ""), login, why);
+    }
+    struct sasl_provider *provider = NULL;
+    enum err err = sasl_client_open(setup, &provider, why);
+    if (!err)
+        *login = with_provider(setup->mechanism, provider);
+    return err;
+}
+
+struct login *login_share(const struct login *login)
+{
+    struct login *shared = with_provider(login->mechanism, login->provider);
+    shared->borrows_provider = true;
+    return shared;
+}
+
 void login_free(struct login *login)
 {
     if (!login)
         return;
+    if (login->provider && !login->borrows_provider)
+        login->provider->close(login->provider);
     mem_free(login->user);
     mem_free(login->password);
     mem_free(login);
@@ -57,6 +91,35 @@ static void send_token(struct peer *peer, struct buf *token)
         .auth_bytes = {token->data ? token->data : (const uint8_t *)"", (int32_t)token->size}};
     peer_greet(peer, &call, &request);
     buf_free(token);
+}
+
+static void on_step(void *owner, const struct sasl_step *step)
+{
+    struct peer *peer = owner;
+    struct buf token = {0};
+    if (peer->broken)
+        return;
+    if (step->outcome == SASL_FAILED) {
+        refuse(peer, step->reason);
+    } else if (step->outcome == SASL_DONE && step->token.size <= 0) {
+        peer_greeted(peer, peer->session_ms);
+    } else {
+        peer->exchange_done = step->outcome == SASL_DONE;
+        if (step->token.size > 0)
+            buf_put(&token, step->token.data, (size_t)step->token.size);
+        send_token(peer, &token);
+    }
+}
+
+static void begin_exchange(struct peer *peer)
+{
+    struct sasl_provider *provider = peer->login->provider;
+    verify(!peer->exchange);
+    peer->exchange = provider->begin(provider, peer->env, peer->host);
+    peer->exchange->on_step = on_step;
+    peer->exchange->owner = peer;
+    peer->exchange_done = false;
+    peer->exchange->step(peer->exchange, STR(""));
 }
 
 static void send_first(struct peer *peer)
@@ -95,6 +158,11 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
         return;
     }
     struct str answer = {(const char *)response->auth_bytes.data, response->auth_bytes.size};
+    if (peer->exchange && !peer->exchange_done) {
+        peer->session_ms = response->session_lifetime_ms;
+        peer->exchange->step(peer->exchange, str_empty(answer) ? STR("") : answer);
+        return;
+    }
     if (peer->scram && !peer->scram->proved) {
         struct buf token = {0};
         if (scram_say_last(peer->scram, str_of(peer->login->password), &peer->login->memory, answer, &token))
@@ -116,6 +184,8 @@ static void on_handshake(void *context, enum err err, void *body, struct arena *
     (void)arena;
     if (!err && response->error_code)
         refuse(peer, STR("the server has not enabled this SASL mechanism"));
+    else if (!err && peer->login->provider)
+        begin_exchange(peer);
     else if (!err)
         send_first(peer);
 }

@@ -3,6 +3,7 @@
 
 #include "broker/net/header.h"
 #include "broker/net/login.h"
+#include "broker/sasl/provider.h"
 #include "messages.h"
 
 enum { FRAME_MAX = 256 * 1024 * 1024, RETRY_MS = 50 };
@@ -76,18 +77,22 @@ static void forget_greeting(struct peer *peer)
         scram_free(peer->scram);
     mem_free(peer->scram);
     peer->scram = NULL;
+    if (peer->exchange)
+        peer->exchange->close(peer->exchange);
+    peer->exchange = NULL;
     peer->greeting = PEER_GREETED;
 }
 
 static void lost(struct peer *peer, enum err err)
 {
     bool stood = peer->connected;
+    bool backs_off = !stood || peer->exchange; /* A provider may fail at once, again and again. */
     forget_greeting(peer);
     peer->broken = false;
     peer->refused = !stood;
     peer->tls_failure = peer->tls && peer->stream.socket ? peer->stream.socket->tls_failure : NULL;
     give_up(peer);
-    peer->next_try_ms = env_now(peer->env) + (stood ? 0 : RETRY_MS);
+    peer->next_try_ms = env_now(peer->env) + (backs_off ? RETRY_MS : 0);
     fail_all(peer, err);
     if (peer->on_lost)
         peer->on_lost(peer);

@@ -21,6 +21,7 @@
 
 struct login;
 struct peer;
+struct sasl_exchange;
 struct scram;
 
 /* Where the listener asks who comes: see login.h. */
@@ -67,11 +68,14 @@ struct peer {
     int64_t next_try_ms;  /* No new attempt before. */
     int64_t arriving_ms;  /* When bytes last came that did not complete their answer. */
     struct login *login;  /* Borrowed. NULL: nobody asks who we are. */
-    int16_t authenticate_version; /* Of SaslAuthenticate. */
-    struct client_tls *tls;       /* Borrowed. NULL: `remote` decides. */
-    const char *tls_failure;      /* That of the last connection that was lost; see struct socket. */
-    size_t frame_max;             /* Of a response. */
-    struct scram *scram;          /* While it is at work. */
+    int16_t authenticate_version;   /* Of SaslAuthenticate. */
+    struct client_tls *tls;         /* Borrowed. NULL: `remote` decides. */
+    const char *tls_failure;        /* That of the last connection that was lost; see struct socket. */
+    size_t frame_max;               /* Of a response. */
+    struct scram *scram;            /* While it is at work. */
+    struct sasl_exchange *exchange; /* The same, for a login with a provider. */
+    bool exchange_done;             /* Its last token is sent. */
+    int64_t session_ms;             /* Of the latest SaslAuthenticate response in it. */
     enum greeting greeting;
     int64_t greet_again_ms; /* INT64_MAX: never. While it greets: when it last said who it is. */
     struct timer timer;     /* The next time-out. */

@@ -70,12 +70,14 @@ static void wire(struct data_loop *self, struct node *node, struct env *env)
 {
     struct runtime *runtime = &self->runtime;
     struct buf why = {0};
-    self->peers = (struct peers){.runtime = runtime, .view = &node->view, .server = &self->server};
+    self->peers = (struct peers){
+        .runtime = runtime, .view = &node->view, .server = &self->server, .control = &node->peers};
     self->peers.last_sender = runtime_init(runtime, env, node->runtime.config);
     verify(peers_open(&self->peers, &why) == OK); /* The control loop has read the same configs. */
     server_init(&self->server, env, &runtime->timers, &runtime->logger, &node->server.limits);
     self->server.loop = &self->loop;
     self->server.on_closed = on_closed;
+    audit_open(&self->server.audit, &runtime->logger, &runtime->timers, runtime->config);
     self->server.admission.reserved = node->server.admission.reserved;
     self->replication = (struct replication){.runtime = runtime,
                                              .view = &node->view,

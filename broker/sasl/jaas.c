@@ -82,13 +82,23 @@ bool jaas_is_flag(const char *word)
     return known;
 }
 
+const char *jaas_known_module(const char *class)
+{
+    static const char *const modules[] = {JAAS_PLAIN_MODULE, JAAS_SCRAM_MODULE, JAAS_OAUTH_MODULE,
+                                          JAAS_KERBEROS_MODULE};
+    for (size_t i = 0; i < countof(modules); i++)
+        if (text_ends_with(class, strrchr(modules[i], '.')))
+            return modules[i];
+    return NULL;
+}
+
 static const char *fault_of(const char *at, struct jaas *jaas, struct buf *name, struct buf *value)
 {
     at = jaas_read_word(at, name);
-    if (!at || (!text_ends_with((char *)name->data, ".PlainLoginModule") &&
-                !text_ends_with((char *)name->data, ".ScramLoginModule")))
-        return "the value must start with org.apache.kafka.common.security.plain.PlainLoginModule or "
-               "org.apache.kafka.common.security.scram.ScramLoginModule";
+    jaas->module = at ? jaas_known_module((char *)name->data) : NULL;
+    if (!jaas->module)
+        return "the value must start with " JAAS_PLAIN_MODULE ", " JAAS_SCRAM_MODULE ", " JAAS_OAUTH_MODULE
+               " or " JAAS_KERBEROS_MODULE;
     at = jaas_read_word(at, name);
     if (!at || !jaas_is_flag((char *)name->data))
         return "the login module must be followed by a control flag such as `required`";

@@ -3,7 +3,7 @@
  *
  *     org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b" user_c="d";
  *
- * Of JAAS there is what Kafka's modules for PLAIN and SCRAM need: one module, and texts for its options.
+ * Of JAAS there is what Kafka's login modules need: one module, and texts for its options.
  *
  * PURE. Errors never repeat what stands there.
  */
@@ -16,8 +16,11 @@
 
 #define JAAS_PLAIN_MODULE "org.apache.kafka.common.security.plain.PlainLoginModule"
 #define JAAS_SCRAM_MODULE "org.apache.kafka.common.security.scram.ScramLoginModule"
+#define JAAS_OAUTH_MODULE "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
+#define JAAS_KERBEROS_MODULE "com.sun.security.auth.module.Krb5LoginModule"
 
 struct jaas {
+    const char *module; /* One of the four above. */
     struct map options; /* Name -> char *. */
 };
 
@@ -32,6 +35,8 @@ void jaas_put_option(struct buf *out, struct str name, struct str value);
 const char *jaas_skip(const char *at); /* White space and comments. */
 /* A quoted string or a plain word, with a NUL behind it. Returns its end; NULL: there is neither. */
 const char *jaas_read_word(const char *at, struct buf *word);
+/* Which of the four modules a class is, whatever its package. NULL: none. */
+const char *jaas_known_module(const char *class);
 bool jaas_is_flag(const char *word); /* "required" and the like. */
 
 #endif

@@ -1,7 +1,10 @@
 /* sasl.c - see sasl.h. */
 #include "broker/sasl/sasl.h"
 
-const char *const sasl_names[SASL_MECHANISMS] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"};
+#include "broker/sasl/provider.h"
+
+const char *const sasl_names[SASL_MECHANISMS] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER",
+                                                 "GSSAPI"};
 
 int sasl_find(struct str name)
 {
@@ -19,8 +22,17 @@ int sasl_find_any_case(struct str name)
     return -1;
 }
 
+void sasl_end_exchange(struct sasl *sasl)
+{
+    struct sasl_exchange *exchange = sasl->exchange;
+    sasl->exchange = NULL;
+    if (exchange)
+        exchange->close(exchange);
+}
+
 static void end_talk(struct sasl *sasl)
 {
+    sasl_end_exchange(sasl);
     if (sasl->scram)
         scram_free(sasl->scram);
     mem_free(sasl->scram);
@@ -57,12 +69,12 @@ static const char *hear_plain(struct sasl *sasl, struct str token)
     if (parts[1].size == 0 || parts[2].size == 0)
         return parts[1].size == 0 ? "Authentication failed: username not specified"
                                   : "Authentication failed: password not specified";
+    buf_put(&sasl->user, parts[1].data, (size_t)parts[1].size); /* For the log, if it fails. */
     const char *password = map_get_str(&sasl->door->passwords, parts[1]);
     if (!secret_is(parts[2], password ? password : "") || !password)
         return "Authentication failed: Invalid username or password";
     if (parts[0].size > 0 && !str_eq(parts[0], parts[1]))
         return "Authentication failed: Client requested an authorization id that is different from username";
-    buf_put(&sasl->user, parts[1].data, (size_t)parts[1].size);
     sasl->state = SASL_KNOWN;
     return NULL;
 }
@@ -143,6 +155,7 @@ static bool hear_scram(struct sasl *sasl, struct str token, struct str nonce, st
 const char *sasl_hear(struct sasl *sasl, struct str token, struct str nonce, struct buf *answer)
 {
     verify(sasl->state == SASL_TALKING);
+    verify(!sasl_has_provider(sasl->mechanism));
     const char *fault = NULL;
     if (str_empty(token)) /* There may be no text at all. */
         token = STR("");
@@ -166,5 +179,6 @@ void sasl_free(struct sasl *sasl)
         return;
     end_talk(sasl);
     buf_free(&sasl->user);
+    mem_free(sasl->refusal);
     mem_free(sasl);
 }

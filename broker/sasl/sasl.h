@@ -1,5 +1,6 @@
 /*
  * sasl.h - who comes by a listener that asks for a password: PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512.
+ * OAUTHBEARER and GSSAPI pass the same states, with the steps of provider.h.
  *
  *     NEW --SaslHandshake--> TALKING --tokens--> KNOWN --SaslHandshake--> TALKING ... (KIP-368)
  *
@@ -12,10 +13,33 @@
 #include "broker/sasl/scram.h"
 #include "common/map.h"
 
-enum sasl_mechanism { SASL_PLAIN, SASL_SCRAM_256, SASL_SCRAM_512, SASL_MECHANISMS };
+struct request;
+struct sasl_exchange;
+struct sasl_provider;
+
+enum sasl_mechanism {
+    SASL_PLAIN,
+    SASL_SCRAM_256,
+    SASL_SCRAM_512,
+    SASL_OAUTHBEARER,
+    SASL_GSSAPI,
+    SASL_MECHANISMS
+};
 extern const char *const sasl_names[SASL_MECHANISMS];
 int sasl_find(struct str name);          /* -1: there is none of this name here. */
 int sasl_find_any_case(struct str name); /* The same, for a name in a config. */
+
+#define SASL_NAMES_TEXT "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI"
+
+static inline bool sasl_is_scram(int mechanism)
+{
+    return mechanism == SASL_SCRAM_256 || mechanism == SASL_SCRAM_512;
+}
+
+static inline bool sasl_has_provider(int mechanism)
+{
+    return mechanism == SASL_OAUTHBEARER || mechanism == SASL_GSSAPI;
+}
 
 static inline enum digest sasl_digest(enum sasl_mechanism mechanism)
 {
@@ -43,6 +67,7 @@ struct sasl_door {
     struct map passwords;                     /* Of PLAIN: user -> char *. */
     struct sasl_node *nodes[SASL_MECHANISMS]; /* Of SCRAM; NULL: it is not said. */
     uint8_t own_secret[32];                   /* Until there is one for the whole cluster. */
+    struct sasl_provider *providers[SASL_MECHANISMS]; /* Of those that it has with sasl_has_provider(). */
     struct guesses guesses;
     void *owner;
     /* Makes up the salt of users that nobody has heard of. If brokers had different ones, he who asks two of
@@ -76,11 +101,14 @@ struct sasl {
     bool bare;       /* Tokens come without a request around them: SaslHandshake was of version 0. */
     int steps;       /* Requests for which he has got more time. */
     struct scram *scram;
-    struct buf user;    /* Whom he claims to be. */
-    bool by_token;      /* He proves it by a delegation token. */
-    int64_t session_ms; /* How long this proof holds; 0: as long as the connection. */
-    int64_t begun_ms;   /* When he said whom he claims to be. A token's time runs from then. */
-    int64_t end_ms;     /* Of his session; INT64_MAX: it has none. */
+    struct sasl_exchange *exchange; /* With a provider, from the first token to the last. */
+    struct request *waiting;        /* For a step of the exchange. */
+    char *refusal;                  /* The error message that follows an error challenge. */
+    struct buf user;                /* Whom he claims to be. */
+    bool by_token;                  /* He proves it by a delegation token. */
+    int64_t session_ms;             /* How long this proof holds; 0: as long as the connection. */
+    int64_t begun_ms;               /* When he said whom he claims to be. A token's time runs from then. */
+    int64_t end_ms;                 /* Of his session; INT64_MAX: it has none. */
 };
 
 /* false: this listener does not have the mechanism, or he used another one before. */
@@ -90,6 +118,7 @@ bool sasl_begin(struct sasl *sasl, enum sasl_mechanism mechanism);
  * Otherwise it is over, and this is what he may hear about it: never whether there is such a user.
  */
 const char *sasl_hear(struct sasl *sasl, struct str token, struct str nonce, struct buf *answer);
+void sasl_end_exchange(struct sasl *sasl); /* If there is one. */
 void sasl_free(struct sasl *sasl);
 
 #endif

@@ -50,6 +50,8 @@ static void on_client_failure(void *context, struct socket *socket, const char *
     const struct lock *lock = context;
     const struct conn *conn = socket->owner;
     (void)host;
+    audit_failed_login(&conn->server->audit,
+                       &(struct audit_login){STR(""), conn->peer, lock->listener, "SSL", why});
     if (server_drops(conn->server, DROPPED_UNPROVED))
         log_event(conn->server->logger, LOG_WARN, "net", "SSL handshake failed with a client",
                   "peer=%s listener=%s reason=\"%s\"", conn->peer, lock->listener, why);

@@ -38,7 +38,7 @@ static void hear_client(const uint8_t *data, size_t size)
     const char *fault = NULL;
     map_put_str(&door.passwords, STR("user"), (void *)(uintptr_t) "a password that is not in the corpus");
     sasl->door = &door;
-    verify(sasl_begin(sasl, (enum sasl_mechanism)(size ? data[0] % SASL_MECHANISMS : 0)));
+    verify(sasl_begin(sasl, (enum sasl_mechanism)(size ? data[0] % (SASL_SCRAM_512 + 1) : 0)));
     for (size_t at = 1; at < size && !fault; at++) {
         const uint8_t *end = memchr(data + at, 0xff, size - at);
         size_t part = end ? (size_t)(end - data) - at : size - at;

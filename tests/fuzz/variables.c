@@ -35,7 +35,7 @@ static void check_client(struct config_sources *sources)
     struct config config = {0};
     struct buf why = {0};
     struct jaas jaas;
-    verify((jaas_configure_client(sources, &config, &why) != OK) == (why.size > 0));
+    verify((jaas_configure_client(sources, SASL_PLAIN, &config, &why) != OK) == (why.size > 0));
     const char *line = config_given(&config, "sasl.jaas.config");
     if (line) {
         verify(jaas_parse(str_of(line), &jaas, &why) == OK);

@@ -318,17 +318,21 @@ def test_our_own_commands_prove_who_they_are(guarded, tmp_path):
     assert run("consume", "a", "--until-end", "--command-config", dave) == "1\n2\n"
     assert run("user", "remove", "carol", "--command-config", dave) == ""
     assert "SASL authentication failed for user carol" in run("topic", "list", "--command-config", carol)
-    assert "PLAIN" in run("topic", "list", "--command-config", settings("eve", "x", "GSSAPI"))
+    assert "PLAIN" in run("topic", "list", "--command-config", settings("eve", "x", "CRAM-MD5"))
     assert "SSL handshake with" in run("topic", "list", "--command-config", settings("eve", "x", "PLAIN", PLAIN, "alice.pem"))
 
 
 def test_settings_that_make_no_sense_are_explained(tmp_path):
     for settings, complaint in [
-        ([], "supports PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512, not GSSAPI"),
+        ([], "listener SASL_PLAINTEXT cannot use GSSAPI: "),
+        (["sasl.enabled.mechanisms=CRAM-MD5"], "supports PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI, not CRAM-MD5"),
         (["sasl.enabled.mechanisms=PLAIN"], "PLAIN needs users"),
         (["sasl.enabled.mechanisms=PLAIN", "sasl.jaas.config=" + PLAIN + 'user_a="topsecret"'], "must end with a semicolon"),
         (["sasl.enabled.mechanisms=SCRAM-SHA-256", "security.inter.broker.protocol=SASL_PLAINTEXT"],
-         "sasl.mechanism.inter.broker.protocol: unsupported SASL mechanism GSSAPI"),
+         "sasl.mechanism.inter.broker.protocol is GSSAPI"),
+        (["sasl.enabled.mechanisms=SCRAM-SHA-256", "security.inter.broker.protocol=SASL_PLAINTEXT",
+          "sasl.mechanism.inter.broker.protocol=CRAM-MD5"],
+         "sasl.mechanism.inter.broker.protocol: unsupported SASL mechanism CRAM-MD5"),
         (["sasl.enabled.mechanisms=SCRAM-SHA-256", "security.inter.broker.protocol=SASL_PLAINTEXT",
           "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256", "sasl.jaas.config=" + SCRAM + ";"],
          "username or password is missing"),

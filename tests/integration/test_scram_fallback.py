@@ -178,7 +178,7 @@ def test_mechanisms_that_admit_nobody_are_reported_and_the_others_served(cluster
     cluster.settings["listener.name.clients.plain.sasl.jaas.config"] = PLAIN + 'username="ops" password="line";'
     node = start(cluster.nodes[1], listener_name_clients_sasl_enabled_mechanisms="GSSAPI, scram-sha-512,PLAIN")
     cluster.wait_ready()
-    assert re.search("no client can use it.*not GSSAPI; listener.name.clients.plain.sasl.jaas.config: PLAIN needs users", node.log())
+    assert re.search("no client can use it.*cannot use GSSAPI: .*; listener.name.clients.plain.sasl.jaas.config: PLAIN needs users", node.log())
     store(node, "alice", "a")
     assert logs_in(node, CLIENTS, "alice", "a")
     with socket.create_connection((node.host, CLIENTS), GUARD_S) as connection, connection.makefile("rb") as responses:

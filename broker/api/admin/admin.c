@@ -5,6 +5,7 @@
  * the quorum meanwhile, the connection is closed: nobody knows what became of it, and whoever asked asks
  * the next controller.
  */
+#include "broker/api/admin/audit_changes.h"
 #include "broker/api/admin/controller_api.h"
 #include "broker/api/common/access.h"
 #include "broker/api/common/quotas.h"
@@ -110,7 +111,9 @@ static bool may_ask(const void *who, enum acl_operation operation, enum acl_reso
         struct response_type *response = wire_new(arena, response_type);    \
         if (api->view->acl_rules.on)                                        \
             controller->asker = (struct asker){may_ask, request};           \
+        controller->observer = (struct observer){audit_change, request};    \
         call;                                                               \
+        controller->observer = (struct observer){0};                        \
         controller->asker = (struct asker){0};                              \
         reply_when_committed(api, request, response, spread);               \
     }
@@ -258,7 +261,9 @@ void handle_update_mirror(struct controller_api *api, struct request *request)
     struct controller *controller = controller_now(api);
     REFUSE_WITHOUT_CONTROLLER()
     controller->allowance = (struct allowance){0};
+    controller->observer = (struct observer){audit_change, request};
     controller_update_mirror(controller, request->body, &request->arena, response);
+    controller->observer = (struct observer){0};
     reply_when_committed(api, request, response, false);
 }
 

@@ -6,6 +6,7 @@
  * before, and the two answers are put together again. Levels last as long as the process (KIP-412).
  */
 #include "broker/api/admin/admin_api.h"
+#include "broker/api/admin/audit_changes.h"
 #include "broker/api/common/access.h"
 #include "broker/cluster/dirs.h"
 #include "broker/cluster/security.h"
@@ -118,6 +119,18 @@ static int16_t change_levels(struct admin_api *api, const resource *asked, bool 
         for (int32_t i = 0; i < asked->configs.count && !error; i++)
             error = change_level(&api->runtime->logger, &asked->configs.items[i], pass == 0, arena, why);
     return error;
+}
+
+static void audit_levels(const struct request *request, const resource *asked)
+{
+    for (int32_t i = 0; i < asked->configs.count; i++) {
+        const change *one = &asked->configs.items[i];
+        const struct meta_record record = {
+            .type = META_CONFIG,
+            .config = {RESOURCE_BROKER_LOGGER, asked->resource_name, one->name,
+                       one->config_operation == OP_SET ? one->value : STR_NULL}};
+        audit_change(request, &record);
+    }
 }
 
 /* ---- directories: nobody else knows their names ---- */
@@ -293,6 +306,8 @@ static bool take(struct request *request, const resource *asked, bool validate_o
             may(request, operation, ACL_CLUSTER, ACL_CLUSTER_NAME)
                 ? change_levels(admin_api_of(request), asked, validate_only, arena, &result->error_message)
                 : KE_CLUSTER_AUTHORIZATION_FAILED;
+        if (!result->error_code && !validate_only)
+            audit_levels(request, asked);
         return true;
     }
     if (type == RESOURCE_BROKER) {

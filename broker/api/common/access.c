@@ -119,7 +119,13 @@ bool may_by_acls(const struct request *request, enum acl_operation operation, en
         return false;
     if (acl_may(&who, operation, resource, name))
         return true;
-    if (quiet || !server_may_complain(common->server))
+    if (quiet)
+        return false;
+    audit_event(&common->server->audit, AUDIT_DENIAL, "authorization denied", who.user, who.host,
+                "request=%s operation=%s resource_type=%s resource=%.*s client=%.*s",
+                wire_apis[request->key].name, acl_operation_name(operation), acl_resource_name(resource),
+                STR_ARG(audit_text(name)), STR_ARG(audit_text(request->client_id)));
+    if (!server_may_complain(common->server))
         return false;
     bool of_cluster = operation == ACL_CLUSTER_ACTION;
     log_event(&common->runtime->logger, of_cluster ? LOG_WARN : LOG_INFO, "acl",
@@ -147,7 +153,9 @@ bool may_write_somewhere(const struct request *request)
 {
     const struct acl_who who = request_who(request);
     return acl_may(&who, ACL_IDEMPOTENT_WRITE, ACL_CLUSTER, ACL_CLUSTER_NAME) ||
-           acl_may_somewhere(&who, ACL_WRITE, ACL_TOPIC);
+           acl_may_somewhere(&who, ACL_WRITE, ACL_TOPIC) ||
+           may_by_acls(request, ACL_IDEMPOTENT_WRITE, ACL_CLUSTER, ACL_CLUSTER_NAME,
+                       false); /* Logs the denial. */
 }
 
 int32_t operations_on(const struct request *request, enum acl_resource resource, struct str name)

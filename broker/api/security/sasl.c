@@ -5,6 +5,7 @@
  * passwords have time only, and has to go.
  */
 #include "broker/sasl/sasl.h"
+#include "broker/api/security/sasl_steps.h"
 #include "broker/api/security/security_api.h"
 #include "broker/cluster/security.h"
 
@@ -38,6 +39,13 @@ static void complain(const struct request *request, const char *why)
 {
     struct security_api *api = security_api_of(request);
     const struct conn *conn = request->conn;
+    const struct sasl *sasl = conn->sasl;
+    audit_failed_login(&api->server->audit,
+                       &(struct audit_login){{(char *)sasl->user.data, (int32_t)sasl->user.size},
+                                             conn->peer,
+                                             api->view->listeners.list[conn->listener].name,
+                                             sasl->state == SASL_NEW ? "none" : sasl_names[sasl->mechanism],
+                                             why});
     if (server_drops(api->server, DROPPED_UNPROVED))
         log_event(&api->runtime->logger, LOG_WARN, "net", "SASL authentication failed",
                   "peer=%s listener=%s user=\"%.*s\" reason=\"%s\"", conn->peer,
@@ -46,13 +54,14 @@ static void complain(const struct request *request, const char *why)
                   conn->sasl->user.data ? (char *)conn->sasl->user.data : "", why);
 }
 
-/* `response` NULL: he hears nothing. */
+/* `response` NULL: he hears nothing. `why` NULL: the failure is already logged. */
 static void dismiss(struct request *request, const void *response, const char *why)
 {
     struct security_api *api = security_api_of(request);
     struct conn *conn = request->conn;
     int64_t delay = config_int(api->runtime->config, "connection.failed.authentication.delay.ms");
-    complain(request, why);
+    if (why)
+        complain(request, why);
     if (response)
         request_prepare(request, response);
     conn->closing = true; /* Whatever else he says is not heard. */
@@ -71,28 +80,9 @@ static bool is_same_user(const struct conn *conn)
            str_eq(user, (struct str){(char *)conn->sasl->user.data, (int32_t)conn->sasl->user.size});
 }
 
-/* NULL: good. Otherwise what he is told about it. */
-static const char *hear(struct request *request, struct str token, struct buf *answer)
+static void begin_session(struct security_api *api, struct conn *conn)
 {
-    struct security_api *api = security_api_of(request);
-    struct conn *conn = request->conn;
     struct sasl *sasl = conn->sasl;
-    struct buf nonce = {0};
-    uint8_t random[NONCE_SIZE];
-    api->runtime->env->ops->random(api->runtime->env, random, sizeof random);
-    buf_put_base64(&nonce, random, sizeof random);
-    sasl->begun_ms = sasl->scram ? sasl->begun_ms : env_now(api->runtime->env);
-    const char *fault = sasl_hear(sasl, token, (struct str){(char *)nonce.data, (int32_t)nonce.size}, answer);
-    buf_free(&nonce);
-    /* Be the password right or wrong: or who is in could try those of others, and without a limit. */
-    if ((fault || sasl->state == SASL_KNOWN) && !is_same_user(conn))
-        return "Cannot change principals during re-authentication";
-    if (fault && !sasl->known_once)
-        guesses_note(&api->auth->doors[conn->listener]->guesses, str_of(conn->peer),
-                     (double)config_int(api->runtime->config, "connection.failed.authentication.max.rate"),
-                     env_now(api->runtime->env));
-    if (fault || sasl->state != SASL_KNOWN)
-        return fault;
     int64_t taken_ms = sasl->by_token ? env_now(api->runtime->env) - sasl->begun_ms : 0;
     if (sasl->session_ms > 0)
         sasl->session_ms = sasl->session_ms > taken_ms ? sasl->session_ms - taken_ms : 1;
@@ -105,28 +95,86 @@ static const char *hear(struct request *request, struct str token, struct buf *a
     sasl->known_once = true;
     deadline_met(conn);
     conn->stream.frame_max = conn->server->limits.request_max;
-    return NULL;
 }
 
-/* As clients before Kafka 1.0 send them: a size and a token, and the same back. */
-static void hear_bare(struct request *request)
+/* Clients before Kafka 1.0 send a size and a token, and get the same back. */
+static void send_token(struct request *request, const struct buf *token)
 {
-    struct buf answer = {0};
-    struct str token = {(const char *)request->frame->data, (int32_t)request->frame->size};
-    const char *fault = hear(request, token, &answer);
-    if (fault) {
-        dismiss(request, NULL, fault);
-    } else {
-        buf_put_u32(&request->reply, (uint32_t)answer.size);
-        buf_put(&request->reply, answer.data, answer.size);
+    const struct sasl *sasl = request->conn->sasl;
+    if (request->bare) {
+        buf_put_u32(&request->reply, (uint32_t)token->size);
+        buf_put(&request->reply, token->data, token->size);
         request_send(request);
+        return;
     }
-    buf_free(&answer);
+    struct sasl_authenticate_response *response = wire_new(&request->arena, sasl_authenticate_response);
+    response->auth_bytes = (struct bytes){token->data, (int32_t)token->size};
+    response->session_lifetime_ms = sasl->state == SASL_KNOWN ? sasl->session_ms : 0;
+    request_reply(request, response);
+}
+
+static void send_failure(struct request *request, const char *message)
+{
+    struct sasl_authenticate_response *response = wire_new(&request->arena, sasl_authenticate_response);
+    response->auth_bytes = (struct bytes){(const uint8_t *)"", 0};
+    response->error_code = KE_SASL_AUTHENTICATION_FAILED;
+    response->error_message = str_of(message);
+    dismiss(request, request->bare ? NULL : response, NULL);
+}
+
+void sasl_conclude(struct request *request, struct sasl_result *result)
+{
+    struct security_api *api = security_api_of(request);
+    struct conn *conn = request->conn;
+    struct sasl *sasl = conn->sasl;
+    /* Be the password right or wrong: or who is in could try those of others, and without a limit. */
+    bool compares = result->fault ? !sasl_has_provider(sasl->mechanism) : sasl->state == SASL_KNOWN;
+    if (compares && !is_same_user(conn))
+        result->fault = "Cannot change principals during re-authentication";
+    if (result->fault && !sasl->known_once)
+        guesses_note(&api->auth->doors[conn->listener]->guesses, str_of(conn->peer),
+                     (double)config_int(api->runtime->config, "connection.failed.authentication.max.rate"),
+                     env_now(api->runtime->env));
+    if (result->fault)
+        complain(request, result->reason ? result->reason : result->fault);
+    else if (sasl->state == SASL_KNOWN)
+        begin_session(api, conn);
+    if (result->is_challenge)
+        sasl->refusal = mem_copy_text(result->fault, strlen(result->fault));
+    if (result->fault && !result->is_challenge)
+        send_failure(request, result->fault);
+    else
+        send_token(request, &result->token);
+    buf_free(&result->token);
+}
+
+static void hear(struct request *request, struct str token)
+{
+    struct security_api *api = security_api_of(request);
+    struct sasl *sasl = request->conn->sasl;
+    if (sasl->refusal) {
+        send_failure(request, sasl->refusal);
+        return;
+    }
+    if (sasl_has_provider(sasl->mechanism)) {
+        sasl_step_begin(request, token);
+        return;
+    }
+    struct sasl_result result = {0};
+    struct buf nonce = {0};
+    uint8_t random[NONCE_SIZE];
+    api->runtime->env->ops->random(api->runtime->env, random, sizeof random);
+    buf_put_base64(&nonce, random, sizeof random);
+    sasl->begun_ms = sasl->scram ? sasl->begun_ms : env_now(api->runtime->env);
+    result.fault =
+        sasl_hear(sasl, token, (struct str){(char *)nonce.data, (int32_t)nonce.size}, &result.token);
+    buf_free(&nonce);
+    sasl_conclude(request, &result);
 }
 
 static bool has_guessed_enough(struct security_api *api, const struct conn *conn)
 {
-    return conn->sasl->state == SASL_TALKING && !conn->sasl->known_once &&
+    return conn->sasl->state == SASL_TALKING && !conn->sasl->known_once && !conn->sasl->refusal &&
            !guesses_allow(&api->auth->doors[conn->listener]->guesses, str_of(conn->peer),
                           env_now(api->runtime->env));
 }
@@ -148,7 +196,7 @@ bool sasl_admits(struct request *request)
         return false;
     }
     if (request->bare) {
-        hear_bare(request);
+        hear(request, (struct str){(const char *)request->frame->data, (int32_t)request->frame->size});
         return false;
     }
     switch (sasl->state) {
@@ -212,17 +260,5 @@ void handle_sasl_authenticate(struct security_api *api, struct request *request)
         request_reply(request, response);
         return;
     }
-    struct buf answer = {0};
-    const char *fault =
-        hear(request, (struct str){(const char *)asked->auth_bytes.data, asked->auth_bytes.size}, &answer);
-    if (fault) {
-        response->error_code = KE_SASL_AUTHENTICATION_FAILED;
-        response->error_message = str_of(fault);
-        dismiss(request, response, fault);
-    } else {
-        response->auth_bytes = (struct bytes){answer.data, (int32_t)answer.size};
-        response->session_lifetime_ms = sasl->state == SASL_KNOWN ? sasl->session_ms : 0;
-        request_reply(request, response);
-    }
-    buf_free(&answer);
+    hear(request, (struct str){(const char *)asked->auth_bytes.data, asked->auth_bytes.size});
 }

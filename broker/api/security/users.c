@@ -10,7 +10,7 @@ static void describe(const struct config_set *set, struct arena *arena, result_o
     wire_array(arena, &out->credential_infos, describe_user_scram_credentials_response_credential_info,
                SASL_MECHANISMS);
     out->credential_infos.count = 0;
-    for (int i = SASL_SCRAM_256; i < SASL_MECHANISMS; i++) {
+    for (int i = SASL_SCRAM_256; i <= SASL_SCRAM_512; i++) {
         struct scram_credential credential;
         const char *text = map_get_str(&set->values, str_of(sasl_names[i]));
         if (text && scram_parse(sasl_digest((enum sasl_mechanism)i), str_of(text), &credential))

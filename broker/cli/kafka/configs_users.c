@@ -8,7 +8,7 @@
 
 bool users_is_password(struct str name)
 {
-    return sasl_find(name) >= SASL_SCRAM_256;
+    return sasl_is_scram(sasl_find(name));
 }
 
 void users_describe(struct config_command *command)

@@ -69,7 +69,7 @@ struct first_user storage_read_user(struct storage *storage, const char *given)
     int mechanism = sasl_find(name);
     if (name.size == text.size)
         opts_fail(opts, "Failed to find equals sign in SCRAM argument '%s'", text.data);
-    if (mechanism < SASL_SCRAM_256)
+    if (!sasl_is_scram(mechanism))
         opts_fail(opts, "The add-scram mechanism %.*s is not supported.", STR_ARG(name));
     if (text.data[name.size + 1] != '[')
         opts_fail(opts, "Expected configuration string to start with [");

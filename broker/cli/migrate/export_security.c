@@ -7,6 +7,7 @@
 #include "broker/cli/migrate/export_properties.h"
 
 #include "broker/sasl/jaas.h"
+#include "broker/sasl/providers.h"
 #include "broker/shell/keystore.h"
 #include "broker/shell/lookup.h"
 
@@ -60,27 +61,30 @@ static void set_jaas(struct export_properties *properties, const struct use *use
 {
     struct arena *arena = &properties->arena;
     const char *name = sasl_names[use->mechanism];
-    const char *module = use->mechanism == SASL_PLAIN ? JAAS_PLAIN_MODULE : JAAS_SCRAM_MODULE;
+    const char *module = sasl_login_module(use->mechanism);
     const char *keys[] = {
         listener_key(properties, use->listener, arena_printf(arena, "%s.sasl.jaas.config", name).data),
         listener_key(properties, use->listener, "sasl.jaas.config"), "sasl.jaas.config"};
     for (size_t i = 0; i < countof(keys); i++) {
         if (!export_property(properties, keys[i]))
             continue;
+        if (sasl_has_provider(use->mechanism) &&
+            !strstr(export_property(properties, keys[i]), strrchr(module, '.')))
+            break; /* The line is for another mechanism. */
         export_property_set(properties, keys[0],
                             with_module(arena, export_property(properties, keys[i]), module));
-        if (use->logs_in && use->mechanism != SASL_PLAIN && config_given(properties->config, keys[i]))
+        if (use->logs_in && sasl_is_scram(use->mechanism) && config_given(properties->config, keys[i]))
             check_login(properties, use, config_given(properties->config, keys[i]));
         return;
     }
-    if (use->logs_in || use->mechanism == SASL_PLAIN)
+    if (use->logs_in || use->mechanism == SASL_PLAIN || use->mechanism == SASL_GSSAPI)
         findings_differ(
             properties->findings,
             "%s on listener %s has no JAAS line in server.properties; start Kafka with the JAAS file "
             "that Cairn had, in KAFKA_OPTS",
             name, use->listener);
     else
-        export_property_set(properties, keys[0], JAAS_SCRAM_MODULE " required;");
+        export_property_set(properties, keys[0], arena_printf(arena, "%s required;", module).data);
 }
 
 /* The mechanism with which this node logs in on the listener; -1: it does not. */
@@ -93,7 +97,7 @@ static int login_mechanism(struct export_properties *properties, const char *lis
         if (mechanism < 0 || strcmp(properties->listeners->ways[remote].listener, listener) != 0)
             continue;
         export_property_set(properties, key, sasl_names[mechanism]);
-        if (remote == REMOTE_CONTROLLER && mechanism != SASL_PLAIN && properties->state->voters.count > 1)
+        if (remote == REMOTE_CONTROLLER && sasl_is_scram(mechanism) && properties->state->voters.count > 1)
             findings_differ(
                 properties->findings,
                 "controllers log in to each other with %s. Kafka's read credentials only after they "

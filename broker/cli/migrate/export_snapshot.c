@@ -327,7 +327,7 @@ static void put_credential(struct writer *writer, const struct meta_record *from
 {
     struct scram_credential credential;
     int mechanism = sasl_find(from->config.key);
-    if (mechanism <= SASL_PLAIN ||
+    if (!sasl_is_scram(mechanism) ||
         !scram_parse(sasl_digest((enum sasl_mechanism)mechanism), from->config.value, &credential)) {
         findings_refuse(writer->findings,
                         "the SCRAM credential of user %.*s is corrupt; set its password again",

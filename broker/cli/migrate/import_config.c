@@ -384,14 +384,7 @@ static void review_listeners(struct import *import, const struct config *config)
         const struct listener *listener = &listeners.list[i];
         if (listener->security != SECURITY_SASL_PLAINTEXT && listener->security != SECURITY_SASL_SSL)
             continue;
-        const char *mechanisms = config_listener_text(config, listener->name, "sasl.enabled.mechanisms");
         sasl = true;
-        if (mechanisms && (strstr(mechanisms, "GSSAPI") || strstr(mechanisms, "OAUTHBEARER")))
-            findings_differ(
-                &import->findings,
-                "listener %s enables %s, but Cairn has neither Kerberos (GSSAPI) nor OAUTHBEARER: "
-                "their clients need SCRAM, PLAIN or a certificate",
-                listener->name, mechanisms);
     }
     if (sasl && !has_jaas_config(config))
         findings_differ(

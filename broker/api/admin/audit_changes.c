@@ -1,0 +1,105 @@
+/* audit_changes.c - see audit_changes.h. */
+#include "broker/api/admin/audit_changes.h"
+
+#include "broker/metadata/image.h"
+#include "broker/net/conn.h"
+#include "broker/quota/quota.h"
+#include "messages.h"
+
+#define audit_request(request, event, ...)                                             \
+    audit_event(&(request)->server->audit, AUDIT_CHANGE, event, request_user(request), \
+                request_host(request), __VA_ARGS__)
+
+static void audit_acl(const struct request *request, const struct meta_record *record)
+{
+    const struct acl *acl = &record->acl;
+    audit_request(request, record->type == META_ACL ? "ACL created" : "ACL deleted",
+                  "permission=%s operation=%s resource_type=%s pattern=%s resource=%.*s acl_principal=%.*s "
+                  "acl_host=%.*s",
+                  acl_permission_name(acl->permission), acl_operation_name(acl->operation),
+                  acl_resource_name(acl->resource), acl_pattern_name(acl->pattern),
+                  STR_ARG(audit_text(acl->name)), STR_ARG(audit_text(acl->principal)),
+                  STR_ARG(audit_text(acl->host)));
+}
+
+/* NULL: it is the cluster's own bookkeeping. */
+static const char *resource_type_name(const struct request *request, int32_t type)
+{
+    switch (type) {
+    case RESOURCE_TOPIC: return "TOPIC";
+    case RESOURCE_BROKER: return "BROKER";
+    case RESOURCE_BROKER_LOGGER: return "BROKER_LOGGER";
+    case RESOURCE_CLIENT_METRICS: return "CLIENT_METRICS";
+    case RESOURCE_GROUP: return "GROUP";
+    case RESOURCE_QUOTA: return "QUOTA";
+    case RESOURCE_MIRROR: return request->key == API_ALTER_MIRROR ? "MIRROR" : NULL;
+    default: return NULL;
+    }
+}
+
+/* A broker config that is not known may be a password too. */
+static bool may_be_secret(int32_t type, struct str key)
+{
+    if (type != RESOURCE_BROKER)
+        return type == RESOURCE_MIRROR;
+    const struct option *option = broker_option(key);
+    return !option || option->type == OPTION_PASSWORD;
+}
+
+static struct str quota_name(struct str name, struct buf *text)
+{
+    struct quota_entity entity;
+    quota_entity_parse(name, &entity);
+    const struct {
+        const char *type;
+        struct str name;
+        bool is_default;
+    } parts[] = {{"user", entity.user, entity.any_user},
+                 {"client-id", entity.client_id, entity.any_client_id},
+                 {"ip", entity.ip, entity.any_ip}};
+    for (size_t i = 0; i < countof(parts); i++)
+        if (parts[i].is_default || parts[i].name.size >= 0)
+            buf_printf(text, "%s%s=%.*s", text->size ? "," : "", parts[i].type,
+                       STR_ARG(parts[i].is_default ? STR("<default>") : parts[i].name));
+    return (struct str){(char *)text->data, (int32_t)text->size};
+}
+
+static void audit_config(const struct request *request, const struct meta_record *record)
+{
+    const char *type = resource_type_name(request, record->config.type);
+    struct str name = record->config.name, key = audit_text(record->config.key);
+    struct buf text = {0};
+    if (!type)
+        return;
+    name = audit_text(record->config.type == RESOURCE_QUOTA ? quota_name(name, &text) : name);
+    struct str value =
+        may_be_secret(record->config.type, record->config.key) ? STR("[hidden]") : record->config.value;
+    if (record->config.value.size < 0)
+        audit_request(request, "config deleted", "resource_type=%s resource=%.*s config=%.*s", type,
+                      STR_ARG(name), STR_ARG(key));
+    else
+        audit_request(request, "config set", "resource_type=%s resource=%.*s config=%.*s value=%.*s", type,
+                      STR_ARG(name), STR_ARG(key), STR_ARG(audit_text(value)));
+    buf_free(&text);
+}
+
+void audit_change(const void *context, const struct meta_record *record)
+{
+    const struct request *request = context;
+    if (!audit_is_on(&request->server->audit))
+        return;
+    if (record->type == META_ACL || record->type == META_ACL_GONE)
+        audit_acl(request, record);
+    else if (record->type == META_CONFIG && record->config.type == RESOURCE_SCRAM)
+        audit_request(request,
+                      record->config.value.size < 0 ? "SCRAM credential deleted" : "SCRAM credential set",
+                      "user=%.*s mechanism=%.*s", STR_ARG(audit_text(record->config.name)),
+                      STR_ARG(audit_text(record->config.key)));
+    else if (record->type == META_CONFIG)
+        audit_config(request, record);
+    else if (record->type == META_TOKEN || record->type == META_TOKEN_GONE)
+        audit_request(request,
+                      record->type == META_TOKEN ? "delegation token set" : "delegation token deleted",
+                      "token=%.*s owner=%.*s", STR_ARG(audit_text(record->token.id)),
+                      STR_ARG(audit_text(record->token.owner)));
+}
