@@ -173,8 +173,6 @@ Test(config_review, kafkas_own_classes_and_keys_for_other_nodes_start)
         {"ssl.trustmanager.algorithm=pkix"},
         {CLIENT "plain.sasl.server.callback.handler.class=" SECURITY
                 "plain.internals.PlainServerCallbackHandler"},
-        {CLIENT "oauthbearer.sasl.server.callback.handler.class=" SECURITY
-                "oauthbearer.OAuthBearerValidatorCallbackHandler"},
         {CLIENT "ssl.secure.random.implementation=SHA1PRNG"},
         {"listener.name.client2.ssl.client.auth=required"},
         {"metric.reporters=io.confluent.metrics.reporter.ConfluentMetricsReporter"},
@@ -182,6 +180,8 @@ Test(config_review, kafkas_own_classes_and_keys_for_other_nodes_start)
     static const char *const in_force[][2] = {
         {"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
         {"broker.id=1"},
+        {CLIENT "oauthbearer.sasl.server.callback.handler.class=" SECURITY
+                "oauthbearer.OAuthBearerValidatorCallbackHandler"},
         {"super.users=User:a; User:CN=b,O=c;"},
         {CLIENT "scram-sha-256.connections.max.reauth.ms=1"},
         {"listener.name.my.net.ssl.client.auth=required"},
