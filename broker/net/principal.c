@@ -1,28 +1,18 @@
 /* principal.c - see principal.h. */
 #include "broker/net/principal.h"
 
-#include "broker/net/java_regex.h"
+#include "common/java_replacement.h"
 #include "common/letter_case.h"
 #include "common/utf8.h"
 #include "common/vec.h"
 
 #include <ctype.h>
 
-enum {
-    STEPS_MAX = 1000000,           /* Of matching one name against all rules: some milliseconds. */
-    PRINCIPAL_SIZE_MAX = 64 * 1024 /* Bytes that a replacement may yield. */
-};
-
-/* A part of a replacement. */
-struct piece {
-    int group; /* -1: it is `byte`. */
-    char byte;
-};
+enum { STEPS_MAX = 1000000 }; /* Of matching one name against all rules: some milliseconds. */
 
 struct rule {
     struct java_regex *pattern; /* NULL: DEFAULT. */
-    VEC(struct piece) replacement;
-    bool broken;  /* Java throws an exception when it applies the replacement. */
+    struct java_replacement replacement;
     char letters; /* 'L' lower case, 'U' upper case, 0 unchanged. */
 };
 
@@ -74,41 +64,14 @@ static bool escape_missing_groups(struct str text, int groups, struct buf *out)
     return true;
 }
 
-/* After a '$'. "$12" is group 12, or group 1 and a "2" when there are fewer. -1: Java would throw. */
-static int read_reference(const char **at, const struct java_regex *pattern)
-{
-    int groups = java_regex_group_count(pattern);
-    if (**at == '{') {
-        struct str name = {*at + 1, (int32_t)strcspn(*at + 1, "}")};
-        *at = name.data + name.size;
-        return *(*at)++ == '}' ? java_regex_group_named(pattern, name) : -1;
-    }
-    if (!isdigit((uint8_t) * *at))
-        return -1;
-    int number = *(*at)++ - '0';
-    while (isdigit((uint8_t) * *at) && number * 10 + (**at - '0') <= groups)
-        number = number * 10 + (*(*at)++ - '0');
-    return number <= groups ? number : -1;
-}
-
-static bool read_replacement(struct str text, struct rule *rule)
+static void read_replacement(struct str text, struct rule *rule)
 {
     struct buf escaped = {0};
     bool good = escape_missing_groups(text, java_regex_group_count(rule->pattern), &escaped);
     buf_put_u8(&escaped, 0);
-    for (const char *at = (const char *)escaped.data; good && *at;) {
-        struct piece piece = {-1, *at++};
-        if (piece.byte == '$') {
-            piece.group = read_reference(&at, rule->pattern);
-            good = piece.group >= 0;
-        } else if (piece.byte == '\\') {
-            piece.byte = *at++;
-            good = piece.byte != '\0';
-        }
-        vec_push(&rule->replacement, piece);
-    }
+    java_replacement_init(&rule->replacement, (const char *)escaped.data, rule->pattern);
+    rule->replacement.broken |= !good;
     buf_free(&escaped);
-    return good;
 }
 
 /* ---- the list of rules ---- */
@@ -150,7 +113,7 @@ static bool read_rule(const char **at, struct rule *rule, struct buf *why)
         rule->letters = *(*at)++;
     rule->pattern = java_regex_new(pattern, why);
     if (rule->pattern)
-        rule->broken = !read_replacement((struct str){middle + 1, (int32_t)(end - middle - 1)}, rule);
+        read_replacement((struct str){middle + 1, (int32_t)(end - middle - 1)}, rule);
     return rule->pattern != NULL;
 }
 
@@ -185,7 +148,7 @@ static enum err read_rules(const char *text, struct principal_rules *rules, stru
                            "write RULE:PATTERN/REPLACEMENT/[L|U] or DEFAULT, with commas between them");
             buf_put(why, reason.data, reason.size);
             err = ERR_INVALID;
-        } else if (rule->broken && !rules->warning.size) {
+        } else if (rule->replacement.broken && !rules->warning.size) {
             buf_printf(
                 &rules->warning,
                 "ssl.principal.mapping.rules: the replacement of rule %zu names a group that its pattern "
@@ -222,7 +185,7 @@ void principal_rules_free(struct principal_rules *rules)
         return;
     for (size_t i = 0; i < rules->list.count; i++) {
         java_regex_free(rules->list.items[i].pattern);
-        vec_free(&rules->list.items[i].replacement);
+        java_replacement_free(&rules->list.items[i].replacement);
     }
     vec_free(&rules->list);
     buf_free(&rules->warning);
@@ -232,29 +195,11 @@ void principal_rules_free(struct principal_rules *rules)
 /* ---- applying them ---- */
 
 /* Java's replaceAll() searches again from the start, so it may replace several parts, and leave others. */
-static bool replace_all(const struct rule *rule, struct java_matcher *matcher, struct buf *out)
-{
-    const char *done = matcher->text.data;
-    while (out->size <= PRINCIPAL_SIZE_MAX && java_matcher_find(matcher)) {
-        struct str match = matcher->groups[0];
-        buf_put(out, done, (size_t)(match.data - done));
-        done = match.data + match.size;
-        for (size_t i = 0; i < rule->replacement.count && out->size <= PRINCIPAL_SIZE_MAX; i++) {
-            const struct piece *piece = &rule->replacement.items[i];
-            struct str part =
-                piece->group < 0 ? (struct str){&piece->byte, 1} : matcher->groups[piece->group];
-            buf_put(out, part.data, (size_t)part.size);
-        }
-    }
-    buf_put(out, done, (size_t)(matcher->text.data + matcher->text.size - done));
-    return !matcher->failed && out->size <= PRINCIPAL_SIZE_MAX;
-}
-
 static bool apply(const struct rule *rule, struct java_matcher *matcher, struct buf *user)
 {
     struct buf replaced = {0};
     size_t begin = user->size;
-    bool good = !rule->broken && replace_all(rule, matcher, &replaced);
+    bool good = !rule->replacement.broken && java_replace(&rule->replacement, matcher, true, &replaced);
     struct str text = {(const char *)replaced.data, good ? (int32_t)replaced.size : 0};
     if (rule->letters == 'L')
         good &= letter_case_put_lower(user, text);

@@ -44,6 +44,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"acl", fuzz_acl},                 /* Bindings: names, prefixes, hosts and nets. */
     {"import", fuzz_import},           /* Apache Kafka's metadata log; plan files. */
     {"checkpoint", fuzz_checkpoint},   /* Checkpoints in the remote store. */
+    {"kerberos_rules", fuzz_kerberos_rules},
     {"restore_tail", fuzz_restore_tail},
     {"dump", fuzz_dump},   /* Any file of a partition, for kafka-dump-log. */
     {"store", fuzz_store}, /* URLs of stores, AWS's profiles, and S3's error responses. */

@@ -2,6 +2,7 @@
 import pathlib
 import urllib.parse
 
+import kerberos_rules
 from cluster import ROOT
 
 
@@ -12,3 +13,8 @@ def test_kafka_maps_names_as_the_table_says(jvm):
     text = urllib.parse.quote("\n".join(lines) + "\n", safe="%\t\n")
     assert len(expected) > 250
     assert list(zip(lines, jvm.run("Principals", text=text).split(), strict=True)) == list(zip(lines, expected, strict=True))
+
+
+def test_kafka_maps_kerberos_principals_as_the_table_says(jvm):
+    lines = pathlib.Path(ROOT, "tests/unit/kerberos_rules.tsv").read_text("utf-8").splitlines()[2:]
+    assert kerberos_rules.table(lambda text: jvm.run("KerberosRules", text=text)) == lines

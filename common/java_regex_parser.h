@@ -1,8 +1,8 @@
 /* java_regex_parser.h - what java_regex_syntax.c and java_regex_class.c share. */
-#ifndef BROKER_NET_JAVA_REGEX_PARSER_H
-#define BROKER_NET_JAVA_REGEX_PARSER_H
+#ifndef COMMON_JAVA_REGEX_PARSER_H
+#define COMMON_JAVA_REGEX_PARSER_H
 
-#include "broker/net/java_regex.h"
+#include "common/java_regex.h"
 
 enum { REGEX_END = -1, REGEX_NESTING_MAX = 32 };
 

@@ -4,7 +4,7 @@
  * Java does not always undo a capture when it backtracks, and PCRE2 does. `struct shape` tracks enough of
  * each part of a pattern to reject the patterns in which that could show.
  */
-#include "broker/net/java_regex_parser.h"
+#include "common/java_regex_parser.h"
 
 #include "common/utf8.h"
 

@@ -1,5 +1,5 @@
 /* java_regex.c - runs a translated pattern in PCRE2; see java_regex.h. */
-#include "broker/net/java_regex.h"
+#include "common/java_regex.h"
 
 #include "common/utf8.h"
 

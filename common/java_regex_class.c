@@ -1,6 +1,6 @@
 /* java_regex_class.c - translates what matches one character: literals, escapes, classes; see java_regex.h.
  */
-#include "broker/net/java_regex_parser.h"
+#include "common/java_regex_parser.h"
 
 #include <ctype.h>
 

@@ -8,8 +8,8 @@
  *
  * PURE. All texts are valid UTF-8.
  */
-#ifndef BROKER_NET_JAVA_REGEX_H
-#define BROKER_NET_JAVA_REGEX_H
+#ifndef COMMON_JAVA_REGEX_H
+#define COMMON_JAVA_REGEX_H
 
 #include "common/buf.h"
 
