@@ -7,7 +7,6 @@
 #include "common/config.h"
 
 #define OPENSSL_WAY "Cairn uses OpenSSL, not Java's TLS implementation."
-#define NO_GSSAPI "SASL/GSSAPI (Kerberos) is not supported."
 #define NO_OAUTH "SASL/OAUTHBEARER is not supported."
 #define NO_REMOTE "Tiered storage is built in, and does not need this."
 
@@ -128,12 +127,7 @@ const struct option inert_options[] = {
     INERT("sasl.login.refresh.window.jitter", DOUBLE, "0.05", NO_OAUTH),
     INERT("sasl.login.refresh.min.period.seconds", SHORT, "60", NO_OAUTH),
     INERT("sasl.login.refresh.buffer.seconds", SHORT, "300", NO_OAUTH),
-    INERT("sasl.kerberos.service.name", STRING, NULL, NO_GSSAPI),
-    INERT("sasl.kerberos.kinit.cmd", STRING, "/usr/bin/kinit", NO_GSSAPI),
-    INERT("sasl.kerberos.ticket.renew.window.factor", DOUBLE, "0.8", NO_GSSAPI),
-    INERT("sasl.kerberos.ticket.renew.jitter", DOUBLE, "0.05", NO_GSSAPI),
-    INERT("sasl.kerberos.min.time.before.relogin", LONG, "60000", NO_GSSAPI),
-    INERT("sasl.kerberos.principal.to.local.rules", LIST, "DEFAULT", NO_GSSAPI),
+    INERT("sasl.kerberos.kinit.cmd", STRING, "/usr/bin/kinit", "Tickets are renewed through the Kerberos library; no command is run."),
     INERT("sasl.oauthbearer.scope.claim.name", STRING, "scope", NO_OAUTH),
     INERT("sasl.oauthbearer.sub.claim.name", STRING, "sub", NO_OAUTH),
     INERT("sasl.oauthbearer.token.endpoint.url", STRING, NULL, NO_OAUTH),

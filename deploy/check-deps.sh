@@ -16,6 +16,7 @@ isa-l/crc.h libisal-dev isa-l-devel isa-l-dev
 pcre2.h libpcre2-dev pcre2-devel pcre2-dev
 jansson.h libjansson-dev jansson-devel jansson-dev
 curl/curl.h libcurl4-openssl-dev libcurl-devel curl-dev
+gssapi/gssapi_ext.h libkrb5-dev krb5-devel krb5-dev
 expat.h libexpat1-dev expat-devel expat-dev'
 
 has() { command -v "$1" >/dev/null; }

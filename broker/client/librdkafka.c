@@ -10,10 +10,11 @@
 
 bool librdkafka_knows(const char *name)
 {
-    static const char *const names[] = {"ssl.ca.location",     "ssl.ca.pem",       "ssl.certificate.location",
-                                        "ssl.certificate.pem", "ssl.key.location", "ssl.key.pem",
-                                        "sasl.username",       "sasl.password",    "sasl.mechanisms",
-                                        VERIFICATION};
+    static const char *const names[] = {
+        "ssl.ca.location",     "ssl.ca.pem",           "ssl.certificate.location",
+        "ssl.certificate.pem", "ssl.key.location",     "ssl.key.pem",
+        "sasl.username",       "sasl.password",        "sasl.mechanisms",
+        VERIFICATION,          "sasl.kerberos.keytab", "sasl.kerberos.principal"};
     for (size_t i = 0; i < countof(names); i++)
         if (strcmp(name, names[i]) == 0)
             return true;
@@ -132,6 +133,29 @@ enum err librdkafka_apply_sasl(const struct librdkafka_keys *keys, struct config
     buf_printf(&line, JAAS_PLAIN_MODULE " required");
     jaas_put_option(&line, STR("username"), str_of(user));
     jaas_put_option(&line, STR("password"), str_of(password));
+    buf_put_u8(&line, ';');
+    enum err err =
+        config_set(config, STR("sasl.jaas.config"), (struct str){(char *)line.data, (int32_t)line.size}, why);
+    buf_free(&line);
+    return err;
+}
+
+enum err librdkafka_apply_kerberos(const struct librdkafka_keys *keys, struct config *config, struct buf *why)
+{
+    const char *keytab = value_of(keys, "sasl.kerberos.keytab");
+    const char *principal = value_of(keys, "sasl.kerberos.principal");
+    const char *service = config_given(config, "sasl.kerberos.service.name");
+    if (config_given(config, "sasl.jaas.config") || (!keytab && !principal && !service))
+        return OK;
+    struct buf line = {0};
+    buf_printf(&line, JAAS_KERBEROS_MODULE " required %s=true", keytab ? "useKeyTab" : "useTicketCache");
+    if (keytab)
+        jaas_put_option(&line, STR("keyTab"), str_of(keytab));
+    /* "kafkaclient" and "kafka" are librdkafka's defaults. */
+    if (keytab || principal)
+        jaas_put_option(&line, STR("principal"), str_of(principal ? principal : "kafkaclient"));
+    if (!service)
+        jaas_put_option(&line, STR("serviceName"), STR("kafka"));
     buf_put_u8(&line, ';');
     enum err err =
         config_set(config, STR("sasl.jaas.config"), (struct str){(char *)line.data, (int32_t)line.size}, why);

@@ -25,6 +25,10 @@ bool librdkafka_trusts_all(const struct librdkafka_keys *keys);
 /* Fills in sasl.jaas.config, if `config` has none. */
 NODISCARD enum err librdkafka_apply_sasl(const struct librdkafka_keys *keys, struct config *config,
                                          struct buf *why);
+/* The same for GSSAPI, if a Kerberos config is set: from the keytab, or else from the default ticket cache.
+ */
+NODISCARD enum err librdkafka_apply_kerberos(const struct librdkafka_keys *keys, struct config *config,
+                                             struct buf *why);
 const char *librdkafka_mechanism(const struct librdkafka_keys *keys); /* NULL: none is given. */
 
 #endif

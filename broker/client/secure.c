@@ -7,6 +7,7 @@
 #include "broker/config/config_sources.h"
 #include "broker/net/login.h"
 #include "broker/sasl/providers.h"
+#include "broker/shell/kerberos.h"
 #include "broker/shell/lookup.h"
 #include "broker/shell/tls.h"
 
@@ -135,6 +136,11 @@ static void find_login(enum sasl_mechanism mechanism)
     if (!config_given(&chosen.config, "sasl.jaas.config") &&
         jaas_configure_client(&sources, mechanism, &chosen.config, &why))
         fail(&why);
+    if (mechanism == SASL_GSSAPI) {
+        if (librdkafka_apply_kerberos(&chosen.librdkafka, &chosen.config, &why))
+            fail(&why);
+        shell_kerberos_use_config(jaas_kerberos_config(&sources));
+    }
     for (size_t i = 0; i < sources.warnings.count; i++)
         fprintf(stderr, "cairn: %s\n", sources.warnings.items[i]);
     sources_free(&sources);
@@ -174,6 +180,9 @@ static void log_in(struct client *client)
             buf_printf(&why, "; sasl.mechanism is not set, so it is GSSAPI. It can be " SASL_NAMES_TEXT);
         fail(&why);
     }
+    if (why.size)
+        fprintf(stderr, "%.*s", (int)why.size, (char *)why.data);
+    buf_free(&why);
     client->login->on_refused = on_refused;
 }
 

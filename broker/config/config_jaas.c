@@ -393,3 +393,24 @@ enum err jaas_configure_client(struct config_sources *sources, enum sasl_mechani
     reader_free(&reader);
     return err;
 }
+
+/* ---- Kerberos ---- */
+
+const char *jaas_kerberos_config(struct config_sources *sources)
+{
+    static const char *const ignored[][2] = {{"java.security.krb5.realm", "default_realm in krb5.conf"},
+                                             {"java.security.krb5.kdc", "kdc in krb5.conf"},
+                                             {"sun.security.krb5.principal", "the JAAS option principal"}};
+    struct reader reader;
+    reader_init(&reader, sources);
+    for (size_t i = 0; i < countof(ignored); i++)
+        if (map_get_str(&reader.properties, str_of(ignored[i][0])))
+            sources_warn(sources, arena_printf(&sources->arena, "-D%s has no effect; set %s instead",
+                                               ignored[i][0], ignored[i][1]));
+    const char *path = map_get_str(&reader.properties, STR("java.security.krb5.conf"));
+    if (path && *path && !sources->world->real_path(path, &sources->arena, &reader.fault))
+        sources_warn(sources, arena_printf(&sources->arena, "-Djava.security.krb5.conf: %.*s",
+                                           (int)reader.fault.size, (char *)reader.fault.data));
+    reader_free(&reader);
+    return path && *path ? path : NULL;
+}

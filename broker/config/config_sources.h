@@ -54,5 +54,7 @@ NODISCARD enum err jaas_configure_node(struct config_sources *sources, struct co
 /* Sets sasl.jaas.config from the entry KafkaClient, if there is a JAAS file. */
 NODISCARD enum err jaas_configure_client(struct config_sources *sources, enum sasl_mechanism mechanism,
                                          struct config *config, struct buf *why);
+/* The krb5.conf that Java's options name; NULL: none. Warns of Kerberos properties that have no effect. */
+const char *jaas_kerberos_config(struct config_sources *sources);
 
 #endif

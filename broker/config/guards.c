@@ -34,13 +34,15 @@ static const struct java_guard {
               "scram.internals.ScramServerCallbackHandler," SECURITY
               "authenticator.SaslServerCallbackHandler," OAUTH_CLASSES("OAuthBearerValidatorCallbackHandler"),
      NO_LOGINS, false},
-    {"sasl.client.callback.handler.class", SECURITY "authenticator.SaslClientCallbackHandler", OWN_LOGIN,
-     false},
+    {"sasl.client.callback.handler.class",
+     SECURITY "authenticator.SaslClientCallbackHandler," SECURITY "kerberos.KerberosClientCallbackHandler",
+     OWN_LOGIN, false},
     {"sasl.login.callback.handler.class",
      SECURITY "authenticator.AbstractLogin$DefaultLoginCallbackHandler," OAUTH_CLASSES(
          "OAuthBearerLoginCallbackHandler"),
      OWN_LOGIN, false},
-    {"sasl.login.class", SECURITY "authenticator.DefaultLogin", OWN_LOGIN, false},
+    {"sasl.login.class", SECURITY "authenticator.DefaultLogin," SECURITY "kerberos.KerberosLogin", OWN_LOGIN,
+     false},
     {"security.providers", "", OPENSSL, false},
     {"ssl.engine.factory.class", SECURITY "ssl.DefaultSslEngineFactory", OPENSSL, false},
     {"ssl.provider", "SunJSSE", OPENSSL, true},

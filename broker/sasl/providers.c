@@ -1,6 +1,7 @@
 /* providers.c - see providers.h. */
 #include "broker/sasl/providers.h"
 
+#include "broker/sasl/gssapi.h"
 #include "broker/sasl/jaas.h"
 
 #include <ctype.h>
@@ -10,12 +11,13 @@ static const struct row {
     const char *module;
     sasl_provider_open *server, *client;
 } rows[SASL_MECHANISMS] = {
-    [SASL_PLAIN] = {JAAS_PLAIN_MODULE, NULL, NULL},       [SASL_SCRAM_256] = {JAAS_SCRAM_MODULE, NULL, NULL},
+    [SASL_PLAIN] = {JAAS_PLAIN_MODULE, NULL, NULL},
+    [SASL_SCRAM_256] = {JAAS_SCRAM_MODULE, NULL, NULL},
     [SASL_SCRAM_512] = {JAAS_SCRAM_MODULE, NULL, NULL},
 
     [SASL_OAUTHBEARER] = {JAAS_OAUTH_MODULE, NULL, NULL},
 
-    [SASL_GSSAPI] = {JAAS_KERBEROS_MODULE, NULL, NULL},
+    [SASL_GSSAPI] = {JAAS_KERBEROS_MODULE, gssapi_server_open, gssapi_client_open},
 };
 
 const char *sasl_login_module(enum sasl_mechanism mechanism)

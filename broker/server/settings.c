@@ -4,6 +4,7 @@
 #include "broker/config/config_sources.h"
 #include "broker/net/listeners.h"
 #include "broker/server/log4j.h"
+#include "broker/shell/kerberos.h"
 #include "broker/shell/lookup.h"
 #include "broker/shell/shell.h"
 #include "broker/shell/tls.h"
@@ -193,6 +194,8 @@ enum err read_settings(struct config *config, int argc, char **argv, struct buf 
         err = choose_passwords(&layers.given, config, why);
     if (!err)
         err = jaas_configure_node(&sources, config, why);
+    if (!err)
+        shell_kerberos_use_config(jaas_kerberos_config(&sources));
     if (!err && layers.in_image && !draft_last(&layers.given, STR("admin.listeners")))
         err = check_default_admin_listener(config, why);
     layers_free(&layers);

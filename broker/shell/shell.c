@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/shell.h"
 
+#include "broker/shell/kerberos.h"
 #include "broker/shell/loop_threads.h"
 #include "broker/shell/mailbox.h"
 #include "broker/shell/resolver.h"
@@ -227,7 +228,8 @@ static const struct env_ops env_ops = {.now_ms = now_ms,
                                        .pause_loops = shell_pause_loops,
                                        .resume_loop = shell_resume_loop,
                                        .current_loop = shell_current_loop,
-                                       .loop_usage = shell_loop_usage};
+                                       .loop_usage = shell_loop_usage,
+                                       .kerberos = &shell_kerberos};
 
 static void on_alarm(evutil_socket_t fd, short what, void *context)
 {
@@ -274,7 +276,7 @@ void shell_init(struct shell *shell)
 
 void shell_free(struct shell *shell)
 {
-    if (shell->pool)
+    if (shell->pool && shell_kerberos_drain())
         job_pool_free(shell->pool);
     resolver_free(shell->resolver);
     event_del(&shell->alarm);
