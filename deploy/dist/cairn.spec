@@ -13,8 +13,8 @@ Release: 1
 Summary: Kafka-compatible message broker
 License: Apache-2.0
 Requires(pre): /usr/sbin/useradd, /usr/sbin/groupadd
-# Loaded only when tiered storage has an S3 bucket.
-Recommends: libcurl.so.4()(64bit), libexpat.so.1()(64bit), ca-certificates
+# Loaded only for an S3 bucket, OAUTHBEARER or GSSAPI.
+Recommends: libcurl.so.4()(64bit), libexpat.so.1()(64bit), libgssapi_krb5.so.2()(64bit), ca-certificates
 
 %description
 Cairn is a broker that speaks the Apache Kafka protocol, so Kafka's clients

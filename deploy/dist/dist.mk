@@ -1,8 +1,8 @@
 # `make dist`: the release files. Included by the Makefile at the top level; docs/install.md describes the results.
 #
 # The self-contained binary has the same objects as build/release/cairn. Only the link differs: all libraries but
-# glibc are static, and broker/shell/static_*.c replace the functions in WRAPPED. For an S3 bucket both binaries
-# load the system's libcurl and expat. This one exports no symbols, so that libcurl keeps to the system's OpenSSL.
+# glibc are static, and broker/shell/static_*.c replace the functions in WRAPPED. Both binaries load the system's
+# libcurl, expat and MIT Kerberos on demand. This one exports no symbols, so that they keep to the system's OpenSSL.
 
 NATIVE_ARCH = $(subst x86_64,amd64,$(subst aarch64,arm64,$(shell uname -m)))
 DIST_ARCH = $(or $(subst x86_64,amd64,$(subst aarch64,arm64,$(ARCH))),$(NATIVE_ARCH))

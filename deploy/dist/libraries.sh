@@ -11,7 +11,8 @@ cd "$2"
 native=$(dpkg --print-architecture)
 packages=(libevent-dev libssl-dev libprotobuf-c-dev liblz4-dev libzstd-dev zlib1g-dev libsnappy-dev libisal-dev
     libpcre2-dev libjansson-dev)
-headers_only=(libcurl4-openssl-dev libexpat1-dev) # The binary loads these from the system when a bucket is set.
+# The binary loads these from the system, for a bucket, OAUTHBEARER or GSSAPI.
+headers_only=(libcurl4-openssl-dev libexpat1-dev libkrb5-dev krb5-multidev comerr-dev)
 
 # Runs a command and shows its output only if it fails.
 quietly() {

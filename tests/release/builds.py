@@ -55,7 +55,7 @@ def our_libraries(directory):
     shutil.rmtree(directory, ignore_errors=True)
     packages = ["libevent-dev", "libssl-dev", "libprotobuf-c-dev", "liblz4-dev", "libzstd-dev", "zlib1g-dev",
                 "libsnappy-dev", "libisal-dev", "libpcre2-dev", "libjansson-dev", "libcurl4-openssl-dev", "libexpat1-dev",
-                "libkrb5-dev"]
+                "libkrb5-dev", "krb5-multidev", "comerr-dev"]
     multiarch = run("gcc", "-print-multiarch").strip()
     for path in run("dpkg", "--listfiles", *packages).splitlines():
         if os.path.isfile(path) and (path.startswith("/usr/include/") or path.endswith(".so")):
