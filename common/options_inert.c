@@ -7,7 +7,8 @@
 #include "common/config.h"
 
 #define OPENSSL_WAY "Cairn uses OpenSSL, not Java's TLS implementation."
-#define NO_OAUTH "SASL/OAUTHBEARER is not supported."
+#define OAUTH_ONLY "Cairn cannot load Java classes. Only Kafka's classes for OAUTHBEARER have an effect."
+#define NO_ASSERTION "A node gets its token with a client secret or from a file, not with an assertion."
 #define NO_REMOTE "Tiered storage is built in, and does not need this."
 
 #define ROW(name_, type_, scope_, value_, doc_)                                              \
@@ -115,46 +116,22 @@ const struct option inert_options[] = {
     INERT("principal.builder.class", CLASS, NULL, "Cairn cannot load Java classes."),
 
     /* SASL. */
-    INERT("sasl.server.callback.handler.class", CLASS, NULL, "Cairn cannot load Java classes."),
+    INERT("sasl.server.callback.handler.class", CLASS, NULL, OAUTH_ONLY),
     INERT("sasl.client.callback.handler.class", CLASS, NULL, "Cairn cannot load Java classes."),
-    INERT("sasl.login.callback.handler.class", CLASS, NULL, "Cairn cannot load Java classes."),
+    INERT("sasl.login.callback.handler.class", CLASS, NULL, OAUTH_ONLY),
     INERT("sasl.login.class", CLASS, NULL, "Cairn cannot load Java classes."),
-    INERT("sasl.login.connect.timeout.ms", INT, NULL, NO_OAUTH),
-    INERT("sasl.login.read.timeout.ms", INT, NULL, NO_OAUTH),
-    INERT("sasl.login.retry.backoff.max.ms", LONG, "10000", NO_OAUTH),
-    INERT("sasl.login.retry.backoff.ms", LONG, "100", NO_OAUTH),
-    INERT("sasl.login.refresh.window.factor", DOUBLE, "0.8", NO_OAUTH),
-    INERT("sasl.login.refresh.window.jitter", DOUBLE, "0.05", NO_OAUTH),
-    INERT("sasl.login.refresh.min.period.seconds", SHORT, "60", NO_OAUTH),
-    INERT("sasl.login.refresh.buffer.seconds", SHORT, "300", NO_OAUTH),
     INERT("sasl.kerberos.kinit.cmd", STRING, "/usr/bin/kinit", "Tickets are renewed through the Kerberos library; no command is run."),
-    INERT("sasl.oauthbearer.scope.claim.name", STRING, "scope", NO_OAUTH),
-    INERT("sasl.oauthbearer.sub.claim.name", STRING, "sub", NO_OAUTH),
-    INERT("sasl.oauthbearer.token.endpoint.url", STRING, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.jwks.endpoint.url", STRING, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.jwks.endpoint.refresh.ms", LONG, "3600000", NO_OAUTH),
-    INERT("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", LONG, "10000", NO_OAUTH),
-    INERT("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", LONG, "100", NO_OAUTH),
-    INERT("sasl.oauthbearer.clock.skew.seconds", INT, "30", NO_OAUTH),
-    INERT("sasl.oauthbearer.expected.audience", LIST, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.expected.issuer", STRING, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.header.urlencode", BOOLEAN, "false", NO_OAUTH),
-    INERT("sasl.oauthbearer.jwt.retriever.class", CLASS, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.jwt.validator.class", CLASS, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.scope", STRING, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.client.credentials.client.id", STRING, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.client.credentials.client.secret", PASSWORD, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.assertion.algorithm", STRING, "RS256", NO_OAUTH),
-    INERT("sasl.oauthbearer.assertion.claim.aud", STRING, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.assertion.claim.exp.seconds", INT, "300", NO_OAUTH),
-    INERT("sasl.oauthbearer.assertion.claim.iss", STRING, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.assertion.claim.jti.include", BOOLEAN, "false", NO_OAUTH),
-    INERT("sasl.oauthbearer.assertion.claim.nbf.seconds", INT, "60", NO_OAUTH),
-    INERT("sasl.oauthbearer.assertion.claim.sub", STRING, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.assertion.file", STRING, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.assertion.private.key.file", STRING, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.assertion.private.key.passphrase", PASSWORD, NULL, NO_OAUTH),
-    INERT("sasl.oauthbearer.assertion.template.file", STRING, NULL, NO_OAUTH),
+    INERT("sasl.oauthbearer.assertion.algorithm", STRING, "RS256", NO_ASSERTION),
+    INERT("sasl.oauthbearer.assertion.claim.aud", STRING, NULL, NO_ASSERTION),
+    INERT("sasl.oauthbearer.assertion.claim.exp.seconds", INT, "300", NO_ASSERTION),
+    INERT("sasl.oauthbearer.assertion.claim.iss", STRING, NULL, NO_ASSERTION),
+    INERT("sasl.oauthbearer.assertion.claim.jti.include", BOOLEAN, "false", NO_ASSERTION),
+    INERT("sasl.oauthbearer.assertion.claim.nbf.seconds", INT, "60", NO_ASSERTION),
+    INERT("sasl.oauthbearer.assertion.claim.sub", STRING, NULL, NO_ASSERTION),
+    INERT("sasl.oauthbearer.assertion.file", STRING, NULL, NO_ASSERTION),
+    INERT("sasl.oauthbearer.assertion.private.key.file", STRING, NULL, NO_ASSERTION),
+    INERT("sasl.oauthbearer.assertion.private.key.passphrase", PASSWORD, NULL, NO_ASSERTION),
+    INERT("sasl.oauthbearer.assertion.template.file", STRING, NULL, NO_ASSERTION),
 
     /* Share groups. */
     DYNAMIC("share.coordinator.cached.buffer.max.bytes", INT, "1048588", "The share coordinator does not cache buffers."),

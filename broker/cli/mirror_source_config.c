@@ -1,7 +1,7 @@
 /* mirror_source_config.c - see mirror_source_config.h. */
 #include "broker/cli/mirror_source_config.h"
 
-#include "broker/client/librdkafka.h"
+#include "broker/client/librdkafka_oauth.h"
 #include "broker/client/secure.h"
 #include "broker/metadata/mirror_settings.h"
 #include "broker/shell/lookup.h"
@@ -72,8 +72,8 @@ static bool is_store_key(const char *name)
 
 static bool is_used(const char *name)
 {
-    return mirror_option(str_of(name)) || is_store_key(name) || librdkafka_knows(name) ||
-           secure_is_provider_key(name);
+    return mirror_option(str_of(name)) || is_store_key(name) ||
+           (librdkafka_knows(name) && !librdkafka_oauth_knows(name)) || secure_is_provider_key(name);
 }
 
 /* Files that were generated often spell out Kafka's defaults, which a mirror has too. */

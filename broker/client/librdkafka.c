@@ -1,6 +1,7 @@
 /* librdkafka.c - see librdkafka.h. */
 #include "broker/client/librdkafka.h"
 
+#include "broker/client/librdkafka_oauth.h"
 #include "broker/sasl/jaas.h"
 #include "broker/shell/lookup.h"
 
@@ -18,7 +19,7 @@ bool librdkafka_knows(const char *name)
     for (size_t i = 0; i < countof(names); i++)
         if (strcmp(name, names[i]) == 0)
             return true;
-    return false;
+    return librdkafka_oauth_knows(name);
 }
 
 void librdkafka_take(struct librdkafka_keys *keys, const char *name, const char *value)

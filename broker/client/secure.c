@@ -3,9 +3,12 @@
 
 #include "broker/client/client.h"
 #include "broker/client/librdkafka.h"
+#include "broker/client/librdkafka_oauth.h"
 #include "broker/config/config_review.h"
 #include "broker/config/config_sources.h"
 #include "broker/net/login.h"
+#include "broker/sasl/jaas.h"
+#include "broker/sasl/oauth.h"
 #include "broker/sasl/providers.h"
 #include "broker/shell/kerberos.h"
 #include "broker/shell/lookup.h"
@@ -44,7 +47,8 @@ bool secure_knows(const char *name)
             return true;
     }
     return strcmp(name, "security.protocol") == 0 || strcmp(name, "sasl.mechanism") == 0 ||
-           strcmp(name, "sasl.jaas.config") == 0 || librdkafka_knows(name);
+           strcmp(name, "sasl.login.callback.handler.class") == 0 || strcmp(name, "sasl.jaas.config") == 0 ||
+           librdkafka_knows(name);
 }
 
 bool secure_is_provider_key(const char *name)
@@ -131,7 +135,9 @@ static void find_login(enum sasl_mechanism mechanism)
 {
     struct config_sources sources = {.world = &lookup_world, .environment = environ};
     struct buf why = {0};
-    if (librdkafka_apply_sasl(&chosen.librdkafka, &chosen.config, &why))
+    if (mechanism == SASL_OAUTHBEARER && librdkafka_apply_oauth(&chosen.librdkafka, &chosen.config, &why))
+        fail(&why);
+    if (mechanism != SASL_OAUTHBEARER && librdkafka_apply_sasl(&chosen.librdkafka, &chosen.config, &why))
         fail(&why);
     if (!config_given(&chosen.config, "sasl.jaas.config") &&
         jaas_configure_client(&sources, mechanism, &chosen.config, &why))
@@ -161,6 +167,24 @@ static void open_tls(struct client *client)
     client->shell.tls[REMOTE_CONTROLLER] = client->shell.tls[REMOTE_BROKER];
 }
 
+static void report_unused(enum sasl_mechanism mechanism)
+{
+    const char *line = config_given(&chosen.config, "sasl.jaas.config"), *value;
+    struct buf text = {0};
+    struct jaas jaas;
+    struct str name;
+    if (mechanism != SASL_OAUTHBEARER && config_given(&chosen.config, "sasl.login.callback.handler.class"))
+        fprintf(stderr,
+                "cairn: the config sasl.login.callback.handler.class has no effect on this command\n");
+    if (mechanism == SASL_OAUTHBEARER && line && !jaas_parse(str_of(line), &jaas, &text)) {
+        for (size_t at = 0; map_next_key(&jaas.options, &at, &name, &value);)
+            if (!oauth_option_is_read(name))
+                fprintf(stderr, "cairn: the option %.*s in sasl.jaas.config has no effect\n", STR_ARG(name));
+        jaas_free(&jaas);
+    }
+    buf_free(&text);
+}
+
 static void log_in(struct client *client)
 {
     struct buf why = {0};
@@ -175,6 +199,7 @@ static void log_in(struct client *client)
                                      .config = &chosen.config,
                                      .mechanism = (enum sasl_mechanism)mechanism};
     find_login(setup.mechanism);
+    report_unused(setup.mechanism);
     if (login_open(&setup, &client->login, &why)) {
         if (!name)
             buf_printf(&why, "; sasl.mechanism is not set, so it is GSSAPI. It can be " SASL_NAMES_TEXT);

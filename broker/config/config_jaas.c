@@ -10,11 +10,13 @@
 #include "broker/net/listeners.h"
 #include "broker/sasl/jaas.h"
 #include "broker/sasl/jaas_file.h"
+#include "broker/sasl/oauth.h"
 #include "broker/sasl/providers.h"
 
 #include <ctype.h>
 
 #define FILE_PROPERTY "java.security.auth.login.config"
+#define URLS_PROPERTY "org.apache.kafka.sasl.oauthbearer.allowed.urls"
 
 enum { VALUE_SIZE_MAX = 64 * 1024 };
 
@@ -254,6 +256,21 @@ static bool put_line(struct reader *reader, const struct need *need, struct buf 
     return good;
 }
 
+/* Kafka allows no URL without the property. Here only local files can name one, so it is optional. */
+static enum err check_url(const struct reader *reader, const struct sasl_setup *setup, const char *name,
+                          struct buf *why)
+{
+    const char *allowed = map_get_str(&reader->properties, STR(URLS_PROPERTY));
+    const char *url = allowed && setup->mechanism == SASL_OAUTHBEARER ? sasl_config(setup, name) : NULL;
+    for (struct str item; url && list_next(&allowed, &item);)
+        if (str_eq(item, properties_trim(str_of(url))))
+            return OK;
+    if (url)
+        buf_printf(why, "%s: %s is not in -D" URLS_PROPERTY "; add it there, or remove the property", name,
+                   url);
+    return url ? ERR_INVALID : OK;
+}
+
 /* ---- nodes ---- */
 
 static const char *lower_case(struct arena *arena, const char *text)
@@ -355,7 +372,8 @@ enum err jaas_configure_node(struct config_sources *sources, struct config *conf
     struct buf ignored = {0}; /* The node reports it. */
     enum err err = OK;
     reader_init(&reader, sources);
-    bool wanted = reader.path && !listeners_parse(config, roles_parse(config), &listeners, &ignored);
+    bool wanted = (reader.path || map_get_str(&reader.properties, STR(URLS_PROPERTY))) &&
+                  !listeners_parse(config, roles_parse(config), &listeners, &ignored);
     /* A broker logs in at the controllers' listener without having it itself. */
     for (int i = 0; wanted && !err && i <= listeners.count; i++)
         for (int mechanism = 0; !err && mechanism < SASL_MECHANISMS; mechanism++) {
@@ -364,7 +382,12 @@ enum err jaas_configure_node(struct config_sources *sources, struct config *conf
                               .mechanism = mechanism};
             use.accepts = accepts(config, &listeners, &use);
             use.logs_in = logs_in(config, &listeners, &use);
-            if (use.accepts || use.logs_in)
+            const struct sasl_setup setup = {
+                .config = config, .listener = use.listener, .mechanism = (enum sasl_mechanism)mechanism};
+            if ((use.accepts && check_url(&reader, &setup, OAUTH_JWKS_URL, why)) ||
+                (use.logs_in && check_url(&reader, &setup, OAUTH_TOKEN_URL, why)))
+                err = ERR_INVALID;
+            else if (reader.path && (use.accepts || use.logs_in))
                 err = configure(&reader, &use, config, why);
         }
     buf_free(&ignored);

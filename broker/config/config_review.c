@@ -53,6 +53,8 @@ static enum config_verdict review_known(const struct config *config, const char 
     }
     if (store_config_ignores(config, name, reason))
         return CONFIG_IGNORED;
+    if (text_ends_with(name, ".callback.handler.class") && strstr(value, ".oauthbearer."))
+        return CONFIG_IN_FORCE;
     return option_is_inert(option) ? CONFIG_NO_EFFECT : review_value(name, value, reason);
 }
 

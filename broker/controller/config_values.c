@@ -2,6 +2,7 @@
 #include "broker/controller/config_values.h"
 
 #include "broker/metadata/dynamic_configs.h"
+#include "broker/sasl/oauth.h"
 #include "broker/telemetry/subscriptions.h"
 #include "common/providers.h"
 
@@ -179,6 +180,10 @@ static int16_t check_broker_config(const struct controller *controller, struct s
     const char *fault = broker_key_fault(&config, name, key);
     if (fault) {
         buf_printf(why, "%s: %.*s", fault, STR_ARG(key));
+        return KE_INVALID_REQUEST;
+    }
+    if (oauth_config_is_local(key, value)) {
+        buf_printf(why, "%.*s: " OAUTH_LOCAL_ONLY, STR_ARG(key));
         return KE_INVALID_REQUEST;
     }
     if (providers_are_meant(config_text(controller->settings.config, "config.providers"), value)) {

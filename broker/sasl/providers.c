@@ -3,6 +3,7 @@
 
 #include "broker/sasl/gssapi.h"
 #include "broker/sasl/jaas.h"
+#include "broker/sasl/oauth.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -15,7 +16,7 @@ static const struct row {
     [SASL_SCRAM_256] = {JAAS_SCRAM_MODULE, NULL, NULL},
     [SASL_SCRAM_512] = {JAAS_SCRAM_MODULE, NULL, NULL},
 
-    [SASL_OAUTHBEARER] = {JAAS_OAUTH_MODULE, NULL, NULL},
+    [SASL_OAUTHBEARER] = {JAAS_OAUTH_MODULE, oauth_server_open, oauth_client_open},
 
     [SASL_GSSAPI] = {JAAS_KERBEROS_MODULE, gssapi_server_open, gssapi_client_open},
 };

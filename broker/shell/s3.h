@@ -94,6 +94,8 @@ struct s3_exchange {
     size_t header_count;
     bool direct;                   /* Never through a proxy. */
     int64_t timeout_ms;            /* Without progress. A third of it to connect. */
+    int64_t connect_timeout_ms;    /* 0: as above. */
+    size_t text_size_max;          /* 0: S3_XML_MAX. */
     const struct store_body *body; /* Its last bytes are sent only if its CRC is right. May be NULL. */
     const struct iovec *parts;     /* For the body of a 2xx response. NULL: it goes to `text`. */
     int part_count;
@@ -112,6 +114,15 @@ struct s3_exchange {
 
 /* `ca_file` NULL: the system's CA certificates. */
 NODISCARD enum err s3_http_open(const char *ca_file, struct s3_http **http, struct buf *why);
+/* For other users than a bucket: PEM text. Empty: the system's CA certificates; no client certificate. */
+struct s3_tls {
+    struct buf trusted, chain, key;
+    const char *ca_config; /* Where the user names a CA, for errors. */
+};
+/* Loads libcurl. `user` is what needs it, for the error. */
+NODISCARD enum err s3_http_load(const char *user, struct buf *why);
+/* After s3_http_load(). It keeps `tls`. */
+NODISCARD enum err s3_http_open_with(const struct s3_tls *tls, struct s3_http **http, struct buf *why);
 void s3_http_close(struct s3_http *http);
 /* OK: there is a response, of any status. Redirects are not followed. The caller frees `text`. */
 NODISCARD enum err s3_http_run(struct s3_http *http, struct s3_exchange *exchange, struct buf *why);

@@ -23,6 +23,7 @@ enum {
     BUFFER_BYTES = 256 * 1024,
     PROGRESS_BYTES = 16 * 1024, /* Less than this within the timeout is a stall. */
     IDLE_SECONDS = 15,          /* S3 closes a connection after about 20 s without a request. */
+    OPTION_CAINFO_BLOB = 40309, /* libcurl 7.77. */
     OPTION_QUICK_EXIT = 322,    /* libcurl 7.87: a timeout does not wait for the name server's response. */
 };
 
@@ -48,6 +49,7 @@ static struct {
 
 struct s3_http {
     const char *ca_file, *system_ca_file;
+    const struct s3_tls *tls; /* NULL: it is for a bucket. */
     bool has_ca_dir; /* Until a certificate fails: its CA may be only in the system's file. Atomic. */
     pthread_mutex_t lock;
     VEC(CURL *) idle;
@@ -84,7 +86,9 @@ int64_t s3_wall_ms(void)
 
 /* ---- the library ---- */
 
-enum err s3_load_library(const char *const files[2], const char *names, void *functions, struct buf *why)
+/* `user` NULL: a bucket. */
+static enum err load_library(const char *const files[2], const char *names, void *functions, const char *user,
+                             struct buf *why)
 {
     enum { FUNCTIONS_MAX = 16, NAME_BYTES = 64 };
     void *found[FUNCTIONS_MAX], *library = dlopen(files[0], RTLD_NOW | RTLD_LOCAL);
@@ -101,6 +105,13 @@ enum err s3_load_library(const char *const files[2], const char *names, void *fu
             library = NULL;
         }
     }
+    if (!library && user) {
+        buf_printf(why,
+                   "%s needs libcurl, which cannot be loaded: %s. Install it: apt-get install libcurl4, or "
+                   "dnf install libcurl",
+                   user, problem);
+        return ERR_UNSUPPORTED;
+    }
     if (!library) {
         buf_printf(why,
                    "an S3 bucket needs libcurl and expat, and one cannot be loaded: %s. Install them: "
@@ -110,6 +121,17 @@ enum err s3_load_library(const char *const files[2], const char *names, void *fu
     }
     memcpy(functions, found, count * sizeof found[0]);
     return OK;
+}
+
+enum err s3_load_library(const char *const files[2], const char *names, void *functions, struct buf *why)
+{
+    return load_library(files, names, functions, NULL, why);
+}
+
+enum err s3_http_load(const char *user, struct buf *why)
+{
+    static const char *const files[] = {"libcurl.so.4", "libcurl-gnutls.so.4"};
+    return lib.curl_easy_init ? OK : load_library(files, FUNCTIONS(S3_FUNCTION_NAME), &lib, user, why);
 }
 
 /*
@@ -132,8 +154,7 @@ static bool has_ca_dir(const curl_version_info_data *info)
 
 enum err s3_http_open(const char *ca_file, struct s3_http **http, struct buf *why)
 {
-    static const char *const files[] = {"libcurl.so.4", "libcurl-gnutls.so.4"};
-    enum err err = lib.curl_easy_init ? OK : s3_load_library(files, FUNCTIONS(S3_FUNCTION_NAME), &lib, why);
+    enum err err = s3_http_load(NULL, why);
     if (err)
         return err;
     CURLcode code = lib.curl_global_init(CURL_GLOBAL_DEFAULT);
@@ -148,6 +169,45 @@ enum err s3_http_open(const char *ca_file, struct s3_http **http, struct buf *wh
     (*http)->system_ca_file = (*http)->has_ca_dir ? info->cainfo : NULL;
     pthread_mutex_init(&(*http)->lock, NULL);
     return OK;
+}
+
+static bool set_pem(CURL *handle, int option, const struct buf *pem)
+{
+    struct curl_blob blob = {pem->data, pem->size, CURL_BLOB_NOCOPY};
+    return pem->size == 0 || lib.curl_easy_setopt(handle, (CURLoption)option, &blob) == CURLE_OK;
+}
+
+/* false: this libcurl does not take PEM text. */
+static bool set_tls(CURL *handle, const struct s3_tls *tls)
+{
+    if (tls->trusted.size > 0) {
+        SET(handle, CAINFO, (const char *)NULL);
+        SET(handle, CAPATH, (const char *)NULL);
+    }
+    return set_pem(handle, OPTION_CAINFO_BLOB, &tls->trusted) &&
+           set_pem(handle, CURLOPT_SSLCERT_BLOB, &tls->chain) &&
+           set_pem(handle, CURLOPT_SSLKEY_BLOB, &tls->key);
+}
+
+enum err s3_http_open_with(const struct s3_tls *tls, struct s3_http **http, struct buf *why)
+{
+    enum err err = s3_http_open(NULL, http, why);
+    if (err)
+        return err;
+    CURL *handle = lib.curl_easy_init();
+    mem_require(handle != NULL);
+    bool is_supported = set_tls(handle, tls);
+    lib.curl_easy_cleanup(handle);
+    (*http)->tls = tls;
+    (*http)->has_ca_dir &= tls->trusted.size == 0;
+    if (is_supported)
+        return OK;
+    buf_printf(why,
+               "a truststore or keystore needs libcurl 7.77 or later, built with OpenSSL; upgrade it, or "
+               "remove them and add the CA to the system's CA certificates");
+    s3_http_close(*http);
+    *http = NULL;
+    return ERR_UNSUPPORTED;
 }
 
 void s3_http_close(struct s3_http *http)
@@ -229,7 +289,7 @@ static size_t on_write(char *data, size_t unit, size_t count, void *context)
     lib.curl_easy_getinfo(transfer->handle, CURLINFO_RESPONSE_CODE, &status);
     if (exchange->parts && status / 100 == 2)
         taken = fill_parts(transfer, data, size);
-    else if (exchange->text.size + size <= S3_XML_MAX)
+    else if (exchange->text.size + size <= (exchange->text_size_max ? exchange->text_size_max : S3_XML_MAX))
         buf_put(&exchange->text, data, taken = size);
     exchange->too_long = taken < size;
     return taken;
@@ -302,13 +362,16 @@ static void set_connection(const struct s3_http *http, const struct s3_exchange 
 {
     SET(handle, NOSIGNAL, 1L);
     SET(handle, HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-    SET(handle, CONNECTTIMEOUT_MS, (long)(exchange->timeout_ms / 3));
+    SET(handle, CONNECTTIMEOUT_MS,
+        (long)(exchange->connect_timeout_ms ? exchange->connect_timeout_ms : exchange->timeout_ms / 3));
     SET(handle, MAXAGE_CONN, (long)IDLE_SECONDS);
     SET(handle, BUFFERSIZE, (long)BUFFER_BYTES);
     SET(handle, UPLOAD_BUFFERSIZE, (long)BUFFER_BYTES);
     lib.curl_easy_setopt(handle, (CURLoption)OPTION_QUICK_EXIT, 1L);
     if (exchange->direct)
         SET(handle, PROXY, "");
+    if (http->tls)
+        mem_require(set_tls(handle, http->tls));
     if (http->ca_file) {
         SET(handle, CAINFO, http->ca_file);
         SET(handle, CAPATH, (const char *)NULL);
@@ -340,14 +403,16 @@ static void set_request(struct transfer *transfer)
     SET(handle, SEEKDATA, transfer);
 }
 
-static enum err explain(CURLcode code, const char *detail, struct s3_exchange *exchange, struct buf *why)
+static enum err explain(const struct s3_http *http, CURLcode code, const char *detail,
+                        struct s3_exchange *exchange, struct buf *why)
 {
     char text[CURL_ERROR_SIZE];
     s3_copy_printable(text, sizeof text, str_of(*detail ? detail : lib.curl_easy_strerror(code)));
     buf_printf(why, "%s", text);
     exchange->is_final = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE;
     if (exchange->is_final)
-        buf_printf(why, "; name the CA of a private certificate in " STORE_S3 "ssl.ca.location");
+        buf_printf(why, "; name the CA of a private certificate in %s",
+                   http->tls ? http->tls->ca_config : STORE_S3 "ssl.ca.location");
     return code == CURLE_OPERATION_TIMEDOUT ? ERR_TIMEOUT : ERR_CLOSED;
 }
 
@@ -367,7 +432,8 @@ static CURLcode perform(struct s3_http *http, struct transfer *transfer)
 enum err s3_http_run(struct s3_http *http, struct s3_exchange *exchange, struct buf *why)
 {
     char detail[CURL_ERROR_SIZE] = "";
-    struct transfer transfer = {.exchange = exchange, .moved_ms = s3_now_ms(), .why = why};
+    struct transfer transfer = {
+        .exchange = exchange, .moved_ms = s3_now_ms() + exchange->connect_timeout_ms, .why = why};
     struct curl_slist *headers = list_headers(exchange);
     long status = 0;
     pthread_mutex_lock(&http->lock);
@@ -389,7 +455,7 @@ enum err s3_http_run(struct s3_http *http, struct s3_exchange *exchange, struct 
         return transfer.err;
     /* A store may reject an upload and close the connection before it has all of the body. */
     if (code && !exchange->too_long && !(code == CURLE_SEND_ERROR && status >= 300))
-        return explain(code, detail, exchange, why);
+        return explain(http, code, detail, exchange, why);
     exchange->status = (int)status;
     return OK;
 }

@@ -5,6 +5,7 @@
 #include "broker/shell/kerberos.h"
 #include "broker/shell/loop_threads.h"
 #include "broker/shell/mailbox.h"
+#include "broker/shell/oauth_endpoint.h"
 #include "broker/shell/resolver.h"
 #include "common/logger.h"
 #include "common/mem.h"
@@ -221,6 +222,7 @@ static const struct env_ops env_ops = {.now_ms = now_ms,
                                        .now_ns = now_ns,
                                        .usage = usage,
                                        .meet = meet,
+                                       .oauth = &shell_oauth,
                                        .finish = shell_finish,
                                        .cores = count_cores,
                                        .start_loop = shell_start_loop,

@@ -170,6 +170,7 @@ def test_source_config_drops_nothing_in_silence(clusters, tmp_path):
     for text, complaint in [
         ("ssl.cipher.suites=TLS_AES_256_GCM_SHA384", "line 2: a mirror cannot apply the security config ssl.cipher.suites"),
         ("ssl.enabled.protocols=TLSv1.3", "cannot apply the security config ssl.enabled.protocols"),
+        ("sasl.oauthbearer.client.id=a", "cannot apply the security config"),
         ("sasl.login.callback.handler.class=a.B", "cannot apply the security config"),
         ("security.protocol=SSL\nenable.ssl.certificate.verification=false", "always verifies"),
         ("security.protocol=SSL\nssl.truststore.location=%s/none" % tmp_path, "ssl.truststore.location"),
