@@ -28,6 +28,12 @@ $(I)/node/done: $(S)/members/package.json
 	cd $(@D) && npm install --loglevel=error --fetch-retry-mintimeout=1000 --fetch-retry-maxtimeout=5000 --no-audit --no-fund --no-package-lock
 	@touch $@
 
+# The identity provider of test_oauth.py.
+$(I)/oauth/done: $(S)/oauth/package.json
+	@rm -rf $(@D) && mkdir -p $(@D) && cp $< $(@D)
+	cd $(@D) && npm install --loglevel=error --fetch-retry-mintimeout=1000 --fetch-retry-maxtimeout=5000 --no-audit --no-fund --no-package-lock
+	@touch $@
+
 GO := cd $(S)/franz && GOPATH=$(CURDIR)/$(I)/go GOFLAGS=-modcacherw go
 
 $(I)/go/done: $(S)/franz/go.mod $(S)/franz/go.sum
@@ -50,7 +56,7 @@ $(B)/echo: $(B)/tests/interop/echo.o $(B)/libcairn.a
 $(B)/tests/interop/echo.o: $(B)/gen/data_messages.inc
 
 .PHONY: interop interop-fetched interop-built
-interop-fetched: $(I)/jars/done $(I)/kafka37/done $(I)/kafka21/done $(I)/python/done $(I)/node/done $(I)/go/done
+interop-fetched: $(I)/jars/done $(I)/kafka37/done $(I)/kafka21/done $(I)/python/done $(I)/node/done $(I)/oauth/done $(I)/go/done
 interop-built: $(B)/cairn $(B)/echo $(I)/classes/done $(I)/franz/done
 interop: ## Run official clients and Kafka's own tools against three brokers
 	@deploy/deps.sh interop
