@@ -319,6 +319,9 @@ static const char *reason(const struct client *client)
         return "connection timed out. Check that the host is up and that no firewall blocks the port";
     if (peer->refused)
         return "the host is unknown or unreachable. Check the host name";
+    if (peer->awaits_provider)
+        return "the SASL login got no ticket or token in time. Check that the KDC or the identity provider "
+               "responds";
     if (client->forward_timed_out)
         return "the request needs the active controller and has timed out. Either this broker or the "
                "controller is unresponsive, or the quorum has no leader: see their logs";

@@ -97,6 +97,7 @@ static void on_step(void *owner, const struct sasl_step *step)
 {
     struct peer *peer = owner;
     struct buf token = {0};
+    peer->awaits_provider = false;
     if (peer->broken)
         return;
     if (step->outcome == SASL_FAILED) {
@@ -119,6 +120,7 @@ static void begin_exchange(struct peer *peer)
     peer->exchange->on_step = on_step;
     peer->exchange->owner = peer;
     peer->exchange_done = false;
+    peer->awaits_provider = true;
     peer->exchange->step(peer->exchange, STR(""));
 }
 
@@ -194,5 +196,6 @@ void login_begin(struct peer *peer)
 {
     const struct call call = {on_handshake, peer, API_SASL_HANDSHAKE, 1, LOGIN_MS};
     struct sasl_handshake_request request = {str_of(sasl_names[peer->login->mechanism])};
+    peer->awaits_provider = false;
     peer_greet(peer, &call, &request);
 }

@@ -75,6 +75,7 @@ struct peer {
     struct scram *scram;            /* While it is at work. */
     struct sasl_exchange *exchange; /* The same, for a login with a provider. */
     bool exchange_done;             /* Its last token is sent. */
+    bool awaits_provider;           /* The latest login waits for its first token, or did when it was lost. */
     int64_t session_ms;             /* Of the latest SaslAuthenticate response in it. */
     enum greeting greeting;
     int64_t greet_again_ms; /* INT64_MAX: never. While it greets: when it last said who it is. */

@@ -227,6 +227,13 @@ def test_a_kdc_that_never_responds_delays_nothing_else(start, kdc, command):
         held.close()
 
 
+def test_a_command_names_the_kdc_that_never_responds(start, kdc, command):
+    node = start(connections_max_idle_ms=500).nodes[1]
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        config = kdc.write_config("silent.conf", silent.getsockname()[1])
+        assert "Check that the KDC" in command(node, kdc.java_settings("alice"), status=1, KRB5_CONFIG=str(config))
+
+
 def test_a_node_without_gssapi_maps_no_kerberos_library(clusters):
     node = clusters(nodes=1).nodes[1]
     assert not re.search("krb5|gssapi", pathlib.Path(f"/proc/{node.process.pid}/maps").read_text())
