@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from cluster import CAIRN, GUARD_S, wait_for
+from cluster import CAIRN, GUARD_S, ROOT, wait_for
 from kdc import MODULE, REALM, SASL_PORT, Kdc
 
 ACLS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:kafka;User:ANONYMOUS"}
@@ -237,3 +237,18 @@ def test_a_command_names_the_kdc_that_never_responds(start, kdc, command):
 def test_a_node_without_gssapi_maps_no_kerberos_library(clusters):
     node = clusters(nodes=1).nodes[1]
     assert not re.search("krb5|gssapi", pathlib.Path(f"/proc/{node.process.pid}/maps").read_text())
+
+
+def test_the_example_in_the_docs_works(clusters, kdc, command):
+    cluster = clusters(nodes=1, start=False, environment=kdc.environment)
+    node = cluster.nodes[1]
+    page = pathlib.Path(ROOT, "docs/kerberos.md").read_text()
+    for example, real in (("kafka1.example.com", node.host), ("EXAMPLE.COM", REALM), (":9092", f":{SASL_PORT}"),
+                          ("/etc/cairn/kafka.keytab", str(kdc.keytab("kafka/" + node.host)))):
+        page = page.replace(example, real)
+    server, client = re.findall(r"```properties\n(.*?)```", page, re.S)
+    words = node.configure()
+    pathlib.Path(words[-1]).write_text(f"{server}log.dirs={node.disks[0]}\nadmin.listeners=\n")
+    node.launch(words).port = SASL_PORT
+    wait_for(node.answers, "the node")
+    command(node, dict(line.split("=", 1) for line in client.splitlines()), KRB5CCNAME=kdc.kinit("alice"))
