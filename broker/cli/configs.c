@@ -89,6 +89,17 @@ static bool complain_unknown(const char *of, const char *name, const struct gues
     return false;
 }
 
+static const char *static_effect(const char *name)
+{
+    if (dynamic_needs_mark(str_of(name)))
+        return "applies to listeners that are added, and to the others when the broker restarts";
+    if (strncmp(name, LISTENER_PREFIX, strlen(LISTENER_PREFIX)) == 0)
+        return "applies only to a listener that is added dynamically, when it is opened; for any other, set "
+               "it "
+               "in server.properties and restart";
+    return "has no effect as a dynamic config; set it in server.properties and restart";
+}
+
 /* Checks the operands up to an equals sign, which must be there if `with_value`. */
 static bool check_names(const struct args *args, int8_t type, bool with_value)
 {
@@ -112,11 +123,9 @@ static bool check_names(const struct args *args, int8_t type, bool with_value)
                                     name, &guess);
         } else if (with_value && option_is_inert(option)) {
             fprintf(stderr, "cairn: %s is accepted, but has no effect in Cairn\n", name);
-        } else if (with_value && type == RESOURCE_BROKER &&
+        } else if (with_value && type == RESOURCE_BROKER && !dynamic_defines_listeners(str_of(name)) &&
                    dynamic_config_of(str_of(name)).effect == DYNAMIC_STATIC_ONLY) {
-            fprintf(stderr,
-                    "cairn: %s has no effect as a dynamic config; set it in server.properties and restart\n",
-                    name);
+            fprintf(stderr, "cairn: %s %s\n", name, static_effect(name));
         }
         mem_free(name);
     }
@@ -270,6 +279,8 @@ static void explain(struct table *table, int8_t type, const struct topic_option 
     table_text(table, owned ? str_of(owned->broker_name) : STR_NULL);
     put_range(table, option);
     table_text(table, option_is_inert(option) ? STR("accepted, but without effect here")
+                      : type == RESOURCE_BROKER && dynamic_needs_mark(str_of(option->name))
+                          ? STR("per broker, when a listener is opened")
                       : option->scope == OPTION_STATIC
                           ? STR("read-only: in server.properties, with a restart")
                       : type == RESOURCE_TOPIC ? STR("per topic")

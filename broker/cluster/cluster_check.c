@@ -23,6 +23,11 @@ void view_check(const struct cluster_view *view)
     verify(implies(runtime->published, view->image->cluster_id != NULL));
     verify((view->listeners.inter_broker >= 0) == runtime->roles.broker);
     verify(implies(runtime->roles.controller, view->listeners.controller >= 0));
+    for (int i = 0; i < view->listeners.count; i++) {
+        const struct listener *listener = &view->listeners.list[i];
+        bool for_nodes = listener->controller || i == view->listeners.inter_broker;
+        verify(implies(for_nodes, !listener->added && !listener->removed));
+    }
 }
 
 void dirs_check(const struct log_dirs *log_dirs)

@@ -24,6 +24,8 @@ void limits_apply(struct cluster_view *view, struct server *server)
                   broker_setting_int(settings, "max.connection.creation.rate"), now);
     for (int i = 0; i < listeners->count; i++) {
         const struct listener *listener = &listeners->list[i];
+        if (listener->removed)
+            continue;
         for_clients += !listener->controller;
         admission->listeners[i].apart = listener->controller;
         admission_set(&admission->listeners[i], limit_of(view, listener, "max.connections"),
@@ -48,8 +50,9 @@ int loops_wanted(const struct cluster_view *view)
     count = network > count ? network : count;
     for (int i = 0; i < view->listeners.count; i++) {
         const struct listener *listener = &view->listeners.list[i];
-        network =
-            listener->controller ? 0 : listener_own_int(settings, listener->name, "num.network.threads", 0);
+        network = listener->controller || listener->removed
+                      ? 0
+                      : listener_own_int(settings, listener->name, "num.network.threads", 0);
         count = network > count ? network : count;
     }
     if (count < 2 || !view->runtime->env->ops->start_loop)

@@ -109,12 +109,12 @@ static void know_nodes(struct sasl_door *door, const struct jaas *jaas, enum sas
 }
 
 /* One that cannot be opened stays off, and `problems` says why. */
-static void open_provider(struct listener_auth *auth, struct sasl_door *door, const char *listener,
-                          enum sasl_mechanism mechanism, struct buf *problems)
+static void open_provider(struct listener_auth *auth, const struct config *config, struct sasl_door *door,
+                          const char *listener, enum sasl_mechanism mechanism, struct buf *problems)
 {
     struct runtime *runtime = auth->runtime;
-    const struct sasl_setup setup = {runtime->env,    &runtime->timers, &runtime->logger,
-                                     runtime->config, listener,         mechanism};
+    const struct sasl_setup setup = {runtime->env, &runtime->timers, &runtime->logger,
+                                     config,       listener,         mechanism};
     const char *session = sasl_config(&setup, "connections.max.reauth.ms");
     struct buf why = {0};
     door->has[mechanism] = !sasl_server_open(&setup, &door->providers[mechanism], &why);
@@ -126,12 +126,11 @@ static void open_provider(struct listener_auth *auth, struct sasl_door *door, co
     buf_free(&why);
 }
 
-static enum err open_mechanism(struct listener_auth *auth, struct sasl_door *door, const char *listener,
+static enum err open_mechanism(const struct config *config, struct sasl_door *door, const char *listener,
                                enum sasl_mechanism mechanism, struct buf *why)
 {
-    const char *text = mechanism_setting(auth->runtime->config, listener, mechanism, "sasl.jaas.config");
-    const char *session =
-        mechanism_setting(auth->runtime->config, listener, mechanism, "connections.max.reauth.ms");
+    const char *text = mechanism_setting(config, listener, mechanism, "sasl.jaas.config");
+    const char *session = mechanism_setting(config, listener, mechanism, "connections.max.reauth.ms");
     struct jaas jaas;
     enum err err = text ? jaas_parse(str_of(text), &jaas, why) : OK;
     if (err)
@@ -174,11 +173,11 @@ static enum err check_mechanisms(struct listener_auth *auth, const struct sasl_d
     return usable ? OK : ERR_INVALID;
 }
 
-static enum err open_door(struct listener_auth *auth, const char *listener, struct sasl_door **out,
-                          struct buf *why)
+enum err security_open_listener(struct listener_auth *auth, const struct config *config, const char *listener,
+                                struct sasl_door **out, struct buf *why)
 {
     struct sasl_door *door = *out = mem_zalloc(sizeof *door);
-    const char *at = config_listener_text(auth->runtime->config, listener, "sasl.enabled.mechanisms");
+    const char *at = config_listener_text(config, listener, "sasl.enabled.mechanisms");
     struct str item, unsupported = STR_NULL;
     struct buf problems = {0};
     enum err err = OK;
@@ -192,9 +191,9 @@ static enum err open_door(struct listener_auth *auth, const char *listener, stru
         if (mechanism < 0)
             unsupported = item;
         else if (!door->has[mechanism] && sasl_has_provider(mechanism))
-            open_provider(auth, door, listener, (enum sasl_mechanism)mechanism, &problems);
+            open_provider(auth, config, door, listener, (enum sasl_mechanism)mechanism, &problems);
         else if (!door->has[mechanism])
-            err = open_mechanism(auth, door, listener, (enum sasl_mechanism)mechanism, why);
+            err = open_mechanism(config, door, listener, (enum sasl_mechanism)mechanism, why);
     }
     if (err)
         buf_free(&problems);
@@ -206,31 +205,35 @@ enum err security_open(struct listener_auth *auth, struct buf *why)
     enum err err = OK;
     for (int i = 0; i < auth->view->listeners.count && !err; i++)
         if (auth->view->listeners.list[i].security >= SECURITY_SASL_PLAINTEXT)
-            err = open_door(auth, auth->view->listeners.list[i].name, &auth->doors[i], why);
+            err = security_open_listener(auth, auth->runtime->config, auth->view->listeners.list[i].name,
+                                         &auth->doors[i], why);
     return err;
+}
+
+void security_close_listener(struct sasl_door *door)
+{
+    char *password;
+    if (!door)
+        return;
+    for (size_t at = 0; map_next(&door->passwords, &at, &password);)
+        mem_free(password);
+    for (int m = 0; m < SASL_MECHANISMS; m++) {
+        if (door->nodes[m]) {
+            mem_free(door->nodes[m]->user);
+            mem_free(door->nodes[m]->password);
+        }
+        mem_free(door->nodes[m]);
+        if (door->has[m] && door->providers[m])
+            door->providers[m]->close(door->providers[m]);
+    }
+    map_free(&door->passwords);
+    guesses_free(&door->guesses);
+    mem_free(door);
 }
 
 void security_close(struct listener_auth *auth)
 {
-    for (int i = 0; i < auth->view->listeners.count; i++) {
-        struct sasl_door *door = auth->doors[i];
-        char *password;
-        for (size_t at = 0; door && map_next(&door->passwords, &at, &password);)
-            mem_free(password);
-        for (int m = 0; door && m < SASL_MECHANISMS; m++) {
-            if (door->nodes[m]) {
-                mem_free(door->nodes[m]->user);
-                mem_free(door->nodes[m]->password);
-            }
-            mem_free(door->nodes[m]);
-            if (door->has[m] && door->providers[m])
-                door->providers[m]->close(door->providers[m]);
-        }
-        if (door) {
-            map_free(&door->passwords);
-            guesses_free(&door->guesses);
-        }
-        mem_free(door);
-    }
+    for (int i = 0; i < auth->view->listeners.count; i++)
+        security_close_listener(auth->doors[i]);
     image_free(auth->login_image);
 }

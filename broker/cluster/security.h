@@ -22,11 +22,21 @@ struct listener_auth {
     bool (*try_keys)(void *keys, const struct map *own, struct buf *why);
     void *keys;
     bool keys_changed; /* Settings of them have; the shell reads them anew. */
+    /* Could wanted->list[index] be opened with these dynamic configs? NULL: the OS layer has not set it. See
+     * server/live_listeners.h. */
+    bool (*try_listener)(void *live_listeners, const struct map *own, const struct listeners *wanted,
+                         int index, struct buf *why);
+    void *live_listeners;
+    bool listeners_changed; /* The dynamic configs that define them have. */
 };
 
 /* ERR_INVALID and others: `why` says which setting of SASL is wrong. */
 NODISCARD enum err security_open(struct listener_auth *auth, struct buf *why);
 void security_close(struct listener_auth *auth);
+/* The SASL mechanisms of one listener. `config` is not kept. `*out` must be closed after an error too. */
+NODISCARD enum err security_open_listener(struct listener_auth *auth, const struct config *config,
+                                          const char *listener, struct sasl_door **out, struct buf *why);
+void security_close_listener(struct sasl_door *door); /* When its connections are freed. NULL is fine. */
 
 void security_check(const struct listener_auth *auth); /* Its invariants; see node_check(). */
 

@@ -257,6 +257,22 @@ static void take_endpoints(const struct broker_registration_request *request, st
     }
 }
 
+/* A running broker has added or removed a listener. It keeps its epoch and its partitions. */
+static void amend_endpoints(struct controller *controller, const struct meta_broker *old,
+                            const struct broker_registration_request *request)
+{
+    struct endpoint endpoints[BROKER_ENDPOINTS_MAX];
+    struct meta_record record = {.type = META_BROKER, .broker = *old};
+    take_endpoints(request, endpoints);
+    if (meta_broker_has_endpoints(old, endpoints, request->listeners.count))
+        return;
+    record.broker.endpoints = endpoints;
+    record.broker.endpoint_count = request->listeners.count;
+    log_event(controller->logger, LOG_INFO, "controller", "updated the listeners of a broker",
+              "broker=%d listeners=%d", old->id, request->listeners.count);
+    controller_decide(controller, &record);
+}
+
 int16_t controller_register(struct controller *controller, const struct broker_registration_request *request,
                             int64_t now_ms, int64_t *epoch)
 {
@@ -267,7 +283,8 @@ int16_t controller_register(struct controller *controller, const struct broker_r
         return KE_INVALID_REGISTRATION;
     struct live_broker *live = old ? live_broker(controller, request->broker_id) : NULL;
     if (old && uuid_eq(old->incarnation, request->incarnation_id)) {
-        *epoch = old->epoch; /* The answer was lost. */
+        *epoch = old->epoch; /* The answer was lost, or the listeners have changed. */
+        amend_endpoints(controller, old, request);
         return KE_NONE;
     }
     if (old && is_twin(controller, old, live, now_ms))

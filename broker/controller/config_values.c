@@ -143,7 +143,8 @@ static bool check_stored_value(const struct option *option, struct str key, stru
 {
     if (option->type == OPTION_CLASS && value.size > 0 &&
         !str_is(value, "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder") &&
-        !str_is(value, "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory")) {
+        !str_is(value, "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory") &&
+        !str_is(value, "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler")) {
         buf_printf(why,
                    "%.*s: Cairn cannot load Java classes, so this one would not be enforced. Leave the "
                    "config unset.",

@@ -93,6 +93,11 @@ static struct str edit_list(const char *now, const char *items, bool add, struct
     return text;
 }
 
+struct str controller_edit_list(const char *list, const char *items, bool append, struct arena *arena)
+{
+    return edit_list(list, items, append, arena);
+}
+
 /* NULL: there is none of this name. */
 static const struct option *option_of(int32_t type, struct str key)
 {

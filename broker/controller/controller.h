@@ -248,6 +248,8 @@ int16_t controller_check_topic_config(struct str key, struct str value, struct b
 int16_t controller_check_lags(struct str least, struct str most, struct buf *why);
 /* Without blanks around it; "true" for "TRUE"; each item of a list once. */
 struct str controller_plain_value(int32_t type, struct str key, struct str value, struct arena *arena);
+/* What APPEND, or else SUBTRACT, of `items` makes of `list`. */
+struct str controller_edit_list(const char *list, const char *items, bool append, struct arena *arena);
 /* Warns if it is one that is accepted and dropped. Once for each: tools send them again and again. */
 void controller_tell_retired(struct controller *controller, struct str topic, struct str key);
 

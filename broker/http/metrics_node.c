@@ -118,6 +118,8 @@ static void tell_connections(const struct admin *admin, struct buf *out)
     metric_begin(out, name, "gauge", "Open connections, by listener");
     for (int i = 0; i < admin->view->listeners.count; i++) {
         struct buf labels = {0};
+        if (admin->view->listeners.list[i].removed)
+            continue;
         label_put(&labels, "listener", str_of(admin->view->listeners.list[i].name));
         label_put(&labels, "networkProcessor", STR("0"));
         metric_put(out, name, &labels, loops_connections(admin, i));

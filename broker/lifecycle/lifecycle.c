@@ -61,8 +61,22 @@ static void on_registered(void *context, enum err err, void *body, struct arena 
     again_in(registration, SOON_MS);
 }
 
-static void register_broker(struct registration *registration)
+static int32_t list_endpoints(const struct cluster_view *view, struct endpoint endpoints[LISTENERS_MAX])
 {
+    int32_t count = 0;
+    for (int i = 0; i < view->listeners.count; i++) {
+        const struct listener *listener = &view->listeners.list[i];
+        if (!listener->controller && !listener->removed)
+            endpoints[count++] = (struct endpoint){str_of(listener->name), str_of(node_host(view, listener)),
+                                                   listener->advertised_port, listener->security};
+    }
+    return count;
+}
+
+static void send_registration(struct registration *registration,
+                              void (*on_reply)(void *context, enum err err, void *body, struct arena *arena))
+{
+    struct endpoint endpoints[LISTENERS_MAX];
     struct arena arena = {0};
     struct broker_registration_request *request = wire_new(&arena, broker_registration_request);
     request->broker_id = registration->runtime->id;
@@ -70,17 +84,12 @@ static void register_broker(struct registration *registration)
     request->incarnation_id = registration->runtime->incarnation;
     request->rack = str_of(config_given(registration->runtime->config, "broker.rack"));
     request->previous_broker_epoch = registration->previous_epoch;
-    wire_array(&arena, &request->listeners, broker_registration_request_listener,
-               registration->view->listeners.count);
-    int32_t count = 0;
-    for (int i = 0; i < registration->view->listeners.count; i++) {
-        const struct listener *listener = &registration->view->listeners.list[i];
-        if (!listener->controller)
-            request->listeners.items[count++] = (struct broker_registration_request_listener){
-                str_of(listener->name), str_of(node_host(registration->view, listener)),
-                (uint16_t)listener->advertised_port, (int16_t)listener->security};
-    }
-    request->listeners.count = count;
+    int32_t count = list_endpoints(registration->view, endpoints);
+    wire_array(&arena, &request->listeners, broker_registration_request_listener, count);
+    for (int32_t i = 0; i < count; i++)
+        request->listeners.items[i] = (struct broker_registration_request_listener){
+            endpoints[i].listener, endpoints[i].host, (uint16_t)endpoints[i].port,
+            (int16_t)endpoints[i].security};
     wire_array(&arena, &request->features, broker_registration_request_feature, (int32_t)feature_count);
     for (size_t i = 0; i < feature_count; i++)
         request->features.items[i] = (struct broker_registration_request_feature){
@@ -89,15 +98,43 @@ static void register_broker(struct registration *registration)
     for (size_t i = 0; i < registration->log_dirs->dirs.count; i++)
         if (!registration->log_dirs->dirs.items[i]->failed)
             request->log_dirs.items[request->log_dirs.count++] = registration->log_dirs->dirs.items[i]->id;
-    registration->registering = true;
     channel_call(registration->quorum,
-                 &(struct call){.on_reply = on_registered,
+                 &(struct call){.on_reply = on_reply,
                                 .context = registration,
                                 .key = API_BROKER_REGISTRATION,
                                 .version = 4,
                                 .timeout_ms = CALL_TIMEOUT_MS},
                  request);
     arena_free(&arena);
+}
+
+static void register_broker(struct registration *registration)
+{
+    registration->registering = true;
+    send_registration(registration, on_registered);
+}
+
+/* The metadata shows whether it has worked. If not, it is sent again with the next heartbeat. */
+static void on_amended(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct registration *registration = context;
+    (void)err;
+    (void)body;
+    (void)arena;
+    registration->amending = false;
+}
+
+/* The same incarnation registers again when its listeners have changed. An older controller ignores that. */
+static void amend_registration(struct registration *registration)
+{
+    const struct meta_broker *self = image_broker(registration->view->image, registration->runtime->id);
+    struct endpoint endpoints[LISTENERS_MAX];
+    if (registration->amending || registration->runtime->state == NODE_LEAVING || !self ||
+        self->epoch != registration->replicas->broker_epoch ||
+        meta_broker_has_endpoints(self, endpoints, list_endpoints(registration->view, endpoints)))
+        return;
+    registration->amending = true;
+    send_registration(registration, on_amended);
 }
 
 /* ---- heartbeats ---- */
@@ -289,6 +326,7 @@ static void on_timer(struct timer *timer)
     if (registration->replicas->offline_changed ||
         registration->dirs_untold) /* Before the controller might count on them. */
         dirs_report(registration);
+    amend_registration(registration);
     if (!registration->reporting)
         report(registration);
     if (registration->runtime->state == NODE_LEAVING)

@@ -21,7 +21,7 @@ struct registration {
     void *owner;
 
     int64_t previous_epoch; /* Of the life before, if it ended in order and nothing was damaged. */
-    bool registering, reporting, telling_dirs;
+    bool registering, amending, reporting, telling_dirs;
     bool cordons_untold; /* The heartbeat under way tells what was so before. */
     bool dirs_untold;    /* The next heartbeat tells again which replicas are offline. */
     struct timer heartbeat;

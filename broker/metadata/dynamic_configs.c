@@ -62,6 +62,17 @@ static const char *const of_mechanism[] = {"connections.max.reauth.ms",
                                            "sasl.server.callback.handler.class",
                                            NULL};
 
+/* Those without a listener prefix that a listener of Kafka's reads. It ignores a general sasl.jaas.config. */
+const char *const dynamic_marked_keys[] = {"listeners",
+                                           "listener.security.protocol.map",
+                                           "sasl.enabled.mechanisms",
+                                           "sasl.kerberos.principal.to.local.rules",
+                                           "sasl.kerberos.service.name",
+                                           "ssl.cipher.suites",
+                                           "ssl.client.auth",
+                                           "ssl.enabled.protocols",
+                                           NULL};
+
 static bool is_among(const char *const *names, struct str name)
 {
     while (*names && !str_is(name, *names))
@@ -111,4 +122,20 @@ struct dynamic_config dynamic_config_of(struct str key)
     return (struct dynamic_config){.effect = read_only ? DYNAMIC_READ_ONLY : effect_of_stored(option),
                                    .option = option,
                                    .per_broker = of_one};
+}
+
+bool dynamic_needs_mark(struct str key)
+{
+    return is_among(dynamic_marked_keys, key);
+}
+
+bool dynamic_is_mark(struct str key)
+{
+    const struct str prefix = STR(DYNAMIC_MARK_PREFIX);
+    return key.size > prefix.size && memcmp(key.data, prefix.data, (size_t)prefix.size) == 0;
+}
+
+bool dynamic_defines_listeners(struct str key)
+{
+    return str_is(key, "listeners") || str_is(key, "listener.security.protocol.map");
 }

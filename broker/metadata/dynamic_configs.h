@@ -2,9 +2,10 @@
  * dynamic_configs.h - what becomes of a broker config that is set while the cluster runs (KIP-226).
  *
  * WHY. Kafka stores more than it applies: any unknown name, anything under a listener prefix, and TLS and
- * SASL configs of one broker. Tools rely on that, so Cairn stores the same names. It reads only those of
- * DYNAMIC_APPLIED from the metadata, also at a start. No other stored value can therefore keep a node from
- * starting, and the node logs each of them (cluster/stored_configs.c).
+ * SASL configs of one broker. Tools rely on that, so Cairn stores the same names. It applies those of
+ * DYNAMIC_APPLIED at once, and some of DYNAMIC_STATIC_ONLY when it opens a listener
+ * (cluster/listener_plan.h). No other stored value has an effect, and the node logs each of them
+ * (cluster/stored_configs.c).
  *
  * SPEC: DynamicBrokerConfig.validateConfigs() of Kafka 4.3.
  */
@@ -17,7 +18,7 @@ enum dynamic_effect {
     DYNAMIC_READ_ONLY, /* Rejected. */
     DYNAMIC_APPLIED,
     DYNAMIC_INERT,       /* Stored. Has no effect, wherever it is set. */
-    DYNAMIC_STATIC_ONLY, /* Stored. Has an effect only in the static configuration. */
+    DYNAMIC_STATIC_ONLY, /* Stored. Has an effect in the static configuration, or when a listener opens. */
     DYNAMIC_UNKNOWN,     /* Stored. Its value may be a secret. */
 };
 
@@ -28,5 +29,15 @@ struct dynamic_config {
 };
 
 struct dynamic_config dynamic_config_of(struct str key);
+
+/*
+ * A mark is a broker config named DYNAMIC_MARK_PREFIX and the key that it is for. It says that the broker has
+ * checked that key's value and applies it. Clients neither set nor see marks.
+ */
+#define DYNAMIC_MARK_PREFIX "cairn.checked."
+extern const char *const dynamic_marked_keys[]; /* Ends with NULL. */
+bool dynamic_needs_mark(struct str key);
+bool dynamic_is_mark(struct str key);
+bool dynamic_defines_listeners(struct str key); /* listeners, or listener.security.protocol.map. */
 
 #endif

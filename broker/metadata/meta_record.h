@@ -89,6 +89,18 @@ struct meta_broker {
     bool cordoned; /* All its directories are: it gets no new replicas (KIP-1066). */
 };
 
+static inline bool meta_broker_has_endpoints(const struct meta_broker *broker,
+                                             const struct endpoint *endpoints, int32_t count)
+{
+    bool same = broker->endpoint_count == count;
+    for (int32_t i = 0; same && i < count; i++) {
+        const struct endpoint *own = &broker->endpoints[i];
+        same = str_eq(own->listener, endpoints[i].listener) && str_eq(own->host, endpoints[i].host) &&
+               own->port == endpoints[i].port && own->security == endpoints[i].security;
+    }
+    return same;
+}
+
 struct meta_partition {
     struct uuid topic_id;
     int32_t index;

@@ -28,6 +28,7 @@ struct admission_limit {
     int64_t count;    /* That there are. */
     struct rate rate; /* max.connection.creation.rate */
     bool apart;       /* It is a listener of controllers. */
+    bool closed;      /* The listener was removed. Changes only with the data loops paused. */
 };
 
 struct admission {

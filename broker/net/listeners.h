@@ -19,6 +19,8 @@ struct listener {
     int advertised_port;
     int security;
     bool controller;
+    bool added;   /* By a dynamic config: see cluster/listener_plan.h. */
+    bool removed; /* The entry only keeps the indexes of the others: see server/live_listeners.h. */
 };
 
 /* How this node reaches others: as that listener wants it. */

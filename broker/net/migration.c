@@ -46,7 +46,8 @@ static void arrive(struct job *job)
     if (migration->deadline_ms >= 0)
         timer_set(server->timers, &conn->deadline, migration->deadline_ms);
     request->migrated = true;
-    if (migration->superseded)
+    if (migration->superseded ||
+        server->loop->loops->control.server->admission.listeners[conn->listener].closed)
         request_abort(request);
     else
         conn_handle(request);
@@ -128,6 +129,25 @@ void conn_close_anywhere(struct server *control, struct conn *conn)
         conn->migration.superseded = true;
     else
         conn_close(conn);
+}
+
+static void close_conns_of(struct server *server, int listener)
+{
+    list_each_safe(&server->conns, link) {
+        struct conn *conn = container_of(link, struct conn, link);
+        if (conn->listener == listener)
+            conn_close(conn);
+    }
+}
+
+void server_close_listener(struct server *control, int listener)
+{
+    struct loops *loops = control->loop ? control->loop->loops : NULL;
+    loops_pause_all(loops);
+    control->admission.listeners[listener].closed = true;
+    close_conns_of(control, listener);
+    for (int number = 1; loops && number <= loops->started; number++)
+        close_conns_of(loops->at[number]->server, listener);
 }
 
 static void on_handed_back(struct job *job)

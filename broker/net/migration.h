@@ -23,6 +23,8 @@ void migration_settle(struct server *server); /* At the end of each iteration, a
 void conn_set_home(struct conn *conn, int loop);
 /* On the control loop, for a connection that may be on any loop, or closed already. */
 void conn_close_anywhere(struct server *control, struct conn *conn);
+/* On the control loop: closes the connections of a listener on all loops, those in transit on arrival. */
+void server_close_listener(struct server *control, int listener);
 /* A connection was closed on a data loop, which is done with it. */
 void conn_hand_back(struct conn *conn);
 /* On the control loop: of the clients on all loops, the one that was idle for longest. NULL: there is none.

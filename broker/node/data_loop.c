@@ -149,8 +149,10 @@ void data_loops_configure(struct node *node)
     struct loops *loops = &node->loops;
     loops_pause_all(loops);
     loops->wanted = loops_wanted(&node->view);
-    for (int number = 0; number <= loops->started; number++)
+    for (int number = 0; number <= loops->started; number++) {
+        loops->at[number]->server->admission.reserved = node->server.admission.reserved;
         fetchers_configure(loops->at[number]->replication);
+    }
 }
 
 void data_loops_on_broker(struct node *node, const struct meta_broker *broker)

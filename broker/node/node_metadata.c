@@ -6,6 +6,7 @@
 #include "broker/cluster/stored_configs.h"
 #include "broker/group/group.h"
 #include "broker/http/admin.h"
+#include "broker/metadata/dynamic_configs.h"
 #include "broker/node/data_loop.h"
 #include "broker/replica/strays.h"
 #include "broker/share/ledger.h"
@@ -28,8 +29,10 @@ static void meet(struct node *node, const struct meta_broker *broker)
 static void note_keys(struct node *node, const struct meta_record *record)
 {
     if (record->type == META_CONFIG && record->config.type == RESOURCE_BROKER &&
-        view_is_own_name(&node->view, record->config.name))
+        view_is_own_name(&node->view, record->config.name)) {
         node->auth.keys_changed |= option_is_key(record->config.key);
+        node->auth.listeners_changed |= dynamic_defines_listeners(record->config.key);
+    }
 }
 
 /* Settings of this broker have changed. */
@@ -127,6 +130,7 @@ void node_adopt(struct node *node, struct image *image)
     }
     node->view.settings.image = image;
     node->auth.keys_changed |= node_own_settings(&node->view, image) || node_own_settings(&node->view, old);
+    node->auth.listeners_changed |= node->auth.keys_changed;
     if (image->cluster_id)
         node_join_cluster(&node->log_dirs, &node->replicas);
     dirs_note_cordons(&node->registration);

@@ -15,6 +15,7 @@ struct lock {
     char listener[64];
     struct principal_rules *rules; /* Who somebody is by his certificate; NULL: it does not tell. */
     struct tls *tls;               /* NULL: none is spoken. */
+    struct config *config;         /* See struct listener_keys. NULL: the static one. */
 };
 
 struct keys {
@@ -180,10 +181,10 @@ struct tls *keys_of_console(const struct keys *keys)
 /* ---- how they change ---- */
 
 /* The static settings, and what the metadata says of this broker's keys. */
-static enum err put_together(const struct keys *keys, const struct map *own, struct config *out,
+static enum err put_together(const struct config *base, const struct map *own, struct config *out,
                              struct buf *why)
 {
-    const struct map *const parts[] = {&keys->config->values, own};
+    const struct map *const parts[] = {&base->values, own};
     struct str name;
     char *value;
     enum err err = OK;
@@ -194,13 +195,26 @@ static enum err put_together(const struct keys *keys, const struct map *own, str
     return err;
 }
 
-static enum err read_all(struct keys *keys, const struct config *config, struct buf *why)
+static enum err read_with_own_config(const struct lock *lock, const struct map *own, struct buf *why)
+{
+    struct config config = {0};
+    enum err err = put_together(lock->config, own, &config, why);
+    if (!err)
+        err = tls_load(lock->tls, &config, lock->keys->current, why);
+    config_free(&config);
+    return err;
+}
+
+static enum err read_all(struct keys *keys, const struct config *config, const struct map *own,
+                         struct buf *why)
 {
     enum err err = OK;
     if (keys->node)
         loops_pause_all(&keys->node->loops); /* They open connections with these. */
     for (int i = 0; i < LOCKS && !err; i++)
-        if (keys->locks[i].tls)
+        if (keys->locks[i].config)
+            err = read_with_own_config(&keys->locks[i], own, why);
+        else if (keys->locks[i].tls)
             err = tls_load(keys->locks[i].tls, config, keys->current, why);
     return err;
 }
@@ -216,7 +230,7 @@ static bool try(void *owner, const struct map *own, struct buf *why)
 {
     struct keys *keys = owner;
     struct config config = {0};
-    bool good = !put_together(keys, own, &config, why) && !read_all(keys, &config, why);
+    bool good = !put_together(keys->config, own, &config, why) && !read_all(keys, &config, own, why);
     forget_all(keys);
     config_free(&config);
     return good;
@@ -242,9 +256,9 @@ static void renew(struct keys *keys)
     const struct map *own = node_own_settings(&node->view, node->view.image);
     struct buf why = {0};
     config_free(&keys->wanted);
-    enum err err = put_together(keys, own, &keys->wanted, &why);
+    enum err err = put_together(keys->config, own, &keys->wanted, &why);
     keys->read = keys->seen = look_at_all(keys);
-    if (err || read_all(keys, &keys->wanted, &why)) {
+    if (err || read_all(keys, &keys->wanted, own, &why)) {
         forget_all(keys);
         log_event(&node->runtime.logger, LOG_ERROR, "net",
                   "cannot reload the TLS keystore or truststore; keeping the previous certificates",
@@ -322,7 +336,8 @@ void keys_serve(struct keys *keys, struct node *node)
     keys->node = node;
     if (!any)
         return;
-    enum err err = put_together(keys, NULL, &keys->wanted, &why);
+    const struct map *own = node->runtime.published ? node_own_settings(&node->view, node->view.image) : NULL;
+    enum err err = put_together(keys->config, own, &keys->wanted, &why);
     verify(!err); /* They have been read already. */
     keys->seen = keys->read;
     tell_node(keys);
@@ -333,6 +348,62 @@ void keys_serve(struct keys *keys, struct node *node)
     event_assign(&keys->timer, ((struct shell *)(void *)node->runtime.env)->base, -1, EV_PERSIST, on_timer,
                  keys);
     event_add(&keys->timer, &often);
+}
+
+/* ---- listeners that are opened and closed while the node runs ---- */
+
+enum err keys_prepare(struct keys *keys, const struct listener *listener, const struct config *config,
+                      const struct map *own, struct listener_keys *prepared, struct buf *why)
+{
+    if (!has_tls(listener->security))
+        return OK;
+    struct tls_owner owner = {.base = ((struct shell *)(void *)keys->node->runtime.env)->base,
+                              .on_peer = listener->security == SECURITY_SSL ? on_peer : NULL,
+                              .on_failure = on_client_failure};
+    const char *rules = config_listener_text(config, listener->name, "ssl.principal.mapping.rules");
+    struct config whole = {0};
+    prepared->config = mem_zalloc(sizeof *prepared->config);
+    enum err err = put_together(config, NULL, prepared->config, why);
+    if (!err)
+        err = put_together(config, own, &whole, why);
+    if (!err)
+        err = principal_rules_new(str_of(rules), &prepared->rules, why);
+    if (!err)
+        err = tls_open(&whole, listener->name, TLS_SERVER, &owner, &prepared->tls, why);
+    config_free(&whole);
+    return err;
+}
+
+void keys_exchange(struct keys *keys, int index, const char *listener, struct listener_keys *other)
+{
+    struct lock *lock = &keys->locks[index];
+    struct listener_keys former = {lock->tls, lock->rules, lock->config};
+    struct node *node = keys->node;
+    uint64_t files = look_at_all(keys);
+    *lock = (struct lock){.keys = keys, .rules = other->rules, .tls = other->tls, .config = other->config};
+    snprintf(lock->listener, sizeof lock->listener, "%s", listener);
+    *other = former;
+    if (lock->tls)
+        tls_set_context(lock->tls, lock);
+    if (!node->auth.keys) {
+        keys_serve(keys, node);
+    } else if (lock->tls) {
+        warn(lock, tls_warnings(lock->tls));
+        warn(lock, principal_rules_warning(lock->rules));
+    }
+    keys->read += look_at_all(keys) - files; /* A change to another listener's files stays pending. */
+    tell_node(keys);
+}
+
+void keys_discard(struct listener_keys *unused)
+{
+    tls_free(unused->tls);
+    if (unused->rules)
+        principal_rules_free(unused->rules);
+    if (unused->config)
+        config_free(unused->config);
+    mem_free(unused->config);
+    *unused = (struct listener_keys){0};
 }
 
 void keys_settle(struct keys *keys)

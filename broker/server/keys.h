@@ -24,6 +24,22 @@ NODISCARD enum err keys_open(struct shell *shell, const struct config *config, s
 struct tls *keys_of_listener(const struct keys *keys,
                              int number); /* In the node's list. NULL: without TLS. */
 struct tls *keys_of_console(const struct keys *keys);
+/* The TLS of a listener that is opened while the node runs. All zero: it has none. */
+struct listener_keys {
+    struct tls *tls;
+    struct principal_rules *rules;
+    struct config *config; /* In the place of the static one when the keystores are reloaded. */
+};
+
+/* `own`: the broker's dynamic configs, for the keystores. `prepared` is to be discarded after an error too.
+ */
+NODISCARD enum err keys_prepare(struct keys *keys, const struct listener *listener,
+                                const struct config *config, const struct map *own,
+                                struct listener_keys *prepared, struct buf *why);
+/* The listener at `index` gets `other`, which gets what that listener had. */
+void keys_exchange(struct keys *keys, int index, const char *listener, struct listener_keys *other);
+void keys_discard(struct listener_keys *unused); /* When no connection uses them. */
+
 /* From now on they are kept up to date, and the node knows how long they hold. */
 void keys_serve(struct keys *keys, struct node *node);
 void keys_settle(struct keys *keys); /* At the end of each turn: have settings changed? */

@@ -7,6 +7,7 @@
 #include "broker/server/config_report.h"
 #include "broker/server/hosts.h"
 #include "broker/server/keys.h"
+#include "broker/server/live_listeners.h"
 #include "broker/server/log4j.h"
 #include "broker/server/settings.h"
 #include "broker/shell/file_cache.h"
@@ -44,6 +45,7 @@ struct process {
     struct node *node;
     struct keys *keys;
     struct hosts *hosts;
+    struct live_listeners *live;
     struct door doors[LISTENERS_MAX], admin_doors[ADMIN_LISTENERS_MAX];
     struct event term, interrupt, hangup;
     bool open;      /* Clients may come in. */
@@ -223,11 +225,33 @@ static bool open_doors(struct process *process, bool controllers)
         const struct listener *listener = &listeners->list[i];
         process->doors[i].number = i;
         process->doors[i].tls = keys_of_listener(process->keys, i);
-        if (listener->controller == controllers &&
+        if (listener->controller == controllers && !listener->removed &&
             !open_door(&process->doors[i], listener->host, listener->port))
             return false;
     }
     return true;
+}
+
+static int get_socket(void *owner, int index)
+{
+    return ((struct process *)owner)->doors[index].fd;
+}
+
+/* `fd` is listening already. Before the node serves clients, open_doors() adds it to the loop. */
+static void set_socket(void *owner, int index, int fd)
+{
+    struct process *process = owner;
+    struct door *door = &process->doors[index];
+    if (event_initialized(&door->event))
+        event_del(&door->event);
+    if (door->process && door->fd >= 0)
+        close(door->fd);
+    *door = (struct door){.process = process, .number = index, .fd = fd};
+    if (fd < 0 || !process->open)
+        return;
+    door->tls = keys_of_listener(process->keys, index);
+    event_assign(&door->event, process->shell.base, fd, EV_READ | EV_PERSIST, on_door, door);
+    event_add(&door->event, NULL);
 }
 
 /* These answer from the beginning: whoever waits for the node wants to know what it waits for. */
@@ -292,9 +316,11 @@ static void run(struct process *process)
     while (!node->runtime.failed && (end_ms == INT64_MAX || env_now(&process->shell.env) < end_ms)) {
         node_settle(node);
         keys_settle(process->keys);
+        if (live_listeners_settle(process->live))
+            node_settle(node);
         hosts_settle(process->hosts);
         look_after_doors(process);
-        if (!process->open && node_serves_clients(node)) {
+        if (!process->open && node_serves_clients(node) && live_listeners_are_ready(process->live)) {
             process->open = true;
             if (!open_doors(process, false)) {
                 process->status = 1;
@@ -384,6 +410,8 @@ int cli_server(int argc, char **argv)
     process.shell.logger = &process.node->runtime.logger;
     process.hosts = hosts_new(&process.shell, &process.node->server.admission);
     keys_serve(process.keys, process.node);
+    process.live = live_listeners_new(&process.shell, process.node, process.keys,
+                                      (struct listener_sockets){&process, get_socket, set_socket});
     settings_log_warnings(&process.node->runtime.logger);
     config_report_log(&config, &process.node->runtime.logger);
     if (!place_doors(&process) || !open_doors(&process, true) ||

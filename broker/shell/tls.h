@@ -48,7 +48,8 @@ NODISCARD enum err tls_check_client_auth(const char *value, struct buf *why);
 /* Versions and cipher suites that the configs list and that stay disabled. Empty: none. */
 struct str tls_warnings(const struct tls *tls);
 
-void tls_free(struct tls *tls);              /* When its sockets are closed. NULL is fine. */
+void tls_free(struct tls *tls);                       /* When its sockets are closed. NULL is fine. */
+void tls_set_context(struct tls *tls, void *context); /* The owner's. Before it has a socket. */
 void tls_skip_verification(struct tls *tls); /* A client accepts any certificate. Before it connects. */
 
 /*

@@ -144,6 +144,11 @@ void tls_free(struct tls *tls)
     mem_free(tls);
 }
 
+void tls_set_context(struct tls *tls, void *context)
+{
+    tls->owner.context = context;
+}
+
 void tls_skip_verification(struct tls *tls)
 {
     verify(tls->side == TLS_CLIENT);

@@ -71,8 +71,9 @@ def test_stored_configs_without_effect_are_logged_at_once_and_at_each_start(clus
         "ssl.endpoint.identification.algorithm": "https", "sasl.enabled.mechanisms": "PLAIN", "plain.sasl.jaas.config": secret}.items()}
     static.update({"sasl.mechanism.inter.broker.protocol": "NONSENSE", "config.providers": "missing", "num.recovery.threads.per.data.dir": 2})
     unknown = {"example.plugin.token": secret, "config.providers.file.param.allowed.paths": "/"}
-    cluster.cairn("kafka-configs", "--alter", "--broker", 1, "--add-config",
-                  ",".join("%s=%s" % item for item in {**static, **unknown, "log.retention.ms": 77777}.items()))
+    for prefixed in True, False:  # Kafka rejects an existing listener's configs beside a general SASL config.
+        cluster.cairn("kafka-configs", "--alter", "--broker", 1, "--add-config", ",".join(
+            "%s=%s" % item for item in {**static, **unknown, "log.retention.ms": 77777}.items() if item[0].startswith("listener.") == prefixed))
 
     def warned(words):
         return sorted(re.findall(r'level=warn.*%s.*" setting=(\S+) of="1"' % words, node.log(), re.I))
@@ -86,6 +87,8 @@ def test_stored_configs_without_effect_are_logged_at_once_and_at_each_start(clus
         assert secret not in said + node.log()
         cluster.start()
     done = cluster.run("config", "set", "ssl.client.auth=required", "--broker", 1)
+    assert done.returncode == 0 and "when the broker restarts" in done.stderr
+    done = cluster.run("config", "set", "sasl.mechanism.inter.broker.protocol=PLAIN", "--broker", 1)
     assert done.returncode == 0 and "set it in server.properties" in done.stderr
 
 

@@ -221,7 +221,7 @@ static void describe_broker(struct describing *d, const struct describe_configs_
     char *value;
     for (size_t i = 0; i < countof(places); i++)
         for (size_t at = 0; places[i] && map_next_key(places[i], &at, &name, &value);)
-            if (is_wanted(d, name) && !is_there(result, name))
+            if (is_wanted(d, name) && !dynamic_is_mark(name) && !is_there(result, name))
                 describe_broker_option(d, name, all, result);
 }
 

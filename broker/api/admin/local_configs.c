@@ -7,6 +7,7 @@
  */
 #include "broker/api/admin/admin_api.h"
 #include "broker/api/admin/audit_changes.h"
+#include "broker/api/admin/listener_configs.h"
 #include "broker/api/common/access.h"
 #include "broker/cluster/dirs.h"
 #include "broker/cluster/security.h"
@@ -15,7 +16,6 @@
 #include "common/providers.h"
 
 #include <stdio.h>
-#include <strings.h>
 
 #define ROOT "root" /* The log as a whole. */
 
@@ -209,52 +209,6 @@ static int16_t check_references(const struct admin_api *api, const resource *ask
     return KE_NONE;
 }
 
-/* ---- listeners: they are opened at the start alone ---- */
-
-/* Would each listener of this node keep its security protocol under this listener.security.protocol.map? */
-static bool keeps_protocols(const struct admin_api *api, const char *map, struct arena *arena)
-{
-    static const char *const protocols[] = {[SECURITY_PLAINTEXT] = "PLAINTEXT",
-                                            [SECURITY_SSL] = "SSL",
-                                            [SECURITY_SASL_PLAINTEXT] = "SASL_PLAINTEXT",
-                                            [SECURITY_SASL_SSL] = "SASL_SSL"};
-    for (int i = 0; i < api->view->listeners.count; i++) {
-        const struct listener *listener = &api->view->listeners.list[i];
-        const char *entry = arena_printf(arena, "%s:%s", listener->name, protocols[listener->security]).data,
-                   *at = map;
-        bool found = false;
-        for (struct str item; !found && list_next(&at, &item);)
-            found = str_is_any_case(item, entry);
-        if (!found)
-            return false;
-    }
-    return true;
-}
-
-/* Kafka opens and closes ports at once. A success must not suggest that this broker has. */
-static int16_t check_listeners(const struct admin_api *api, const resource *asked, struct arena *arena,
-                               struct str *why)
-{
-    for (int32_t i = 0; i < asked->configs.count; i++) {
-        const change *config = &asked->configs.items[i];
-        if (config->config_operation == OP_DELETE)
-            continue;
-        bool changes = str_is(config->name, "listeners")
-                           ? config->config_operation != OP_SET ||
-                                 !str_is(config->value, config_text(api->runtime->config, "listeners"))
-                           : str_is(config->name, "listener.security.protocol.map") &&
-                                 !keeps_protocols(api, arena_str(arena, config->value).data, arena);
-        if (changes) {
-            *why = arena_printf(arena,
-                                "%.*s: Cairn cannot add, remove or change a listener dynamically. Change "
-                                "server.properties and restart the broker.",
-                                STR_ARG(config->name));
-            return KE_INVALID_REQUEST;
-        }
-    }
-    return KE_NONE;
-}
-
 /* What nobody else can judge. */
 static int16_t check_own(const struct request *request, const resource *asked, struct arena *arena,
                          struct str *why)
@@ -267,8 +221,6 @@ static int16_t check_own(const struct request *request, const resource *asked, s
     int16_t error = check_references(api, asked, arena, why);
     if (!error)
         error = check_dirs(api, asked, arena, why);
-    if (!error)
-        error = check_listeners(api, asked, arena, why);
     return error ? error : check_keys(request, asked, arena, why);
 }
 
@@ -293,7 +245,7 @@ bool local_configs_alone(const struct request *request)
 }
 
 /* true: `result` is final, and the resource does not go to the controller. */
-static bool take(struct request *request, const resource *asked, bool validate_only, outcome *result)
+static bool take(struct request *request, resource *asked, bool validate_only, outcome *result)
 {
     struct arena *arena = &request->arena;
     int8_t type = asked->resource_type;
@@ -312,6 +264,8 @@ static bool take(struct request *request, const resource *asked, bool validate_o
     }
     if (type == RESOURCE_BROKER) {
         result->error_code = check_own(request, asked, arena, &result->error_message);
+        if (!result->error_code)
+            result->error_code = listener_configs_check(request, asked, &result->error_message);
     } else if (type != RESOURCE_TOPIC && type != RESOURCE_GROUP && type != RESOURCE_CLIENT_METRICS) {
         result->error_code = KE_INVALID_REQUEST;
         result->error_message = arena_printf(arena, "Unknown resource type %d", type);
@@ -336,8 +290,10 @@ bool local_configs_take(struct request *request)
                               &taken->response.responses.items[i]);
         if (taken->here[i])
             continue;
-        if (legacy)
+        if (legacy) {
             legacy->resources.items[left] = legacy->resources.items[i];
+            listener_configs_to_legacy(&asked->resources.items[i], arena, &legacy->resources.items[left]);
+        }
         asked->resources.items[left++] = asked->resources.items[i];
     }
     request->context = taken;

@@ -2,6 +2,7 @@
 #include "broker/cli/migrate/export_snapshot.h"
 
 #include "broker/cli/migrate/export_configs.h"
+#include "broker/cluster/listener_plan.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/kraft_records.h"
 #include "broker/metadata/mirrors.h"
@@ -283,6 +284,8 @@ static void put_config(struct writer *writer, const struct meta_record *from, co
     const char *fault = export_config_fault(from->config.type, key_text, &value);
     const char *whose =
         name.size > 0 ? arena_printf(&writer->arena, "%s %.*s", kind, STR_ARG(name)).data : "all brokers";
+    if (from->config.type == RESOURCE_BROKER && dynamic_is_mark(key))
+        return;
     if (from->config.type == RESOURCE_BROKER && str_is(key, "cordoned.log.dirs") && !str_is(value, "*"))
         fault = "it names Cairn's directories";
     if (from->config.type == RESOURCE_TOPIC && str_is(key, "remote.storage.enable") &&
@@ -296,7 +299,10 @@ static void put_config(struct writer *writer, const struct meta_record *from, co
         findings_differ(writer->findings, "config %s of %s is left out: %s", key_text, whose, fault);
         return;
     }
-    if (from->config.type == RESOURCE_BROKER && dynamic_config_of(key).effect == DYNAMIC_STATIC_ONLY)
+    const struct config_set *set = image_config_set(writer->image, from->config.type, name);
+    if (from->config.type == RESOURCE_BROKER && dynamic_config_of(key).effect == DYNAMIC_STATIC_ONLY &&
+        !(set &&
+          (listener_marked_value(&set->values, key_text) || listener_key_is_of_added(&set->values, key))))
         findings_differ(writer->findings, "config %s of %s takes effect in Kafka; Cairn only stored it",
                         key_text, whose);
     put(writer, TYPE_CONFIG, 0, &kafka_config_record_message,

@@ -7,6 +7,7 @@
 #include "broker/cli/migrate/import_metadata.h"
 #include "broker/cli/migrate/restore.h"
 #include "broker/controller/roster.h"
+#include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/settings.h"
 #include "common/siphash.h"
@@ -209,6 +210,19 @@ static void drop_node_record(void *context, const struct meta_record *record)
     image_apply(draft->image, &removal);
 }
 
+/* The restored brokers have other addresses and files, so they start with the listeners of their own files.
+ */
+static void drop_listener_marks(struct restore_draft *draft)
+{
+    const struct config_set *set;
+    for (size_t at = 0; map_next(&draft->source->metadata->image->configs, &at, &set);)
+        for (const char *const *key = dynamic_marked_keys; set->type == RESOURCE_BROKER && *key; key++) {
+            char mark[OPTION_NAME_MAX];
+            snprintf(mark, sizeof mark, DYNAMIC_MARK_PREFIX "%s", *key);
+            restore_image_set(draft->image, RESOURCE_BROKER, set->name, mark, NULL);
+        }
+}
+
 static void set_generations(struct restore_draft *draft)
 {
     struct tier_generations old = image_tier_generations(draft->image);
@@ -230,6 +244,7 @@ static void set_generations(struct restore_draft *draft)
     for (size_t at = 0; map_next(&draft->source->metadata->image->configs, &at, &set);)
         if (set->type == RESOURCE_BROKER)
             restore_image_set(draft->image, RESOURCE_BROKER, set->name, key, NULL);
+    drop_listener_marks(draft);
 }
 
 bool restore_image_make(struct restore *restore, struct restore_draft *draft)

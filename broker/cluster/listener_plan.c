@@ -1,0 +1,217 @@
+/* listener_plan.c - see listener_plan.h. */
+#include "broker/cluster/listener_plan.h"
+
+#include "broker/metadata/dynamic_configs.h"
+#include "broker/sasl/oauth.h"
+#include "common/crc32c.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#define PROTOCOL_MAP "listener.security.protocol.map"
+
+/* ---- marks ---- */
+
+void listener_mark_put(struct buf *mark, const char *value)
+{
+    buf_printf(mark, "%08x", (unsigned)crc32c(0, value, strlen(value)));
+}
+
+static const char *mark_of(const struct map *own, const char *key)
+{
+    char name[OPTION_NAME_MAX];
+    snprintf(name, sizeof name, DYNAMIC_MARK_PREFIX "%s", key);
+    return own ? map_get_str(own, str_of(name)) : NULL;
+}
+
+const char *listener_marked_value(const struct map *own, const char *key)
+{
+    const char *mark = mark_of(own, key), *value = mark ? map_get_str(own, str_of(key)) : NULL;
+    struct buf expected = {0};
+    if (!value)
+        return NULL;
+    listener_mark_put(&expected, value);
+    bool matches = strncmp(mark, (const char *)expected.data, expected.size) == 0;
+    buf_free(&expected);
+    return matches ? value : NULL;
+}
+
+static const char *added_listeners(const struct map *own)
+{
+    const char *mark = mark_of(own, "listeners");
+    return mark ? strchr(mark, ',') : NULL;
+}
+
+bool listener_key_is_of(const char *listener, struct str key)
+{
+    char prefix[OPTION_NAME_MAX];
+    listener_option_name(listener, "", prefix);
+    size_t size = strlen(prefix);
+    return key.size > (int32_t)size && strncasecmp(key.data, prefix, size) == 0;
+}
+
+bool listener_key_is_of_added(const struct map *own, struct str key)
+{
+    struct str item;
+    for (const char *at = added_listeners(own); list_next(&at, &item);) {
+        char name[OPTION_NAME_MAX];
+        snprintf(name, sizeof name, "%.*s", STR_ARG(item));
+        if (listener_key_is_of(name, key))
+            return true;
+    }
+    return false;
+}
+
+/* ---- configs ---- */
+
+static enum err put_general(const struct cluster_view *view, const struct map *own, struct config *config,
+                            struct buf *why)
+{
+    struct str name;
+    const char *value;
+    enum err err = OK;
+    for (size_t at = 0; !err && map_next_key(&view->runtime->config->values, &at, &name, &value);)
+        err = config_set(config, name, str_of(value), why);
+    for (const char *const *key = dynamic_marked_keys; !err && *key; key++) {
+        value = listener_marked_value(own, *key);
+        if (value)
+            err = config_set(config, str_of(*key), str_of(value), why);
+    }
+    return err;
+}
+
+enum err listener_config(const struct cluster_view *view, const struct map *own,
+                         const struct listener *listener, struct config *config, struct buf *why)
+{
+    struct str name;
+    const char *value;
+    enum err err = put_general(view, own, config, why);
+    for (size_t at = 0; !err && own && listener->added && map_next_key(own, &at, &name, &value);) {
+        if (!listener_key_is_of(listener->name, name) || option_is_key(name))
+            continue;
+        if (oauth_config_is_local(name, str_of(value))) { /* An older version may have stored it. */
+            buf_printf(why, "%.*s: " OAUTH_LOCAL_ONLY, STR_ARG(name));
+            return ERR_INVALID;
+        }
+        err = config_set(config, name, str_of(value), why);
+    }
+    return err;
+}
+
+bool listener_has_dynamic_configs(const struct map *own, const struct listener *listener)
+{
+    for (const char *const *key = dynamic_marked_keys; *key; key++)
+        if (!dynamic_defines_listeners(str_of(*key)) && listener_marked_value(own, *key))
+            return true;
+    return listener->added;
+}
+
+/* ---- the plan ---- */
+
+int listeners_find(const struct listeners *listeners, const char *name)
+{
+    for (int i = 0; i < listeners->count; i++)
+        if (!listeners->list[i].removed && strcmp(listeners->list[i].name, name) == 0)
+            return i;
+    return -1;
+}
+
+/* In a list of NAME, NAME://HOST:PORT or NAME:PROTOCOL. */
+static bool has_name(const char *list, const char *name)
+{
+    size_t size = strlen(name);
+    for (struct str item; list_next(&list, &item);)
+        if ((size_t)item.size >= size && strncasecmp(item.data, name, size) == 0 &&
+            ((size_t)item.size == size || item.data[size] == ':' || item.data[size] == ' '))
+            return true;
+    return false;
+}
+
+static enum err check_removals(const struct cluster_view *view, const struct config *config, bool starting,
+                               struct buf *why)
+{
+    const char *advertised = config_given(config, "advertised.listeners");
+    for (int i = 0; i < view->listeners.count; i++) {
+        const struct listener *old = &view->listeners.list[i];
+        if (old->removed || has_name(config_text(config, "listeners"), old->name))
+            continue;
+        const char *reason =
+            old->controller                     ? "it is in controller.listener.names"
+            : i == view->listeners.inter_broker ? "it is the inter-broker listener"
+            : has_name(advertised, old->name)
+                ? "it is in advertised.listeners; remove it there in server.properties and restart first"
+            : !advertised && !starting
+                ? "every listener counts as advertised while advertised.listeners is not set; set that in "
+                  "server.properties without this listener and restart first"
+                : NULL;
+        if (reason) {
+            buf_printf(why, "listeners: listener %s cannot be removed, because %s", old->name, reason);
+            return ERR_INVALID;
+        }
+    }
+    return OK;
+}
+
+static enum err check_listener(const struct cluster_view *view, const struct listener *listener,
+                               const struct listener *in_file, bool starting, struct buf *why)
+{
+    int index = listeners_find(&view->listeners, listener->name);
+    const struct listener *old = !listener->added          ? in_file
+                                 : index >= 0 && !starting ? &view->listeners.list[index]
+                                                           : NULL;
+    if (listener->controller && !in_file) {
+        buf_printf(why, "listeners: %s is a controller listener, which only server.properties can add",
+                   listener->name);
+        return ERR_INVALID;
+    }
+    if (old && old->security != listener->security) {
+        buf_printf(why,
+                   PROTOCOL_MAP ": Security protocol cannot be updated for existing listener %s; add a "
+                                "listener of another name, or change server.properties and delete this "
+                                "dynamic config",
+                   listener->name);
+        return ERR_INVALID;
+    }
+    return OK;
+}
+
+static enum err check_listeners(const struct cluster_view *view, const struct map *own,
+                                const struct config *config, bool starting, struct listeners *wanted,
+                                struct buf *why)
+{
+    const char *added = listener_marked_value(own, "listeners") ? added_listeners(own) : NULL;
+    const char *map = config_given(config, PROTOCOL_MAP);
+    struct listeners file;
+    enum err err = listeners_parse(view->runtime->config, view->runtime->roles, &file, why);
+    for (int i = 0; !err && i < wanted->count; i++) {
+        struct listener *listener = &wanted->list[i];
+        int index = listeners_find(&file, listener->name);
+        listener->added = index < 0 || (has_name(added, listener->name) && !listener->controller &&
+                                        index != file.inter_broker);
+        /* A file may leave out a listener that is named after its protocol. Kafka does not allow that. */
+        if (map && !has_name(map, listener->name) &&
+            (listener->added || listener_marked_value(own, PROTOCOL_MAP))) {
+            buf_printf(why, PROTOCOL_MAP ": no security protocol for listener %s; add %s:PROTOCOL",
+                       listener->name, listener->name);
+            return ERR_INVALID;
+        }
+        err = check_listener(view, listener, index < 0 ? NULL : &file.list[index], starting, why);
+    }
+    return err;
+}
+
+enum err listener_plan(const struct cluster_view *view, const struct map *own, bool starting,
+                       struct listeners *wanted, struct buf *why)
+{
+    struct config config = {0};
+    verify(view->runtime->roles.broker);
+    enum err err = put_general(view, own, &config, why);
+    if (!err)
+        err = check_removals(view, &config, starting, why);
+    if (!err)
+        err = listeners_parse(&config, view->runtime->roles, wanted, why);
+    if (!err)
+        err = check_listeners(view, own, &config, starting, wanted, why);
+    config_free(&config);
+    return err;
+}
