@@ -102,6 +102,9 @@ const struct option inert_options[] = {
     /* Who relies on these must not find the doors open. */
     {.name = "transaction.two.phase.commit.enable", .type = OPTION_BOOLEAN, .scope = OPTION_INERT, .value = "false", .doc = "Two-phase commit (KIP-939) is not supported.",
      .refused = "two-phase commit is not supported, so transactions would still time out; remove this config to run without it"},
+    {.name = "group.share.dlq.manager.class.name", .type = OPTION_STRING, .scope = OPTION_INERT,
+     .value = "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager", .doc = "Dead-letter records are always written to the group's dead-letter topic.",
+     .refused = "Cairn cannot load Java classes, so dead-letter records would not reach this one; remove this config to use the default"},
     {.name = "group.share.persister.class.name", .type = OPTION_STRING, .scope = OPTION_INERT,
      .value = "org.apache.kafka.server.share.persister.DefaultStatePersister", .doc = "Share group state is always stored in __share_group_state.",
      .refused = "Cairn cannot load Java classes, so share groups would not find the state stored by this persister; remove this config to use the default"},

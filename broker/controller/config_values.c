@@ -85,6 +85,10 @@ static int16_t check_group_config(const struct config *config, struct str key, s
         buf_printf(why, "Unknown group config name: %.*s", STR_ARG(key));
     if (!option || !option_check(&option->option, value, why))
         return KE_INVALID_CONFIG;
+    if (str_is(key, "errors.deadletterqueue.topic.name") && value.size >= 2 && !memcmp(value.data, "__", 2)) {
+        buf_printf(why, "errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'");
+        return KE_INVALID_CONFIG;
+    }
     char text[64];
     snprintf(text, sizeof text, "%.*s", STR_ARG(value));
     int64_t number = strtoll(text, NULL, 10);

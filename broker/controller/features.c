@@ -17,7 +17,7 @@ const struct feature_range features[] = {
     {"eligible.leader.replicas.version", 0, 1, 1},
     {"group.version", 0, 1, 1},
     {"transaction.version", 0, 2, 2},
-    {"share.version", 0, 1, 1},
+    {"share.version", 0, 2, 1}, /* 2: dead-letter topics, of Kafka 4.4. */
     {"streams.version", 0, 1, 1},
     {CAIRN_FEATURE, 0, CAIRN_TIERS, 0}, /* Raised by the first use of what needs it. */
 };

@@ -79,6 +79,7 @@ struct coordinators {
     int64_t told_bytes;                /* In memory, of members of groups: see group/room.h, */
     int64_t complain_ms;               /* which says until then no more that there is none. */
     int64_t lasting_bytes[LASTING_KINDS];
+    struct map dlq_counts; /* For metrics; see share/dlq.h. */
     /* Asks another broker, or this one. */
     void (*ask_broker)(void *node, int32_t id, const struct call *call, const void *request);
     const struct coordinator_kind *kinds[COORDINATOR_TYPES]; /* NULL: not built. */

@@ -98,9 +98,10 @@ void metrics_of_groups(const struct survey *survey, bool by_partition, struct bu
 /* What clients have sent of themselves; see telemetry/telemetry.h. */
 void metrics_of_clients(struct admin *admin, struct buf *out);
 
-/* ---- metrics_quorum.c, metrics_dirs.c, metrics_mirrors.c, metrics_tiers.c ---- */
+/* ---- metrics_quorum.c, metrics_dirs.c, metrics_mirrors.c, metrics_tiers.c, metrics_dlq.c ---- */
 void metrics_of_mirrors(const struct admin *admin, struct buf *out);
 void metrics_of_tiers(const struct admin *admin, struct buf *out);
+void metrics_of_dlq(const struct admin *admin, struct buf *out);
 void metrics_of_quorum(const struct admin *admin, struct buf *out);
 void metrics_of_dirs(const struct admin *admin, struct buf *out);
 

@@ -48,6 +48,7 @@ static void let_go(struct share_leader *leader)
     leader->post = NULL;
     letter_drop(leader->letter);
     leader->letter = NULL;
+    dlq_stop(leader);
 }
 
 static void free_leader(struct share_leader *leader)
@@ -99,6 +100,8 @@ static void on_told(void *context, int16_t error, const void *result)
         leader->post = NULL;
     if (leader && error)
         fail(leader, error);
+    else if (leader)
+        share_stored(&leader->share);
     if (leader && leader->phase == LEADER_BEGINNING) {
         leader->phase = LEADER_ACTIVE;
         wake(leader);
@@ -152,12 +155,14 @@ void share_leader_changed(struct share_leader *leader)
         return;
     if (leader->share.untold && !leader->post)
         tell(leader);
+    dlq_resume(leader);
     int64_t next = share_next(&leader->share);
     if (next >= 0 && next != leader->seen_next)
         wake(leader);
     leader->seen_next = next;
     int64_t expiry = share_next_expiry(&leader->share);
-    bool idle = !leader->post && list_empty(&leader->watches) && expiry == INT64_MAX;
+    bool idle = !leader->post && list_empty(&leader->watches) && expiry == INT64_MAX &&
+                !share_is_archiving(&leader->share);
     if (idle)
         expiry = now_ms(leader);
     if (expiry == INT64_MAX)
@@ -177,6 +182,7 @@ bool share_leader_wait(struct share_leader *leader, struct share_wait *wait)
 /* ---- loading ---- */
 
 static void resolve(struct share_leader *leader);
+static void set_limits(struct share_leader *leader);
 
 static void on_timer(struct timer *timer)
 {
@@ -186,9 +192,10 @@ static void on_timer(struct timer *timer)
         return;
     }
     if (leader->phase == LEADER_ACTIVE) {
+        set_limits(leader);
         share_expire(&leader->share, now_ms(leader));
         if (leader->share.untold || leader->post || !list_empty(&leader->watches) ||
-            share_next_expiry(&leader->share) != INT64_MAX) {
+            share_next_expiry(&leader->share) != INT64_MAX || share_is_archiving(&leader->share)) {
             share_leader_changed(leader);
             return;
         }
@@ -319,7 +326,8 @@ static void set_limits(struct share_leader *leader)
     leader->share.limits = (struct share_limits){
         .in_flight = (int32_t)group_setting_int(settings, group, "share.partition.max.record.locks"),
         .deliveries = (int32_t)group_setting_int(settings, group, "share.delivery.count.limit"),
-        .lock_ms = group_setting_int(settings, group, "share.record.lock.duration.ms")};
+        .lock_ms = group_setting_int(settings, group, "share.record.lock.duration.ms"),
+        .dlq = dlq_is_enabled(settings, group)};
 }
 
 struct share_leader *share_leader_find(struct share_leaders *leaders, struct share_id id)
@@ -339,6 +347,16 @@ struct share_leader *share_leader_find(struct share_leaders *leaders, struct sha
     return leader;
 }
 
+/*
+ * It has no members, and only retries a write to the dead-letter topic. The group's offsets may have been
+ * reset meanwhile, so the next member must get the state from the coordinator.
+ */
+static bool may_be_stale(const struct share_leader *leader)
+{
+    return leader->dlq.failures > 0 && !leader->post && list_empty(&leader->watches) &&
+           share_next_expiry(&leader->share) == INT64_MAX;
+}
+
 int16_t share_lead(struct share_leaders *leaders, struct share_id id, struct share_leader **found)
 {
     struct partition *partition = replicas_find(leaders->coordinators->replicas, id.topic_id, id.partition);
@@ -348,7 +366,7 @@ int16_t share_lead(struct share_leaders *leaders, struct share_id id, struct sha
         return error;
     if (leader && leader->phase == LEADER_FAILED && leader->leader_epoch == partition->state.leader_epoch)
         return leader->error;
-    if (leader && leader->phase != LEADER_FAILED)
+    if (leader && leader->phase != LEADER_FAILED && !may_be_stale(leader))
         return KE_NONE;
     if (leader)
         free_leader(leader);
@@ -377,6 +395,7 @@ void share_leaders_init(struct share_leaders *leaders, struct coordinators *coor
 {
     leaders->coordinators = coordinators;
     list_init(&leaders->posts);
+    dlq_writer_init(leaders);
 }
 
 void share_leaders_free(struct share_leaders *leaders)
@@ -387,6 +406,7 @@ void share_leaders_free(struct share_leaders *leaders)
         free_leader(leader);
     }
     map_free(&leaders->by_key);
+    dlq_writer_free(leaders);
     while (!list_empty(&leaders->posts)) {
         struct share_post *post = (struct share_post *)(void *)leaders->posts.next;
         list_unlink(&post->link);

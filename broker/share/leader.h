@@ -12,11 +12,13 @@
  * Another leader, another state, a coordinator that does not want to hear of it any more: then all of this is
  * thrown away, whoever waits is told so, and the next one who asks begins anew from the ledger.
  *
- * It goes by itself when nobody reads, holds or waits for anything. OWNER: the node.
+ * It goes by itself when nobody reads, holds or waits for anything, and no record is ARCHIVING.
+ * OWNER: the node.
  */
 #ifndef BROKER_SHARE_LEADER_H
 #define BROKER_SHARE_LEADER_H
 
+#include "broker/share/dlq.h"
 #include "broker/share/letter.h"
 #include "broker/share/share.h"
 
@@ -24,6 +26,7 @@ struct share_leaders {
     struct coordinators *coordinators;
     struct map by_key;
     struct list posts;
+    struct dlq_writer dlq;
 };
 
 /* Wants to know when there may be something to hand out. `moved` only takes a note of it. */
@@ -61,6 +64,7 @@ struct share_leader {
     int64_t reset_wall_ms; /* From when by_duration counts back: each try looks for the same time. */
     int64_t seen_next;     /* Of the share, when watches were last woken. */
     struct timer timer;
+    struct dlq dlq;
 };
 
 /*

@@ -57,7 +57,7 @@ static size_t cut_out(struct share *share, int64_t first, int64_t last, size_t *
 static bool same_fate(const struct share_run *a, const struct share_run *b)
 {
     return a->batch.state == b->batch.state && a->batch.deliveries == b->batch.deliveries &&
-           a->untold == b->untold &&
+           a->untold == b->untold && a->stored == b->stored && a->rejected == b->rejected &&
            (a->batch.state != SHARE_ACQUIRED ||
             (a->until_ms == b->until_ms && !strcmp(a->member, b->member)));
 }
@@ -91,6 +91,8 @@ void share_check(const struct share *share)
         verify(run->batch.first == next && run->batch.last >= next);
         verify((run->batch.state == SHARE_ACQUIRED) == (run->member[0] != '\0'));
         verify(implies(run->untold, share->untold));
+        verify(implies(run->stored || run->rejected, run->batch.state == SHARE_ARCHIVING));
+        verify(implies(run->stored, !run->untold));
         next = run->batch.last + 1;
     }
     verify(next == share->end);
@@ -111,12 +113,22 @@ static void set(struct share *share, struct share_run *run, enum share_state sta
     run->batch.state = (int8_t)state;
     run->untold = share->untold = true;
     run->member[0] = '\0';
+    run->stored = run->rejected = false;
+}
+
+static void stop_delivering(struct share *share, struct share_run *run, bool rejected)
+{
+    set(share, run, share->limits.dlq ? SHARE_ARCHIVING : SHARE_ARCHIVED);
+    run->rejected = rejected && share->limits.dlq;
 }
 
 /* For somebody else, unless it had its chances. */
 static void put_back(struct share *share, struct share_run *run)
 {
-    set(share, run, run->batch.deliveries < share->limits.deliveries ? SHARE_AVAILABLE : SHARE_ARCHIVED);
+    if (run->batch.deliveries < share->limits.deliveries)
+        set(share, run, SHARE_AVAILABLE);
+    else
+        stop_delivering(share, run, false);
 }
 
 /* ---- life ---- */
@@ -129,8 +141,7 @@ bool share_load(struct share *share, int64_t start, const struct share_batch *ba
     share->start = share->end = start;
     for (size_t i = 0; i < count; i++) {
         struct share_batch batch = batches[i];
-        bool known = batch.state == SHARE_AVAILABLE || batch.state == SHARE_ACQUIRED ||
-                     batch.state == SHARE_ACKNOWLEDGED || batch.state == SHARE_ARCHIVED;
+        bool known = batch.state >= SHARE_AVAILABLE && batch.state <= SHARE_ARCHIVED;
         if (!known || batch.first < share->end || batch.last < batch.first || batch.last == INT64_MAX ||
             batch.deliveries < 0)
             return false;
@@ -138,8 +149,11 @@ bool share_load(struct share *share, int64_t start, const struct share_batch *ba
         if (batch.state == SHARE_ACQUIRED)
             batch.state = SHARE_AVAILABLE;
         add(share, batch.last, batch);
+        /* The cause is not stored; Kafka infers it in the same way. */
+        vec_last(&share->runs).rejected =
+            batch.state == SHARE_ARCHIVING && batch.deliveries < share->limits.deliveries;
     }
-    settle(share);
+    share_stored(share);
     return true;
 }
 
@@ -150,6 +164,9 @@ void share_free(struct share *share)
 
 void share_trim(struct share *share, int64_t log_start)
 {
+    for (size_t i = 0; i < share->runs.count && share->runs.items[i].batch.first < log_start; i++)
+        if (share->runs.items[i].batch.state == SHARE_ARCHIVING)
+            log_start = share->runs.items[i].batch.first;
     if (log_start <= share->start)
         return;
     size_t gone = cut(share, log_start);
@@ -330,8 +347,8 @@ static void end_delivery(struct share *share, int64_t first, int64_t last, enum 
         case ACK_ACCEPT: set(share, run, SHARE_ACKNOWLEDGED); break;
         case ACK_RELEASE: put_back(share, run); break;
         case ACK_RENEW: run->until_ms = now_ms + share->limits.lock_ms; break;
-        case ACK_GAP:
-        case ACK_REJECT: set(share, run, SHARE_ARCHIVED); break;
+        case ACK_GAP: set(share, run, SHARE_ARCHIVED); break;
+        case ACK_REJECT: stop_delivering(share, run, true); break;
         }
     }
 }
@@ -385,6 +402,49 @@ int64_t share_next_expiry(const struct share *share)
             next = run->until_ms;
     }
     return next;
+}
+
+/* ---- for the dead-letter topic ---- */
+
+bool share_is_archiving(const struct share *share)
+{
+    for (size_t i = 0; i < share->runs.count; i++)
+        if (share->runs.items[i].batch.state == SHARE_ARCHIVING)
+            return true;
+    return false;
+}
+
+void share_stored(struct share *share)
+{
+    for (size_t i = 0; i < share->runs.count; i++) {
+        struct share_run *run = &share->runs.items[i];
+        run->stored = run->batch.state == SHARE_ARCHIVING && !run->untold;
+    }
+    settle(share);
+}
+
+size_t share_archiving(const struct share *share, struct share_run *runs, size_t max)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < share->runs.count && count < max; i++)
+        if (share->runs.items[i].stored)
+            runs[count++] = share->runs.items[i];
+    return count;
+}
+
+void share_archive(struct share *share, const struct share_run *runs, size_t count, int64_t last)
+{
+    for (size_t r = 0; r < count && runs[r].batch.first <= last; r++) {
+        const struct share_batch *batch = &runs[r].batch;
+        size_t end;
+        verify(batch->first >= share->start);
+        for (size_t i = cut_out(share, batch->first, batch->last < last ? batch->last : last, &end); i < end;
+             i++) {
+            verify(share->runs.items[i].stored);
+            set(share, &share->runs.items[i], SHARE_ARCHIVED);
+        }
+    }
+    settle(share);
 }
 
 /* ---- for the coordinator ---- */

@@ -7,6 +7,8 @@
  *         +--------------------------------+ +-------------------> ARCHIVED
  *           it releases, is silent, or leaves
  *
+ * In a group with a dead-letter topic, the way from ACQUIRED to ARCHIVED leads through ARCHIVING: see dlq.h.
+ *
  * RUNS. Records side by side with the same fate are one run. The runs cover [start, end) without a hole:
  * below `start` everything is done with, from `end` on nobody has looked yet. Each change cuts the runs at
  * its borders and then changes whole ones.
@@ -26,7 +28,13 @@
 #include <stdint.h>
 
 /* Kafka's numbers, as they stand in requests and in the log. */
-enum share_state { SHARE_AVAILABLE = 0, SHARE_ACQUIRED = 1, SHARE_ACKNOWLEDGED = 2, SHARE_ARCHIVED = 4 };
+enum share_state {
+    SHARE_AVAILABLE = 0,
+    SHARE_ACQUIRED = 1,
+    SHARE_ACKNOWLEDGED = 2,
+    SHARE_ARCHIVING = 3,
+    SHARE_ARCHIVED = 4
+};
 enum share_ack_type { ACK_GAP, ACK_ACCEPT, ACK_RELEASE, ACK_REJECT, ACK_RENEW };
 
 enum { SHARE_MEMBER_MAX = 36 };
@@ -42,6 +50,8 @@ typedef VEC(struct share_batch) share_batches;
 struct share_run {
     struct share_batch batch;          /* First. */
     bool untold;                       /* The coordinator knows something older. */
+    bool stored;                       /* Of an ARCHIVING one: the coordinator has committed that state. */
+    bool rejected;                     /* Of an ARCHIVING one; false: it reached the delivery count limit. */
     int64_t until_ms;                  /* Of an acquired one: when it is taken back... */
     char member[SHARE_MEMBER_MAX + 1]; /* ...from this member. */
 };
@@ -50,6 +60,7 @@ struct share_limits {
     int32_t in_flight;  /* Records between start and end; the last batch may go beyond it. */
     int32_t deliveries; /* Of one record. */
     int64_t lock_ms;
+    bool dlq; /* The group has a dead-letter topic. */
 };
 
 struct share {
@@ -98,8 +109,15 @@ int16_t share_acknowledge(struct share *share, const char *member, const struct 
                           int32_t count, int64_t now_ms);
 void share_release(struct share *share, const char *member); /* The member has gone. */
 void share_expire(struct share *share, int64_t now_ms);
-int64_t share_next_expiry(const struct share *share); /* INT64_MAX: nobody holds anything. */
-void share_trim(struct share *share, int64_t log_start);
+int64_t share_next_expiry(const struct share *share);    /* INT64_MAX: nobody holds anything. */
+void share_trim(struct share *share, int64_t log_start); /* Stops at the first ARCHIVING record. */
+
+bool share_is_archiving(const struct share *share); /* Is any record ARCHIVING? */
+void share_stored(struct share *share); /* The coordinator has committed all that share_tell() has yielded. */
+/* Copies the first `max` runs that are ARCHIVING and stored. Yields their number. */
+size_t share_archiving(const struct share *share, struct share_run *runs, size_t max);
+/* The records of such runs become ARCHIVED, up to the offset `last`. */
+void share_archive(struct share *share, const struct share_run *runs, size_t count, int64_t last);
 
 /* What the coordinator has to know: appends it to `batches`, which belong to the new start. */
 struct share_news {

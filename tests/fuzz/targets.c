@@ -46,6 +46,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"checkpoint", fuzz_checkpoint},   /* Checkpoints in the remote store. */
     {"kerberos_rules", fuzz_kerberos_rules},
     {"restore_tail", fuzz_restore_tail},
+    {"dlq", fuzz_dlq},     /* Batches that are copied to a dead-letter topic. */
     {"dump", fuzz_dump},   /* Any file of a partition, for kafka-dump-log. */
     {"store", fuzz_store}, /* URLs of stores, AWS's profiles, and S3's error responses. */
     {"json", fuzz_json},   /* Files for Kafka's commands. */

@@ -56,7 +56,7 @@ $(B)/echo: $(B)/tests/interop/echo.o $(B)/libcairn.a
 $(B)/tests/interop/echo.o: $(B)/gen/data_messages.inc
 
 .PHONY: interop interop-fetched interop-built
-interop-fetched: $(I)/jars/done $(I)/kafka37/done $(I)/kafka21/done $(I)/python/done $(I)/node/done $(I)/oauth/done $(I)/go/done
+interop-fetched: $(I)/jars/done $(I)/kafka44/done $(I)/kafka37/done $(I)/kafka21/done $(I)/python/done $(I)/node/done $(I)/oauth/done $(I)/go/done
 interop-built: $(B)/cairn $(B)/echo $(I)/classes/done $(I)/franz/done
 interop: ## Run official clients and Kafka's own tools against three brokers
 	@deploy/deps.sh interop

@@ -17,6 +17,7 @@ MIN_ISR = "Kafka writes each broker's min.insync.replicas into the cluster's met
 TELEMETRY = "Kafka offers client metrics (KIP-714) only with a plugin that takes them. Cairn needs none."
 VOTERS = ("Kafka starts a fixed list of voters at kraft.version 0, where the quorum knows no directory ids. "
           "Cairn starts it at 1 (KIP-853).")
+DLQ = "Cairn has the dead-letter topics for share groups that Kafka 4.4 brings (KIP-1191)."
 NO_HOST = "A rule for an empty host would never count, be it one that denies: it is refused, and so not listed."
 NOWHERE = "(User:u <0 letters> ALLOW READ TOPIC LITERAL abc)"
 
@@ -29,6 +30,8 @@ KNOWN = [
     Difference("features", "Feature: eligible.leader.replicas.version ",
                "Feature: cairn.version SupportedMinVersion: 0 SupportedMaxVersion: 2 FinalizedVersionLevel: 0 Epoch: #\n"
                "Feature: eligible.leader.replicas.version ", "Cairn has a feature of its own, for what Kafka lacks. The first mirror or tiered topic raises it.", 4),
+    Difference("features", "share.version SupportedMinVersion: 0 SupportedMaxVersion: 1", "share.version SupportedMinVersion: 0 SupportedMaxVersion: 2", DLQ, 4),
+    Difference("topic-configs", " file.delete.delay.ms=", " errors.deadletterqueue.group.enable=false sensitive=false synonyms={}\n file.delete.delay.ms=", DLQ),
     Difference("broker-configs", "\n min.insync.replicas=2 sensitive=false synonyms={DYNAMIC_DEFAULT_BROKER_CONFIG:min.insync.replicas=2}", "", MIN_ISR),
     Difference("topic-configs", "DYNAMIC_DEFAULT_BROKER_CONFIG:min.insync.replicas=2, ", "", MIN_ISR),
     *(Difference("metadata-quorum", '{"id": %d, ' % node, '{"id": %d, "directoryId": "DIRECTORY%d", ' % (node, node), VOTERS) for node in (1, 2, 3)),

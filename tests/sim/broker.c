@@ -105,6 +105,8 @@ static void put_settings(const struct machine *machine, struct buf *out)
                    "group.share.record.lock.duration.ms=%d\ngroup.share.partition.max.record.locks=100\n",
                    plan->replicas, plan->min_isr, (long long)plan->segment_bytes, plan->deliveries,
                    plan->lock_ms);
+    if (plan->dlq)
+        buf_printf(out, "errors.deadletterqueue.auto.create.topics.enable=true\n");
     if (plan->scrub_ms)
         buf_printf(out, "log.scrub.interval.ms=%d\nlog.scrub.bytes.per.second=1000000000\n", plan->scrub_ms);
     if (plan->proves_all)

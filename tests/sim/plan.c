@@ -114,6 +114,8 @@ static void draw_takers(struct plan *plan, struct prng of)
     plan->clients += plan->takers;
     plan->deliveries = (int)PICK(5, 10);
     plan->lock_ms = (int)PICK(1000, 5000);
+    of.state ^= 0x646c710029;
+    plan->dlq = prng_below(prng, 3) == 0;
 }
 
 static void draw_codec(struct plan *plan, struct prng of)
@@ -280,7 +282,7 @@ void plan_draw(struct plan *plan, struct prng *prng)
 void plan_add_mirror(struct plan *plan, struct prng *prng)
 {
     plan->groups = plan->members = plan->copiers = plan->takers = 0;
-    plan->streams = plan->counts = false;
+    plan->streams = plan->counts = plan->dlq = false;
     plan->topics = plan->partitions = plan->producers = plan->readers = 1;
     plan->pause_ms = 300;
     plan->truncation_seed = 0;
@@ -379,7 +381,8 @@ void plan_print(const struct plan *plan, struct buf *out)
     if (plan->slice_max)
         buf_printf(out, "; slices of %d replicas", plan->slice_max);
     if (plan->takers)
-        buf_printf(out, "; %d takers, lock=%d deliveries=%d", plan->takers, plan->lock_ms, plan->deliveries);
+        buf_printf(out, "; %d takers, lock=%d deliveries=%d%s", plan->takers, plan->lock_ms, plan->deliveries,
+                   plan->dlq ? " dlq" : "");
     if (plan->groups)
         buf_printf(out, "; %d groups of %d members, protocols=%d session=%d rebalance=%d", plan->groups,
                    plan->members - plan->copiers, (int)plan->protocols, plan->group_session_ms,

@@ -65,6 +65,7 @@ struct plan {
     int takers;     /* Members of a share group, which has no name of these. */
     int deliveries; /* That a record can have there. */
     int lock_ms;    /* So long a taker has it for himself. */
+    bool dlq;       /* The group has a dead-letter topic, and its members reject records. */
 
     int codec;          /* Of what producers write. */
     int64_t unpack_max; /* Batches that unfold to more bytes are looked at by helpers. */

@@ -4,6 +4,7 @@
  * Invariants, by the ids that failures are reported under:
  *   Q1  a record that was accepted is not delivered again
  *   Q2  in the end all records were accepted, but for those that had all their chances
+ *   Q3  with a dead-letter topic, all those are committed to it
  */
 #include "broker/group/partition_set.h"
 #include "broker/share/share.h"
@@ -34,7 +35,7 @@ struct taker {
     struct client client; /* First. */
     struct peer link;     /* To the coordinator. */
     int32_t coordinator, epoch;
-    bool asking, begun;
+    bool asking, upgraded, begun;
     char id[16];
     struct partition_set assigned;
     struct timer speak;
@@ -66,13 +67,36 @@ static void on_begun(void *context, enum err err, void *body, struct arena *aren
 /* The group reads from the first record on. */
 static void set_begin(struct taker *taker)
 {
-    struct incremental_alter_configs_request_config config = {STR("share.auto.offset.reset"), 0,
-                                                              STR("earliest")};
-    struct incremental_alter_configs_request_resource resource = {32, STR(TAKERS), {&config, 1}};
+    struct incremental_alter_configs_request_config configs[] = {
+        {STR("share.auto.offset.reset"), 0, STR("earliest")},
+        {STR("errors.deadletterqueue.topic.name"), 0, STR(TAKERS_DLQ)},
+        {STR("errors.deadletterqueue.copy.record.enable"), 0, STR("true")}};
+    struct incremental_alter_configs_request_resource resource = {
+        32, STR(TAKERS), {configs, world_of(taker)->plan.dlq ? 3 : 1}};
     struct incremental_alter_configs_request request = {{&resource, 1}, false};
     taker->asking = true;
     peer_call(client_peer(&taker->client, client_any_node(&taker->client)),
               &(struct call){on_begun, taker, API_INCREMENTAL_ALTER_CONFIGS, 1, CALL_MS}, &request);
+}
+
+static void on_upgraded(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct taker *taker = context;
+    const struct update_features_response *response = body;
+    (void)arena;
+    taker->asking = false;
+    taker->upgraded = !err && !response->error_code;
+    speak_in(taker, taker->upgraded ? 0 : AGAIN_MS);
+}
+
+static void enable_dlq(struct taker *taker)
+{
+    struct update_features_request_feature_update update = {
+        .feature = STR("share.version"), .max_version_level = 2, .upgrade_type = 1};
+    struct update_features_request request = {.timeout_ms = CALL_MS, .feature_updates = {&update, 1}};
+    taker->asking = true;
+    peer_call(client_peer(&taker->client, client_any_node(&taker->client)),
+              &(struct call){on_upgraded, taker, API_UPDATE_FEATURES, 2, CALL_MS}, &request);
 }
 
 static void on_coordinator(void *context, enum err err, void *body, struct arena *arena)
@@ -146,7 +170,9 @@ static void on_speak(struct timer *timer)
     struct taker *taker = container_of(timer, struct taker, speak);
     if (taker->asking)
         return; /* The answer goes on. */
-    if (!taker->begun)
+    if (world_of(taker)->plan.dlq && !taker->upgraded)
+        enable_dlq(taker);
+    else if (!taker->begun)
         set_begin(taker);
     else if (!taker->coordinator)
         look_for_coordinator(taker);
@@ -170,6 +196,8 @@ static int8_t decide(struct world *world)
     switch (world_draw(world, 10)) {
     case 0: return ACK_RELEASE;
     case 1: return -1; /* It forgets them. */
+    case 2:
+    case 3: return world->plan.dlq ? ACK_REJECT : ACK_ACCEPT;
     default: return ACK_ACCEPT;
     }
 }

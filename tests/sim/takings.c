@@ -1,11 +1,15 @@
 /* takings.c - see takings.h. */
 #include "tests/sim/takings.h"
 
+#include "common/config.h"
+#include "protocol/record_iter.h"
+
 struct taking {          /* Of one record. */
     int64_t accepted_us; /* 0: not that anybody was told. */
     int deliveries;      /* The highest count that anybody saw. */
     int lost;            /* Answers that nobody had got by then. */
     bool perhaps;        /* Somebody accepted it and never heard whether that counted. */
+    bool dead_lettered;
 };
 
 struct takings {
@@ -61,6 +65,43 @@ void takings_ended(struct world *world, struct place place, int64_t first, int64
     }
 }
 
+/* NULL: no such partition has committed anything. */
+static const struct history *history_named(const struct world *world, struct str topic, int32_t index)
+{
+    const struct history *history;
+    for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);)
+        if (str_is(topic, history->topic) && history->place.index == index)
+            return history;
+    return NULL;
+}
+
+static void note_dead_letter(struct world *world, struct record *record)
+{
+    struct str values[3] = {0}; /* Of the first headers: topic, partition and offset. */
+    struct record_header header;
+    int32_t index, offset;
+    for (size_t i = 0; i < countof(values) && record_next_header(record, &header); i++)
+        values[i] = (struct str){(const char *)header.value.data, header.value.size};
+    const struct history *source = item_number(values[1], &index) && item_number(values[2], &offset)
+                                       ? history_named(world, values[0], index)
+                                       : NULL;
+    if (!source || offset >= source->end || record->value.size < 0)
+        world_fail(world, "Q3", "offset %lld of the dead-letter topic is no copy of a committed record",
+                   (long long)record->offset);
+    world_say(world, "%d of %s is in the dead-letter topic", offset, source->name);
+    record_at(world, source->place, offset)->dead_lettered = true;
+}
+
+void takings_dead_lettered(struct world *world, const struct record_batch *batch)
+{
+    struct record_iter iter;
+    struct record record;
+    verify(record_iter_init(&iter, batch, BATCH_UNPACKED_MAX) == OK);
+    while (record_next(&iter, &record))
+        note_dead_letter(world, &record);
+    record_iter_free(&iter);
+}
+
 bool takings_are_all(const struct world *world, struct buf *why)
 {
     const struct history *history;
@@ -72,10 +113,11 @@ bool takings_are_all(const struct world *world, struct buf *why)
         for (int64_t offset = 0; offset < history->end; offset++) {
             const struct taking *record =
                 takings && (size_t)offset < takings->records.count ? &takings->records.items[offset] : NULL;
+            if (record && (record->accepted_us || record->perhaps || record->dead_lettered))
+                continue;
             /* Each answer that was lost may have been a delivery of it. */
-            if (record &&
-                (record->accepted_us || record->perhaps ||
-                 record->deliveries + world->truth->lost_takings - record->lost >= world->plan.deliveries))
+            if (record && !world->plan.dlq &&
+                record->deliveries + world->truth->lost_takings - record->lost >= world->plan.deliveries)
                 continue;
             buf_printf(why, "nobody has accepted %lld of %s", (long long)offset, history->name);
             return false;

@@ -7,6 +7,7 @@
 #include "tests/sim/truth.h"
 
 #define TAKERS "takers"
+#define TAKERS_DLQ "dlq.takers"
 
 struct taken {
     int64_t first, last;
@@ -19,6 +20,8 @@ void takings_lost(struct world *world); /* Somebody asked, and got no answer. */
 
 enum taking_end { TAKING_UNKNOWN, TAKING_ACCEPTED }; /* An accepted one, or one whose answer was lost. */
 void takings_ended(struct world *world, struct place place, int64_t first, int64_t last, enum taking_end end);
+/* A batch was committed to the dead-letter topic. */
+void takings_dead_lettered(struct world *world, const struct record_batch *batch);
 bool takings_are_all(const struct world *world, struct buf *why);
 void takings_free(struct world *world);
 

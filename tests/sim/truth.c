@@ -170,6 +170,8 @@ static void extend(struct world *world, struct history *history, int64_t start_o
     history->end = batch_next_offset(batch);
     if (history->compacted)
         keys_note(history, batch);
+    if (strcmp(history->topic, TAKERS_DLQ) == 0)
+        takings_dead_lettered(world, batch);
     markers_note(world, history, batch);
     if (batch->attributes & BATCH_TRANSACTIONAL)
         late_on_txn_batch(world);

@@ -71,7 +71,7 @@ MAY_SEE = {
     "broker/client": CLIENT,
     "broker/cli": CLI,
     "broker/cli/kafka": CLI,
-    "broker/cli/migrate": CLI | broker("quorum", "quota", "tier"),
+    "broker/cli/migrate": CLI | broker("quorum", "quota", "share", "tier"),
     "broker": broker("cli", "cli/kafka", "client", "server"),
 }
 FREE = ("tests/", "protocol/gen/")           # Tests see everything; the schema compiler runs at build time.

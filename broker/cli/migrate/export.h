@@ -9,6 +9,7 @@
  *   export_snapshot.c     writes Kafka's
  *   export_properties.c   Kafka's server.properties, with export_configs.c and export_security.c
  *   export_dirs.c         which replicas are carried; checkpoints, the clean shutdown file, meta.properties
+ *   export_shares.c       share group state that Kafka could not continue
  *   export_log.c          converts the copy of one replica
  */
 #ifndef BROKER_CLI_MIGRATE_EXPORT_H

@@ -23,6 +23,7 @@ static const char *const not_in_kafka[] = {
     "eligible.leader.replicas.enable",
     "group.consumer.assignor.offload.enable",
     "group.share.assignor.offload.enable",
+    "group.share.dlq.manager.class.name",
     "group.streams.assignor.offload.enable",
     "inter.broker.protocol.version",
     "leader.imbalance.per.broker.percentage",
@@ -119,6 +120,8 @@ static const char *key_fault(const char *key)
 const char *export_config_fault(int32_t type, const char *key, struct str *value)
 {
     char text[NUMBER_TEXT], *end;
+    if (strncmp(key, "errors.deadletterqueue.", strlen("errors.deadletterqueue.")) == 0)
+        return "Kafka 4.3 has no dead-letter topics";
     if (type != RESOURCE_BROKER && type != RESOURCE_TOPIC)
         return NULL;
     if (type == RESOURCE_BROKER && key_fault(key))

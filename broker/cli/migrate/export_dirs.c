@@ -1,6 +1,7 @@
 /* export_dirs.c - what a stopped node has in its log directories, and what Kafka gets of it; see export.h. */
 #include "broker/cli/migrate/export.h"
 
+#include "broker/cli/migrate/export_shares.h"
 #include "broker/cli/migrate/export_snapshot.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/shell/shell.h"
@@ -116,6 +117,9 @@ static void look_at(void *context, const char *name)
         findings_refuse(survey->findings, "cannot read %s/partition.metadata: %s", path, err_text(err));
     } else if (partition && uuid_eq(topic_id, partition->topic_id)) {
         add_log(survey, name, partition);
+        if (strcmp(image_topic_by_id(survey->export->state.image, topic_id)->name, "__share_group_state") ==
+            0)
+            export_shares_review(survey->export->state.image, path, survey->findings);
     } else {
         survey->export->run.lacks_replicas |=
             partition && meta_counts_on(partition, survey->export->run.node_id);
