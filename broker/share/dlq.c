@@ -1,6 +1,7 @@
 /* dlq.c - see dlq.h. */
 #include "broker/share/dlq.h"
 
+#include "broker/replica/ownership.h"
 #include "broker/replica/tiered.h"
 #include "broker/share/dlq_batch.h"
 #include "broker/share/leader.h"
@@ -104,7 +105,9 @@ void dlq_resume(struct share_leader *leader)
 
 static void on_backoff(struct timer *timer)
 {
-    dlq_resume(container_of(timer, struct share_leader, dlq.backoff));
+    struct share_leader *leader = container_of(timer, struct share_leader, dlq.backoff);
+    list_unlink(&leader->dlq.source.link);
+    dlq_resume(leader);
 }
 
 static void retry(struct share_leader *leader)
@@ -116,6 +119,21 @@ static void retry(struct share_leader *leader)
     dlq->backoff.fire = on_backoff;
     timer_set(coordinators->timers, &dlq->backoff,
               env_now(coordinators->env) + (wait_ms < BACKOFF_MS_MAX ? wait_ms : BACKOFF_MS_MAX));
+}
+
+static void on_source(struct partition_watch *watch, bool urgent)
+{
+    struct share_leader *leader = container_of(watch, struct share_leader, dlq.source);
+    (void)urgent;
+    timer_set(coordinators_of(leader)->timers, &leader->dlq.backoff, env_now(coordinators_of(leader)->env));
+}
+
+/* What was prefetched counts as readable only for a moment, which a long backoff would miss each time. */
+static void wait_for_source(struct share_leader *leader, struct partition *source)
+{
+    retry(leader);
+    leader->dlq.source.moved = on_source;
+    partition_watch_on_control(source, &leader->dlq.source);
 }
 
 static void fail(struct share_leader *leader, const char *reason)
@@ -182,9 +200,12 @@ static const char *check_topic(const struct settings *settings, struct str name,
 {
     struct str prefix = str_of(broker_setting(settings, "errors.deadletterqueue.topic.name.prefix"));
     *topic = image_topic(settings->image, name);
+    if (!name.data || name.size == 0)
+        return "the group has none";
     if (name.size >= 2 && memcmp(name.data, "__", 2) == 0)
         return "its name must not start with __";
-    if (prefix.size > 0 && (name.size < prefix.size || memcmp(name.data, prefix.data, (size_t)prefix.size)))
+    if (prefix.size > 0 &&
+        (name.size < prefix.size || memcmp(name.data, prefix.data, (size_t)prefix.size) != 0))
         return "its name does not start with errors.deadletterqueue.topic.name.prefix";
     if (*topic)
         return topic_setting_bool(settings, name, TOPIC_ENABLE) ? NULL
@@ -358,7 +379,7 @@ static void start_write(struct share_leader *leader, struct str name)
     detach(write);
     free_write(write);
     if (error == KE_OFFSET_NOT_AVAILABLE)
-        retry(leader);
+        wait_for_source(leader, source);
     else
         fail(leader, "the original record is corrupt or unreadable");
 }
@@ -429,6 +450,7 @@ static void on_start(struct timer *timer)
 void dlq_stop(struct share_leader *leader)
 {
     list_unlink(&leader->dlq.queued);
+    list_unlink(&leader->dlq.source.link);
     timer_cancel(coordinators_of(leader)->timers, &leader->dlq.backoff);
     if (leader->dlq.write)
         detach(leader->dlq.write);
@@ -470,6 +492,7 @@ void dlq_check(const struct share_leaders *leaders)
         int states = (dlq->write != NULL) + (dlq->queued.next != NULL) + timer_is_set(&dlq->backoff);
         /* It is in one state other than IDLE exactly while there is a record to write. */
         verify(states == (leader->phase == LEADER_ACTIVE && share_archiving(&leader->share, &run, 1)));
+        verify(implies(dlq->source.link.next != NULL, timer_is_set(&dlq->backoff)));
         verify(!dlq->write || dlq->write->leader == leader);
     }
 }

@@ -35,8 +35,9 @@ struct dlq {                 /* Of one share partition. */
     struct list queued;      /* In dlq_writer.queue. */
     struct dlq_write *write; /* NULL: none is under way. */
     struct timer backoff;
-    int32_t failures;  /* In a row. */
-    int32_t too_large; /* How many of them were for the size of the batch. */
+    struct partition_watch source; /* Ends the backoff when the originals may have become readable. */
+    int32_t failures;              /* In a row. */
+    int32_t too_large;             /* How many of them were for the size of the batch. */
 };
 
 struct dlq_writer { /* Of a broker. */
