@@ -140,10 +140,11 @@ static int64_t note_failure(struct oauth_cache *cache, int64_t now_ms)
     cache->problem.size = 0;
     buf_printf(&cache->problem, "%s (%s): %.*s", cache->url, settings->kind->url_config, (int)why->size,
                why->data ? (const char *)why->data : "");
-    cache->is_hopeless = cache->fetch.is_final || now_ms - cache->failing_since_ms >= settings->retry_ms;
     cache->backoff_ms =
         larger(DELAY_MS_MIN, smaller(span_of(settings->backoff_max_ms),
                                      larger(span_of(settings->backoff_ms), 2 * cache->backoff_ms)));
+    cache->is_hopeless =
+        cache->fetch.is_final || now_ms + cache->backoff_ms - cache->failing_since_ms > settings->retry_ms;
     if (cache->logger && now_ms >= cache->next_warning_ms) {
         cache->next_warning_ms = now_ms + WARNING_INTERVAL_MS;
         log_event(cache->logger, LOG_WARN, "net", settings->kind->failed, "reason=\"%.*s\"",

@@ -40,7 +40,7 @@ struct oauth_cache_settings {
     const char *form, *authorization; /* See struct oauth_request. */
     int64_t backoff_ms, backoff_max_ms;
     int64_t demand_interval_ms;
-    int64_t retry_ms;    /* Once fetches have failed for so long, nobody waits for the next. */
+    int64_t retry_ms;    /* Nobody waits for a retry that comes later after the first failure. */
     int64_t wait_ms_max; /* Of one waiter. */
 };
 
