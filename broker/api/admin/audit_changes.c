@@ -1,6 +1,7 @@
 /* audit_changes.c - see audit_changes.h. */
 #include "broker/api/admin/audit_changes.h"
 
+#include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/image.h"
 #include "broker/net/conn.h"
 #include "broker/quota/quota.h"
@@ -69,7 +70,7 @@ static void audit_config(const struct request *request, const struct meta_record
     const char *type = resource_type_name(request, record->config.type);
     struct str name = record->config.name, key = audit_text(record->config.key);
     struct buf text = {0};
-    if (!type)
+    if (!type || (record->config.type == RESOURCE_BROKER && dynamic_is_mark(key)))
         return;
     name = audit_text(record->config.type == RESOURCE_QUOTA ? quota_name(name, &text) : name);
     struct str value =
