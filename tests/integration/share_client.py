@@ -31,7 +31,7 @@ class ShareConsumer:
     def _connect(self):
         """Joins the group, which initializes its state, and connects to the partition's leader."""
         nodes = self.cluster.nodes
-        node = next(node for node in nodes.values() if node.process)
+        node = next(node for node in nodes.values() if node.process.poll() is None)
         found = call(node, "find_coordinator", 4, coordinator_keys=[self.group])["coordinators"][0]
         topic = call(node, "metadata", 12, topics=[{"name": self.topic}])["topics"][0]
         leader = next((one["leader_id"] for one in topic["partitions"] if one["partition_index"] == self.partition), -1)
