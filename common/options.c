@@ -518,6 +518,8 @@ const struct option broker_options[] = {
      .doc = "Timeout for setting up a TLS connection, including the handshake, and for each step of SASL authentication."},
     {.name = "log.level", .type = OPTION_STRING, .scope = OPTION_STATIC, .value = "info", .choices = "error|warn|info|debug",
      .doc = "Least severe level of messages that this node logs."},
+    {.name = "admin.access", .type = OPTION_STRING, .scope = OPTION_STATIC, .value = "read-only", .choices = "read-only|full",
+     .doc = "What admin.listeners offers. read-only: status and metrics, without a login. full: also records and changes, with a login if the cluster has authentication, and by the principal's ACLs."},
     {.name = "audit.log.enable", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC, .value = "false",
      .doc = "Log failed logins, requests that ACLs deny, and changes of ACLs, users and configs, each as one JSON line. Set it on brokers and controllers."},
     {.name = "audit.log.max.rate", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "100", .min = 1, .max = INT32_MAX,

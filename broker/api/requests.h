@@ -106,6 +106,7 @@
     ROW(API_ALTER_SHARE_GROUP_OFFSETS, 0, 0, 0, ON_BROKER, handle_alter_share_group_offsets, &all->share)    \
     ROW(API_DELETE_SHARE_GROUP_OFFSETS, 0, 0, 0, ON_BROKER, handle_delete_share_group_offsets, &all->share)  \
     ROW(API_DESCRIBE_TOPIC_PARTITIONS, 0, 0, 0, ON_BROKER, handle_describe_topic_partitions, &all->metadata) \
+    ROW(API_ACT_AS, 0, 0, 0, ON_BROKER, handle_act_as, &all->security)                                       \
     ROW(API_UPDATE_TIER, 0, 0, 0, ON_CONTROLLER, handle_update_tier, &all->controller)                       \
     ROW(API_ALTER_MIRROR, 0, 0, 0, ON_BOTH, handle_alter_mirror, &all->controller)                           \
     ROW(API_COMMIT_MIRROR_OFFSETS, 0, 0, 0, ON_BROKER, handle_commit_mirror_offsets, &all->group)            \

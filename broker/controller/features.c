@@ -19,7 +19,7 @@ const struct feature_range features[] = {
     {"transaction.version", 0, 2, 2},
     {"share.version", 0, 2, 1}, /* 2: dead-letter topics, of Kafka 4.4. */
     {"streams.version", 0, 1, 1},
-    {CAIRN_FEATURE, 0, CAIRN_TIERS, 0}, /* Raised by the first use of what needs it. */
+    {CAIRN_FEATURE, 0, CAIRN_HTTP_API, 0}, /* Raised by the first use of what needs it. */
 };
 const size_t feature_count = countof(features);
 _Static_assert(countof(features) <= FEATURES_MAX, "room for a level of each");

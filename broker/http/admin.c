@@ -142,6 +142,7 @@ struct admin *admin_new(const struct admin *wired)
     survey_init(&admin->own_groups, admin->peers, false);
     survey_init(&admin->all_groups, admin->peers, true);
     http_init(&admin->http, admin->runtime->env, &admin->runtime->timers);
+    rest_init(&admin->rest, admin);
     admin->http.owner = admin;
     admin->http.on_request = on_request;
     return admin;
@@ -150,6 +151,7 @@ struct admin *admin_new(const struct admin *wired)
 void admin_free(struct admin *admin)
 {
     http_close_all(&admin->http);
+    rest_free(&admin->rest);
     survey_free(&admin->own_groups);
     survey_free(&admin->all_groups);
     buf_free(&admin->summary);
@@ -173,4 +175,5 @@ void admin_on_leader(struct admin *admin, int32_t id, int32_t epoch)
 void admin_settle(struct admin *admin)
 {
     http_reap(&admin->http);
+    rest_settle(&admin->rest);
 }

@@ -20,6 +20,7 @@
 #include "broker/cluster/security.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/http/events.h"
+#include "broker/http/rest.h"
 #include "broker/http/survey.h"
 #include "broker/net/http.h"
 #include "broker/quorum/quorum.h"
@@ -42,6 +43,7 @@ struct admin {
     struct mirrors *mirrors;
 
     struct http http;
+    struct rest rest;
     struct events events;
     struct survey own_groups; /* That this broker coordinates... */
     struct survey all_groups; /* ...and those of all brokers. */

@@ -14,4 +14,5 @@ void admin_check(const struct admin *admin)
     verify(admin->summary_offset <= admin->view->image->next_offset);
     check_survey(&admin->own_groups);
     check_survey(&admin->all_groups);
+    rest_check(&admin->rest);
 }

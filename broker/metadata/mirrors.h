@@ -20,7 +20,8 @@
 #include "broker/metadata/image.h"
 
 #define CAIRN_FEATURE "cairn.version"
-enum { CAIRN_MIRRORS = 1 }; /* The level of it that has mirrors. */
+enum { CAIRN_HTTP_API = 3 }; /* Its level that has ActAs, SearchRecords and DescribeNode. */
+enum { CAIRN_MIRRORS = 1 };  /* The level of it that has mirrors. */
 
 enum { MIRRORS_MAX = 16, MIRROR_NAME_MAX = 64, MIRROR_NOTE_MAX = 2048, MIRROR_NOTE_KEY = 32 };
 /* Leader epochs of a source above this are refused, so that ours cannot overflow. */

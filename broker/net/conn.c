@@ -289,6 +289,8 @@ void server_reap(struct server *server)
         mem_free(conn->peer);
         mem_free(conn->local);
         mem_free(conn->user);
+        mem_free(conn->acts_as);
+        mem_free(conn->acts_from);
         mem_free(conn->software);
         mem_free(conn->software_version);
         sasl_free(conn->sasl);
@@ -298,6 +300,8 @@ void server_reap(struct server *server)
 
 struct str conn_user(const struct conn *conn)
 {
+    if (conn && conn->acts_as)
+        return str_of(conn->acts_as);
     return conn && conn->user ? str_of(conn->user) : STR("ANONYMOUS");
 }
 
@@ -308,6 +312,8 @@ struct str request_user(const struct request *request)
 
 struct str request_host(const struct request *request)
 {
+    if (!request->envelope && request->conn && request->conn->acts_from)
+        return str_of(request->conn->acts_from);
     return request->envelope ? request->envelope->host : str_of(request->conn ? request->conn->peer : "");
 }
 

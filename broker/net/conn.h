@@ -108,6 +108,7 @@ struct conn {
     bool controller;                   /* It came by a controller listener. */
     char *peer, *local;                /* Addresses without ports. */
     char *user;                        /* See conn_user(). NULL: nobody has asked. */
+    char *acts_as, *acts_from;         /* The user and the address that count after ActAs. NULL: none came. */
     char *software, *software_version; /* As the client calls itself (KIP-511); NULL: it has not. */
     int port;                          /* The peer's; 0: not known. */
     struct sasl *sasl;                 /* NULL: it need not prove who it is. */

@@ -1,6 +1,7 @@
 /* peer.c - see peer.h. */
 #include "broker/net/peer.h"
 
+#include "broker/net/act_as.h"
 #include "broker/net/header.h"
 #include "broker/net/login.h"
 #include "broker/sasl/provider.h"
@@ -67,6 +68,8 @@ static void give_up(struct peer *peer)
 {
     stream_close(&peer->stream);
     peer->connected = peer->introduced = false;
+    if (peer->act_as)
+        peer->act_as->is_accepted = false;
     peer->sender.given_up++;
     nudges_note_end(&peer->nudges);
 }
@@ -176,7 +179,10 @@ static void greet(struct peer *peer)
         return;
     }
     peer->greeting = PEER_GREETS;
-    login_begin(peer);
+    if (peer->login)
+        login_begin(peer);
+    else
+        act_as_begin(peer, 0);
 }
 
 static void on_frame(struct stream *stream, struct frame *frame)
@@ -221,6 +227,9 @@ static void drop_unwanted(struct peer *peer)
 
 static void send_pending(struct peer *peer, struct pending *pending)
 {
+    /* A client's request must never leave with the rights of the node. */
+    verify(!peer->act_as || peer->act_as->is_accepted || pending->call.key == API_ACT_AS ||
+           pending->call.key == API_SASL_HANDSHAKE || pending->call.key == API_SASL_AUTHENTICATE);
     if (peer->traffic) {
         peer->traffic->requests++;
         peer->traffic->bytes_out += pending->bytes.size;
@@ -266,7 +275,7 @@ static void on_ready(struct socket *socket, int events)
         peer->connected = true;
         peer->refused = false;
         peer->greet_again_ms = INT64_MAX;
-        if (peer->login)
+        if (peer->login || peer->act_as)
             greet(peer);
         else
             send_waiting(peer);
@@ -426,6 +435,11 @@ void peer_greet(struct peer *peer, const struct call *call, const void *request)
 void peer_greeted(struct peer *peer, int64_t session_ms)
 {
     forget_greeting(peer);
+    if (peer->act_as && !peer->act_as->is_accepted) {
+        peer->greeting = PEER_GREETS;
+        act_as_begin(peer, session_ms);
+        return;
+    }
     /*
      * In good time. The session began before its answer came, and whoever speaks when it is over has to go:
      * so what is said now has to get there before that, however busy the other side is.

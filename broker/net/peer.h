@@ -19,6 +19,7 @@
 #include "common/list.h"
 #include "common/timers.h"
 
+struct act_as;
 struct login;
 struct peer;
 struct sasl_exchange;
@@ -62,12 +63,13 @@ struct peer {
     struct sender sender; /* With an id only in nodes. */
     bool introduced;      /* This connection has told it. */
     bool connected;
-    bool refused;         /* The last attempt led to nobody... */
-    bool gone;            /* ...and the other machine said so: the process that listened there has ended. */
-    bool sending, broken; /* It broke in the middle of peer_call(), which must not be told there. */
-    int64_t next_try_ms;  /* No new attempt before. */
-    int64_t arriving_ms;  /* When bytes last came that did not complete their answer. */
-    struct login *login;  /* Borrowed. NULL: nobody asks who we are. */
+    bool refused;          /* The last attempt led to nobody... */
+    bool gone;             /* ...and the other machine said so: the process that listened there has ended. */
+    bool sending, broken;  /* It broke in the middle of peer_call(), which must not be told there. */
+    int64_t next_try_ms;   /* No new attempt before. */
+    int64_t arriving_ms;   /* When bytes last came that did not complete their answer. */
+    struct login *login;   /* Borrowed. NULL: nobody asks who we are. */
+    struct act_as *act_as; /* Borrowed. NULL: the requests are this process's own. */
     int16_t authenticate_version;   /* Of SaslAuthenticate. */
     struct client_tls *tls;         /* Borrowed. NULL: `remote` decides. */
     const char *tls_failure;        /* That of the last connection that was lost; see struct socket. */

@@ -75,7 +75,7 @@ static void dismiss(struct request *request, const void *response, const char *w
 
 static bool is_same_user(const struct conn *conn)
 {
-    struct str user = conn_user(conn);
+    struct str user = str_of(conn->user); /* Its own, also after ActAs. */
     return !conn->sasl->known_once ||
            str_eq(user, (struct str){(char *)conn->sasl->user.data, (int32_t)conn->sasl->user.size});
 }

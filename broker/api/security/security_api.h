@@ -17,6 +17,7 @@ static inline struct security_api *security_api_of(const struct request *request
 }
 
 void handle_sasl_handshake(struct security_api *api, struct request *request);
+void handle_act_as(struct security_api *api, struct request *request);
 void handle_describe_acls(struct security_api *api, struct request *request);
 void handle_sasl_authenticate(struct security_api *api, struct request *request);
 void handle_describe_delegation_token(struct security_api *api, struct request *request);

@@ -14,7 +14,7 @@ bool tokens_refuse(struct request *request)
     if (request->key < API_CREATE_DELEGATION_TOKEN || request->key > API_DESCRIBE_DELEGATION_TOKEN ||
         request->envelope) /* Whoever passed it on has asked already. */
         return false;
-    bool proved = conn->sasl ? !conn->sasl->by_token : conn->user != NULL;
+    bool proved = !conn->acts_as && (conn->sasl ? !conn->sasl->by_token : conn->user != NULL);
     if (!proved)
         request_refuse(request, KE_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, STR_NULL);
     return !proved;

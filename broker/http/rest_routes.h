@@ -1,0 +1,13 @@
+/* rest_routes.h - the tables of the HTTP API's routes. Each route is described in a file of openapi/. */
+#ifndef BROKER_HTTP_REST_ROUTES_H
+#define BROKER_HTTP_REST_ROUTES_H
+
+#include "broker/http/rest.h"
+
+/* Topics, configs, reassignments, ACLs, users and quotas. */
+
+/* Brokers, the quorum, groups and diagnosis. */
+
+/* Records. */
+
+#endif
