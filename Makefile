@@ -43,7 +43,7 @@ include broker/sources.mk
 STATIC_ONLY := $(wildcard broker/shell/static_*.c)
 OUTER := $(filter-out $(STATIC_ONLY),$(OUTER))
 CLIENT := $(filter-out $(STATIC_ONLY),$(CLIENT))
-GENERATED := $(B)/gen/messages.c $(patsubst proto/%.proto,$(B)/gen/%.pb-c.c,$(wildcard proto/*.proto))
+GENERATED := $(B)/gen/messages.c $(B)/gen/console_table.c $(patsubst proto/%.proto,$(B)/gen/%.pb-c.c,$(wildcard proto/*.proto))
 CORE_O := $(CORE:%.c=$(B)/%.o) $(GENERATED:%.c=%.o)
 OUTER_O := $(OUTER:%.c=$(B)/%.o)
 # A server that is killed has to say first which lines it has run.

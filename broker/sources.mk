@@ -10,6 +10,13 @@ CLIENT := $(wildcard broker/client/*.c broker/shell/*.c) broker/cli/args.c broke
 
 $(B)/broker/http/page.o: broker/http/console.html
 
+# The web console. Its folders are prerequisites so that a deleted file leaves the binary.
+CONSOLE_DIRS := $(sort $(dir $(wildcard broker/console/* broker/console/*/*)))
+CONSOLE := $(sort $(wildcard $(foreach type,html css js svg,$(CONSOLE_DIRS:%=%*.$(type)))))
+$(B)/gen/console_table.c: broker/console/embed.sh $(CONSOLE) $(CONSOLE_DIRS)
+	@mkdir -p $(@D)
+	@broker/console/embed.sh $(CONSOLE) >$@
+
 # The commit that `cairn version` prints; `make COMMIT=...` sets it for a tree without git. A new commit
 # recompiles only version.o, because the stamp file is rewritten only when its content differs.
 ifndef COMMIT
