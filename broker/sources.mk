@@ -10,6 +10,11 @@ CLIENT := $(wildcard broker/client/*.c broker/shell/*.c) broker/cli/args.c broke
 
 $(B)/broker/http/page.o: broker/http/console.html
 
+# The fragments of the OpenAPI file. Their folder is a prerequisite so that a deleted one leaves the binary.
+OPENAPI := $(sort $(wildcard broker/http/openapi/*.json))
+$(B)/broker/http/openapi.o: $(OPENAPI) broker/http/openapi/
+$(B)/broker/http/openapi.o: private override CPPFLAGS += -DOPENAPI_FILES='"$(subst $() ,$(comma),$(OPENAPI))"'
+
 # The web console. Its folders are prerequisites so that a deleted file leaves the binary.
 CONSOLE_DIRS := $(sort $(dir $(wildcard broker/console/* broker/console/*/*)))
 CONSOLE := $(sort $(wildcard $(foreach type,html css js svg,$(CONSOLE_DIRS:%=%*.$(type)))))

@@ -45,6 +45,12 @@ void rest_then(struct rest_call *call, rest_step *next)
     rest_then_after(call, 0, next);
 }
 
+void rest_wake(struct rest_call *call)
+{
+    timer_cancel(&call->admin->runtime->timers, &call->timer);
+    go_on(call);
+}
+
 /* ---- requests to brokers ---- */
 
 struct question {
@@ -138,6 +144,14 @@ void *rest_require(struct rest_call *call, const struct rest_answer *answer)
                   "broker %d is down or has closed the connection; a change may have taken effect",
                   answer->broker);
     return NULL;
+}
+
+bool rest_has_results(struct rest_call *call, int32_t count, int32_t expected)
+{
+    if (count != expected)
+        rest_fail(call, 503, "UNKNOWN_SERVER_ERROR", "the broker responded with %d results instead of %d",
+                  count, expected);
+    return count == expected;
 }
 
 void rest_forget_answers(struct rest_call *call)

@@ -113,9 +113,12 @@ struct rest_answer *rest_ask(struct rest_call *call, int32_t broker, int16_t key
                              const void *request);
 void rest_then(struct rest_call *call, rest_step *next); /* When all requests have their answers. */
 void rest_then_after(struct rest_call *call, int64_t ms,
-                     rest_step *next); /* And not before `ms` have passed. */
+                     rest_step *next);  /* And not before `ms` have passed. */
+void rest_wake(struct rest_call *call); /* Ends the delay of rest_then_after(), if the call goes on. */
 /* Its response. NULL: there is none, and the call has ended with 503 or 504. */
 void *rest_require(struct rest_call *call, const struct rest_answer *answer);
+/* Has a response as many results as the request had items? false: the call has ended with 503. */
+bool rest_has_results(struct rest_call *call, int32_t count, int32_t expected);
 void rest_forget_answers(struct rest_call *call); /* Frees all of them, in a call that goes on for long. */
 
 /* May the principal do this? `quiet`: a denial is not logged, as for what a listing leaves out. */
@@ -146,6 +149,8 @@ struct str rest_query(struct rest_call *call, const char *name); /* The same, fi
 int64_t rest_query_int(struct rest_call *call, const char *name, struct rest_range range);
 bool rest_query_bool(struct rest_call *call, const char *name, bool fallback);
 bool rest_parse_int(struct str text, int64_t *number); /* Decimal, and nothing else. */
+/* Rejects a parameter that is not in `names`, a list with commas. Returns how many there are. */
+int rest_allow_parameters(struct rest_call *call, const char *names);
 
 /* Members of `object`, which may be NULL. One that is null counts as not given. */
 struct json_t *rest_member(struct rest_call *call, const struct json_t *object, const char *name,
@@ -155,6 +160,10 @@ struct str rest_member_str(struct rest_call *call, const struct json_t *object, 
 int64_t rest_member_int(struct rest_call *call, const struct json_t *object, const char *name,
                         struct rest_range range);
 bool rest_member_bool(struct rest_call *call, const struct json_t *object, const char *name, bool fallback);
+/* With 1 to `max` items. NULL: it is not given, or wrong. */
+struct json_t *rest_member_array(struct rest_call *call, const struct json_t *object, const char *name,
+                                 size_t max);
+struct str rest_key(struct rest_call *call, void *iterator); /* Of json_object_iter(). */
 /* A string or a number by itself; `name` is for the error. Texts are fit for a Kafka request. */
 struct str rest_value_str(struct rest_call *call, const struct json_t *value, const char *name);
 int64_t rest_value_int(struct rest_call *call, const struct json_t *value, const char *name,
@@ -168,5 +177,6 @@ struct rest_client *rest_end(struct rest_call *call); /* Returns the client that
 /* NULL: none has both; `allow` (may be NULL) then lists the methods of the path. */
 const struct rest_route *rest_find_route(struct str method, struct str path,
                                          struct str params[REST_PARAMS_MAX], struct buf *allow);
+const struct rest_route *rest_route_at(size_t index); /* Of all tables. NULL: there are no more. */
 
 #endif

@@ -66,7 +66,34 @@ static int64_t within(struct rest_call *call, const int64_t *number, const char 
     return range.fallback;
 }
 
+static bool is_listed(const char *names, struct str wanted)
+{
+    for (struct str name; list_next(&names, &name);)
+        if (str_eq(name, wanted))
+            return true;
+    return false;
+}
+
 /* ---- the query ---- */
+
+int rest_allow_parameters(struct rest_call *call, const char *names)
+{
+    const char *query = call->query.data;
+    int count = 0;
+    for (int32_t at = 0; at < call->query.size; at++) {
+        struct str name = {query + at, 0};
+        for (; at < call->query.size && query[at] != '&' && query[at] != '='; at++)
+            name.size++;
+        if (is_listed(names, name))
+            count++;
+        else if (name.size > 0)
+            INVALID(call, "unknown parameter \"%.*s\"; the parameters are: %s",
+                    name.size < 100 ? name.size : 100, name.data, names);
+        while (at < call->query.size && query[at] != '&')
+            at++;
+    }
+    return count;
+}
 
 struct str rest_query_bytes(struct rest_call *call, const char *name)
 {
@@ -160,16 +187,27 @@ bool rest_member_bool(struct rest_call *call, const json_t *object, const char *
     return json_is_boolean(value) ? json_is_true(value) : fallback;
 }
 
+json_t *rest_member_array(struct rest_call *call, const json_t *object, const char *name, size_t max)
+{
+    json_t *value = rest_member(call, object, name, false);
+    if (!value || (json_array_size(value) > 0 && json_array_size(value) <= max))
+        return value;
+    INVALID(call, "%s must be an array with 1 to %zu items", name, max);
+    return NULL;
+}
+
+struct str rest_key(struct rest_call *call, void *iterator)
+{
+    return fit_for_kafka(call, str_of(json_object_iter_key(iterator)), "a member's name");
+}
+
 void rest_allow_members(struct rest_call *call, json_t *object, const char *names)
 {
     if (object && !json_is_object(object))
         INVALID(call, "expected a JSON object with these members: %s", names);
     for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) {
-        const char *list = names, *key = json_object_iter_key(at);
-        bool known = false;
-        for (struct str name; !known && list_next(&list, &name);)
-            known = str_is(name, key);
-        if (!known)
+        const char *key = json_object_iter_key(at);
+        if (!is_listed(names, str_of(key)))
             INVALID(call, "unknown member \"%.100s\"; the members are: %s", key, names);
     }
 }

@@ -3,6 +3,12 @@
 
 static const struct rest_route *const tables[] = {
     /* Topics, configs, reassignments, ACLs, users and quotas. */
+    rest_topic_routes,
+    rest_config_routes,
+    rest_reassignment_routes,
+    rest_acl_routes,
+    rest_user_routes,
+    rest_quota_routes,
 
     /* Brokers, the quorum, groups and diagnosis. */
 
@@ -47,6 +53,15 @@ const struct rest_route *rest_find_route(struct str method, struct str path,
             if (allow)
                 buf_printf(allow, "%s%s", allow->size ? ", " : "", route->method);
         }
+    return NULL;
+}
+
+const struct rest_route *rest_route_at(size_t index)
+{
+    for (size_t i = 0; tables[i]; i++)
+        for (const struct rest_route *route = tables[i]; route->method; route++)
+            if (index-- == 0)
+                return route;
     return NULL;
 }
 

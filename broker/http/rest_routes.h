@@ -5,6 +5,8 @@
 #include "broker/http/rest.h"
 
 /* Topics, configs, reassignments, ACLs, users and quotas. */
+extern const struct rest_route rest_topic_routes[], rest_config_routes[], rest_reassignment_routes[],
+    rest_acl_routes[], rest_user_routes[], rest_quota_routes[];
 
 /* Brokers, the quorum, groups and diagnosis. */
 
