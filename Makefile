@@ -35,7 +35,7 @@ SNAPPY := $(if $(and $(filter release debug,$(MODE)),$(call has_static,snappy),$
 	-Wl$(comma)-Bstatic -lsnappy -lstdc++ -Wl$(comma)-Bdynamic -static-libgcc,-lsnappy)
 # Only commands, OAuth and S3 credentials need JSON. Linked statically, its pages stay on disk in a node.
 JANSSON := $(if $(call has_static,jansson),-l:libjansson.a,-ljansson)
-LIBS := -levent_core -lssl -lcrypto -lprotobuf-c -llz4 -lzstd -lz $(SNAPPY) -lisal -lpcre2-8 $(JANSSON)
+LIBS := -levent_extra -levent_core -lssl -lcrypto -lprotobuf-c -llz4 -lzstd -lz $(SNAPPY) -lisal -lpcre2-8 $(JANSSON)
 
 .DEFAULT_GOAL := all
 include broker/sources.mk
@@ -188,7 +188,7 @@ faults: ## Inject disk errors into short scenarios, at COUNT=20 operations of ea
 
 # Of the commands, this one can be tested alone.
 UNIT_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(STATIC_ONLY),$(wildcard tests/unit/*.c broker/shell/*.c broker/server/*.c)) \
-	tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c broker/cli/kafka/json.c broker/cli/kafka/text_file.c)
+	tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c tests/bench/lab_http.c broker/cli/kafka/json.c broker/cli/kafka/text_file.c)
 
 # The code of a test runs once, so optimising it takes longer than it saves.
 build/release/tests/unit/%_test.o: CFLAGS += -Og
@@ -203,7 +203,7 @@ $(B)/unit: $(UNIT_O) $(B)/libcairn.a
 # With MODE=fuzz clang's libFuzzer brings a main() that looks for new inputs; otherwise ours replays the known ones.
 FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/fuzz/*.c))
 FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c \
-	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c) \
+	$(addprefix broker/shell/,keystore.c keystore_jks.c keystore_pem.c http_parser.c) tests/bench/lab_http.c \
 	$(addprefix broker/shell/,file_cache.c s3_http.c s3_profile.c s3_settings.c s3_xml.c) \
 	broker/cli/migrate/restore_format.c \
 	$(addprefix broker/cli/migrate/export_,configs.c snapshot.c state.c) \

@@ -8,8 +8,6 @@ CORE := $(wildcard common/*.c protocol/*.c storage/*.c raft/*.c) \
 # The Kafka client of the command line, for programs that tests build on it.
 CLIENT := $(wildcard broker/client/*.c broker/shell/*.c) broker/cli/args.c broker/cli/connect.c
 
-$(B)/broker/http/page.o: broker/http/console.html
-
 # The fragments of the OpenAPI file. Their folder is a prerequisite so that a deleted one leaves the binary.
 OPENAPI := $(sort $(wildcard broker/http/openapi/*.json))
 $(B)/broker/http/openapi.o: $(OPENAPI) broker/http/openapi/

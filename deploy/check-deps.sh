@@ -6,6 +6,7 @@ CC=${CC:-gcc} AR=${AR:-ar}
 
 # Header, then its package for apt, dnf and apk.
 libraries='event2/event.h libevent-dev libevent-devel libevent-dev
+event2/http.h libevent-dev libevent-devel libevent-dev
 openssl/provider.h libssl-dev openssl-devel openssl-dev
 protobuf-c/protobuf-c.h libprotobuf-c-dev protobuf-c-devel protobuf-c-dev
 lz4frame.h liblz4-dev lz4-devel lz4-dev

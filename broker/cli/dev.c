@@ -54,7 +54,8 @@ static bool write_properties(const struct dev *dev, int id, const char *path)
     fprintf(file, "controller.quorum.voters=");
     for (int i = 1; i <= dev->nodes; i++)
         fprintf(file, "%s%d@%s:%d", i > 1 ? "," : "", i, dev->host, dev->port + CONTROLLER_PORT + i - 1);
-    fprintf(file, "\nadmin.listeners=http://%s:%d\n", dev->host, dev->port + ADMIN_PORT + id - 1);
+    fprintf(file, "\nadmin.listeners=http://%s:%d\nadmin.access=full\n", dev->host,
+            dev->port + ADMIN_PORT + id - 1);
     fprintf(file, "log.dirs=%s\n", data);
     fprintf(file, "default.replication.factor=%d\nmin.insync.replicas=%d\n", replicas, replicas > 2 ? 2 : 1);
     fprintf(file, "offsets.topic.replication.factor=%d\ntransaction.state.log.replication.factor=%d\n",

@@ -1,6 +1,8 @@
 /* admin.c - who answers which path; see admin.h. */
 #include "broker/http/admin.h"
 
+#include "broker/http/access.h"
+#include "broker/http/openapi.h"
 #include "messages.h"
 
 #define TEXT "text/plain; charset=utf-8"
@@ -30,12 +32,15 @@ static void on_metrics(struct http_conn *conn, const struct http_request *reques
     metrics_answer(conn->http->owner, conn);
 }
 
-static void on_page(struct http_conn *conn, const struct http_request *request)
+static void on_openapi(struct http_conn *conn, const struct http_request *request)
 {
+    struct admin *admin = conn->http->owner;
     struct buf body = {0};
     (void)request;
-    page_print(&body);
-    http_reply(conn, 200, "text/html; charset=utf-8", &body);
+    if (admin->openapi.size == 0)
+        openapi_print(&admin->openapi);
+    buf_put(&body, admin->openapi.data, admin->openapi.size);
+    http_reply(conn, 200, JSON, &body);
 }
 
 static void on_cluster(struct http_conn *conn, const struct http_request *request)
@@ -100,50 +105,111 @@ static void on_groups(struct http_conn *conn, const struct http_request *request
     survey_ask(question->survey, &question->wait);
 }
 
+enum audience { PROBES, SCRAPERS, USERS }; /* Only the last may have to log in. */
+
 /* clang-format off */
-static const struct {
+static const struct route {
     const char *path;
     void (*answer)(struct http_conn *conn, const struct http_request *request);
+    enum audience audience;
 } routes[] = {
-    {"/", on_page},
-    {"/v1/cluster", on_cluster},
-    {"/v1/topic", on_topic},
-    {"/v1/groups", on_groups},
-    {"/metrics", on_metrics},
-    {"/livez", on_alive},
-    {"/readyz", on_ready},
-    {"/v1/ready", on_ready},        /* Where Strimzi looks... */
-    {"/v1/status/ready", on_ready}, /* ...and Redpanda's friends. */
+    {"/v1/cluster", on_cluster, USERS},
+    {"/v1/topic", on_topic, USERS},
+    {"/v1/groups", on_groups, USERS},
+    {"/v1/openapi.json", on_openapi, USERS},
+    {"/metrics", on_metrics, SCRAPERS},
+    {"/livez", on_alive, PROBES},
+    {"/readyz", on_ready, PROBES},
+    {"/v1/ready", on_ready, PROBES},        /* Where Strimzi looks... */
+    {"/v1/status/ready", on_ready, PROBES}, /* ...and Redpanda's friends. */
 };
 /* clang-format on */
 
-static void on_request(struct http_conn *conn, const struct http_request *request)
+static const struct route *find_route(struct str path)
 {
     for (size_t i = 0; i < countof(routes); i++)
-        if (str_is(request->path, routes[i].path)) {
-            /* A probe must not fail because somebody else does not read. */
-            if (routes[i].answer == on_alive || routes[i].answer == on_ready || !http_puts_off(conn))
-                routes[i].answer(conn, request);
-            return;
-        }
+        if (str_is(path, routes[i].path))
+            return &routes[i];
+    return NULL;
+}
+
+/* false: it is rejected. */
+static bool is_plain_get(struct http_conn *conn)
+{
+    int status = !str_is(conn->request.method, "GET") ? 405 : conn->request.has_body ? 413 : 0;
+    if (status)
+        http_reject(conn, status);
+    return !status;
+}
+
+static void answer_unknown(struct http_conn *conn)
+{
+    const struct admin *admin = conn->http->owner;
     struct buf body = {0};
-    buf_printf(&body, "Unknown path. The paths are:");
+    if (admin->full) {
+        access_fail(conn, 404, "NOT_FOUND", "unknown path; /v1/openapi.json lists the paths");
+        return;
+    }
+    buf_printf(&body, "Unknown path. The paths are: /");
     for (size_t i = 0; i < countof(routes); i++)
         buf_printf(&body, " %s", routes[i].path);
     buf_printf(&body, "\n");
     http_reply(conn, 404, TEXT, &body);
 }
 
+/* The client has logged in, if it has to. */
+static void answer(struct http_conn *conn)
+{
+    const struct admin *admin = conn->http->owner;
+    const struct route *route = find_route(conn->request.path);
+    if (route) {
+        /* A probe must not fail because somebody else does not read. */
+        if (is_plain_get(conn) && (route->audience == PROBES || !http_puts_off(conn)))
+            route->answer(conn, &conn->request);
+    } else if (!rest_has_path(conn->request.path)) {
+        if (admin->full || is_plain_get(conn))
+            answer_unknown(conn);
+    } else if (!admin->full) {
+        access_fail(conn, 403, "READ_ONLY",
+                    "this node shows only its status; set admin.access=full for this path");
+    } else {
+        rest_bridge_dispatch(conn);
+    }
+}
+
+static void on_request(struct http_conn *conn, const struct http_request *request)
+{
+    const struct admin *admin = conn->http->owner;
+    const struct route *route = find_route(request->path);
+    bool is_page = page_exists(request->path);
+    if (route && route->audience != USERS) {
+        answer(conn);
+        return;
+    }
+    if (admin->full && !guards_admit(conn, is_page))
+        return;
+    if (is_page) {
+        if (is_plain_get(conn) && !http_puts_off(conn))
+            page_answer(conn);
+    } else if (str_is(request->path, "/v1/session")) {
+        session_answer(conn);
+    } else {
+        login_require(conn, answer);
+    }
+}
+
 struct admin *admin_new(const struct admin *wired)
 {
     struct admin *admin = mem_copy(wired, sizeof *admin);
     admin->idle = -1;
+    admin->full = strcmp(config_text(admin->runtime->config, "admin.access"), "full") == 0;
     list_init(&admin->reporting);
     survey_init(&admin->own_groups, admin->peers, false);
     survey_init(&admin->all_groups, admin->peers, true);
     http_init(&admin->http, admin->runtime->env, &admin->runtime->timers);
     rest_init(&admin->rest, admin);
     admin->http.owner = admin;
+    admin->http.conns_max = admin->full ? HTTP_CONNS_FULL_MAX : HTTP_CONNS_MAX;
     admin->http.on_request = on_request;
     return admin;
 }
@@ -155,6 +221,7 @@ void admin_free(struct admin *admin)
     survey_free(&admin->own_groups);
     survey_free(&admin->all_groups);
     buf_free(&admin->summary);
+    buf_free(&admin->openapi);
     mem_free(admin);
 }
 

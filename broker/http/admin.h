@@ -11,7 +11,10 @@
  *   /v1/groups                     consumer groups, how far behind they are, and why they shared anew
  *   /metrics                       numbers for Prometheus, under the names that Kafka's exporters give them
  *
- * READ ONLY. Nothing here changes anything. OWNER: the node, on its thread.
+ *   /v1/session                    who the client is, and logins (access.h)
+ *
+ * None of these changes anything. With admin.access=full there are also the routes of rest.h. OWNER: the
+ * node, on its thread.
  */
 #ifndef BROKER_HTTP_ADMIN_H
 #define BROKER_HTTP_ADMIN_H
@@ -42,6 +45,9 @@ struct admin {
     struct tiers *tiers;
     struct mirrors *mirrors;
 
+    bool full; /* admin.access */
+    struct logins *logins;
+    struct consoles *consoles;
     struct http http;
     struct rest rest;
     struct events events;
@@ -54,6 +60,7 @@ struct admin {
     struct list reporting; /* Answers to Prometheus: the first one is being made, the others wait for that. */
     struct buf summary;    /* Of brokers and topics, for status.c... */
     int64_t summary_offset; /* ...as of so much metadata. */
+    struct buf openapi;     /* Empty until it is first asked for. */
     bool rejoined_isr;      /* /readyz?isr has succeeded once in this process. */
 };
 
@@ -88,7 +95,8 @@ bool status_print_topic(const struct admin *admin, struct str name, struct buf *
 void status_print_groups(const struct survey *survey, struct buf *out);
 
 /* ---- page.c ---- */
-void page_print(struct buf *out);
+bool page_exists(struct str path); /* Is it a file of the console? */
+void page_answer(struct http_conn *conn);
 
 /* ---- metrics.c ---- */
 void metrics_answer(struct admin *admin, struct http_conn *conn); /* Takes a few turns. */

@@ -12,6 +12,7 @@ void admin_check(const struct admin *admin)
 {
     verify(admin->http.owner == admin);
     verify(admin->summary_offset <= admin->view->image->next_offset);
+    http_check(&admin->http);
     check_survey(&admin->own_groups);
     check_survey(&admin->all_groups);
     rest_check(&admin->rest);

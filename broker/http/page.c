@@ -1,13 +1,73 @@
-/* page.c - the console as it stands in console.html, inside of the binary. */
+/* page.c - serves the files of the console. */
 #include "broker/http/admin.h"
+#include "broker/http/console_files.h"
 
-__asm__(".pushsection .rodata\n"
-        "console_begin: .incbin \"broker/http/console.html\"\n"
-        "console_end: .byte 0\n"
-        ".popsection\n");
-extern const char console_begin[], console_end[];
+#define ZLIB_CONST
+#include <zlib.h>
 
-void page_print(struct buf *out)
+#define POLICY                                                                                               \
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; base-uri 'none'; "       \
+    "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'; " \
+    "connect-src 'self'"
+
+bool page_exists(struct str path)
 {
-    buf_put(out, console_begin, (size_t)(console_end - console_begin));
+    return console_find_file(path) != NULL;
+}
+
+static bool contains(struct str text, const char *part)
+{
+    int32_t size = (int32_t)strlen(part);
+    for (int32_t at = 0; at + size <= text.size; at++)
+        if (memcmp(text.data + at, part, (size_t)size) == 0)
+            return true;
+    return false;
+}
+
+/* A client that gives gzip a weight gets the plain bytes, which every client reads. */
+static bool takes_gzip(struct str encodings)
+{
+    return contains(encodings, "gzip") && !contains(encodings, "gzip;") && !contains(encodings, "gzip ;");
+}
+
+static void put_inflated(const struct console_file *file, struct buf *out)
+{
+    enum { GZIP = 16 + MAX_WBITS, STEP = 16 * 1024 };
+    z_stream stream = {.next_in = file->data, .avail_in = (uInt)file->size};
+    int result = inflateInit2(&stream, GZIP);
+    while (result == Z_OK) {
+        buf_reserve(out, STEP);
+        stream.next_out = out->data + out->size;
+        stream.avail_out = STEP;
+        result = inflate(&stream, Z_NO_FLUSH);
+        out->size += STEP - stream.avail_out;
+    }
+    mem_require(result != Z_MEM_ERROR);
+    verify(result == Z_STREAM_END);
+    inflateEnd(&stream);
+}
+
+/* The HTML is never cached, because its policy names the other consoles. */
+void page_answer(struct http_conn *conn)
+{
+    const struct http_request *request = &conn->request;
+    const struct console_file *file = console_find_file(request->path);
+    bool is_html = contains(str_of(file->type), "html");
+    struct buf body = {0};
+    conn->is_page = true;
+    buf_printf(&conn->headers, "Content-Security-Policy: " POLICY);
+    buf_printf(&conn->headers, "\r\nVary: Accept-Encoding\r\n");
+    http_add_header(conn, "Cache-Control", is_html ? STR("no-store") : STR("no-cache"));
+    buf_printf(&conn->headers, "ETag: W/%s\r\n", file->etag);
+    if (!is_html && contains(request->if_none_match, file->etag)) {
+        http_reply(conn, 304, file->type, &body);
+        return;
+    }
+    if (takes_gzip(request->accept_encoding)) {
+        http_add_header(conn, "Content-Encoding", STR("gzip"));
+        buf_put(&body, file->data, file->size);
+    } else {
+        put_inflated(file, &body);
+    }
+    http_reply(conn, 200, file->type, &body);
 }

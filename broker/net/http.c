@@ -5,26 +5,6 @@
 
 enum { AT_ONCE = 256 * 1024 };
 
-/* A page has all it needs in itself, and can talk to nobody but this very node. */
-#define CONTENT_POLICY                                                                                     \
-    "Content-Security-Policy: default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; " \
-    "img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n"
-
-static const char *reason_of(int status)
-{
-    switch (status) {
-    case 200: return "OK";
-    case 400: return "Bad Request";
-    case 404: return "Not Found";
-    case 405: return "Method Not Allowed";
-    case 413: return "Content Too Large";
-    case 431: return "Request Header Fields Too Large";
-    case 503: return "Service Unavailable";
-    case 505: return "HTTP Version Not Supported";
-    default: return "Error";
-    }
-}
-
 static void close_conn(struct http_conn *conn)
 {
     struct http *http = conn->http;
@@ -34,6 +14,7 @@ static void close_conn(struct http_conn *conn)
     conn->socket = NULL;
     timer_cancel(http->timers, &conn->timer);
     http->out_bytes -= conn->body_size;
+    http->in_bytes -= conn->in_size;
     http->count--;
     list_unlink(&conn->link);
     list_push(&http->dead, &conn->link);
@@ -46,6 +27,9 @@ static void free_answer(struct http_conn *conn)
 {
     while (conn->out_count > 0)
         buf_free(&conn->out[--conn->out_count]);
+    buf_free(&conn->headers);
+    buf_free(&conn->user);
+    conn->is_page = false;
     conn->out_first = 0;
     conn->out_sent = conn->body_size = 0;
 }
@@ -55,6 +39,8 @@ void http_reap(struct http *http)
     list_each_safe(&http->dead, link) {
         struct http_conn *conn = (struct http_conn *)(void *)link;
         list_unlink(link);
+        conn->parser->free(conn->parser);
+        buf_free(&conn->certificate_user);
         buf_free(&conn->in);
         free_answer(conn);
         mem_free(conn);
@@ -73,102 +59,125 @@ static void on_too_late(struct timer *timer)
     close_conn(container_of(timer, struct http_conn, timer));
 }
 
-static void give_time(struct http_conn *conn, int64_t ms)
+void http_set_deadline(struct http_conn *conn, int64_t ms)
 {
     timer_set(conn->http->timers, &conn->timer, env_now(conn->http->env) + ms);
 }
 
-/* ---- answers ---- */
-
-void http_reply_parts(struct http_conn *conn, int status, const char *type, struct buf *parts, int count)
+static bool reads(const struct http_conn *conn)
 {
-    verify(conn->busy && conn->out_count == 0 && count < HTTP_PARTS_MAX);
-    size_t size = 0;
-    conn->on_gone = NULL;
-    for (int i = 0; i < count; i++)
-        size += parts[i].size;
-    if (conn->socket) {
-        buf_printf(&conn->out[conn->out_count++],
-                   "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\nCache-Control: no-store\r\n"
-                   "X-Content-Type-Options: nosniff\r\n" CONTENT_POLICY "%s%s\r\n",
-                   status, reason_of(status), type, size, status == 405 ? "Allow: GET, HEAD\r\n" : "",
-                   conn->keep ? "" : "Connection: close\r\n");
-        give_time(conn, HTTP_TAKE_MS);
-        conn->socket->ops->want(conn->socket, SOCKET_WRITE);
+    return !conn->busy || (conn->lingers && conn->out_count == 0) ||
+           (conn->watches && conn->in.size < HTTP_HEAD_MAX);
+}
+
+void http_update_events(struct http_conn *conn)
+{
+    conn->socket->ops->want(conn->socket,
+                            (reads(conn) ? SOCKET_READ : 0) | (conn->out_count ? SOCKET_WRITE : 0));
+}
+
+/* ---- requests ---- */
+
+struct str http_value(const struct http_request *request, const char *name)
+{
+    size_t size = strlen(name);
+    for (int32_t at = 0, end = 0; at < request->query.size; at = ++end) {
+        const char *item = request->query.data + at;
+        while (end < request->query.size && request->query.data[end] != '&')
+            end++;
+        int32_t rest = end - at - (int32_t)size;
+        if (rest >= 0 && memcmp(item, name, size) == 0 && (rest == 0 || item[size] == '='))
+            return rest == 0 ? STR("") : (struct str){item + size + 1, rest - 1};
     }
-    for (int i = 0; i < count; i++) {
-        if (conn->socket && !conn->head_only && parts[i].size) {
-            conn->out[conn->out_count++] = parts[i];
-            parts[i] = (struct buf){0};
-        }
-        buf_free(&parts[i]);
+    return STR_NULL;
+}
+
+static int parse(struct http_conn *conn)
+{
+    struct http *http = conn->http;
+    size_t taken = 0;
+    int status = conn->parser->feed(conn->parser, (struct str){(char *)conn->in.data, (int32_t)conn->in.size},
+                                    &taken, &conn->request);
+    if (taken) {
+        memmove(conn->in.data, conn->in.data + taken, conn->in.size - taken);
+        conn->in.size -= taken;
+        if (conn->in_size == 0)
+            http_set_deadline(conn, HTTP_BODY_MS);
     }
-    if (conn->out_count > 1) {
-        conn->body_size = size;
-        conn->http->out_bytes += size;
-    }
+    conn->in_size += taken;
+    http->in_bytes += taken;
+    if (status == HTTP_MORE_HEAD && conn->in.size >= HTTP_HEAD_MAX)
+        return 431;
+    return status < HTTP_COMPLETE && conn->in_size > HTTP_SMALL && http->in_bytes > HTTP_IN_MAX ? 503
+                                                                                                : status;
 }
 
-void http_reply(struct http_conn *conn, int status, const char *type, struct buf *body)
+/* All earlier responses are sent, so the socket normally has room. If it has none, the client stops waiting.
+ */
+static void ask_for_body(struct http_conn *conn)
 {
-    http_reply_parts(conn, status, type, body, 1);
+    char line[] = "HTTP/1.1 100 Continue\r\n\r\n";
+    int64_t sent = conn->socket->ops->write(conn->socket, &(struct iovec){line, sizeof line - 1}, 1);
+    if (sent != SOCKET_AGAIN && sent != (int64_t)sizeof line - 1)
+        close_conn(conn);
 }
 
-static void refuse(struct http_conn *conn, int status)
-{
-    struct buf body = {0};
-    buf_printf(&body, "%s\n", reason_of(status));
-    conn->keep = false;
-    http_reply(conn, status, "text/plain", &body);
-}
-
-bool http_puts_off(struct http_conn *conn)
-{
-    if (conn->http->out_bytes <= HTTP_OUT_MAX)
-        return false;
-    refuse(conn, 503);
-    return true;
-}
-
-/* Takes up the next request, if all of its head is there. */
+/* Takes up the next request, if all of it is there. */
 static void take_request(struct http_conn *conn)
 {
-    struct http_request request;
-    size_t taken = 0;
-    int status = http_parse((struct str){(char *)conn->in.data, (int32_t)conn->in.size}, &request, &taken);
-    if (status == 0 && conn->in.size >= HTTP_HEAD_MAX)
-        status = 431;
-    conn->busy = status != 0;
-    if (!conn->busy) {
-        conn->socket->ops->want(conn->socket, SOCKET_READ);
+    int status = parse(conn);
+    conn->busy = status >= HTTP_COMPLETE;
+    http_update_events(conn);
+    if (status == HTTP_CONTINUE)
+        ask_for_body(conn);
+    if (!conn->busy)
+        return;
+    timer_cancel(conn->http->timers, &conn->timer); /* The time is ours now. */
+    if (status == HTTP_COMPLETE) {
+        conn->http->on_request(conn, &conn->request);
         return;
     }
-    timer_cancel(conn->http->timers, &conn->timer); /* The time is ours now. */
-    conn->socket->ops->want(conn->socket, 0);
-    conn->head_only = request.head;
-    conn->keep = request.keep;
-    if (status != 200)
-        refuse(conn, status);
-    else
-        conn->http->on_request(conn, &request);
-    memmove(conn->in.data, conn->in.data + taken, conn->in.size - taken);
-    conn->in.size -= taken;
+    /* Closing with unread data resets the connection, and a client that still sends would miss the status. */
+    conn->lingers = status == 413 || status == 503;
+    conn->request = (struct http_request){0};
+    http_reject(conn, status);
 }
 
-/* The whole answer has been taken. */
+/* The whole response has been sent. */
 static void take_next(struct http_conn *conn)
 {
     conn->http->out_bytes -= conn->body_size;
     free_answer(conn);
-    conn->busy = false;
-    if (!conn->keep) {
+    if (conn->lingers) {
+        http_set_deadline(conn, HTTP_LINGER_MS);
+        http_update_events(conn);
+        return;
+    }
+    if (!conn->request.keep) {
         close_conn(conn);
         return;
     }
+    conn->busy = false;
+    conn->parser->release(conn->parser);
+    conn->http->in_bytes -= conn->in_size;
+    conn->in_size = 0;
     list_unlink(&conn->link);
     list_push(&conn->http->conns, &conn->link);
-    give_time(conn, conn->in.size ? HTTP_HEAD_MS : HTTP_IDLE_MS);
+    http_set_deadline(conn, conn->in.size ? HTTP_HEAD_MS : HTTP_IDLE_MS);
     take_request(conn);
+}
+
+/* All of a stream so far has been sent. */
+static void pause_stream(struct http_conn *conn)
+{
+    conn->http->out_bytes -= conn->body_size;
+    conn->body_size = 0;
+    conn->out_count = conn->out_first = 0;
+    timer_cancel(conn->http->timers, &conn->timer);
+    if (conn->request.head || conn->overflows)
+        close_conn(conn);
+    else
+        http_update_events(conn);
 }
 
 /* Not more than a piece at once: copying megabytes takes as long as serving many clients. */
@@ -178,21 +187,27 @@ static void send_more(struct http_conn *conn)
     size_t room = AT_ONCE, skip = conn->out_sent;
     int count = 0;
     if (conn->out_first == conn->out_count) { /* TLS may have held some back: now that has left, too. */
-        take_next(conn);
+        if (conn->streams)
+            pause_stream(conn);
+        else
+            take_next(conn);
         return;
     }
     for (int i = conn->out_first; i < conn->out_count && room > 0; i++, skip = 0) {
         size_t left = conn->out[i].size - skip, size = left < room ? left : room;
-        parts[count++] = (struct iovec){conn->out[i].data + skip, size};
+        if (size > 0)
+            parts[count++] = (struct iovec){conn->out[i].data + skip, size};
         room -= size;
     }
-    int64_t sent = conn->socket->ops->write(conn->socket, parts, count);
+    int64_t sent = count ? conn->socket->ops->write(conn->socket, parts, count) : 0;
     if (sent == SOCKET_BROKEN) {
         close_conn(conn);
         return;
     }
     if (sent > 0)
         conn->out_sent += (size_t)sent;
+    if (sent > 0 && conn->streams && !conn->overflows)
+        http_set_deadline(conn, HTTP_TAKE_MS);
     while (conn->out_first < conn->out_count && conn->out_sent >= conn->out[conn->out_first].size) {
         conn->out_sent -= conn->out[conn->out_first].size;
         buf_free(&conn->out[conn->out_first++]);
@@ -201,7 +216,9 @@ static void send_more(struct http_conn *conn)
 
 static void read_more(struct http_conn *conn)
 {
-    bool begins = conn->in.size == 0;
+    if (conn->lingers)
+        conn->in.size = 0;
+    bool begins = conn->in.size == 0 && conn->in_size == 0;
     buf_reserve(&conn->in, HTTP_HEAD_MAX - conn->in.size);
     int64_t count =
         conn->socket->ops->read(conn->socket, conn->in.data + conn->in.size, HTTP_HEAD_MAX - conn->in.size);
@@ -212,17 +229,21 @@ static void read_more(struct http_conn *conn)
         return;
     }
     conn->in.size += (size_t)count;
+    if (conn->busy) {
+        http_update_events(conn);
+        return;
+    }
     if (begins)
-        give_time(conn, HTTP_HEAD_MS);
+        http_set_deadline(conn, HTTP_HEAD_MS);
     take_request(conn);
 }
 
 static void on_ready(struct socket *socket, int events)
 {
     struct http_conn *conn = socket->owner;
-    if (conn->busy && conn->out_count && (events & SOCKET_WRITE))
+    if (conn->out_count && (events & SOCKET_WRITE))
         send_more(conn);
-    else if (!conn->busy && (events & SOCKET_READ))
+    else if (reads(conn) && (events & SOCKET_READ))
         read_more(conn);
 }
 
@@ -232,17 +253,18 @@ void http_init(struct http *http, struct env *env, struct timers *timers)
 {
     http->env = env;
     http->timers = timers;
+    http->conns_max = HTTP_CONNS_MAX;
     list_init(&http->conns);
     list_init(&http->dead);
 }
 
-/* Or those who do not take their answers would keep out whoever asks if the node lives. */
+/* Or those who do not read their responses would keep out the probes. */
 static void make_room(struct http *http)
 {
     struct http_conn *slow = NULL;
     list_each(&http->conns, link) {
         struct http_conn *conn = (struct http_conn *)(void *)link;
-        if (!conn->busy) {
+        if (!conn->busy || conn->lingers) {
             close_conn(conn);
             return;
         }
@@ -252,22 +274,41 @@ static void make_room(struct http *http)
         close_conn(slow);
 }
 
-void http_accept(struct http *http, struct socket *socket)
+void http_accept(struct http *http, struct socket *socket, struct http_parser *parser, const char *peer)
 {
-    if (http->count == HTTP_CONNS_MAX)
+    if (http->count == http->conns_max)
         make_room(http);
-    if (http->count == HTTP_CONNS_MAX) {
+    if (http->count == http->conns_max) {
         socket->ops->close(socket);
+        parser->free(parser);
         return;
     }
     struct http_conn *conn = mem_zalloc(sizeof *conn);
     conn->http = http;
     conn->socket = socket;
+    conn->parser = parser;
     conn->timer.fire = on_too_late;
+    snprintf(conn->peer, sizeof conn->peer, "%s", peer);
     socket->owner = conn;
     socket->ready = on_ready;
     http->count++;
     list_push(&http->conns, &conn->link);
-    give_time(conn, HTTP_HEAD_MS);
+    http_set_deadline(conn, HTTP_HEAD_MS);
     socket->ops->want(socket, SOCKET_READ);
+}
+
+void http_check(const struct http *http)
+{
+    size_t in_bytes = 0, out_bytes = 0;
+    int count = 0;
+    list_each(&http->conns, link) {
+        const struct http_conn *conn = container_of(link, struct http_conn, link);
+        /* It has a deadline, unless the node owes it something. */
+        verify(timer_is_set(&conn->timer) || (conn->busy && conn->on_gone));
+        in_bytes += conn->in_size;
+        out_bytes += conn->body_size;
+        count++;
+    }
+    verify(count == http->count && count <= http->conns_max);
+    verify(in_bytes == http->in_bytes && out_bytes == http->out_bytes);
 }

@@ -1,46 +1,41 @@
 /*
- * http.h - a small HTTP/1.1 server for those who look at a node: GET and HEAD, and nothing else.
+ * http.h - the connections of the HTTP server: their limits and their responses.
  *
- * WHY OUR OWN. libevent's bounds neither how many connections there are nor for how long a request may
- * trickle in, and it would keep all of this out of the simulator's reach. What is left without bodies, forms
- * and uploads is a page of rules.
+ * libevent's evhttp parses the requests (shell/http_parser.h). It limits neither the number of connections,
+ * nor the total time of a request, nor the memory of all of them together, so those limits are here.
  *
- * BOUNDS. A connection has one request in hand at a time, and what it sends meanwhile stays in the kernel. A
- * head has a size and a time to arrive in, an answer a time to be taken. Whoever comes when all places are
- * taken gets that of the one who was silent for the longest time.
+ * BOUNDS. A connection has one request in progress at a time. A head and a body each have a size and a time
+ * to arrive in, and a response a time to be read in. At the connection limit, a new connection replaces the
+ * one that was idle for the longest time, or else a slow reader.
  *
- * LIFE. on_request() answers by http_reply(), at once or later; then it sets on_gone() to hear of a
- * connection that ends first. SPEC: RFC 9110, RFC 9112. OWNER: struct admin.
+ * LIFE. on_request() responds by http_reply() or http_stream(), at once or later; then it sets on_gone() to
+ * hear of a connection that ends first. SPEC: RFC 9110, RFC 9112. OWNER: struct admin.
  */
 #ifndef BROKER_NET_HTTP_H
 #define BROKER_NET_HTTP_H
 
 #include "common/buf.h"
 #include "common/env.h"
+#include "common/http_request.h"
 #include "common/list.h"
 #include "common/timers.h"
 
 enum {
     HTTP_CONNS_MAX = 32,
+    HTTP_CONNS_FULL_MAX = 96, /* With admin.access=full... */
+    HTTP_CALLS_MAX = 64,      /* ...of which so many may wait for a call of the API or for a login. */
     HTTP_PARTS_MAX = 32,
-    HTTP_HEAD_MAX = 8 * 1024,
-    HTTP_HEAD_MS = 10000,             /* From a head's first byte to its last one. */
-    HTTP_IDLE_MS = 75000,             /* Between two requests. */
-    HTTP_TAKE_MS = 30000,             /* For a whole answer. */
-    HTTP_OUT_MAX = 128 * 1024 * 1024, /* Bytes of all answers that wait to be taken. */
+    HTTP_HEAD_MS = 10000,               /* From a head's first byte to its last one. */
+    HTTP_BODY_MS = 30000,               /* The same for a body. */
+    HTTP_IDLE_MS = 75000,               /* Between two requests. */
+    HTTP_TAKE_MS = 30000,               /* For a whole response, or for any progress of a stream. */
+    HTTP_LINGER_MS = 2000,              /* For which the rest of a rejected body is read and dropped. */
+    HTTP_IN_MAX = 32 * 1024 * 1024,     /* Bytes of all requests... */
+    HTTP_SMALL = 2 * HTTP_HEAD_MAX,     /* ...but one of this size always fits. */
+    HTTP_OUT_MAX = 128 * 1024 * 1024,   /* Bytes of all responses that wait to be read... */
+    HTTP_STREAM_MAX = 32 * 1024 * 1024, /* ...and of one stream. */
 };
 
-struct http_request {
-    struct str path, query; /* As they stand in the request; the latter without its question mark. */
-    bool head;              /* HEAD: the answer has no body. */
-    bool keep;              /* The connection stays open afterwards. */
-};
-
-/*
- * Reads the head of a request, which `data` begins with. Yields 200, and how many bytes it takes; 0 when
- * there is more to come; or the status of a refusal, after which nothing can be read from this connection.
- */
-int http_parse(struct str data, struct http_request *request, size_t *taken);
 /* What the query says of this name, as it stands there; null: nothing. */
 struct str http_value(const struct http_request *request, const char *name);
 
@@ -48,15 +43,26 @@ struct http_conn {
     struct list link; /* First. In http->conns, the one that was used last at the end, or in http->dead. */
     struct http *http;
     struct socket *socket; /* NULL: closed. */
+    struct http_parser *parser;
+    char peer[64];               /* The client's address. */
+    struct buf certificate_user; /* The principal of its certificate. Empty: there is none. */
     struct buf in;
-    bool busy;                      /* A request is being answered. */
-    bool head_only, keep;           /* As that one wants it. */
-    struct buf out[HTTP_PARTS_MAX]; /* The answer: its head, and the parts of its body. */
+    size_t in_size;              /* What the parser has taken of this request. */
+    bool busy;                   /* A request is being answered... */
+    struct http_request request; /* ...this one. */
+    struct buf user;             /* The principal that it runs as. Empty: ACLs do not apply. */
+    struct buf headers;          /* Further lines for the head of its response. */
+    bool is_page;                /* They include Content-Security-Policy and Cache-Control. */
+    bool streams, is_chunked;    /* More of the response is to come. */
+    bool watches;                /* See http_watch(). */
+    bool overflows;              /* The client is too slow for its stream, and is about to be disconnected. */
+    bool lingers;                /* See HTTP_LINGER_MS. */
+    struct buf out[HTTP_PARTS_MAX]; /* The response: its head, and the parts of its body. */
     int out_count, out_first;       /* Those before the latter are sent... */
     size_t out_sent;                /* ...and so much of it. */
     size_t body_size;
     struct timer timer;
-    void *work; /* Of whoever answers later. */
+    void *work; /* Of whoever responds later. */
     void (*on_gone)(struct http_conn *conn);
 };
 
@@ -64,22 +70,41 @@ struct http {
     struct env *env;
     struct timers *timers;
     void *owner;
-    /* The request is valid during the call. */
+    /* The request is valid until the response is sent. */
     void (*on_request)(struct http_conn *conn, const struct http_request *request);
-    struct list conns, dead; /* The latter are freed when the node's turn is over. */
-    int count;
-    size_t out_bytes;
+    struct list conns, dead; /* The latter are freed at the end of the iteration. */
+    int count, conns_max;
+    size_t in_bytes, out_bytes;
 };
 
 void http_init(struct http *http, struct env *env, struct timers *timers);
-void http_accept(struct http *http, struct socket *socket); /* Takes it over. */
+/* Takes over the socket and the parser. */
+void http_accept(struct http *http, struct socket *socket, struct http_parser *parser, const char *peer);
+void http_reap(struct http *http); /* At the end of each iteration. */
+void http_close_all(struct http *http);
+void http_check(const struct http *http);
+
+/* ---- http_reply.c ---- */
+
+/* Adds a header to the coming response. `value` has no line break. */
+void http_add_header(struct http_conn *conn, const char *name, struct str value);
 /* `type`: of the content. Takes the body's memory and leaves it empty. */
 void http_reply(struct http_conn *conn, int status, const char *type, struct buf *body);
 /* The same with a large one that stands in pieces, to spare the time to join them. */
 void http_reply_parts(struct http_conn *conn, int status, const char *type, struct buf *parts, int count);
-/* To be asked before a large answer is made. true: too much waits to be taken, and he was told so. */
+void http_reject(struct http_conn *conn, int status); /* In plain text; then the connection is closed. */
+/* To be asked before a large response is made. true: too much waits to be read, and 503 was sent. */
 bool http_puts_off(struct http_conn *conn);
-void http_reap(struct http *http); /* At the end of each turn. */
-void http_close_all(struct http *http);
+/* A part of a response with status 200 and no length. Takes its memory. on_gone() stays set. */
+void http_stream(struct http_conn *conn, const char *type, struct buf *part);
+void http_stream_end(struct http_conn *conn);
+size_t http_unsent(const struct http_conn *conn);
+/* Until the response is complete, a client that closes its side counts as gone. */
+void http_watch(struct http_conn *conn);
+
+/* ---- between http.c and http_reply.c ---- */
+
+void http_set_deadline(struct http_conn *conn, int64_t ms);
+void http_update_events(struct http_conn *conn);
 
 #endif

@@ -12,6 +12,7 @@
 #include "broker/server/settings.h"
 #include "broker/shell/file_cache.h"
 #include "broker/shell/heap.h"
+#include "broker/shell/http_parser.h"
 #include "broker/shell/locks.h"
 #include "broker/shell/store.h"
 #include "broker/shell/tcp.h"
@@ -35,9 +36,10 @@ struct door {
     struct process *process;
     int number, fd; /* The former in the node's list of listeners; -1: it leads to the admin's. */
     struct event event;
-    bool shut;       /* Whoever comes waits outside... */
-    int64_t shut_ms; /* ...at least until then. */
-    struct tls *tls; /* NULL: this listener has none. */
+    bool shut;                      /* Whoever comes waits outside... */
+    int64_t shut_ms;                /* ...at least until then. */
+    struct tls *tls;                /* NULL: this listener has none. */
+    struct http_acceptor *acceptor; /* Of an admin listener, in the place of `event`. */
 };
 
 struct process {
@@ -68,7 +70,10 @@ static void shut(struct door *door, int64_t ms)
 {
     door->shut = true;
     door->shut_ms = env_now(&door->process->shell.env) + ms;
-    event_del(&door->event);
+    if (door->acceptor)
+        http_acceptor_pause(door->acceptor, true);
+    else
+        event_del(&door->event);
 }
 
 static void complain(struct process *process, const char *visitor)
@@ -103,18 +108,25 @@ static bool is_for_others(const struct door *door, int fd)
            door->number != process->node->server.admission.reserved;
 }
 
-static void on_admin_door(evutil_socket_t fd, short what, void *context)
+static void on_admin_door(void *context, int fd, struct http_parser *parser)
 {
     struct door *door = context;
     struct process *process = door->process;
-    int accepted = accept4((int)fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    (void)what;
-    if (accepted >= 0) {
-        struct socket *socket = shell_adopt(&process->shell, accepted);
-        http_accept(&process->node->admin->http, door->tls ? tls_accept(door->tls, socket) : socket);
-    } else if (errno == EMFILE || errno == ENFILE) {
-        turn_away(door);
+    struct sockaddr_storage peer = {0};
+    socklen_t peer_size = sizeof peer;
+    char peer_text[64];
+    if (fd < 0) {
+        if (errno == EMFILE || errno == ENFILE)
+            turn_away(door);
+        else
+            shut(door, PAUSE_MS);
+        return;
     }
+    getpeername(fd, (struct sockaddr *)&peer, &peer_size);
+    shell_print_address(&peer, peer_text);
+    struct socket *socket = shell_adopt(&process->shell, fd);
+    http_accept(&process->node->admin->http, door->tls ? tls_accept(door->tls, socket) : socket, parser,
+                peer_text);
 }
 
 static struct socket *adopt_client(struct process *process, struct door *door, int fd)
@@ -188,8 +200,11 @@ static bool open_door(struct door *door, const char *host, int port)
     int backlog = (int)config_int(process->node->runtime.config, "socket.listen.backlog.size");
     if (!is_well(listen(door->fd, backlog) == 0, host, port))
         return false;
-    event_assign(&door->event, process->shell.base, door->fd, EV_READ | EV_PERSIST,
-                 door->number < 0 ? on_admin_door : on_door, door);
+    if (door->number < 0) {
+        door->acceptor = http_acceptor_new(process->shell.base, door->fd, on_admin_door, door);
+        return true;
+    }
+    event_assign(&door->event, process->shell.base, door->fd, EV_READ | EV_PERSIST, on_door, door);
     event_add(&door->event, NULL);
     return true;
 }
@@ -275,7 +290,10 @@ static void look_after(struct door *door)
         (door->number >= 0 && !server_lets_in(&process->node->server, door->number)))
         return;
     door->shut = false;
-    event_add(&door->event, NULL);
+    if (door->acceptor)
+        http_acceptor_pause(door->acceptor, false);
+    else
+        event_add(&door->event, NULL);
 }
 
 static void look_after_doors(struct process *process)

@@ -14,7 +14,7 @@ CROSS_FLAGS = B=$(DIST_B) AR=$(TOOL_PREFIX)ar BUILD_CC=gcc \
 	CC="$(TOOL_PREFIX)gcc -isystem $(LIBRARIES)/usr/include -isystem $(LIBRARIES)/usr/include/aarch64-linux-gnu"
 
 WRAPPED := arc4random arc4random_buf _dl_find_object OSSL_PROVIDER_try_load SSL_CTX_set_default_verify_paths
-STATIC_LIBS := event_core ssl crypto protobuf-c lz4 zstd z snappy stdc++ isal pcre2-8 jansson
+STATIC_LIBS := event_extra event_core ssl crypto protobuf-c lz4 zstd z snappy stdc++ isal pcre2-8 jansson
 STATIC_O := $(STATIC_ONLY:%.c=$(B)/%.o)
 -include $(STATIC_O:.o=.d)
 

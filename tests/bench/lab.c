@@ -433,10 +433,15 @@ struct tube *lab_dial(enum lab_door door)
 {
     struct place *place = &lab.places[1];
     struct tube *near = join(&lab.places[CLIENT], place);
-    if (door == LAB_HTTP)
-        http_accept(&place->node->admin->http, &near->far->socket);
-    else
-        server_accept(&place->node->server, &near->far->socket, door, door == LAB_CONTROLLERS, "lab", "n1");
+    server_accept(&place->node->server, &near->far->socket, door, door == LAB_CONTROLLERS, "lab", "n1");
+    return near;
+}
+
+struct tube *lab_dial_http(struct http_parser *parser)
+{
+    struct place *place = &lab.places[1];
+    struct tube *near = join(&lab.places[CLIENT], place);
+    http_accept(&place->node->admin->http, &near->far->socket, parser, "127.0.0.1");
     return near;
 }
 

@@ -61,7 +61,10 @@ void lab_begin_wild(const char *settings, void (*stranger)(struct cursor *reques
 bool lab_is_up(void); /* Or it has ended itself. */
 
 struct tube;
-enum lab_door { LAB_CLIENTS, LAB_CONTROLLERS, LAB_HTTP };
+enum lab_door { LAB_CLIENTS, LAB_CONTROLLERS };
+struct http_parser;
+struct http_parser *lab_http_parser(void); /* A real one, of evhttp; see lab_http.c. */
+struct tube *lab_dial_http(struct http_parser *parser);
 struct tube *lab_dial(enum lab_door door); /* To the first node. */
 /* Sends any bytes and waits for a whole answer, at most so long. Appends what came back. false: it was hung
  * up on. */

@@ -297,15 +297,15 @@ void fuzz_answers(const uint8_t *data, size_t size)
 
 /* ---- HTTP ---- */
 
-/* Nothing that is asked changes anything, so one node is enough for all. */
+/* One node is enough for all: a request seldom changes anything. */
 void fuzz_admin(const uint8_t *data, size_t size)
 {
     static bool begun;
     struct buf answer = {0};
     if (!begun)
-        lab_begin_wild("", NULL);
+        lab_begin_wild("admin.access=full\n", NULL);
     begun = true;
-    struct tube *tube = lab_dial(LAB_HTTP);
+    struct tube *tube = lab_dial_http(lab_http_parser());
     lab_say(tube, data, size, PATIENCE_MS, &answer);
     verify(lab_is_up() &&
            (answer.size == 0 || (answer.size > 12 && memcmp(answer.data, "HTTP/1.1 ", 9) == 0)));

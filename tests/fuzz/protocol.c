@@ -1,5 +1,4 @@
 /* protocol.c - what comes in through sockets, and in the records of internal topics; see fuzz.h. */
-#include "broker/net/http.h"
 #include "broker/telemetry/figures.h"
 #include "common/crc32c.h"
 #include "messages.h"
@@ -154,32 +153,6 @@ void fuzz_unpack(const uint8_t *data, size_t size)
     verify(err || (part == OK && at == whole.size));
     unpacker_close(unpacker);
     buf_free(&whole);
-}
-
-static bool is_within(struct str part, const uint8_t *data, size_t size)
-{
-    const char *begin = (const char *)data;
-    return part.size <= 0 || (part.data >= begin && part.data + part.size <= begin + size);
-}
-
-/* However it is cut into pieces on its way, a request is the same one, and nothing is taken too early. */
-void fuzz_http(const uint8_t *data, size_t size)
-{
-    struct http_request request, early;
-    size_t taken = 0, taken_early = 0;
-    if (size == 0 || size > HTTP_HEAD_MAX)
-        return;
-    int status = http_parse((struct str){(const char *)data, (int32_t)size}, &request, &taken);
-    verify(taken <= size && (status != 200 || taken > 0));
-    if (status == 200) {
-        verify(request.path.size > 0 && *request.path.data == '/');
-        verify(is_within(request.path, data, size) || str_is(request.path, "/")); /* "http://host" */
-        verify(is_within(request.query, data, size));
-        verify(is_within(http_value(&request, "name"), data, size));
-    }
-    size_t part = data[size - 1] * size / 256;
-    int first = http_parse((struct str){(const char *)data, (int32_t)part}, &early, &taken_early);
-    verify(first == 0 || (first == status && taken_early == taken));
 }
 
 /* The first byte says how it is packed, and how much of it may be kept. */

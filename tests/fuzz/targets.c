@@ -8,7 +8,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"message", fuzz_message},     /* Requests, responses and records of internal topics, in every version. */
     {"batch", fuzz_batch},         /* Record batches with their records, whatever their codec. */
     {"unpack", fuzz_unpack},       /* Compressed bytes. */
-    {"http", fuzz_http},           /* Heads of HTTP requests. */
+    {"http", fuzz_http},           /* HTTP requests, through evhttp. */
     {"telemetry", fuzz_telemetry}, /* What clients send of themselves. */
     {"producers", fuzz_producers}, /* Snapshots of producers. */
     {"log", fuzz_log},             /* The .log file of a segment after a crash. */

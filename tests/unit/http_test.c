@@ -1,40 +1,68 @@
 /* http_test.c - which heads of HTTP requests are understood, and as what. */
 #include "broker/net/http.h"
 
+#include "tests/bench/lab.h"
+
 #include <criterion/criterion.h>
 
 #define HOST "Host: a\r\n"
+
+static struct http_parser *parser; /* Owns the texts of the last request. */
+
+static int http_parse(struct str data, struct http_request *request, size_t *taken)
+{
+    if (parser)
+        parser->free(parser);
+    parser = lab_http_parser();
+    return parser->feed(parser, data, taken, request);
+}
 
 Test(http, takes_plain_requests_and_refuses_tricks)
 {
     static const struct {
         const char *text;
         int status;
-    } cases[] = {{"GET / HTTP/1.1\r\n" HOST "\r\n", 200},
-                 {"HEAD / HTTP/1.1\n" HOST "\n", 200},
-                 {"\r\n\r\nGET / HTTP/1.1\r\n" HOST "\r\n", 200},
-                 {"GET / HTTP/1.0\r\n\r\n", 200},
-                 {"GET / HTTP/1.1\r\n\r\n", 400},
-                 {"GET / HTTP/1.1\r\n" HOST HOST "\r\n", 400},
-                 {"GET / HTTP/1.1\r\n" HOST, 0},
-                 {"GET / HT", 0},
-                 {"", 0},
-                 {"\x16\x03\x01", 400},
-                 {"GET /\r\n\r\n", 400},
-                 {"GET / HTTP/1.x\r\n\r\n", 400},
-                 {"GET / HTTP/11\r\n\r\n", 400},
-                 {"GET  HTTP/1.1\r\n\r\n", 400},
-                 {"GET a HTTP/1.1\r\n\r\n", 400},
-                 {"GET /\x01 HTTP/1.1\r\n\r\n", 400},
-                 {"GET / HTTP/2.0\r\n\r\n", 505},
-                 {"POST / HTTP/1.1\r\n" HOST "\r\n", 405},
-                 {"GET / HTTP/1.1\r\n" HOST "Content-Length: 0\r\n\r\n", 200},
-                 {"GET / HTTP/1.1\r\n" HOST "Content-Length: 5\r\n\r\n", 413},
-                 {"GET / HTTP/1.1\r\n" HOST "transfer-encoding: chunked\r\n\r\n", 413},
-                 {"GET / HTTP/1.1\r\n" HOST "Content-Length : 5\r\n\r\n", 400},
-                 {"GET / HTTP/1.1\r\n" HOST " folded\r\n\r\n", 400},
-                 {"GET / HTTP/1.1\r\n" HOST ": b\r\n\r\n", 400},
-                 {"GET / HTTP/1.1\r\n" HOST "A: \x02\r\n\r\n", 400}};
+    } cases[] = {
+        {"GET / HTTP/1.1\r\n" HOST "\r\n", 200},
+        {"HEAD / HTTP/1.1\n" HOST "\n", 200},
+        {"\r\n\r\nGET / HTTP/1.1\r\n" HOST "\r\n", 200},
+        {"GET / HTTP/1.0\r\n\r\n", 200},
+        {"GET / HTTP/1.1\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\n" HOST HOST "\r\n", 400},
+        {"GET / HTTP/1.1\r\n" HOST, 0},
+        {"GET / HT", 0},
+        {"", 0},
+        {"\x16\x03\x01", 400},
+        {"GET /\r\n\r\n", 400},
+        {"GET / HTTP/1.x\r\n\r\n", 400},
+        {"GET / HTTP/11\r\n\r\n", 400},
+        {"GET  HTTP/1.1\r\n\r\n", 400},
+        {"GET a HTTP/1.1\r\n\r\n", 400},
+        {"GET /\x01 HTTP/1.1\r\n\r\n", 400},
+        {"GET / HTTP/2.0\r\n\r\n", 505},
+        {"POST / HTTP/1.1\r\n" HOST "\r\n", 200},
+        {"BREW / HTTP/1.1\r\n" HOST "\r\n", 405},
+        {"CONNECT a:1 HTTP/1.1\r\n" HOST "\r\n", 405},
+        {"GET /a b HTTP/1.1\r\n" HOST "\r\n", 400},
+        {"PUT / HTTP/1.1\r\n" HOST "Content-Length: 2\r\n\r\n{}", 200},
+        {"PUT / HTTP/1.1\r\n" HOST "Content-Length: +2\r\n\r\n{}", 400},
+        {"PUT / HTTP/1.1\r\n" HOST "Content-Length: 0\r\nContent-Length: 2\r\n\r\n{}", 400},
+        {"PUT / HTTP/1.1\r\n" HOST "Content-Length: 2\r\nExpect: 100-continue\r\n\r\n", HTTP_CONTINUE},
+        {"PUT / HTTP/1.1\r\n" HOST "Content-Length: 2\r\nExpect: more\r\n\r\n", 417},
+        {"PUT / HTTP/1.1\r\n" HOST "Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n", 200},
+        {"PUT / HTTP/1.1\r\n" HOST "Transfer-Encoding: gzip, chunked\r\n\r\n", 400},
+        {"PUT / HTTP/1.1\r\n" HOST "Transfer-Encoding:\tchunked\r\n\r\n", 400},
+        {"PUT / HTTP/1.1\r\n" HOST "Transfer-Encoding: chunked\r\nContent-Length: 5\r\n\r\n0\r\n\r\n", 400},
+        {"PUT / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n" HOST "\r\n", 400},
+        {"GET / HTTP/1.1\r\n" HOST "Origin: a\r\nOrigin: b\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\n" HOST "Content-Length: 0\r\n\r\n", 200},
+        {"GET / HTTP/1.1\r\n" HOST "Content-Length: 5\r\n\r\n", HTTP_MORE_BODY},
+        {"PUT / HTTP/1.1\r\n" HOST "Content-Length: 4194305\r\n\r\n", 413},
+        {"GET / HTTP/1.1\r\n" HOST "transfer-encoding: chunked\r\n\r\n400001\r\n", 413},
+        {"GET / HTTP/1.1\r\n" HOST "Content-Length : 5\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\n" HOST " folded\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\n" HOST ": b\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\n" HOST "A: \x02\r\n\r\n", 400}};
     for (size_t i = 0; i < countof(cases); i++) {
         struct http_request request;
         size_t taken = 0;
@@ -146,7 +174,7 @@ Test(http, who_does_not_take_his_answer_leaves_for_the_next_one)
     for (int i = 0; i <= HTTP_CONNS_MAX; i++) {
         struct socket *socket = &visitors[i].socket;
         socket->ops = &ops;
-        http_accept(&http, socket);
+        http_accept(&http, socket, lab_http_parser(), "127.0.0.1");
         if (!visitors[i].closed)
             socket->ready(socket, SOCKET_READ);
     }

@@ -9,7 +9,10 @@
 /* Broker configs that Cairn knows and Kafka 4.3 does not read: Cairn's own, and those of other releases. */
 static const char *const not_in_kafka[] = {
     "admin.listeners",
+    "admin.session.timeout.ms",
     "admin.access",
+    "admin.advertised.url",
+    "admin.allowed.hosts",
     "audit.log.enable",
     "audit.log.max.rate",
     "auto.include.jmx.reporter",

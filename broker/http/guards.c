@@ -1,0 +1,107 @@
+/*
+ * guards.c - keeps the pages of other sites from using a browser's access to this node; see access.h.
+ *
+ * Such a page can send requests across sites, which Origin and Sec-Fetch-Site reveal. Or it can point its own
+ * DNS name at this node, which only Host reveals. Both matter most where the browser needs no token: without
+ * authentication, or with a client certificate or a cached password.
+ */
+#include "broker/http/access.h"
+#include "broker/http/origin.h"
+#include "common/address.h"
+
+static bool is_listed(const char *list, struct str host)
+{
+    struct str item;
+    struct origin origin;
+    while (list && list_next(&list, &item)) {
+        struct str name = origin_parse(item, &origin) ? origin.authority.host : item;
+        if (name.size == host.size && strncasecmp(name.data, host.data, (size_t)host.size) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool is_own_host(const struct admin *admin, struct str header)
+{
+    const struct config *config = admin->runtime->config;
+    const struct listeners *listeners = &admin->view->listeners;
+    struct authority authority;
+    if (!authority_parse(header, &authority))
+        return false;
+    struct str host = authority.host;
+    for (int i = 0; i < listeners->count; i++)
+        if (str_is_any_case(host, listeners->list[i].host) ||
+            str_is_any_case(host, listeners->list[i].advertised))
+            return true;
+    return address_parse(host).size > 0 || str_is_any_case(host, "localhost") ||
+           str_is_any_case(host, admin->view->host_name) ||
+           is_listed(config_text(config, "admin.listeners"), host) ||
+           is_listed(config_text(config, "admin.advertised.url"), host) ||
+           is_listed(config_text(config, "admin.allowed.hosts"), host);
+}
+
+static bool is_from_other_site(const struct http_request *request)
+{
+    return request->fetch_site.size >= 0 && !str_is(request->fetch_site, "same-origin") &&
+           !str_is(request->fetch_site, "none");
+}
+
+/* A proxy may end TLS, so the scheme is left to Sec-Fetch-Site. */
+static bool is_same_origin(const struct http_request *request, const struct origin *origin)
+{
+    struct origin target = {.tls = origin->tls};
+    if (is_from_other_site(request) || !authority_parse(request->host, &target.authority))
+        return false;
+    if (target.authority.port == 0)
+        target.authority.port = target.tls ? 443 : 80;
+    return origin_eq(origin, &target);
+}
+
+static bool is_json(struct str type)
+{
+    const char *end = type.size > 0 ? memchr(type.data, ';', (size_t)type.size) : NULL;
+    if (end)
+        type.size = (int32_t)(end - type.data);
+    while (type.size > 0 && type.data[type.size - 1] == ' ')
+        type.size--;
+    return str_is_any_case(type, "application/json");
+}
+
+/* A form of another site can send a POST, but not of this type. */
+static bool admit_content(struct http_conn *conn)
+{
+    const struct http_request *request = &conn->request;
+    bool sends = str_is(request->method, "POST") || str_is(request->method, "PUT") ||
+                 str_is(request->method, "PATCH") || str_is(request->method, "DELETE");
+    if (!sends || is_json(request->content_type) || (!request->has_body && request->content_type.size < 0))
+        return true;
+    access_fail(conn, 415, "UNSUPPORTED_MEDIA_TYPE", "send the body with Content-Type: application/json");
+    return false;
+}
+
+static void reject_site(struct http_conn *conn)
+{
+    access_fail(conn, 403, "CROSS_SITE_REQUEST",
+                "the request comes from a page that is not a console of this cluster; behind a proxy, set "
+                "admin.advertised.url");
+}
+
+bool guards_admit(struct http_conn *conn, bool is_page)
+{
+    const struct http_request *request = &conn->request;
+    struct origin origin;
+    if (request->host.size >= 0 && !is_own_host(conn->http->owner, request->host)) {
+        access_fail(conn, 403, "HOST_NOT_ALLOWED",
+                    "the Host header is not a name of this node; add the name to admin.allowed.hosts");
+        return false;
+    }
+    if (is_page)
+        return true;
+    if (request->origin.size < 0
+            ? is_from_other_site(request)
+            : !origin_parse(request->origin, &origin) || !is_same_origin(request, &origin)) {
+        reject_site(conn);
+        return false;
+    }
+    return admit_content(conn);
+}
