@@ -50,7 +50,7 @@ bool rest_parse_int(struct str text, int64_t *number)
 
 static struct str fit_for_kafka(struct rest_call *call, struct str text, const char *name)
 {
-    if (text.size < 0 || wire_take_text(&call->arena, &text))
+    if (text.size < 0 || (text.size <= INT16_MAX && wire_take_text(&call->arena, &text)))
         return text;
     INVALID(call, "%s is longer than %d bytes", name, INT16_MAX);
     return STR_NULL;
