@@ -75,6 +75,18 @@ static enum err keep_response(struct question *question, const void *response)
                 : ERR_LIMIT;
 }
 
+static void note_throttle(const struct question *question, const void *response)
+{
+    const struct wire_struct *fields = wire_apis[question->key].response->fields;
+    struct rest_link *link = map_get_int(&question->call->links, question->answer.broker);
+    int32_t ms = 0;
+    for (uint32_t i = 0; i < fields->field_count; i++)
+        if (strcmp(fields->fields[i].name, "throttle_time_ms") == 0)
+            memcpy(&ms, (const char *)response + fields->fields[i].offset, sizeof ms);
+    link->throttled_ms = env_now(link->peer.env);
+    link->throttle_end_ms = link->throttled_ms + ms;
+}
+
 static void on_response(void *context, enum err err, void *response, struct arena *arena)
 {
     struct question *question = context;
@@ -84,6 +96,8 @@ static void on_response(void *context, enum err err, void *response, struct aren
     call->waiting--;
     if (call->ended)
         return;
+    if (!err)
+        note_throttle(question, response);
     question->answer.err = err ? err : keep_response(question, response);
     if (question->answer.err)
         question->answer.response = NULL;
@@ -115,6 +129,13 @@ struct rest_answer *rest_ask(struct rest_call *call, int32_t broker, int16_t key
     if (!link) {
         link = rest_link_take(&call->rest->links, broker, call->user, call->host);
         map_put_int(&call->links, broker, link);
+    }
+    int64_t throttle_ms = link->throttle_end_ms - env_now(link->peer.env);
+    if (throttle_ms > call->timeout_ms * 3 / 4) {
+        rest_fail(call, 429, "THROTTLING_QUOTA_EXCEEDED",
+                  "User:%.*s has exceeded a quota; broker %d throttles it for %lld ms", STR_ARG(call->user),
+                  broker, (long long)throttle_ms);
+        return &question->answer;
     }
     call->waiting++;
     peer_to_broker(call->admin->peers, &link->peer, broker);

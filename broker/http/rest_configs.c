@@ -56,10 +56,9 @@ static struct str default_of(const described *config, int8_t type)
     const struct topic_option *own = type == RESOURCE_TOPIC   ? topic_option(config->name)
                                      : type == RESOURCE_GROUP ? group_option(config->name)
                                                               : NULL;
-    if (own && own->option.value)
-        return str_of(own->option.value);
-    const struct option *option =
-        broker_option(own && own->broker_name ? str_of(own->broker_name) : config->name);
+    if (own && (own->option.value || !own->broker_name))
+        return own->option.value ? str_of(own->option.value) : STR("");
+    const struct option *option = broker_option(own ? str_of(own->broker_name) : config->name);
     return option ? str_of(option->value) : STR_NULL;
 }
 

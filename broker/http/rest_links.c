@@ -53,8 +53,13 @@ struct rest_link *rest_link_take(struct rest_links *links, int32_t broker, struc
 {
     list_each(&links->idle, node) {
         const struct rest_link *idle = container_of(node, struct rest_link, link);
-        if (idle->broker == broker && str_is(user, idle->act_as->user) && str_is(host, idle->act_as->host))
+        if (idle->broker != broker || !str_is(user, idle->act_as->user) || !str_is(host, idle->act_as->host))
+            continue;
+        int64_t now = env_now(idle->peer.env);
+        if (idle->throttle_end_ms <= now || now - idle->throttled_ms < REST_TIMEOUT_MS)
             return take_idle(links, node);
+        destroy(take_idle(links, node));
+        break;
     }
     struct rest_link *link = mem_zalloc(sizeof *link);
     link->broker = broker;

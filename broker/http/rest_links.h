@@ -8,6 +8,9 @@
  * One call uses a link at a time, so a search holds up nobody else, and closing the link cancels it. A link
  * without requests in flight is kept for the next call of the same principal and address.
  *
+ * A link that a quota throttles is kept too, so that the quota holds. After REST_TIMEOUT_MS it is replaced,
+ * as a Kafka client would reconnect.
+ *
  * OWNER: struct rest.
  */
 #ifndef BROKER_HTTP_REST_LINKS_H
@@ -23,6 +26,7 @@ struct rest_link {
     int32_t broker;
     struct act_as *act_as;
     int64_t idle_since_ms;
+    int64_t throttled_ms, throttle_end_ms; /* The broker reads nothing from it between these. */
 };
 
 struct rest_links {
