@@ -127,32 +127,34 @@ enum err proof_check_place(const struct proof *proof)
     return check_place(proof, false);
 }
 
-static enum err pass_batch(struct proof *proof, struct batch_scan *scan)
+enum err proof_next(struct proof *proof, struct batch_scan *scan, struct record_batch *batch)
 {
-    struct record_batch batch = {0};
+    *batch = (struct record_batch){0};
     bool first = proof->good == proof->first;
     int64_t left = proof->end - proof->good;
-    enum err err = scan_next(scan, &batch);
-    if (err == ERR_RANGE && !first && (left < BATCH_HEADER || left < batch.size)) {
+    enum err err = scan_next(scan, batch);
+    if (err == ERR_RANGE && !first && (left < BATCH_HEADER || left < batch->size)) {
         proof->good = proof->end; /* If its length has rotted, that shows when it is asked for. */
+        batch->size = 0;
         return OK;
     }
     if (!err)
-        err = first ? check_place(proof, true) : check_order(proof, &batch, proof->next, scan->pos);
+        err = first ? check_place(proof, true) : check_order(proof, batch, proof->next, scan->pos);
     if (err)
         return verdict(err);
     proof->good = scan->pos;
-    proof->next = batch_next_offset(&batch);
+    proof->next = batch_next_offset(batch);
     return OK;
 }
 
 bool proof_work(struct proof *proof, int64_t *bytes)
 {
     struct batch_scan scan;
+    struct record_batch batch;
     int64_t from = proof->good;
     scan_init(&scan, proof->file, from, proof->end, true);
     do
-        proof->err = pass_batch(proof, &scan);
+        proof->err = proof_next(proof, &scan, &batch);
     while (!proof->err && proof->good < proof->end && proof->good - from < *bytes);
     scan_free(&scan);
     *bytes -= proof->good - from + (from == proof->first ? PLACE_BYTES : 0);

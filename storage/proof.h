@@ -32,6 +32,11 @@ void proof_begin(struct proof *proof, const struct plog *log, int64_t offset, co
  * more. A last batch that is cut short passes, as nobody can use it.
  */
 bool proof_work(struct proof *proof, int64_t *bytes);
+/*
+ * One batch of that, for a caller that reads it too. `scan` reads whole batches from `good` to `end`.
+ * batch->size is 0 for a last one that is cut short.
+ */
+NODISCARD enum err proof_next(struct proof *proof, struct batch_scan *scan, struct record_batch *batch);
 /* Is all that it reads little, and in memory? Only for a disk that may_wait: others do not tell. */
 bool proof_is_light(const struct proof *proof);
 /* The first step alone, which needs a few headers: does the first batch fit between its neighbours? */

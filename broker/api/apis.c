@@ -98,6 +98,7 @@ struct apis *api_new_for_loop(const struct api_parts *parts)
     produce_init(&all->produce);
     fetch_init(&all->fetch);
     offsets_init(&all->fetch);
+    record_searches_init(&all->fetch);
     return all;
 }
 
@@ -123,6 +124,7 @@ void api_close(struct apis *all)
 {
     fetch_free(&all->fetch);
     offsets_free(&all->fetch);
+    record_searches_free(&all->fetch);
     metadata_free(&all->metadata);
     unmade_free(&all->common);
     seekers_free(&all->common);

@@ -105,6 +105,7 @@
         &all->share)                                                                                         \
     ROW(API_ALTER_SHARE_GROUP_OFFSETS, 0, 0, 0, ON_BROKER, handle_alter_share_group_offsets, &all->share)    \
     ROW(API_DELETE_SHARE_GROUP_OFFSETS, 0, 0, 0, ON_BROKER, handle_delete_share_group_offsets, &all->share)  \
+    ROW(API_SEARCH_RECORDS, 0, 0, 0, ON_BROKER, handle_search_records, &all->fetch)                          \
     ROW(API_DESCRIBE_TOPIC_PARTITIONS, 0, 0, 0, ON_BROKER, handle_describe_topic_partitions, &all->metadata) \
     ROW(API_ACT_AS, 0, 0, 0, ON_BROKER, handle_act_as, &all->security)                                       \
     ROW(API_UPDATE_TIER, 0, 0, 0, ON_CONTROLLER, handle_update_tier, &all->controller)                       \

@@ -1,6 +1,7 @@
 /* writer.c - see writer.h. */
 #include "broker/client/writer.h"
 
+#include "common/murmur2.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -357,23 +358,6 @@ struct writer *writer_new(struct routes *routes, struct routed_topic *topic, con
 
 /* ---- putting records in ---- */
 
-/* As Kafka's Java clients hash keys, so that a key goes to one partition whoever writes it. */
-static uint32_t murmur2(const uint8_t *data, uint32_t size)
-{
-    const uint32_t m = 0x5bd1e995;
-    uint32_t hash = 0x9747b28c ^ size;
-    for (; size >= 4; data += 4, size -= 4) {
-        uint32_t word = __builtin_bswap32(get_be32(data)) * m;
-        hash = hash * m ^ (word ^ word >> 24) * m;
-    }
-    for (uint32_t i = size; i > 0; i--)
-        hash ^= (uint32_t)data[i - 1] << (i - 1) * 8;
-    if (size)
-        hash *= m;
-    hash = (hash ^ hash >> 13) * m;
-    return hash ^ hash >> 15;
-}
-
 static struct lane *choose(struct writer *writer, int32_t partition, struct bytes key)
 {
     if (partition != ANY_PARTITION)
@@ -382,7 +366,7 @@ static struct lane *choose(struct writer *writer, int32_t partition, struct byte
         add_lanes(writer);
     size_t count = writer->lanes.count;
     if (key.size >= 0)
-        return writer->lanes.items[(murmur2(key.data, (uint32_t)key.size) & INT32_MAX) % count];
+        return writer->lanes.items[murmur2_partition(key, (int32_t)count)];
     for (size_t i = 0; i < count; i++) {
         struct lane *lane = writer->lanes.items[((size_t)writer->sticky + i) % count];
         if (!lane->again && writer->topic->partitions[lane->partition].leader >= 0) {

@@ -4,15 +4,19 @@
  * Each lane has threads of its own. A disk that does not answer holds all of them for minutes, and nothing
  * but what waits for that disk should notice.
  */
+#define _GNU_SOURCE
 #include "broker/shell/mailbox.h"
 #include "broker/shell/shell.h"
 
+#include "common/job_lanes.h"
 #include "common/mem.h"
 #include "common/vec.h"
 
 #include <errno.h>
+#include <sched.h>
 #include <signal.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <time.h>
 
 enum { THREADS_MAX = 16 };
@@ -36,10 +40,21 @@ struct job_pool {
     struct mailbox finished;
 };
 
+/* On Linux both calls concern only this thread. Where they are denied, it keeps the normal priority. */
+static void lower_priority(const struct lane *lane)
+{
+    enum { LOW_NICE = 10 };
+    if (lane->key == &job_lane_low)
+        setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + LOW_NICE);
+    else if (lane->key == &job_lane_idle)
+        pthread_setschedparam(pthread_self(), SCHED_IDLE, &(struct sched_param){0});
+}
+
 static void *run(void *context)
 {
     struct lane *lane = context;
     prctl(PR_SET_NAME, "cairn-job");
+    lower_priority(lane);
     pthread_mutex_lock(&lane->lock);
     for (;;) {
         struct job *job = job_queue_take(&lane->waiting);

@@ -35,6 +35,7 @@ void fetch_api_check(const struct fetch_api *api)
     verify(slot_count == sessions->slot_count);
     verify(cached_count == sessions->by_id.count);
     verify(list_empty(&api->findings) != timer_is_set(&api->finding_turn));
+    record_searches_check(api);
 }
 
 void metadata_api_check(const struct metadata_api *api)

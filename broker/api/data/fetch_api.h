@@ -3,6 +3,7 @@
 #define BROKER_API_DATA_FETCH_API_H
 
 #include "broker/api/common/api_common.h"
+#include "broker/api/data/search_records.h"
 
 struct fetch_api {
     struct runtime *runtime;
@@ -15,6 +16,7 @@ struct fetch_api {
     struct fetch_sessions *sessions;
     struct list findings;      /* Who looks for a time in many partitions, in api/data/offsets.c... */
     struct timer finding_turn; /* ...and when one of them goes on. */
+    struct record_searches searches;
 };
 
 static inline struct fetch_api *fetch_api_of(const struct request *request)

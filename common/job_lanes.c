@@ -1,0 +1,4 @@
+/* job_lanes.c - see job_lanes.h. */
+#include "common/job_lanes.h"
+
+const char job_lane_low = 'l', job_lane_idle = 'i';
