@@ -35,9 +35,11 @@ const struct command commands[] = {
      "[--timeout SECONDS]",
      "Produce each line of standard input as a record"},
     {"consume", cli_consume,
-     "TOPIC... [--group GROUP] [--from WHERE] [--partition N]... [--count N] [--until-end] [--format TEXT]",
+     "TOPIC... [--group GROUP] [--from WHERE] [--partition N]... [--count N] [--until-end] [--format TEXT] "
+     "[--contains TEXT]",
      "Print records from the beginning or from WHERE (latest, OFFSET, -100, -15m, 2026-01-31T12:30),\n"
-     "      and wait for more; --group joins a consumer group and resumes at its committed offsets"},
+     "      and wait for more; --group joins a consumer group and resumes at its committed offsets;\n"
+     "      --contains prints only records with TEXT in the key, the value or a header"},
     {"topic create", cli_topic_create,
      "NAME... [--partitions N] [--replication-factor N] [--config KEY=VALUE]...", "Create topics"},
     {"topic list", cli_topic_list, "", "List topics"},

@@ -4,6 +4,7 @@
 #include "broker/cli/connect.h"
 #include "broker/cli/sink.h"
 #include "broker/client/member.h"
+#include "broker/client/searcher.h"
 #include "broker/client/when.h"
 #include "common/crypto.h"
 #include "common/printable.h"
@@ -18,7 +19,8 @@ struct output {
     struct sink sink; /* First. */
     const char *format;
     bool json, terminal;
-    int64_t left; /* Records that are still wanted. */
+    int64_t left;             /* Records that are still wanted. */
+    struct searcher searcher; /* Has the filter. */
 };
 
 static void put_number(struct buf *out, int64_t value)
@@ -174,6 +176,8 @@ static void put_json(struct buf *out, const struct reading *from, const struct r
 static void on_record(void *context, const struct reading *from, struct record *record)
 {
     struct output *output = context;
+    if (output->searcher.filter.contains.size > 0 && !record_filter_passes(&output->searcher.filter, record))
+        return;
     if (output->json)
         put_json(&output->sink.data, from, record);
     else
@@ -194,9 +198,10 @@ static bool is_wanted(const struct args *args, int32_t partition)
 }
 
 /* `whole` becomes false when it lacks a partition that was wanted. */
-static void add_topic(const struct args *args, struct reader *reader, const char *name, struct when when,
+static void add_topic(const struct args *args, struct searcher *searcher, const char *name, struct when when,
                       bool *whole)
 {
+    struct reader *reader = searcher->reader;
     struct routed_topic *topic = routes_find(reader->routes, name, false);
     int32_t count = topic->count, wanted = 0;
     int64_t *starts = mem_alloc((size_t)count * sizeof *starts),
@@ -214,7 +219,11 @@ static void add_topic(const struct args *args, struct reader *reader, const char
             *whole = false;
             continue;
         }
-        reader_add(reader, topic, i, starts[i], until_end ? ends[i] : INT64_MAX);
+        struct reading rest = {
+            .topic = topic, .partition = i, .next = starts[i], .until = until_end ? ends[i] : INT64_MAX};
+        if (searcher->filter.contains.size > 0)
+            searcher_run(searcher, &rest);
+        reader_add(reader, topic, i, rest.next, rest.until);
     }
     if (!wanted) {
         fprintf(stderr, "cairn: invalid --partition: topic %s has partitions 0 to %d\n", name, count - 1);
@@ -233,7 +242,7 @@ static bool read_alone(const struct args *args, struct output *output, struct wh
     struct map named = {0};
     for (int at = 0; (name = arg_operand(args, &at));)
         if (!map_put_str(&named, str_of(name), &named))
-            add_topic(args, output->sink.reader, name, when, &whole);
+            add_topic(args, &output->searcher, name, when, &whole);
     map_free(&named);
     reader_start(output->sink.reader);
     bool follows = !arg_flag(args, "--until-end") && !arg_text(args, "--partition", NULL);
@@ -295,6 +304,9 @@ int cli_consume(const struct args *args)
     reader.on_record = on_record;
     reader.context = &output;
     output.sink.reader = &reader;
+    struct str contains = str_of(arg_text(args, "--contains", NULL));
+    output.searcher = (struct searcher){.reader = &reader, .filter = RECORD_FILTER_ALL, .flush = sink_flush};
+    output.searcher.filter.contains = (struct bytes){(const uint8_t *)contains.data, contains.size};
     if (alone)
         failed = !read_alone(args, &output, when);
     else
@@ -302,6 +314,7 @@ int cli_consume(const struct args *args)
     failed |= reader.failure.size || output.sink.closed;
     if (reader.failure.size)
         fprintf(stderr, "cairn: %.*s\n", (int)reader.failure.size, reader.failure.data);
+    searcher_free(&output.searcher);
     sink_free(&output.sink);
     reader_free(&reader);
     routes_free(&routes);

@@ -13,6 +13,8 @@ static const struct rest_route *const tables[] = {
     /* Brokers, the quorum, groups and diagnosis. */
 
     /* Records. */
+    rest_records_routes,
+    rest_produce_routes,
 
     NULL,
 };

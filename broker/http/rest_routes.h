@@ -11,5 +11,6 @@ extern const struct rest_route rest_topic_routes[], rest_config_routes[], rest_r
 /* Brokers, the quorum, groups and diagnosis. */
 
 /* Records. */
+extern const struct rest_route rest_records_routes[], rest_produce_routes[];
 
 #endif

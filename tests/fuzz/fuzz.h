@@ -63,6 +63,10 @@ void fuzz_json(const uint8_t *data, size_t size);
 void fuzz_kerberos_rules(const uint8_t *data, size_t size);
 /* import.c */
 void fuzz_import(const uint8_t *data, size_t size);
+/* search.c */
+void fuzz_records_cursor(const uint8_t *data, size_t size);
+void fuzz_search(const uint8_t *data, size_t size);
+
 /* dlq.c */
 void fuzz_dlq(const uint8_t *data, size_t size);
 /* keystore.c */
