@@ -8,6 +8,7 @@
 #ifndef BROKER_API_API_H
 #define BROKER_API_API_H
 
+#include "broker/api/admin/describer.h"
 #include "broker/metadata/meta_record.h"
 #include "broker/net/conn.h"
 
@@ -29,6 +30,7 @@ struct api_parts {
     struct telemetry *telemetry;
     struct tiers *tiers;
     struct mirrors *mirrors;
+    struct node_describer describer;
 };
 
 /* Becomes the owner of parts->server, and sets its callbacks other than on_closed. */

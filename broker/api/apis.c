@@ -77,7 +77,8 @@ static void wire_families(struct apis *all, const struct api_parts *parts)
                                     .replicas = parts->replicas,
                                     .telemetry = parts->telemetry,
                                     .tiers = parts->tiers,
-                                    .mirrors = parts->mirrors};
+                                    .mirrors = parts->mirrors,
+                                    .describer = parts->describer};
     all->security = (struct security_api){
         .runtime = parts->runtime, .view = parts->view, .server = parts->server, .auth = parts->auth};
     all->metadata.astray = (struct astray_producers){.runtime = parts->runtime, .server = parts->server};

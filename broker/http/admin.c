@@ -208,6 +208,7 @@ struct admin *admin_new(const struct admin *wired)
     survey_init(&admin->all_groups, admin->peers, true);
     http_init(&admin->http, admin->runtime->env, &admin->runtime->timers);
     rest_init(&admin->rest, admin);
+    admin->report = node_report_new(admin);
     admin->http.owner = admin;
     admin->http.conns_max = admin->full ? HTTP_CONNS_FULL_MAX : HTTP_CONNS_MAX;
     admin->http.on_request = on_request;
@@ -218,6 +219,7 @@ void admin_free(struct admin *admin)
 {
     http_close_all(&admin->http);
     rest_free(&admin->rest);
+    node_report_free(admin->report);
     survey_free(&admin->own_groups);
     survey_free(&admin->all_groups);
     buf_free(&admin->summary);
@@ -228,10 +230,12 @@ void admin_free(struct admin *admin)
 void admin_on_record(struct admin *admin, const struct meta_record *record)
 {
     events_on_record(&admin->events, admin->view->image, admin->runtime->id, record, admin->view->decided_ms);
+    node_report_on_record(admin, record);
 }
 
 void admin_on_leader(struct admin *admin, int32_t id, int32_t epoch)
 {
+    node_report_on_leader(admin, id, epoch);
     events_note(&admin->events, &(struct happening){.wall_ms = env_wall(admin->runtime->env),
                                                     .type = EVENT_CONTROLLER,
                                                     .from = -1,

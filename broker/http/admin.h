@@ -23,6 +23,7 @@
 #include "broker/cluster/security.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/http/events.h"
+#include "broker/http/node_report.h"
 #include "broker/http/rest.h"
 #include "broker/http/survey.h"
 #include "broker/net/http.h"
@@ -51,6 +52,7 @@ struct admin {
     struct http http;
     struct rest rest;
     struct events events;
+    struct node_report *report;
     struct survey own_groups; /* That this broker coordinates... */
     struct survey all_groups; /* ...and those of all brokers. */
     int64_t seen_cpu_ns;      /* When the metrics were asked for a while ago... */

@@ -16,4 +16,5 @@ void admin_check(const struct admin *admin)
     check_survey(&admin->own_groups);
     check_survey(&admin->all_groups);
     rest_check(&admin->rest);
+    node_report_check(admin->report);
 }

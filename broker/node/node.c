@@ -111,6 +111,18 @@ static void on_leader(void *owner, int32_t id, int32_t epoch)
     admin_on_leader(node->admin, id, epoch);
 }
 
+static void on_contact(void *owner, int32_t id)
+{
+    struct node *node = owner;
+    node_report_on_contact(node->admin, id);
+}
+
+static void on_resigned(void *owner, int32_t id)
+{
+    struct node *node = owner;
+    node_report_on_resigned(node->admin, id);
+}
+
 static void on_running(void *owner)
 {
     struct node *node = owner;
@@ -129,13 +141,13 @@ static void wire_components(struct node *node)
     node->log_dirs = (struct log_dirs){.runtime = runtime, .view = view};
     node->peers = (struct peers){.runtime = runtime, .view = view, .server = &node->server};
     node->auth = (struct listener_auth){.runtime = runtime, .view = view, .peers = &node->peers};
-    node->quorum =
-        (struct quorum){.runtime = runtime,
-                        .view = view,
-                        .log_dirs = &node->log_dirs,
-                        .node_peers = &node->peers,
-                        .replicas = &node->replicas,
-                        .hooks = {node, on_record, on_snapshot, take_settings, on_applied, on_leader}};
+    node->quorum = (struct quorum){.runtime = runtime,
+                                   .view = view,
+                                   .log_dirs = &node->log_dirs,
+                                   .node_peers = &node->peers,
+                                   .replicas = &node->replicas,
+                                   .hooks = {node, on_record, on_snapshot, take_settings, on_applied,
+                                             on_leader, on_contact, on_resigned}};
     node->replication = (struct replication){.runtime = runtime,
                                              .view = view,
                                              .peers = &node->peers,
@@ -220,7 +232,8 @@ static struct apis *new_apis(struct node *node)
                                        .coordinators = &node->coordinators,
                                        .telemetry = &node->telemetry,
                                        .tiers = &node->tiers,
-                                       .mirrors = &node->mirrors});
+                                       .mirrors = &node->mirrors,
+                                       .describer = {node->admin, node_report_describe}});
 }
 
 static struct admin *new_admin(struct node *node)

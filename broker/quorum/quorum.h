@@ -77,6 +77,9 @@ struct quorum_hooks {
     void (*take_settings)(void *owner);              /* After each look for committed records... */
     void (*on_applied)(void *owner);                 /* ...and then this, if there were any. */
     void (*on_leader)(void *owner, int32_t id, int32_t epoch);
+    /* A fetch has arrived at the leader, or a response from it; `id` is what the sender claims. */
+    void (*on_contact)(void *owner, int32_t id);
+    void (*on_resigned)(void *owner, int32_t id); /* The leader itself says that it no longer leads. */
 };
 
 struct quorum {

@@ -182,8 +182,10 @@ void quorum_on_fetch(struct quorum *quorum, struct request *request)
         controller_hears(quorum->controller, id, env_now(quorum->runtime->env));
         controller_expects(quorum->controller, id, leader_probe_early_ms(quorum, asked->max_wait_ms));
     }
-    if (id >= 0 && quorum->raft.role == RAFT_LEADER)
+    if (id >= 0 && quorum->raft.role == RAFT_LEADER) {
         note_known(quorum, id, partition->high_watermark);
+        quorum->hooks.on_contact(quorum->hooks.owner, id);
+    }
     /* A voter that was removed as he stood for election could never follow this leader, and nobody asks him
      * for his epoch any more. Who is further ahead than that knows another quorum than this one. */
     struct raft *raft = &quorum->raft;
@@ -357,8 +359,10 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     quorum_note_portion(quorum, partition->records.size, asked_ms);
     raft_on_epoch(raft, now, partition->current_leader.leader_epoch, partition->current_leader.leader_id);
     if (partition->error_code == KE_NOT_LEADER_OR_FOLLOWER &&
-        partition->current_leader.leader_epoch == raft->durable.epoch)
+        partition->current_leader.leader_epoch == raft->durable.epoch) {
         raft_on_leader_gone(raft, now, leader_id);
+        quorum->hooks.on_resigned(quorum->hooks.owner, leader_id);
+    }
     /* What this node has written since, while it led itself, is not what the leader compared with its log. */
     if (partition->error_code || raft->role != RAFT_FOLLOWER || raft->durable.leader_id != leader_id ||
         partition->current_leader.leader_epoch != raft->durable.epoch || offset != quorum->log->end_offset) {
@@ -385,6 +389,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     }
     quorum->told_watermark = partition->high_watermark;
     raft_on_fetched(raft, now, leader_id, watermark);
+    quorum->hooks.on_contact(quorum->hooks.owner, leader_id);
     quorum->fresh_ms = asked_ms; /* The answer may have waited here while this process slept. */
 }
 

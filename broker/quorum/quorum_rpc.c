@@ -296,6 +296,8 @@ void quorum_on_end(struct quorum *quorum, struct request *request)
                 rank = i;
         enum raft_verdict verdict =
             raft_on_end(raft, env_now(quorum->runtime->env), from->leader_id, from->leader_epoch, rank);
+        if (verdict == RAFT_OK)
+            quorum->hooks.on_resigned(quorum->hooks.owner, from->leader_id);
         wire_array(&request->arena, &response->topics, end_quorum_epoch_response_topic, 1);
         response->topics.items[0].topic_name = STR(METADATA_TOPIC);
         wire_array(&request->arena, &response->topics.items[0].partitions,

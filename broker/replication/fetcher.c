@@ -270,6 +270,7 @@ void fetcher_on_response(struct fetcher *fetcher, enum err err, const struct fet
     if (fetcher->missed_until_ms && replication->loop->number != CONTROL_LOOP)
         loop_call_control(replication->loop); /* Requests there may wait for this. */
     fetcher->missed_until_ms = 0;
+    fetcher->responded_ms = now;
     if (response->session_id != fetcher->session_id)
         fetcher->session_epoch = 1;
     fetcher->session_id = response->session_id;

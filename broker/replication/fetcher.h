@@ -22,6 +22,7 @@ struct fetcher {
     int64_t asked, answered;            /* How many there were; answers come in order. */
     struct timer timer;                 /* For partitions that pause. */
     int64_t missed_until_ms; /* Its connection broke, or none came about; 0: it has answered since. */
+    int64_t responded_ms;    /* When its last good response arrived; 0: none has. */
 };
 
 struct partition_id {

@@ -2,6 +2,7 @@
 #ifndef BROKER_API_ADMIN_ADMIN_API_H
 #define BROKER_API_ADMIN_ADMIN_API_H
 
+#include "broker/api/admin/describer.h"
 #include "broker/api/common/api_common.h"
 
 struct admin_api {
@@ -14,6 +15,7 @@ struct admin_api {
     struct telemetry *telemetry;
     struct tiers *tiers;
     struct mirrors *mirrors;
+    struct node_describer describer;
 };
 
 static inline struct admin_api *admin_api_of(const struct request *request)
@@ -29,6 +31,7 @@ void handle_describe_producers(struct admin_api *api, struct request *request);
 void handle_get_telemetry_subscriptions(struct admin_api *api, struct request *request);
 void handle_push_telemetry(struct admin_api *api, struct request *request);
 void handle_describe_mirrors(struct admin_api *api, struct request *request);
+void handle_describe_node(struct admin_api *api, struct request *request);
 void handle_verify_mirror(struct admin_api *api, struct request *request);
 void handle_list_config_resources(struct admin_api *api, struct request *request);
 

@@ -47,6 +47,7 @@ static const struct rule {
     {API_UPDATE_TIER, ACL_CLUSTER_ACTION, ACL_CLUSTER, NULL},
     {API_ALTER_MIRROR, ACL_ALTER, ACL_CLUSTER, NULL},
     {API_DESCRIBE_MIRRORS, ACL_DESCRIBE, ACL_CLUSTER, NULL},
+    {API_DESCRIBE_NODE, ACL_DESCRIBE, ACL_CLUSTER, NULL}, /* And the topics that it names. */
     {API_COMMIT_MIRROR_OFFSETS, ACL_CLUSTER_ACTION, ACL_CLUSTER, NULL},
     {API_VERIFY_MIRROR, ACL_ALTER, ACL_CLUSTER, NULL}, /* It uses the mirror's credentials. */
     {API_UPDATE_MIRROR, ACL_CLUSTER_ACTION, ACL_CLUSTER, NULL},
@@ -205,8 +206,9 @@ static bool obeys(struct request *request, const struct rule *rule)
         rule->name ? field_of(wire_apis[request->key].request, request->version, rule->name, request->body)
                    : &ACL_CLUSTER_NAME;
     verify(name != NULL);
-    /* The sync broker of a mirror asks the leaders, and a broker may have no other right. */
-    if (request->key == API_DESCRIBE_MIRRORS && may_quietly(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, *name))
+    /* Brokers send these to each other, and a broker may have no other right. */
+    if ((request->key == API_DESCRIBE_MIRRORS || request->key == API_DESCRIBE_NODE) &&
+        may_quietly(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, *name))
         return true;
     if (name->size < 0 ||
         may(request, (enum acl_operation)rule->operation, (enum acl_resource)rule->resource, *name))

@@ -45,13 +45,14 @@ struct found_group find_described(struct request *request, const char *type, str
     return found;
 }
 
-/* Why members had to share anew, latest first. Kafka has no field for it; only our own command and the survey
- * of broker/http/ ask. */
+/* Why members had to share anew, latest first. Kafka has no field for it; only our own command and
+ * broker/http/ ask. */
 struct str rebalance_history(const struct group *group, struct request *request)
 {
     struct buf text = {0};
     uint32_t count = group->rebalance_count < REASONS_KEPT ? group->rebalance_count : REASONS_KEPT;
-    bool is_own = str_is(request->client_id, "cairn-cli") || str_is(request->client_id, "cairn-admin");
+    bool is_own = str_is(request->client_id, "cairn-cli") || str_is(request->client_id, "cairn-admin") ||
+                  str_is(request->client_id, "cairn-http");
     if (!is_own || count == 0)
         return STR_NULL;
     for (uint32_t i = 1; i <= count; i++) {
