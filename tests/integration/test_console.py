@@ -1,12 +1,11 @@
 """The console and what it is made of."""
+import gzip
 import json
-import shutil
-import subprocess
-
-import pytest
+import pathlib
+import urllib.request
 
 from clients import kcat
-from cluster import ADMIN_PORT, PATIENT, wait_for
+from cluster import ADMIN_PORT, PATIENT, ROOT, wait_for
 
 HOSTILE = '<img src=x onerror=alert(1)>"\\'
 
@@ -49,16 +48,18 @@ def test_every_node_tells_the_whole_story(clusters):
     assert len(look(alive, "/v1/groups")["groups"]) <= 1  # Nobody waits for the dead.
 
 
-@pytest.mark.skipif(not shutil.which("chromium"), reason="there is no browser")
-def test_a_browser_shows_it(clusters, tmp_path):
-    cluster = clusters(nodes=1)
-    cluster.create("t")
-    kcat(cluster, "-P", "-t", "t", text="x\n")
-    cluster.cairn("consume", "t", "--group", HOSTILE, "--count", 1)
-    page = subprocess.run(
-        ["chromium", "--headless", "--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-background-networking",
-         "--disable-component-update", "--disable-sync", "--user-data-dir=%s" % tmp_path, "--virtual-time-budget=5000",
-         "--dump-dom", "http://%s:%d/#topic%%20t" % (cluster.nodes[1].host, ADMIN_PORT)],
-        capture_output=True, text=True, timeout=170).stdout
-    assert "All is well: 1 broker" in page
-    assert "&lt;img src=x" in page and "<img" not in page
+def test_the_binary_holds_all_files_of_the_console_in_200_kb(clusters):
+    """What they do in a browser is tested by `make test-console`."""
+    node = clusters(nodes=1).nodes[1]
+    folder = pathlib.Path(ROOT, "broker/console")
+    files = [path for path in folder.rglob("*.*") if path.suffix not in (".sh", ".md")]
+    assert folder / "main.js" in files
+    size = 0
+    for path in files:
+        url = "http://%s:%d/%s" % (node.host, ADMIN_PORT, path.relative_to(folder))
+        request = urllib.request.Request(url, headers={"Accept-Encoding": "gzip"})
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
+            compressed = response.read()
+        assert gzip.decompress(compressed) == path.read_bytes(), path
+        size += len(compressed)
+    assert size <= 200_000

@@ -1,0 +1,111 @@
+// Who is logged in, which node the console talks to, and the move to another node when that one fails.
+import { redraw } from "./redraw.js";
+
+const TOKEN_KEY = "cairn.token";
+const PROBE_INTERVAL_MS = 2000;
+const PROBE_TIMEOUT_MS = 4000;
+
+export const session = {
+    /** @type {Api.Routes["GET /v1/session"]["response"] | null} */
+    info: null,
+    origin: location.origin,
+    token: sessionStorage.getItem(TOKEN_KEY),
+    /** @type {number | null} The node that served the page, after the console has left it. */
+    failedNode: null,
+    unreachable: false,
+    expired: false,
+    /** Aborted when the console leaves the node, so that no request keeps waiting for it. */
+    onNode: new AbortController(),
+};
+
+/** @type {Promise<void> | null} */
+let probing = null;
+
+/** @returns {Record<string, string>} */
+export function credentials() {
+    return session.token ? { Authorization: `Bearer ${session.token}` } : {};
+}
+
+/** @param {string | null} token */
+export function setToken(token) {
+    session.token = token;
+    if (token) {
+        session.expired = false;
+        sessionStorage.setItem(TOKEN_KEY, token);
+    } else {
+        sessionStorage.removeItem(TOKEN_KEY);
+    }
+}
+
+export function needsLogin() {
+    return Boolean(session.info?.loginRequired && !session.info.principal);
+}
+
+/** @param {string} origin */
+async function describeSession(origin) {
+    try {
+        const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
+        const response = await fetch(`${origin}/v1/session`, { headers: credentials(), signal, cache: "no-store" });
+        return response.ok ? /** @type {NonNullable<typeof session.info>} */ (await response.json()) : null;
+    } catch {
+        return null;
+    }
+}
+
+/** The current node first, then the one that served the page, then the others. */
+function candidates() {
+    const others = (session.info?.consoles ?? []).filter(other => URL.canParse(other.url));
+    return new Set([session.origin, location.origin, ...others.map(other => new URL(other.url).origin)]);
+}
+
+async function findNode() {
+    const token = session.token;
+    for (const origin of candidates()) {
+        const info = await describeSession(origin);
+        // Another node is of use only if it offers as much as the one before.
+        if (!info || (origin !== session.origin && info.access !== session.info?.access)) {
+            continue;
+        }
+        if (origin !== session.origin) {
+            session.failedNode = origin === location.origin ? null : session.failedNode ?? session.info?.node ?? null;
+            session.origin = origin;
+            session.onNode.abort();
+            session.onNode = new AbortController();
+        }
+        if (token && token === session.token && info.loginRequired && !info.principal) {
+            setToken(null);
+            session.expired = true;
+        }
+        session.info = info;
+        session.unreachable = false;
+        return;
+    }
+    session.unreachable = true;
+}
+
+/** Checks the node and the login, and moves to another node if this one does not respond. */
+export function probe() {
+    probing ??= findNode().finally(() => {
+        probing = null;
+        redraw();
+    });
+    return probing;
+}
+
+/** @param {string} token */
+export async function logIn(token) {
+    await probing;
+    setToken(token);
+    await probe();
+}
+
+export async function logOut() {
+    await probing;
+    setToken(null);
+    await probe();
+}
+
+export function keepProbing() {
+    void probe();
+    setInterval(() => document.hidden || probe(), PROBE_INTERVAL_MS);
+}

@@ -1,0 +1,55 @@
+// One record in full, below its row.
+import { asApiError, call } from "../lib/api.js";
+import { h } from "../lib/dom.js";
+import { exactTime, whole } from "../lib/format.js";
+import { redraw } from "../lib/redraw.js";
+import { href } from "../lib/router.js";
+import { viewState } from "../lib/watch.js";
+import { button, card, copyButton, errorNotice, facts, notice } from "../ui/widgets.js";
+import { payloadCard, payloadText } from "./payload.js";
+import { recordId } from "./search.js";
+
+const FULL_FIELD_BYTES = 1048576;
+
+/** @param {Api.Record} record */
+function isTruncated(record) {
+    return Boolean(record.keySize || record.valueSize || record.headerCount || record.headers.some(header => header.nameSize || header.valueSize));
+}
+
+/**
+ * @param {string} topic
+ * @param {Api.Record} listed
+ */
+export function recordDetail(topic, listed) {
+    const id = recordId(listed);
+    const { partition, offset } = listed;
+    const state = viewState(`record ${topic} ${id}`, () => ({ record: listed, error: /** @type {import("../lib/api.js").ApiError | null} */ (null) }));
+    const { record } = state;
+    const loadMore = async () => {
+        try {
+            const { records } = await call("GET /v1/topics/{topic}/records", {
+                params: { topic, partition, from: String(offset), limit: 1, maxFieldBytes: FULL_FIELD_BYTES, isolation: "read_uncommitted" },
+            });
+            if (records[0]?.offset !== offset) {
+                throw new Error("The record has been deleted.");
+            }
+            Object.assign(state, { record: records[0], error: null });
+        } catch (error) {
+            state.error = asApiError(error);
+        }
+        redraw();
+    };
+    const address = location.origin + location.pathname + href(["topics", topic, "messages"], { partition, start: "offset", offset, open: id });
+    return h("div.record", null,
+        h("div.stack", null,
+            errorNotice(state.error),
+            isTruncated(record) && notice("info", "This record is shown in part. ", record === listed && button("Load up to 1 MiB", loadMore, "small")),
+            payloadCard("Value", id, record.value, record.valueSize)),
+        h("div.stack", null,
+            record.key !== null && payloadCard("Key", id, record.key, record.keySize),
+            record.headers.length > 0 && card({ title: "Headers", note: whole(record.headerCount ?? record.headers.length) },
+                h("div.mono", null, facts(record.headers.map(header => [header.name, payloadText(header.value)])))),
+            card({ title: "Record", actions: copyButton(address, "link", "Copy link") }, facts([
+                ["Partition", partition], ["Offset", whole(offset)], ["Timestamp", exactTime(record.timestamp)],
+            ]))));
+}

@@ -1,0 +1,114 @@
+// The ACLs, and the dialogs that create and delete them.
+import { call } from "../lib/api.js";
+import { h } from "../lib/dom.js";
+import { plural, sentence } from "../lib/format.js";
+import { watch } from "../lib/watch.js";
+import { openDialog } from "../ui/dialog.js";
+import { checkbox, field, fieldRow, input, select } from "../ui/form.js";
+import { filterBox, matchesFilter, noMatch, pagedTable, toolbar } from "../ui/table.js";
+import { addButton, badge, button, empty, facts, loaded, muted, pageHead } from "../ui/widgets.js";
+
+/** @type {Record<string, Api.Acl["operation"][]>} By resource type. */
+const OPERATIONS = {
+    TOPIC: ["READ", "WRITE", "DESCRIBE", "CREATE", "DELETE", "ALTER", "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "ALL"],
+    GROUP: ["READ", "DESCRIBE", "DELETE", "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "ALL"],
+    CLUSTER: ["DESCRIBE", "CREATE", "ALTER", "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "CLUSTER_ACTION", "IDEMPOTENT_WRITE", "ALL"],
+    TRANSACTIONAL_ID: ["WRITE", "DESCRIBE", "TWO_PHASE_COMMIT", "ALL"],
+    DELEGATION_TOKEN: ["DESCRIBE", "ALL"],
+    USER: ["CREATE_TOKENS", "DESCRIBE_TOKENS", "ALL"],
+};
+
+/**
+ * @param {string[]} names
+ * @returns {[string, string][]}
+ */
+function labelled(names) {
+    return names.map(name => [name, sentence(name)]);
+}
+
+/** @param {Record<string, string>} values */
+function aclFields({ resourceType = "TOPIC" }) {
+    return [
+        fieldRow(
+            field("Principal", input("principal", { required: true, placeholder: "User:alice" })),
+            field("Host", input("host", { required: true, value: "*" })),
+            field("Permission", select("permission", labelled(["ALLOW", "DENY"])))),
+        fieldRow(
+            field("Resource type", select("resourceType", labelled(Object.keys(OPERATIONS)))),
+            resourceType !== "CLUSTER" && [
+                field("Resource name", input("resourceName", { required: true, placeholder: "* for all" })),
+                field("Pattern type", select("patternType", labelled(["LITERAL", "PREFIXED"]))),
+            ]),
+        h("fieldset", { key: resourceType }, h("legend", null, "Operations"),
+            fieldRow(OPERATIONS[resourceType].map(operation => checkbox(operation, sentence(operation))))),
+    ];
+}
+
+function createAcls() {
+    openDialog({
+        title: "Create ACL",
+        action: "Create",
+        body: aclFields,
+        submit: async values => {
+            const { principal, host, permission, resourceType, resourceName = "kafka-cluster", patternType = "LITERAL" } = values;
+            const acls = OPERATIONS[resourceType].filter(operation => values[operation]).map(operation =>
+                /** @type {Api.Acl} */ ({ principal, host, permission, resourceType, resourceName, patternType, operation }));
+            if (!acls.length) {
+                throw new Error("Choose at least one operation.");
+            }
+            await call("POST /v1/acls", { body: { acls } });
+            return `Created ${plural(acls.length, "ACL")}`;
+        },
+    });
+}
+
+/** @param {Api.Acl} acl */
+function resource({ resourceType, resourceName, patternType }) {
+    return [muted(sentence(resourceType)), " ", h("span.mono", null, resourceName), " ", patternType === "PREFIXED" && badge("Prefixed")];
+}
+
+/** @param {Api.Acl} acl */
+function deleteAcl(acl) {
+    openDialog({
+        title: "Delete this ACL?",
+        action: "Delete ACL",
+        danger: true,
+        body: () => facts([
+            ["Principal", acl.principal], ["Host", acl.host], ["Permission", sentence(acl.permission)],
+            ["Operation", sentence(acl.operation)], ["Resource", resource(acl)],
+        ]),
+        submit: async () => `Deleted ${plural((await call("DELETE /v1/acls", { params: acl })).acls.length, "ACL")}`,
+    });
+}
+
+/** @param {Api.Acl[]} acls */
+function aclTable(acls) {
+    const key = (/** @type {Api.Acl} */ acl) =>
+        [acl.principal, acl.resourceType, acl.resourceName, acl.patternType, acl.operation, acl.permission, acl.host].join("\n");
+    return pagedTable({
+        label: "ACLs",
+        rows: acls.filter(acl => matchesFilter(acl.principal, acl.resourceName, acl.host)).sort((a, b) => key(a) < key(b) ? -1 : 1),
+        key,
+        none: noMatch() ?? empty("No ACLs", "Only super.users have access, unless allow.everyone.if.no.acl.found is set."),
+        columns: [
+            { title: "Principal", kind: "text", cell: acl => acl.principal },
+            { title: "Permission", cell: acl => badge(sentence(acl.permission), acl.permission === "ALLOW" ? "good" : "bad") },
+            { title: "Operation", cell: acl => sentence(acl.operation) },
+            { title: "Resource", kind: "name", cell: resource },
+            { title: "Host", cell: acl => h("span.mono", null, acl.host) },
+            { title: "Actions", kind: "buttons", cell: acl => button("Delete", () => deleteAcl(acl), "small quiet danger", `Delete ${sentence(acl.operation)} on ${acl.resourceName} for ${acl.principal}`) },
+        ],
+    });
+}
+
+export function aclsPage() {
+    const list = watch("GET /v1/acls");
+    const disabled = list.error?.code === "SECURITY_DISABLED";
+    return [
+        pageHead({ title: "ACLs", actions: !disabled && addButton("Create ACL", createAcls) }),
+        h("section.card", null, disabled
+            ? empty("Authorization is off", "Every client may do everything. To use ACLs, set super.users and this in the server.properties of every node:",
+                "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+            : [toolbar(filterBox("Filter by principal or resource")), loaded(list, ({ acls }) => aclTable(acls))]),
+    ];
+}

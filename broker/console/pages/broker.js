@@ -1,0 +1,86 @@
+// One broker: its traffic, listeners, log directories, requests and configs.
+import { call } from "../lib/api.js";
+import { h } from "../lib/dom.js";
+import { UNKNOWN, bytes, duration, whole } from "../lib/format.js";
+import { watch } from "../lib/watch.js";
+import { configsCard } from "../ui/configs.js";
+import { hostAndPort } from "../ui/kafka.js";
+import { table } from "../ui/table.js";
+import { trafficCharts } from "../ui/traffic.js";
+import { badge, card, loaded, pageHead, stats, tabs } from "../ui/widgets.js";
+import { brokerState, diskUse } from "./brokers.js";
+
+/** @param {string} id Or "default". */
+function brokerConfigs(id) {
+    return configsCard({
+        name: id === "default" ? "all brokers" : `broker ${id}`,
+        source: id === "default" ? "DYNAMIC_DEFAULT_BROKER_CONFIG" : "DYNAMIC_BROKER_CONFIG",
+        resource: watch("GET /v1/brokers/{id}/configs", { id }),
+        change: body => call("PATCH /v1/brokers/{id}/configs", { params: { id }, body }),
+    });
+}
+
+/** @param {Api.BrokerDetail} broker */
+function resources({ listeners, logDirs }) {
+    return h("div.stack", null,
+        card({ title: "Listeners" }, table({
+            label: "Listeners", rows: listeners, key: listener => listener.name,
+            columns: [
+                { title: "Name", cell: listener => listener.name },
+                { title: "Advertised address", cell: listener => h("span.mono", null, hostAndPort(listener)) },
+                { title: "Protocol", kind: "wide", cell: listener => listener.securityProtocol },
+            ],
+        })),
+        card({ title: "Log directories" }, table({
+            label: "Log directories", rows: logDirs, key: dir => dir.path,
+            columns: [
+                { title: "Path", kind: "text", cell: dir => [h("span.mono", null, dir.path), " ", dir.error && badge(dir.error, "bad"), dir.cordoned && badge("Cordoned", "warn")] },
+                { title: "Free", kind: "number", cell: dir => bytes(dir.usableBytes) },
+                { title: "Used", kind: "number", cell: dir => diskUse([dir]) },
+            ],
+        })));
+}
+
+/** @param {Api.BrokerDetail} broker */
+function summary(broker) {
+    return [
+        stats(
+            { label: "Leaders", value: whole(broker.leaders) },
+            { label: "Replicas", value: whole(broker.replicas), note: broker.outOfSync ? `${whole(broker.outOfSync)} out of sync` : null },
+            { label: "Connections", value: whole(broker.connections) },
+            { label: "Memory", value: bytes(broker.memoryBytes) },
+            { label: "Uptime", value: duration(broker.uptimeMs) },
+            { label: "Version", value: broker.version ?? UNKNOWN }),
+        trafficCharts(broker.history),
+        h("div.columns", null,
+            card({ title: "Requests", note: "Latency includes waiting, such as a long poll" }, table({
+                label: "Requests", rows: broker.requests, key: request => request.name,
+                columns: [
+                    { title: "Request", cell: request => request.name },
+                    { title: "Count", kind: "number", cell: request => whole(request.count) },
+                    { title: "p50", kind: "number", cell: request => duration(request.p50Ms) },
+                    { title: "p99", kind: "number", cell: request => duration(request.p99Ms) },
+                ],
+            })),
+            resources(broker)),
+    ];
+}
+
+/** @param {string} id */
+export function brokerPage(id, tab = "summary") {
+    /** @type {[string, string]} */
+    const parent = ["brokers", "Brokers"];
+    if (id === "default") {
+        return [pageHead({ title: "All brokers", parent, note: "Dynamic configs for every broker that has no value of its own." }), brokerConfigs(id)];
+    }
+    const broker = watch("GET /v1/brokers/{id}", { id: Number(id) });
+    const { data } = broker;
+    return [
+        pageHead({
+            title: `Broker ${id}`, parent,
+            badges: data && [brokerState(data), data.activeController && badge("Controller", "accent"), data.rack && badge(`Rack ${data.rack}`)],
+        }),
+        tabs(["brokers", id], tab, { summary: "Summary", configs: "Configs" }),
+        tab === "configs" ? brokerConfigs(id) : loaded(broker, summary),
+    ];
+}

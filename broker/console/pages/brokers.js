@@ -1,0 +1,72 @@
+// The list of brokers, and the metadata quorum.
+import { h } from "../lib/dom.js";
+import { UNKNOWN, byteRate, duration, whole } from "../lib/format.js";
+import { watch } from "../lib/watch.js";
+import { brokerLink, hostAndPort } from "../ui/kafka.js";
+import { table } from "../ui/table.js";
+import { badge, card, link, loaded, meter, pageHead, status } from "../ui/widgets.js";
+
+/** @param {Api.Broker} broker */
+export function brokerState({ state, responding, leaders }) {
+    if (state !== "up") {
+        return state === "fenced" ? status("Fenced", "bad") : status("Shutting down", "warn");
+    }
+    // Who may not describe the cluster gets no figures, and no broker was asked.
+    return responding || leaders === null ? status("Up", "good") : status("Not responding", "warn");
+}
+
+/** @param {Api.Broker["logDirs"]} logDirs The fullest one counts. */
+export function diskUse(logDirs) {
+    const used = Math.max(...logDirs.map(dir => dir.totalBytes ? 1 - (dir.usableBytes ?? 0) / dir.totalBytes : -1));
+    return used < 0 ? UNKNOWN : [`${Math.round(100 * used)}%`, meter(used, used > 0.9 ? "bad" : "")];
+}
+
+/** @param {Api.Broker[]} brokers */
+function brokerTable(brokers) {
+    return table({
+        label: "Brokers",
+        rows: brokers,
+        key: broker => broker.id,
+        columns: [
+            { title: "Broker", cell: broker => [brokerLink(broker.id), " ", broker.activeController && badge("Controller", "accent")] },
+            { title: "State", cell: brokerState },
+            { title: "Address", kind: "wide", cell: broker => h("span.mono", null, broker.listeners.slice(0, 1).map(hostAndPort)) },
+            brokers.some(broker => broker.rack) && { title: "Rack", kind: "wide", cell: broker => broker.rack },
+            { title: "Leaders", kind: "number", cell: broker => whole(broker.leaders) },
+            { title: "Replicas", kind: "number wide", cell: broker => [broker.outOfSync ? badge(`${whole(broker.outOfSync)} out of sync`, "warn") : null, " ", whole(broker.replicas)] },
+            { title: "In", kind: "number wide", cell: broker => byteRate(broker.bytesInPerSec) },
+            { title: "Out", kind: "number wide", cell: broker => byteRate(broker.bytesOutPerSec) },
+            { title: "Produce p99", kind: "number wide", cell: broker => duration(broker.produceP99Ms) },
+            { title: "Disk used", kind: "number wide", cell: broker => diskUse(broker.logDirs) },
+        ],
+    });
+}
+
+/** @param {Api.Quorum} quorum */
+function quorumTable({ leader, voters, observers, nodes, nowMs }) {
+    const ago = (/** @type {number | null} */ ms) => ms === null ? UNKNOWN : `${duration(nowMs - ms)} ago`;
+    return table({
+        label: "Metadata quorum",
+        rows: [...voters, ...observers],
+        key: node => `${node.id} ${node.directoryId}`,
+        columns: [
+            { title: "Node", cell: node => `Node ${node.id}` },
+            { title: "Role", cell: node => node.id === leader ? badge("Leader", "accent") : badge(voters.includes(node) ? "Follower" : "Observer") },
+            { title: "Address", kind: "wide", cell: node => h("span.mono", null, nodes.find(other => other.id === node.id)?.listeners.slice(0, 1).map(hostAndPort)) },
+            { title: "Log end offset", kind: "number wide", cell: node => whole(node.logEndOffset) },
+            { title: "Lag", kind: "number", cell: node => whole(node.lag) },
+            { title: "Last fetch", kind: "number wide", cell: node => node.id === leader ? UNKNOWN : ago(node.lastFetchMs) },
+            { title: "Last caught up", kind: "number wide", cell: node => node.id === leader ? UNKNOWN : ago(node.lastCaughtUpMs) },
+        ],
+    });
+}
+
+export function brokersPage() {
+    const quorum = watch("GET /v1/quorum");
+    return [
+        pageHead({ title: "Brokers", actions: link(["brokers", "default"], "Configs of all brokers") }),
+        h("section.card", null, loaded(watch("GET /v1/brokers"), ({ brokers }) => brokerTable(brokers))),
+        card({ title: "Metadata quorum", note: quorum.data && `Epoch ${quorum.data.epoch}, high watermark ${whole(quorum.data.highWatermark)}` },
+            loaded(quorum, quorumTable)),
+    ];
+}

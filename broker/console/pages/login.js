@@ -1,0 +1,54 @@
+// The login form.
+import { asApiError, call } from "../lib/api.js";
+import { h } from "../lib/dom.js";
+import { redraw } from "../lib/redraw.js";
+import { logIn, session } from "../lib/session.js";
+import { viewState } from "../lib/watch.js";
+import { field, input, readForm } from "../ui/form.js";
+import { logo } from "../ui/icons.js";
+import { button, errorNotice, notice } from "../ui/widgets.js";
+
+/** @param {Record<string, string>} values */
+async function requestToken({ username, password, token }) {
+    const options = token ? { headers: { Authorization: `Bearer ${token.trim()}` } } : { body: { username, password } };
+    return (await call("POST /v1/session", options)).token;
+}
+
+/** @param {boolean} withToken */
+function fields(withToken) {
+    const mounted = (/** @type {HTMLElement} */ element) => element.focus();
+    return withToken ? field("Token", input("token", { type: "password", required: true, mounted }), "An OAuth access token, or a session token") : [
+        field("Username", input("username", { required: true, autocomplete: "username", mounted })),
+        field("Password", input("password", { type: "password", required: true, autocomplete: "current-password" }), "Of a SCRAM or PLAIN user of this cluster"),
+    ];
+}
+
+export function loginPage() {
+    const methods = session.info?.methods ?? [];
+    const hasPasswords = methods.includes("password");
+    const state = viewState("login", () => ({ withToken: !hasPasswords, error: /** @type {import("../lib/api.js").ApiError | null} */ (null) }));
+    const onsubmit = async (/** @type {SubmitEvent} */ event) => {
+        event.preventDefault();
+        try {
+            await logIn(await requestToken(readForm(/** @type {HTMLFormElement} */ (event.currentTarget))));
+        } catch (error) {
+            state.error = asApiError(error);
+            redraw();
+        }
+    };
+    const switchMethod = () => {
+        Object.assign(state, { withToken: !state.withToken, error: null });
+        redraw();
+    };
+    return [
+        h("div.brand", null, logo(), "Cairn"),
+        h("form.card", { onsubmit },
+            h("h1", null, "Log in"),
+            session.expired && !state.error && notice("info", "Your session has ended. Log in again."),
+            fields(state.withToken),
+            errorNotice(state.error),
+            h("button.primary", { type: "submit" }, "Log in"),
+            hasPasswords && button(state.withToken ? "Use a password" : "Use a token", switchMethod, "quiet"),
+            methods.includes("certificate") && h("p.muted", null, "A client certificate in the browser logs you in too.")),
+    ];
+}

@@ -1,0 +1,113 @@
+// The modal form through which every change is made. It stays open and shows the error if the change fails.
+import { asApiError } from "../lib/api.js";
+import { h } from "../lib/dom.js";
+import { redraw } from "../lib/redraw.js";
+import { refreshAll } from "../lib/watch.js";
+import { field, input, readForm } from "./form.js";
+import { button, errorNotice, toast } from "./widgets.js";
+
+/** @import { View } from "../lib/dom.js" */
+/** @typedef {Record<string, string>} Values */
+/**
+ * @typedef {object} Dialog
+ * @property {string} title
+ * @property {string} action The label of the button that submits it.
+ * @property {(values: Values) => View} body
+ * @property {(values: Values) => Promise<string>} submit Makes the change, and returns a confirmation.
+ * @property {(values: Values) => Promise<View>} [preview] Must have been seen for these values before they are submitted.
+ * @property {boolean} [danger]
+ * @property {string} [confirmName] Must be typed first.
+ */
+/**
+ * @typedef {object} OpenDialog
+ * @property {Dialog} spec
+ * @property {number} id
+ * @property {Values} values
+ * @property {View} preview
+ * @property {import("../lib/api.js").ApiError | null} error
+ * @property {boolean} busy
+ */
+
+/** @type {OpenDialog | null} */
+let current = null;
+let opened = 0;
+
+/** @param {Dialog} spec */
+export function openDialog(spec) {
+    current = { spec, id: ++opened, values: {}, preview: null, error: null, busy: false };
+    redraw();
+}
+
+export function closeDialog() {
+    document.querySelector("dialog")?.close(); // Returns the focus to where it was.
+    current = null;
+    redraw();
+}
+
+/**
+ * @param {OpenDialog} dialog
+ * @param {HTMLFormElement} form
+ */
+async function submit(dialog, form) {
+    const { spec } = dialog;
+    const values = dialog.values = readForm(form);
+    Object.assign(dialog, { busy: true, error: null });
+    redraw();
+    try {
+        if (spec.confirmName && values.confirmation !== spec.confirmName) {
+            throw new Error(`Type ${spec.confirmName} to confirm.`);
+        }
+        if (spec.preview && !dialog.preview) {
+            const preview = await spec.preview(values);
+            dialog.preview = dialog.values === values ? preview : null;
+        } else {
+            toast(await spec.submit(values));
+            if (current === dialog) {
+                closeDialog();
+            }
+            refreshAll();
+        }
+    } catch (error) {
+        dialog.error = asApiError(error);
+    }
+    dialog.busy = false;
+    redraw();
+}
+
+/** @param {OpenDialog} dialog */
+function formView(dialog) {
+    const { spec } = dialog;
+    const previewing = spec.preview && !dialog.preview;
+    const onsubmit = (/** @type {SubmitEvent} */ event) => {
+        event.preventDefault();
+        if (!dialog.busy) {
+            void submit(dialog, /** @type {HTMLFormElement} */ (event.currentTarget));
+        }
+    };
+    const oninput = (/** @type {Event} */ event) => {
+        dialog.values = readForm(/** @type {HTMLFormElement} */ (event.currentTarget));
+        dialog.preview = null;
+        redraw();
+    };
+    return h("form", { onsubmit, oninput },
+        h("h2", { id: "dialog-title" }, spec.title),
+        h("div.dialog-body", null,
+            spec.body(dialog.values),
+            spec.confirmName && field(`Type ${spec.confirmName} to confirm`, input("confirmation", { required: true })),
+            dialog.preview && h("div.preview", { role: "status" }, dialog.preview)),
+        errorNotice(dialog.error),
+        h("div.dialog-foot", null,
+            button("Cancel", closeDialog),
+            h("button", { type: "submit", class: spec.danger && !previewing ? "primary danger" : "primary", "aria-disabled": dialog.busy },
+                previewing ? "Preview" : spec.action)));
+}
+
+export function dialogView() {
+    const dialog = current;
+    return dialog && h("dialog", {
+        key: dialog.id,
+        "aria-labelledby": "dialog-title",
+        mounted: (/** @type {HTMLDialogElement} */ element) => element.showModal(),
+        onclose: () => current === dialog && closeDialog(),
+    }, formView(dialog));
+}

@@ -1,0 +1,107 @@
+// How Kafka's things look wherever they appear: replicas, states, health, events.
+import { h } from "../lib/dom.js";
+import { dateTime, plural, recentTime, shellQuoted, whole } from "../lib/format.js";
+import { watch } from "../lib/watch.js";
+import { badge, empty, link, notice, status } from "./widgets.js";
+
+/** @import { Tone } from "./widgets.js" */
+
+/** @type {Record<string, Tone>} */
+const EVENT_TONES = { "controller": "good", "in-service": "good", "isr-joined": "good", "isr-left": "warn", "fenced": "bad", "unclean": "bad" };
+
+/** @param {string} name */
+export function topicLink(name) {
+    return link(["topics", name], name);
+}
+
+/** @param {string} id */
+export function groupLink(id) {
+    return link(["groups", id], id);
+}
+
+/** @param {number} id */
+export function brokerLink(id) {
+    return link(["brokers", id], `Broker ${id}`);
+}
+
+/**
+ * @param {number} broker
+ * @param {{leader: number | null, isr: number[]}} partition
+ */
+export function replicaBadge(broker, { leader, isr }) {
+    const [kind, role] = broker === leader ? ["leader", "leader"] : isr.includes(broker) ? ["", "in sync"] : ["bad", "out of sync"];
+    return h("span.badge.replica", { class: kind, title: `Broker ${broker}: ${role}` }, broker, h("span.unseen", null, ` ${role}`));
+}
+
+export function replicaLegend() {
+    return h("span.chips", { "aria-hidden": true },
+        h("span.badge.replica.leader", null, "leader"), badge("in sync"), h("span.badge.replica.bad", null, "out of sync"));
+}
+
+/** @param {{offline: number, underReplicated: number}} topic */
+export function topicHealth({ offline, underReplicated }) {
+    if (offline) {
+        return status(`${whole(offline)} offline`, "bad");
+    }
+    return underReplicated ? status(`${whole(underReplicated)} under-replicated`, "warn") : status("In sync", "good");
+}
+
+/** @param {string} state */
+export function groupState(state) {
+    return status(state, state === "Stable" ? "good" : ["Empty", "Dead"].includes(state) ? "" : "warn");
+}
+
+/** @param {{controller: number | null, brokers: number, brokersUp: number, offline: number, underReplicated: number, underMinIsr?: number}} cluster */
+export function healthNotice({ controller, brokers, brokersUp, offline, underReplicated, underMinIsr = 0 }) {
+    const severe = [
+        controller === null && "no active controller",
+        offline > 0 && `${plural(offline, "partition")} offline`,
+        underMinIsr > 0 && `${plural(underMinIsr, "partition")} under min ISR`,
+    ].filter(Boolean);
+    const mild = [
+        brokersUp < brokers && `${brokers - brokersUp} of ${plural(brokers, "broker")} down`,
+        underReplicated > 0 && `${plural(underReplicated, "partition")} under-replicated`,
+    ].filter(Boolean);
+    if (!severe.length && !mild.length) {
+        return notice("good", h("strong", null, "Healthy: "), `${brokersUp} of ${plural(brokers, "broker")} up, all replicas in sync.`);
+    }
+    return notice(severe.length ? "bad" : "warn", h("strong", null, severe.length ? "Unavailable: " : "Degraded: "),
+        `${[...severe, ...mild].join(", ")}.`);
+}
+
+/** @param {number[] | undefined} brokers */
+export function unreachableNotice(brokers) {
+    return brokers && brokers.length > 0 && notice("warn", `No response from broker ${brokers.join(", ")}. The figures may be incomplete.`);
+}
+
+/**
+ * @param {{atMs: number, message: string, type?: string}[]} events
+ * @param {string} none
+ */
+export function eventList(events, none = "No events yet") {
+    return events.length ? h("ol.events", null, events.map(({ atMs, message, type }) =>
+        h("li", { key: `${atMs} ${message}` },
+            h("time", { title: dateTime(atMs) }, recentTime(atMs)), status(message, EVENT_TONES[type ?? ""] ?? "")))) : empty(none);
+}
+
+/**
+ * @param {string[]} words The arguments of `cairn`.
+ * @param {string | undefined} address Of a broker.
+ */
+export function commandLine(words, address) {
+    return ["cairn", ...words, ...(address ? ["--bootstrap-server", address] : [])].map(shellQuoted).join(" ");
+}
+
+/**
+ * A command line for this cluster.
+ * @param {...string} words
+ */
+export function cairnCommand(...words) {
+    const listener = watch("GET /v1/brokers").data?.brokers.find(broker => broker.state === "up")?.listeners[0];
+    return commandLine(words, listener && hostAndPort(listener));
+}
+
+/** @param {{host: string, port: number}} listener */
+export function hostAndPort({ host, port }) {
+    return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+}
