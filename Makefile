@@ -277,6 +277,7 @@ bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=no
 	@/usr/bin/python3 tests/bench/bench.py
 
 include tests/interop/build.mk
+include tests/console/build.mk
 
 .PHONY: cov
 cov: ## Measure line coverage and check the minimum for parsers (SUITES="unit integration")
@@ -319,7 +320,7 @@ $(RUFF):
 	/usr/bin/python3 -m pip install -q --root-user-action=ignore --target build/lint ruff==0.17.8
 
 .PHONY: lint
-lint: ## Run clang-tidy, ruff, shellcheck and mypy on all files not listed in tests/tidy/exempt (FILES="..." selects files)
+lint: $(if $(FILES),,lint-console) ## Run lint-console, and clang-tidy, ruff, shellcheck and mypy on all files not listed in tests/tidy/exempt (FILES="..." selects files)
 	@deploy/deps.sh lint
 	@$(MAKE) --no-print-directory -s $(GENERATED) $(RUFF)
 	@/usr/bin/python3 -B tests/tidy/lint.py $(B)/gen $(RUFF) $(FILES)

@@ -10,6 +10,7 @@ tests='libcriterion-dev librdkafka-dev kcat openssl python3-pytest-xdist python3
 gates='clang clang-format docker-compose valgrind'
 engine='docker.io docker-compose iptables'
 debian='debootstrap'
+node=$(command -v npm >/dev/null || echo nodejs npm)
 dist='dpkg-dev rpm xz-utils'
 
 case ${1:-all} in
@@ -19,6 +20,9 @@ lint) wanted="$build $tests clang-tidy shellcheck mypy python3-pip" ;;
 fuzz) wanted="$build $tests clang libclang-rt-dev" ;; # libFuzzer is only recommended by clang.
 bench) wanted="$build $tests curl linux-perf" ;; # perf tells where the time goes when an aim is missed.
 drill) wanted="$build $tests iproute2 iptables" ;;
+node) wanted=$node ;;
+console) wanted="$build $node chromium" ;;
+screenshots) wanted="$build $node chromium fonts-inter pngquant" ;;
 engine) wanted=$engine ;; # To run the image.
 debian) wanted=$debian ;; # To make a bare Debian.
 dist) wanted="$build $dist nasm" ;;

@@ -1,0 +1,21 @@
+# The web console's checks, which need Node.js. Included by the Makefile at the top level.
+CONSOLE_TOOLS := tests/console/node_modules/.package-lock.json
+
+$(CONSOLE_TOOLS): tests/console/package-lock.json
+	cd tests/console && npm ci --loglevel=error --ignore-scripts --no-audit --no-fund
+
+.PHONY: lint-console test-console screenshots
+lint-console: ## Check the web console with tsc and eslint
+	@deploy/deps.sh node
+	@$(MAKE) --no-print-directory -s $(CONSOLE_TOOLS)
+	@tests/console/lint.sh
+
+test-console: ## Test the web console in headless Chromium (FILES="..." selects files)
+	@deploy/deps.sh console
+	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/cairn $(CONSOLE_TOOLS)
+	@CAIRN=$(B)/cairn node --test --test-reporter=./tests/console/reporter.js $(or $(FILES),tests/console/*.test.js)
+
+screenshots: ## Take screenshots of the web console into build/screenshots, and the README's picture
+	@deploy/deps.sh screenshots
+	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/cairn $(CONSOLE_TOOLS)
+	@CAIRN=$(B)/cairn node tests/console/screenshots.js

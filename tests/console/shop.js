@@ -1,0 +1,141 @@
+// A cluster that looks like a web shop's, with something to show on every page.
+import { join } from "node:path";
+import { click, fill, show, submit } from "./browser.js";
+import { Cluster, waitFor } from "./cluster.js";
+
+const TOPICS = {
+    "orders": [6, 48000], "payments": [3, 12500], "shipments": [3, 3100], "inventory.updates": [4, 8200],
+    "customers": [3, 900, "cleanup.policy=compact"], "notifications.email": [2, 640], "orders.dlq": [1, 0],
+    "clickstream": [2, 30000, "remote.storage.enable=true", "segment.bytes=1048576", "local.retention.ms=1000"],
+};
+const CITIES = ["Lisbon", "Oslo", "Kraków", "Ghent", "Turin", "Graz", "Leeds"];
+const STATES = ["placed", "paid", "packed", "shipped", "delivered"];
+const ACLS = [
+    ["checkout", "WRITE", "TOPIC", "orders"], ["checkout", "WRITE", "TRANSACTIONAL_ID", "checkout-", "PREFIXED"],
+    ["billing", "READ", "TOPIC", "payments"], ["billing", "READ", "GROUP", "billing"],
+    ["analytics", "READ", "TOPIC", "*"], ["analytics", "READ", "TOPIC", "customers", "LITERAL", "DENY"],
+];
+
+/** Lines of the form key|value. */
+export function orders(first, count) {
+    return Array.from({ length: count }, (_, index) => {
+        const number = first + index;
+        const order = {
+            orderId: 7100000 + number, status: STATES[number * 7 % 5], total: (1999 + number * 7919 % 24000) / 100, currency: "EUR",
+            customer: { id: `c-${1000 + number * 31 % 8999}`, city: CITIES[number % 7] },
+            items: [{ sku: `SKU-${100 + number * 13 % 899}`, quantity: 1 + number % 3 }], gift: number % 9 === 0,
+        };
+        return `${order.customer.id}|${JSON.stringify(order)}\n`;
+    }).join("");
+}
+
+export function produceCommand(topic) {
+    return ["produce", topic, "--key-separator", "|", "--header", "content-type=application/json", "--header", "source=checkout"];
+}
+
+async function addSecurity(cluster) {
+    for (const user of ["checkout", "billing", "analytics"]) {
+        await cluster.api("PUT", `/v1/users/${user}`, { password: `${user}-secret` });
+    }
+    const acls = ACLS.map(([user, operation, resourceType, resourceName, patternType, permission]) =>
+        ({ principal: `User:${user}`, operation, resourceType, resourceName, patternType, permission }));
+    await cluster.api("POST", "/v1/acls", { acls });
+    await cluster.api("PATCH", "/v1/quotas", { entity: { user: "analytics" }, values: { consumer_byte_rate: 10485760, request_percentage: 50 } });
+    await cluster.api("PATCH", "/v1/quotas", { entity: { user: "checkout" }, values: { producer_byte_rate: 52428800 } });
+}
+
+/** Kills the first broker and starts it again. */
+export async function failOver(cluster) {
+    await cluster.kill(cluster.nodes[0].process);
+    await waitFor(async () => (await cluster.api("GET", "/v1/cluster")).brokers.some(broker => !broker.alive), "the broker to be fenced");
+    cluster.startNode(cluster.nodes[0]);
+    await waitFor(async () => (await cluster.api("GET", "/v1/cluster")).underReplicated === 0, "the broker to catch up");
+}
+
+/** `cleanUp(function)` is told how to end what this starts. `scale` multiplies the numbers of records. */
+export async function startShop(cleanUp, scale = 1) {
+    const source = new Cluster({ size: 1 });
+    const cluster = new Cluster({
+        secure: true,
+        configs: (node, { directory }) => ({
+            "broker.rack": `eu-west-1${"abc"[node.id - 1]}`,
+            "min.insync.replicas": 2,
+            "remote.log.storage.system.enable": true,
+            "remote.log.storage.url": `file://${join(directory, "store")}`,
+            "remote.log.manager.task.interval.ms": 1000,
+        }),
+    });
+    cleanUp(() => Promise.all([cluster.close(), source.close()]));
+    await Promise.all([cluster.start(), source.start()]);
+    await Promise.all(Object.entries(TOPICS).map(async ([topic, [partitions, records, ...configs]]) => {
+        await cluster.cairn(["topic", "create", topic, "--partitions", partitions, ...configs.flatMap(config => ["--config", config])]);
+        await cluster.cairn(produceCommand(topic), orders(0, Math.ceil(records * scale)));
+    }));
+    await source.cairn(produceCommand("legacy.invoices"), orders(0, 500));
+    await Promise.all([
+        cluster.cairn(["mirror", "create", "old-datacenter", "--source", source.bootstrap]),
+        cluster.cairn(["topic", "create", "scratch", "--replication-factor", 2]),
+        cluster.cairn(["consume", "orders", "--group", "analytics", "--count", 40000 * scale, "--format", "%o"]),
+        cluster.cairn(["consume", "inventory.updates", "--group", "search-indexer", "--count", 7000 * scale, "--format", "%o"]),
+        addSecurity(cluster),
+    ]);
+    for (const [topic, group] of [["payments", "billing"], ["orders", "fulfillment"], ["orders", "fulfillment"], ["shipments", "tracking"]]) {
+        cluster.background(["consume", topic, "--group", group]);
+    }
+    await waitFor(async () => (await cluster.api("GET", "/v1/consumer-groups")).groups.filter(group => group.members).length === 3, "the consumers");
+    return cluster;
+}
+
+async function openRecord(page) {
+    await page.locator("button.expand").nth(1).click();
+    await page.locator(".record").waitFor();
+}
+
+async function previewReset(page) {
+    await click(page, "Reset offsets");
+    await fill(page, { "Reset to": "Shift by", "Records": "-100" });
+    await submit(page, "Preview");
+}
+
+/** Every view by name: its path, and what to do there. */
+export const VIEWS = {
+    "overview": [""],
+    "brokers": ["brokers"],
+    "broker": ["brokers/2"],
+    "broker-configs": ["brokers/2/configs"],
+    "topics": ["topics"],
+    "create-topic": ["topics", page => click(page, "Create topic")],
+    "messages": ["topics/orders/messages?contains=Oslo"],
+    "record": ["topics/orders/messages", openRecord],
+    "empty-topic": ["topics/orders.dlq"],
+    "produce": ["topics/orders.dlq", page => click(page, "Produce")],
+    "partitions": ["topics/orders/partitions"],
+    "topic-consumers": ["topics/orders/consumers"],
+    "topic-producers": ["topics/orders/producers"],
+    "topic-configs": ["topics/clickstream/configs"],
+    "groups": ["groups"],
+    "group": ["groups/analytics"],
+    "reset-offsets": ["groups/analytics", previewReset],
+    "group-members": ["groups/fulfillment/members"],
+    "group-rebalances": ["groups/fulfillment/rebalances"],
+    "failovers": ["failovers"],
+    "doctor": ["doctor"],
+    "reassignments": ["reassignments"],
+    "mirrors": ["mirrors"],
+    "tiered-storage": ["tiered-storage"],
+    "acls": ["acls"],
+    "create-acl": ["acls", page => click(page, "Create ACL")],
+    "users": ["users"],
+    "quotas": ["quotas"],
+};
+
+/** Calls `visit(name)` while each view is shown. */
+export async function visitViews(page, visit, names = Object.keys(VIEWS)) {
+    for (const name of names) {
+        const [path, act] = VIEWS[name];
+        await show(page, path);
+        await act?.(page);
+        await visit(name);
+        await page.keyboard.press("Escape");
+    }
+}
