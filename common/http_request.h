@@ -13,8 +13,7 @@ struct http_request {
     struct str path, query; /* As they stand in the request; the latter without its question mark. */
     struct str body;
     /* Headers. Null: it was not sent. */
-    struct str host, origin, fetch_site, fetch_mode, authorization, content_type, accept_encoding,
-        if_none_match;
+    struct str host, origin, fetch_site, authorization, content_type, accept_encoding, if_none_match;
     bool has_body; /* It announced one. */
     bool head;     /* HEAD: the response has no body. */
     bool keep;     /* The connection stays open afterwards. */

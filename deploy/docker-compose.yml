@@ -3,6 +3,11 @@
 #   docker-compose -f deploy/docker-compose.yml up
 #
 # Containers in the same network find them at cairn1:9092, cairn2:9092 and cairn3:9092.
+#
+# The consoles are at http://localhost:9644, 9645 and 9646. They have no login and can read records and delete
+# topics. Their ports are published on 127.0.0.1 only, but every user of this machine and every container in
+# this network can reach them. Docker Engine before 28.0 also lets machines on the local network reach a
+# container's own address. The Kafka ports are published on all addresses, and have no login either.
 
 x-node: &node
   image: cairn
@@ -17,6 +22,7 @@ x-settings: &settings
   KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@cairn1:9093,2@cairn2:9093,3@cairn3:9093
   KAFKA_ADMIN_LISTENERS: http://:9644
+  KAFKA_ADMIN_ACCESS: full
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
   KAFKA_MIN_INSYNC_REPLICAS: 2
 
@@ -29,6 +35,7 @@ services:
       <<: *settings
       KAFKA_NODE_ID: 1
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://cairn1:9092,EXTERNAL://localhost:19092
+      KAFKA_ADMIN_ADVERTISED_URL: http://localhost:9644
 
   cairn2:
     <<: *node
@@ -38,6 +45,7 @@ services:
       <<: *settings
       KAFKA_NODE_ID: 2
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://cairn2:9092,EXTERNAL://localhost:29092
+      KAFKA_ADMIN_ADVERTISED_URL: http://localhost:9645
 
   cairn3:
     <<: *node
@@ -47,6 +55,7 @@ services:
       <<: *settings
       KAFKA_NODE_ID: 3
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://cairn3:9092,EXTERNAL://localhost:39092
+      KAFKA_ADMIN_ADVERTISED_URL: http://localhost:9646
 
 volumes:
   data1:

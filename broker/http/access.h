@@ -1,7 +1,7 @@
 /*
  * access.h - who may use the HTTP server with admin.access=full.
  *
- * A request passes guards.c (is it meant for this node, and from the console or a program?), then login.c
+ * A request passes guards.c (is it meant for this node, and from a console or a program?), then login.h
  * (which principal sends it?). The probes and /metrics pass neither. Without admin.access=full, nobody logs
  * in and nothing is guarded.
  *
@@ -12,31 +12,38 @@
 
 #include "broker/http/admin.h"
 
+struct session;
+
 /* ---- access.c ---- */
 
-/* Does any listener of the cluster authenticate its clients, or may it? */
-bool access_has_authentication(const struct admin *admin);
-bool access_asks_for_certificate(const struct admin *admin, const char *listener);
-bool access_has_https(const struct admin *admin);
+NODISCARD enum err access_check_config(const struct config *config, struct buf *why);
+void access_log_warnings(const struct admin *admin, const struct admin_listeners *listeners);
+/* Is admin.access full, and does any listener of the cluster authenticate its clients, or may it? */
+bool access_requires_login(const struct admin *admin);
+bool access_takes_certificates(const struct admin *admin);
+/* The SASL settings of the listener at `index`, if logins may use them with this mechanism; else NULL. */
+const struct sasl_door *access_listener(const struct admin *admin, int index, enum sasl_mechanism mechanism);
+/* The first such listener's. */
+const struct sasl_door *access_find_listener(const struct admin *admin, enum sasl_mechanism mechanism);
+bool access_takes_passwords(const struct admin *admin);
+bool access_is_filtered(const struct http_conn *conn); /* Do ACLs apply to its request? */
+bool access_may_describe(const struct http_conn *conn, enum acl_resource resource, struct str name);
 void access_fail(struct http_conn *conn, int status, const char *code, const char *message); /* In JSON. */
+bool access_is_busy(struct http_conn *conn); /* true: HTTP_CALLS_MAX is reached, and 429 was sent. */
 
-/* ---- guards.c ---- */
+/* ---- guards.c: false means that it has responded ---- */
 
-/* false: it has responded. `is_page`: the path is a file of the console, to which other sites may link. */
-bool guards_admit(struct http_conn *conn, bool is_page);
+bool guards_admit_host(struct http_conn *conn);
+bool guards_admit_site(struct http_conn *conn);          /* It also answers a CORS preflight. */
+bool guards_need_consoles(const struct http_conn *conn); /* Is its Origin unknown so far? */
 
-/* ---- login.c ---- */
-
-/* Calls `then`, at once or later, with conn->user set if a login is required. Or it responds itself. */
-void login_require(struct http_conn *conn, void (*then)(struct http_conn *conn));
-
-/* ---- session.c ---- */
+/* ---- session_route.c ---- */
 
 void session_answer(struct http_conn *conn); /* /v1/session */
 
 /* ---- rest_bridge.c ---- */
 
-void rest_bridge_dispatch(struct http_conn *conn); /* To a route of rest.h. */
-bool access_is_busy(struct http_conn *conn);       /* true: HTTP_CALLS_MAX is reached, and 429 was sent. */
+/* To a route of rest.h. `session` may be NULL; otherwise a stream ends when it does. */
+void rest_bridge_dispatch(struct http_conn *conn, const struct session *session);
 
 #endif

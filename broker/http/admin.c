@@ -2,6 +2,8 @@
 #include "broker/http/admin.h"
 
 #include "broker/http/access.h"
+#include "broker/http/consoles.h"
+#include "broker/http/login.h"
 #include "broker/http/openapi.h"
 #include "messages.h"
 
@@ -47,7 +49,7 @@ static void on_cluster(struct http_conn *conn, const struct http_request *reques
 {
     struct buf body = {0};
     (void)request;
-    status_print_cluster(conn->http->owner, &body);
+    status_print_cluster(conn->http->owner, conn, &body);
     http_reply(conn, 200, JSON, &body);
 }
 
@@ -56,7 +58,8 @@ static void on_topic(struct http_conn *conn, const struct http_request *request)
     const struct admin *admin = conn->http->owner;
     struct buf body = {0};
     struct str name = http_value(request, "name"); /* What a topic can be called needs no escaping. */
-    if (status_print_topic(admin, name, &body)) {
+    if (!str_empty(name) && access_may_describe(conn, ACL_TOPIC, name) &&
+        status_print_topic(admin, name, &body)) {
         http_reply(conn, 200, JSON, &body);
         return;
     }
@@ -75,7 +78,7 @@ static void on_surveyed(struct survey_wait *wait)
     struct group_question *question = (struct group_question *)(void *)wait;
     struct buf body = {0};
     if (!http_puts_off(question->conn)) {
-        status_print_groups(question->survey, &body);
+        status_print_groups(question->survey, question->conn, &body);
         http_reply(question->conn, 200, JSON, &body);
     }
     mem_free(question);
@@ -157,8 +160,8 @@ static void answer_unknown(struct http_conn *conn)
     http_reply(conn, 404, TEXT, &body);
 }
 
-/* The client has logged in, if it has to. */
-static void answer(struct http_conn *conn)
+/* `session` NULL: no login is required. */
+static void answer(struct http_conn *conn, const struct session *session)
 {
     const struct admin *admin = conn->http->owner;
     const struct route *route = find_route(conn->request.path);
@@ -173,7 +176,37 @@ static void answer(struct http_conn *conn)
         access_fail(conn, 403, "READ_ONLY",
                     "this node shows only its status; set admin.access=full for this path");
     } else {
-        rest_bridge_dispatch(conn);
+        rest_bridge_dispatch(conn, session);
+    }
+}
+
+static void on_login(struct http_conn *conn, enum login_result result, const struct session *session)
+{
+    if (!session) {
+        login_reject(conn, result);
+        return;
+    }
+    buf_put(&conn->user, session->user, (size_t)session->user_size);
+    answer(conn, session);
+}
+
+/* Other sites may link to the console's files, which hold nothing of the cluster. */
+static void admit(struct http_conn *conn)
+{
+    const struct admin *admin = conn->http->owner;
+    if (page_exists(conn->request.path)) {
+        if (is_plain_get(conn) && !http_puts_off(conn))
+            page_answer(conn);
+    } else if (admin->full && !guards_admit_site(conn)) {
+        return;
+    } else if (str_is(conn->request.path, "/v1/session")) {
+        session_answer(conn);
+    } else if (access_requires_login(admin)) {
+        login_by_request(conn, on_login);
+    } else {
+        if (admin->full)
+            buf_printf(&conn->user, "ANONYMOUS");
+        answer(conn, NULL);
     }
 }
 
@@ -181,34 +214,32 @@ static void on_request(struct http_conn *conn, const struct http_request *reques
 {
     const struct admin *admin = conn->http->owner;
     const struct route *route = find_route(request->path);
-    bool is_page = page_exists(request->path);
     if (route && route->audience != USERS) {
-        answer(conn);
+        answer(conn, NULL);
         return;
     }
-    if (admin->full && !guards_admit(conn, is_page))
+    if (admin->full && !guards_admit_host(conn))
         return;
-    if (is_page) {
-        if (is_plain_get(conn) && !http_puts_off(conn))
-            page_answer(conn);
-    } else if (str_is(request->path, "/v1/session")) {
-        session_answer(conn);
-    } else {
-        login_require(conn, answer);
-    }
+    consoles_refresh(admin->consoles);
+    if (page_exists(request->path) || str_is(request->path, "/v1/session") || guards_need_consoles(conn))
+        consoles_wait(admin->consoles, conn, admit);
+    else
+        admit(conn);
 }
 
 struct admin *admin_new(const struct admin *wired)
 {
     struct admin *admin = mem_copy(wired, sizeof *admin);
     admin->idle = -1;
-    admin->full = strcmp(config_text(admin->runtime->config, "admin.access"), "full") == 0;
+    admin->full = str_is_any_case(str_of(config_text(admin->runtime->config, "admin.access")), "full");
     list_init(&admin->reporting);
     survey_init(&admin->own_groups, admin->peers, false);
     survey_init(&admin->all_groups, admin->peers, true);
     http_init(&admin->http, admin->runtime->env, &admin->runtime->timers);
     rest_init(&admin->rest, admin);
     admin->report = node_report_new(admin);
+    admin->logins = logins_new();
+    admin->consoles = consoles_new(admin);
     admin->http.owner = admin;
     admin->http.conns_max = admin->full ? HTTP_CONNS_FULL_MAX : HTTP_CONNS_MAX;
     admin->http.on_request = on_request;
@@ -220,6 +251,8 @@ void admin_free(struct admin *admin)
     http_close_all(&admin->http);
     rest_free(&admin->rest);
     node_report_free(admin->report);
+    logins_free(admin->logins);
+    consoles_free(admin->consoles);
     survey_free(&admin->own_groups);
     survey_free(&admin->all_groups);
     buf_free(&admin->summary);

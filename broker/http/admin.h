@@ -90,11 +90,11 @@ struct health_query {
 };
 bool health_report(struct admin *admin, struct health_query query, struct buf *out);
 
-/* ---- status.c: all of it as JSON ---- */
-void status_print_cluster(struct admin *admin, struct buf *out);
+/* ---- status.c: JSON, with what the connection's principal may describe ---- */
+void status_print_cluster(struct admin *admin, const struct http_conn *conn, struct buf *out);
 /* false: there is no such topic. */
 bool status_print_topic(const struct admin *admin, struct str name, struct buf *out);
-void status_print_groups(const struct survey *survey, struct buf *out);
+void status_print_groups(const struct survey *survey, const struct http_conn *conn, struct buf *out);
 
 /* ---- page.c ---- */
 bool page_exists(struct str path); /* Is it a file of the console? */

@@ -6,7 +6,7 @@
  * authentication, or with a client certificate or a cached password.
  */
 #include "broker/http/access.h"
-#include "broker/http/origin.h"
+#include "broker/http/consoles.h"
 #include "common/address.h"
 
 static bool is_listed(const char *list, struct str host)
@@ -79,29 +79,56 @@ static bool admit_content(struct http_conn *conn)
     return false;
 }
 
-static void reject_site(struct http_conn *conn)
+bool guards_admit_host(struct http_conn *conn)
 {
+    if (conn->request.host.size < 0 || is_own_host(conn->http->owner, conn->request.host))
+        return true;
+    access_fail(conn, 403, "HOST_NOT_ALLOWED",
+                "the Host header is not a name of this node; add the name to admin.allowed.hosts");
+    return false;
+}
+
+bool guards_need_consoles(const struct http_conn *conn)
+{
+    const struct admin *admin = conn->http->owner;
+    struct origin origin;
+    return origin_parse(conn->request.origin, &origin) && !is_same_origin(&conn->request, &origin) &&
+           !consoles_have(admin->consoles, &origin);
+}
+
+/* false: it was a preflight. */
+static bool allow_origin(struct http_conn *conn, const struct origin *origin)
+{
+    char text[ORIGIN_MAX];
+    origin_print(origin, text);
+    http_add_header(conn, "Access-Control-Allow-Origin", str_of(text));
+    http_add_header(conn, "Vary", STR("Origin"));
+    if (origin->tls) /* For client certificates. */
+        http_add_header(conn, "Access-Control-Allow-Credentials", STR("true"));
+    if (!str_is(conn->request.method, "OPTIONS"))
+        return true;
+    http_add_header(conn, "Access-Control-Allow-Methods", STR("GET, POST, PUT, PATCH, DELETE"));
+    http_add_header(conn, "Access-Control-Allow-Headers", STR("Authorization, Content-Type"));
+    http_add_header(conn, "Access-Control-Max-Age", STR("600"));
+    http_reply(conn, 204, NULL, &(struct buf){0});
+    return false;
+}
+
+bool guards_admit_site(struct http_conn *conn)
+{
+    const struct admin *admin = conn->http->owner;
+    const struct http_request *request = &conn->request;
+    struct origin origin;
+    /* A page that came without TLS may have been changed on its way, and must not use a certificate. */
+    bool has_origin =
+        origin_parse(request->origin, &origin) && (origin.tls || conn->certificate_user.size == 0);
+    if (has_origin ? is_same_origin(request, &origin)
+                   : request->origin.size < 0 && !is_from_other_site(request))
+        return admit_content(conn);
+    if (has_origin && consoles_have(admin->consoles, &origin))
+        return allow_origin(conn, &origin) && admit_content(conn);
     access_fail(conn, 403, "CROSS_SITE_REQUEST",
                 "the request comes from a page that is not a console of this cluster; behind a proxy, set "
                 "admin.advertised.url");
-}
-
-bool guards_admit(struct http_conn *conn, bool is_page)
-{
-    const struct http_request *request = &conn->request;
-    struct origin origin;
-    if (request->host.size >= 0 && !is_own_host(conn->http->owner, request->host)) {
-        access_fail(conn, 403, "HOST_NOT_ALLOWED",
-                    "the Host header is not a name of this node; add the name to admin.allowed.hosts");
-        return false;
-    }
-    if (is_page)
-        return true;
-    if (request->origin.size < 0
-            ? is_from_other_site(request)
-            : !origin_parse(request->origin, &origin) || !is_same_origin(request, &origin)) {
-        reject_site(conn);
-        return false;
-    }
-    return admit_content(conn);
+    return false;
 }

@@ -1,14 +1,416 @@
-/* login.c - which principal sends an HTTP request; see access.h. */
-#include "broker/http/access.h"
+/* login.c - see login.h. */
+#include "broker/http/login.h"
 
-void login_require(struct http_conn *conn, void (*then)(struct http_conn *conn))
+#include "broker/http/access.h"
+#include "broker/net/conn.h"
+#include "broker/sasl/oauth_message.h"
+#include "broker/sasl/provider.h"
+
+enum { LOGIN_MS_MAX = 30000, PASSWORD_MAX = HTTP_HEAD_MAX, SCRAMS = 2 };
+
+struct logins {
+    struct list pending;
+    int jobs;
+    struct guesses guesses;
+};
+
+struct scram_check {
+    enum digest digest;
+    struct scram_credential credential; /* Made up, unless `is_real`. */
+    bool is_real;
+};
+
+struct http_login {
+    struct list link;       /* First: in logins->pending. */
+    struct admin *admin;    /* NULL: the node has ended while the job runs. */
+    struct http_conn *conn; /* NULL: the client has gone while the job runs. */
+    login_done *done;
+    struct session session;
+    char peer[64];
+    struct timer timer;
+    enum login_result result; /* When the timer fires. */
+
+    /* A password. While `has_job`, these belong to the job. */
+    struct job job;
+    bool has_job, scram_matches;
+    struct buf password;
+    struct scram_check checks[SCRAMS];
+    int check_count;
+
+    /* An OAuth token. */
+    struct str token;
+    int listener;
+    struct sasl_exchange *exchange;
+};
+
+/* ---- the end of a login ---- */
+
+static void close_exchange(struct http_login *login)
 {
-    const struct admin *admin = conn->http->owner;
-    if (admin->full && access_has_authentication(admin)) {
-        access_fail(conn, 401, "LOGIN_REQUIRED", "this cluster has authentication; log in");
+    if (login->exchange)
+        login->exchange->close(login->exchange);
+    login->exchange = NULL;
+}
+
+static void login_free(struct http_login *login)
+{
+    verify(!login->has_job && !login->exchange);
+    if (login->admin)
+        list_unlink(&login->link);
+    buf_free(&login->password);
+    mem_free(login);
+}
+
+static void detach(struct http_login *login)
+{
+    timer_cancel(&login->admin->runtime->timers, &login->timer);
+    close_exchange(login);
+    login->conn->on_gone = NULL;
+    http_watch(login->conn, false);
+    login->conn = NULL;
+}
+
+static void on_gone(struct http_conn *conn)
+{
+    struct http_login *login = conn->work;
+    detach(login);
+    if (!login->has_job)
+        login_free(login);
+}
+
+static void finish(struct http_login *login, enum login_result result)
+{
+    struct http_conn *conn = login->conn;
+    detach(login);
+    login->done(conn, result, result == LOGIN_OK ? &login->session : NULL);
+    if (!login->has_job)
+        login_free(login);
+}
+
+static void on_timer(struct timer *timer)
+{
+    struct http_login *login = container_of(timer, struct http_login, timer);
+    finish(login, login->result);
+}
+
+static void report(struct admin *admin, const struct audit_login *failure)
+{
+    audit_failed_login(&admin->server->audit, failure);
+    if (server_may_complain(admin->server))
+        log_event(&admin->runtime->logger, LOG_WARN, "net", "HTTP authentication failed",
+                  "peer=%s user=\"%.*s\" reason=\"%s\"", failure->address, STR_ARG(audit_text(failure->user)),
+                  failure->reason);
+}
+
+/* It counts also when the client has gone. */
+static void fail(struct http_login *login, const char *mechanism, const char *reason)
+{
+    struct runtime *runtime = login->admin->runtime;
+    int64_t now_ms = env_now(runtime->env);
+    guesses_note(&login->admin->logins->guesses, str_of(login->peer),
+                 (double)config_int(runtime->config, "connection.failed.authentication.max.rate"), now_ms);
+    report(login->admin,
+           &(struct audit_login){session_user(&login->session), login->peer, "ADMIN", mechanism, reason});
+    login->result = LOGIN_FAILED;
+    if (login->conn)
+        timer_set(&runtime->timers, &login->timer,
+                  now_ms + span_of(config_int(runtime->config, "connection.failed.authentication.delay.ms")));
+}
+
+/* ---- its beginning ---- */
+
+static bool may_guess(struct admin *admin, const char *peer)
+{
+    return guesses_allow(&admin->logins->guesses, str_of(peer), env_now(admin->runtime->env));
+}
+
+/* NULL: it has ended already. */
+static struct http_login *begin(struct http_conn *conn, login_done *done)
+{
+    struct admin *admin = conn->http->owner;
+    if (!session_can_sign(admin) || !may_guess(admin, conn->peer) || admin->logins->jobs >= HTTP_CALLS_MAX) {
+        done(conn, session_can_sign(admin) ? LOGIN_LIMITED : LOGIN_UNAVAILABLE, NULL);
+        return NULL;
+    }
+    if (access_is_busy(conn))
+        return NULL;
+    struct http_login *login = mem_zalloc(sizeof *login);
+    login->admin = admin;
+    login->conn = conn;
+    login->done = done;
+    login->timer.fire = on_timer;
+    login->result = LOGIN_UNAVAILABLE;
+    text_join(login->peer, sizeof login->peer, str_of(conn->peer), "");
+    list_push(&admin->logins->pending, &login->link);
+    timer_set(&admin->runtime->timers, &login->timer, env_now(admin->runtime->env) + LOGIN_MS_MAX);
+    conn->work = login;
+    conn->on_gone = on_gone;
+    http_watch(conn, true);
+    return login;
+}
+
+/* ---- passwords ---- */
+
+static struct str password_of(const struct http_login *login)
+{
+    return (struct str){(const char *)login->password.data, (int32_t)login->password.size};
+}
+
+/* It does the same work for a user that does not exist. */
+static void check_scram(struct job *job)
+{
+    struct http_login *login = container_of(job, struct http_login, job);
+    for (int i = 0; i < login->check_count; i++) {
+        const struct scram_check *check = &login->checks[i];
+        struct scram_credential derived;
+        uint8_t salted[DIGEST_MAX];
+        size_t size = digest_size(check->digest);
+        digest_slowly(check->digest, password_of(login), check->credential.salt, check->credential.salt_size,
+                      check->credential.rounds, salted);
+        scram_derive(check->digest, salted, size, &derived);
+        login->scram_matches |=
+            secret_eq(derived.stored_key, check->credential.stored_key, size) && check->is_real;
+    }
+}
+
+static bool matches_plain(struct http_login *login)
+{
+    for (int i = 0; i < login->admin->view->listeners.count; i++) {
+        const struct sasl_door *door = access_listener(login->admin, i, SASL_PLAIN);
+        const char *password = door ? map_get_str(&door->passwords, session_user(&login->session)) : NULL;
+        if (secret_is(password_of(login), password ? password : "") && password) {
+            login->session.kind = SESSION_PLAIN;
+            return session_stamp(&login->session, login->admin, i);
+        }
+    }
+    return false;
+}
+
+static void on_checked(struct job *job)
+{
+    struct http_login *login = container_of(job, struct http_login, job);
+    struct admin *admin = login->admin;
+    login->has_job = false;
+    if (!admin) {
+        login_free(login);
         return;
     }
-    if (admin->full)
-        buf_printf(&conn->user, "ANONYMOUS");
-    then(conn);
+    admin->logins->jobs--;
+    /* Guesses that began together must not all be answered. */
+    bool limited = !may_guess(admin, login->peer);
+    bool good = (login->scram_matches && session_is_current(&login->session, admin)) || matches_plain(login);
+    if (!good && !limited)
+        fail(login, "password", "invalid username or password");
+    if (!login->conn)
+        login_free(login);
+    else if (good || limited)
+        finish(login, limited ? LOGIN_LIMITED : LOGIN_OK);
+}
+
+/* Only stored credentials count: the nodes' own password in sasl.jaas.config is no login here. */
+static void add_check(struct http_login *login, const struct sasl_door *door, enum sasl_mechanism mechanism)
+{
+    struct scram_check *check = &login->checks[login->check_count++];
+    struct scram_credential real;
+    struct str user = session_user(&login->session);
+    const char *text = user.size <= SCRAM_USER_MAX ? image_config(login->admin->view->image, RESOURCE_SCRAM,
+                                                                  user, sasl_names[mechanism])
+                                                   : NULL;
+    check->digest = sasl_digest(mechanism);
+    door->find(door, STR(""), mechanism, &check->credential);
+    sasl_make_up(door->secret(door), user, mechanism, false, &check->credential);
+    check->is_real = text && scram_parse(check->digest, str_of(text), &real);
+    if (check->is_real)
+        check->credential = real;
+}
+
+void login_by_password(struct http_conn *conn, struct str user, struct str password, login_done *done)
+{
+    struct http_login *login = begin(conn, done);
+    if (!login)
+        return;
+    struct admin *admin = login->admin;
+    if (!session_init(&login->session, admin, SESSION_SCRAM, user) || str_empty(password) ||
+        password.size > PASSWORD_MAX) {
+        fail(login, "password", "the username or the password is empty, malformed or too long");
+        return;
+    }
+    session_stamp(&login->session, admin, 0);
+    for (enum sasl_mechanism mechanism = SASL_SCRAM_256; mechanism <= SASL_SCRAM_512; mechanism++) {
+        const struct sasl_door *door = access_find_listener(admin, mechanism);
+        if (door)
+            add_check(login, door, mechanism);
+    }
+    buf_put(&login->password, password.data, (size_t)password.size);
+    login->job = (struct job){.work = check_scram, .done = on_checked, .lane = admin->logins};
+    login->has_job = true;
+    admin->logins->jobs++;
+    admin->runtime->env->ops->submit(admin->runtime->env, &login->job);
+}
+
+static void login_by_basic(struct http_conn *conn, struct str encoded, login_done *done)
+{
+    char pair[HTTP_HEAD_MAX];
+    size_t size;
+    const char *colon = base64_read(encoded, pair, sizeof pair, &size) ? memchr(pair, ':', size) : NULL;
+    if (colon)
+        login_by_password(conn, (struct str){pair, (int32_t)(colon - pair)},
+                          (struct str){colon + 1, (int32_t)(pair + size - colon) - 1}, done);
+    else
+        login_by_password(conn, STR(""), STR(""), done);
+}
+
+/* ---- OAuth tokens ---- */
+
+static void ask_provider(struct http_login *login, struct str reason);
+
+static void on_step(void *owner, const struct sasl_step *step)
+{
+    struct http_login *login = owner;
+    struct session *session = &login->session;
+    if (!session_init(session, login->admin, SESSION_OAUTH, step->user) || step->outcome != SASL_DONE) {
+        login->listener++;
+        ask_provider(login, step->reason);
+        return;
+    }
+    if (step->expires_ms && step->expires_ms < session->expires_ms)
+        session->expires_ms = step->expires_ms;
+    /* A token within the clock skew passes the provider, but gives a session that has ended. */
+    if (session_is_current(session, login->admin)) {
+        finish(login, LOGIN_OK);
+        return;
+    }
+    close_exchange(login);
+    fail(login, sasl_names[SASL_OAUTHBEARER], "the token has expired");
+}
+
+/* Of the next listener that has one. `reason`: why the one before has rejected the token. */
+static void ask_provider(struct http_login *login, struct str reason)
+{
+    const struct admin *admin = login->admin;
+    const struct sasl_door *door = NULL;
+    struct buf message = {0};
+    char why[256];
+    text_join(why, sizeof why, str_empty(reason) ? STR("the token is not valid") : reason, "");
+    close_exchange(login);
+    while (login->listener < admin->view->listeners.count &&
+           !(door = access_listener(admin, login->listener, SASL_OAUTHBEARER)))
+        login->listener++;
+    if (!door || !oauth_message_is_token(login->token)) {
+        fail(login, sasl_names[SASL_OAUTHBEARER], why);
+        return;
+    }
+    struct sasl_provider *provider = door->providers[SASL_OAUTHBEARER];
+    login->exchange = provider->begin(provider, admin->runtime->env, NULL);
+    login->exchange->on_step = on_step;
+    login->exchange->owner = login;
+    oauth_message_put(&message, login->token, &(struct buf){0});
+    login->exchange->step(login->exchange, (struct str){(const char *)message.data, (int32_t)message.size});
+    buf_free(&message);
+}
+
+static void login_by_bearer(struct http_conn *conn, struct str token, login_done *done)
+{
+    struct http_login *login = begin(conn, done);
+    if (!login)
+        return;
+    login->token = token;
+    ask_provider(login, STR("the token is malformed, or no client listener has OAUTHBEARER"));
+}
+
+/* ---- what needs no waiting ---- */
+
+/* A signature cannot be guessed, so a token that has ended does not count against its address. */
+static void login_by_session(struct http_conn *conn, struct str token, login_done *done)
+{
+    struct admin *admin = conn->http->owner;
+    struct session session;
+    if (!session_can_sign(admin)) {
+        done(conn, LOGIN_UNAVAILABLE, NULL);
+    } else if (session_read_token(&session, admin, token)) {
+        done(conn, LOGIN_OK, &session);
+    } else {
+        report(admin, &(struct audit_login){session_user(&session), conn->peer, "ADMIN", "session",
+                                            "the session token has ended or is not valid"});
+        done(conn, LOGIN_FAILED, NULL);
+    }
+}
+
+void login_by_request(struct http_conn *conn, login_done *done)
+{
+    struct str header = conn->request.authorization, scheme = {header.data, 0};
+    struct str certified = {(const char *)conn->certificate_user.data, (int32_t)conn->certificate_user.size};
+    struct session session;
+    if (header.size < 0) {
+        if (!session_init(&session, conn->http->owner, SESSION_CERTIFICATE, certified))
+            done(conn, LOGIN_NONE, NULL);
+        else if (!session_can_sign(conn->http->owner))
+            done(conn, LOGIN_UNAVAILABLE, NULL);
+        else
+            done(conn, LOGIN_OK, &session);
+        return;
+    }
+    while (scheme.size < header.size && header.data[scheme.size] != ' ')
+        scheme.size++;
+    struct str value = {header.data + scheme.size, header.size - scheme.size};
+    while (value.size > 0 && *value.data == ' ')
+        value = (struct str){value.data + 1, value.size - 1};
+    if (str_is_any_case(scheme, "Basic"))
+        login_by_basic(conn, value, done);
+    else if (!str_is_any_case(scheme, "Bearer"))
+        done(conn, LOGIN_NONE, NULL);
+    else if (session_is_token(value))
+        login_by_session(conn, value, done);
+    else
+        login_by_bearer(conn, value, done);
+}
+
+/* The challenge never names Basic: a browser would show its own dialog, and then send the password by itself.
+ */
+void login_reject(struct http_conn *conn, enum login_result result)
+{
+    verify(result != LOGIN_OK);
+    if (result == LOGIN_NONE || result == LOGIN_FAILED)
+        http_add_header(conn, "WWW-Authenticate", STR("Bearer realm=\"cairn\""));
+    else
+        http_add_header(conn, "Retry-After", STR("1"));
+    if (result == LOGIN_NONE)
+        access_fail(conn, 401, "LOGIN_REQUIRED",
+                    "this cluster has authentication; send a password (Basic), a token (Bearer) or a client "
+                    "certificate");
+    else if (result == LOGIN_FAILED)
+        access_fail(conn, 401, "AUTHENTICATION_FAILED",
+                    "the username, password or token is not valid, or the session has ended; log in again");
+    else if (result == LOGIN_LIMITED)
+        access_fail(conn, 429, "TOO_MANY_REQUESTS",
+                    "too many logins have failed from this address, or are in progress; try again later");
+    else
+        access_fail(
+            conn, 503, "BROKER_NOT_AVAILABLE",
+            "this node cannot check the login: it is starting, or the identity provider is slow; try again");
+}
+
+struct logins *logins_new(void)
+{
+    struct logins *logins = mem_zalloc(sizeof *logins);
+    list_init(&logins->pending);
+    return logins;
+}
+
+void logins_cancel_oauth(struct logins *logins)
+{
+    list_each_safe(&logins->pending, link)
+        if (container_of(link, struct http_login, link)->exchange)
+            finish(container_of(link, struct http_login, link), LOGIN_UNAVAILABLE);
+}
+
+void logins_free(struct logins *logins)
+{
+    list_each(&logins->pending, link) {
+        struct http_login *login = container_of(link, struct http_login, link);
+        verify(login->has_job && !login->conn);
+        login->admin = NULL;
+    }
+    guesses_free(&logins->guesses);
+    mem_free(logins);
 }

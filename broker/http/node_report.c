@@ -2,6 +2,7 @@
 #include "broker/http/node_report.h"
 
 #include "broker/http/admin.h"
+#include "broker/http/consoles.h"
 #include "broker/http/failovers.h"
 #include "broker/http/metrics_loops.h"
 #include "broker/http/samples.h"
@@ -269,6 +270,7 @@ void node_report_describe(struct admin *admin, const struct describe_node_reques
 {
     response->node_id = admin->runtime->id;
     response->version = STR(CAIRN_VERSION);
+    response->console_url = consoles_describe(admin->consoles, arena);
     response->now_ms = env_wall(admin->runtime->env);
     response->has_store = admin->tiers->store != NULL;
     describe_certificate(admin, response);

@@ -78,3 +78,10 @@ void origin_print(const struct origin *origin, char text[ORIGIN_MAX])
     if (origin->authority.port != (origin->tls ? 443 : 80))
         (void)snprintf(text + size, ORIGIN_MAX - (size_t)size, ":%d", origin->authority.port);
 }
+
+bool origin_is_loopback(const char *host)
+{
+    struct address address = address_parse(str_of(host));
+    return (address.size == 4 && address.bytes[0] == 127) || strcmp(host, "::1") == 0 ||
+           str_is_any_case(str_of(host), "localhost");
+}

@@ -25,4 +25,6 @@ bool origin_eq(const struct origin *a, const struct origin *b);
 /* In lower case, and without the scheme's default port. It is safe in any header. */
 void origin_print(const struct origin *origin, char text[ORIGIN_MAX]);
 
+bool origin_is_loopback(const char *host); /* localhost, 127.0.0.0/8 or ::1. */
+
 #endif

@@ -1,6 +1,7 @@
 /* page.c - serves the files of the console. */
 #include "broker/http/admin.h"
 #include "broker/http/console_files.h"
+#include "broker/http/consoles.h"
 
 #define ZLIB_CONST
 #include <zlib.h>
@@ -56,6 +57,8 @@ void page_answer(struct http_conn *conn)
     struct buf body = {0};
     conn->is_page = true;
     buf_printf(&conn->headers, "Content-Security-Policy: " POLICY);
+    if (is_html)
+        consoles_put_sources(((const struct admin *)conn->http->owner)->consoles, &conn->headers);
     buf_printf(&conn->headers, "\r\nVary: Accept-Encoding\r\n");
     http_add_header(conn, "Cache-Control", is_html ? STR("no-store") : STR("no-cache"));
     buf_printf(&conn->headers, "ETag: W/%s\r\n", file->etag);

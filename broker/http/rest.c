@@ -186,7 +186,7 @@ void rest_forget_answers(struct rest_call *call)
 
 /* ---- the beginning ---- */
 
-static bool has_level(const struct meta_broker *broker)
+bool rest_is_supported_by(const struct meta_broker *broker)
 {
     for (int32_t i = 0; i < broker->feature_count; i++)
         if (str_is(broker->features[i].name, CAIRN_FEATURE))
@@ -205,7 +205,7 @@ static void require_brokers(struct rest_call *call)
     if (!admin->runtime->published)
         rest_fail(call, 503, "BROKER_NOT_AVAILABLE", "this broker is still loading the metadata; try again");
     for (size_t at = 0; map_next(&admin->view->image->brokers, &at, &broker);)
-        if (!has_level(&broker->info))
+        if (!rest_is_supported_by(&broker->info))
             rest_fail(call, 503, "UNSUPPORTED_VERSION",
                       "the HTTP API needs " CAIRN_FEATURE
                       " %d on all brokers; upgrade broker %d, or unregister it",

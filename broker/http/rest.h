@@ -61,7 +61,8 @@ void rest_init(struct rest *rest, struct admin *admin);
 void rest_free(struct rest *rest);
 void rest_settle(struct rest *rest); /* At the end of each iteration. */
 void rest_check(const struct rest *rest);
-bool rest_has_path(struct str path); /* With any method. */
+bool rest_is_supported_by(const struct meta_broker *broker); /* Does it know the private requests? */
+bool rest_has_path(struct str path);                         /* With any method. */
 /* The path is one that it has. Responds before it returns, or later. */
 void rest_dispatch(struct rest *rest, struct rest_client *client, const struct rest_request *request);
 void rest_client_gone(struct rest_client *client); /* Cancels its call, if there is one. */

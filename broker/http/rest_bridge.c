@@ -1,9 +1,12 @@
 /* rest_bridge.c - an HTTP connection as the client of a call of rest.h; see access.h. */
 #include "broker/http/access.h"
+#include "broker/http/session.h"
 
 struct bridge {
     struct rest_client client;
     struct http_conn *conn;
+    bool has_session;
+    struct session session;
 };
 
 static struct http_conn *conn_of(const struct rest_client *client)
@@ -27,7 +30,10 @@ static void reply(struct rest_client *client, int status, const char *type, stru
 
 static void stream(struct rest_client *client, const char *type, struct buf *part)
 {
-    http_stream(conn_of(client), type, part);
+    const struct bridge *bridge = container_of(client, struct bridge, client);
+    if (bridge->has_session && !session_is_current(&bridge->session, bridge->conn->http->owner))
+        bridge->conn->aborted = true;
+    http_stream(bridge->conn, type, part);
 }
 
 static size_t unsent(const struct rest_client *client)
@@ -47,31 +53,21 @@ static void on_gone(struct http_conn *conn)
     mem_free(conn->work);
 }
 
-/* A connection that waits for the node is not closed for a new one, so some must stay free for the probes. */
-bool access_is_busy(struct http_conn *conn)
-{
-    int waiting = 0;
-    list_each(&conn->http->conns, link)
-        waiting += container_of(link, struct http_conn, link)->watches;
-    if (waiting < HTTP_CALLS_MAX)
-        return false;
-    http_add_header(conn, "Retry-After", STR("1"));
-    access_fail(conn, 429, "TOO_MANY_REQUESTS",
-                "this node has too many HTTP requests in progress; try again");
-    return true;
-}
-
-void rest_bridge_dispatch(struct http_conn *conn)
+void rest_bridge_dispatch(struct http_conn *conn, const struct session *session)
 {
     struct admin *admin = conn->http->owner;
     const struct http_request *request = &conn->request;
     if (access_is_busy(conn))
         return;
     struct bridge *bridge = mem_alloc(sizeof *bridge);
-    *bridge = (struct bridge){{.reply = reply, .stream = stream, .unsent = unsent, .end = end}, conn};
+    bridge->client = (struct rest_client){.reply = reply, .stream = stream, .unsent = unsent, .end = end};
+    bridge->conn = conn;
+    bridge->has_session = session != NULL;
+    if (session)
+        bridge->session = *session;
     conn->work = bridge;
     conn->on_gone = on_gone;
-    http_watch(conn);
+    http_watch(conn, true);
     rest_dispatch(&admin->rest, &bridge->client,
                   &(struct rest_request){.method = request->method,
                                          .path = request->path,

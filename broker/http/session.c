@@ -1,24 +1,152 @@
-/* session.c - /v1/session; see access.h. */
+/* session.c - see session.h. */
+#include "broker/http/session.h"
+
 #include "broker/http/access.h"
 
-void session_answer(struct http_conn *conn)
+#define PREFIX "cairn1."
+
+enum { PREFIX_SIZE = sizeof PREFIX - 1, FIXED_SIZE = 9, SIGNATURE_SIZE = 32 };
+
+bool session_init(struct session *session, const struct admin *admin, enum session_kind kind, struct str user)
 {
-    const struct admin *admin = conn->http->owner;
-    struct json_out out = {0};
-    bool required = admin->full && access_has_authentication(admin);
-    if (!str_is(conn->request.method, "GET")) {
-        http_reject(conn, 405);
-        return;
+    const struct runtime *runtime = admin->runtime;
+    *session = (struct session){.kind = kind,
+                                .expires_ms = env_wall(runtime->env) +
+                                              config_int(runtime->config, "admin.session.timeout.ms")};
+    if (str_empty(user) || user.size > SESSION_USER_MAX || str_has_nul(user))
+        return false;
+    session->user_size = user.size;
+    memcpy(session->user, user.data, (size_t)user.size);
+    return true;
+}
+
+static bool put_credential(const struct session *session, const struct admin *admin, int listener,
+                           struct buf *out)
+{
+    struct str user = session_user(session);
+    if (session->kind == SESSION_PLAIN) {
+        const struct sasl_door *door = access_listener(admin, listener, SASL_PLAIN);
+        const char *password = door ? map_get_str(&door->passwords, user) : NULL;
+        if (password)
+            buf_printf(out, "%s\n", password);
     }
-    json_out_object(&out, NULL);
-    json_out_text(&out, "access", admin->full ? "full" : "read-only");
-    json_out_bool(&out, "loginRequired", required);
-    json_out_text(&out, "principal", admin->full && !required ? "User:ANONYMOUS" : NULL);
-    json_out_array(&out, "methods");
-    json_out_end(&out);
-    json_out_int(&out, "node", admin->runtime->id);
-    json_out_array(&out, "consoles");
-    json_out_end(&out);
-    json_out_end(&out);
-    http_reply(conn, 200, "application/json", &out.text);
+    for (int m = SASL_SCRAM_256; session->kind == SESSION_SCRAM && m <= SASL_SCRAM_512; m++) {
+        const char *text = user.size <= SCRAM_USER_MAX
+                               ? image_config(admin->view->image, RESOURCE_SCRAM, user, sasl_names[m])
+                               : NULL;
+        if (text)
+            buf_printf(out, "%s\n", text);
+    }
+    return out->size > 0;
+}
+
+static bool find_stamp(const struct session *session, const struct admin *admin, int listener,
+                       uint8_t stamp[SESSION_STAMP_SIZE])
+{
+    struct buf credential = {0};
+    uint8_t digest[DIGEST_MAX] = {0};
+    bool stored = put_credential(session, admin, listener, &credential);
+    if (stored)
+        digest_of(DIGEST_SHA256, credential.data, credential.size, digest);
+    memcpy(stamp, digest, SESSION_STAMP_SIZE);
+    buf_free(&credential);
+    return stored || session->kind == SESSION_OAUTH || session->kind == SESSION_CERTIFICATE;
+}
+
+bool session_stamp(struct session *session, const struct admin *admin, int listener)
+{
+    return find_stamp(session, admin, listener, session->stamp);
+}
+
+/* Each listener may have its own PLAIN password for a user. */
+static int stamp_count(const struct session *session, const struct admin *admin)
+{
+    return session->kind == SESSION_PLAIN ? admin->view->listeners.count : 1;
+}
+
+bool session_is_current(const struct session *session, const struct admin *admin)
+{
+    uint8_t stamp[SESSION_STAMP_SIZE];
+    for (int i = 0; i < stamp_count(session, admin); i++)
+        if (find_stamp(session, admin, i, stamp) && secret_eq(stamp, session->stamp, sizeof stamp))
+            return env_wall(admin->runtime->env) < session->expires_ms;
+    return false;
+}
+
+/* ---- tokens ---- */
+
+static const char *cluster_secret(const struct admin *admin)
+{
+    return image_config(admin->view->image, RESOURCE_SECRET, STR(""), SECRET_SALTS);
+}
+
+bool session_can_sign(const struct admin *admin)
+{
+    return admin->view->acl_rules.known && cluster_secret(admin);
+}
+
+static void put_claims(const struct session *session, struct buf *out)
+{
+    buf_put_u8(out, (uint8_t)session->kind);
+    buf_put_u64(out, (uint64_t)session->expires_ms);
+    buf_put(out, session->user, (size_t)session->user_size);
+}
+
+/* The secret's other use, sasl_make_up(), has another digest, so it reveals nothing of this key. */
+static void sign(const struct session *session, const struct admin *admin, uint8_t signature[DIGEST_MAX])
+{
+    static const char purpose[] = "HTTP session tokens";
+    const char *secret = cluster_secret(admin);
+    uint8_t key[DIGEST_MAX];
+    struct buf text = {0};
+    verify(secret);
+    digest_with(DIGEST_SHA256, secret, strlen(secret), purpose, sizeof purpose, key);
+    buf_put(&text, session->stamp, sizeof session->stamp);
+    put_claims(session, &text);
+    digest_with(DIGEST_SHA256, key, digest_size(DIGEST_SHA256), text.data, text.size, signature);
+    buf_free(&text);
+}
+
+bool session_is_token(struct str text)
+{
+    return text.size >= PREFIX_SIZE && memcmp(text.data, PREFIX, PREFIX_SIZE) == 0;
+}
+
+void session_put_token(const struct session *session, const struct admin *admin, struct buf *out)
+{
+    uint8_t signature[DIGEST_MAX];
+    struct buf claims = {0};
+    put_claims(session, &claims);
+    sign(session, admin, signature);
+    buf_printf(out, PREFIX);
+    buf_put_base64(out, claims.data, claims.size);
+    buf_put_u8(out, '.');
+    buf_put_base64(out, signature, SIGNATURE_SIZE);
+    buf_free(&claims);
+}
+
+bool session_read_token(struct session *session, const struct admin *admin, struct str token)
+{
+    uint8_t claims[FIXED_SIZE + SESSION_USER_MAX], given[SIGNATURE_SIZE], signature[DIGEST_MAX];
+    size_t claims_size, given_size;
+    verify(session_is_token(token));
+    const char *begin = token.data + PREFIX_SIZE, *end = token.data + token.size;
+    const char *dot = memchr(begin, '.', (size_t)(end - begin));
+    session->user_size = 0;
+    if (!dot ||
+        !base64_read((struct str){begin, (int32_t)(dot - begin)}, claims, sizeof claims, &claims_size) ||
+        !base64_read((struct str){dot + 1, (int32_t)(end - dot) - 1}, given, sizeof given, &given_size) ||
+        given_size != sizeof given || claims_size <= FIXED_SIZE || claims[0] < SESSION_SCRAM ||
+        claims[0] > SESSION_CERTIFICATE ||
+        !session_init(session, admin, claims[0],
+                      (struct str){(const char *)claims + FIXED_SIZE, (int32_t)claims_size - FIXED_SIZE}))
+        return false;
+    session->expires_ms = (int64_t)get_be64(claims + 1);
+    for (int i = 0; i < stamp_count(session, admin); i++) {
+        bool known = session_stamp(session, admin, i);
+        sign(session, admin, signature);
+        if (secret_eq(signature, given, sizeof given) && known)
+            return env_wall(admin->runtime->env) < session->expires_ms;
+    }
+    return false;
 }

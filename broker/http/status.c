@@ -4,7 +4,7 @@
  * Every node has the metadata of all, so any of them tells the whole. What is told of ten thousand partitions
  * is added up once for each change of the metadata, not for each look at it.
  */
-#include "broker/http/admin.h"
+#include "broker/http/access.h"
 #include "broker/http/metrics_loops.h"
 #include "broker/replica/tiered.h"
 #include "common/printable.h"
@@ -30,7 +30,7 @@ struct broker_row {
 struct summary {
     VEC(struct topic_row) topics;
     struct map brokers; /* Id -> struct broker_row */
-    int64_t offline, lacking;
+    int64_t partitions, offline, lacking;
 };
 
 static struct broker_row *row_of(struct summary *summary, int32_t id)
@@ -58,6 +58,7 @@ static void add_topic(struct summary *summary, const struct topic *topic)
             broker->missing += !ids_has(&partition->isr, partition->replicas.ids[r]);
         }
     }
+    summary->partitions += topic->partition_count;
     summary->offline += row.offline;
     summary->lacking += row.lacking;
     vec_push(&summary->topics, row);
@@ -103,19 +104,20 @@ static void print_brokers(const struct image *image, struct summary *summary, st
     buf_printf(out, "],");
 }
 
-static void print_summary(const struct image *image, struct buf *out)
+static void print_summary(const struct image *image, const struct http_conn *conn, struct buf *out)
 {
     struct summary summary = {0};
     const struct topic *topic;
     struct broker_row *row;
     for (size_t at = 0; map_next(&image->topics, &at, &topic);)
-        add_topic(&summary, topic);
+        if (access_may_describe(conn, ACL_TOPIC, str_of(topic->name)))
+            add_topic(&summary, topic);
     if (summary.topics.count)
         qsort(summary.topics.items, summary.topics.count, sizeof(struct topic_row), by_interest);
     print_brokers(image, &summary, out);
     buf_printf(
         out, "\"topicCount\":%zu,\"partitions\":%lld,\"offline\":%lld,\"underReplicated\":%lld,\"topics\":[",
-        summary.topics.count, (long long)image->partition_count, (long long)summary.offline,
+        summary.topics.count, (long long)summary.partitions, (long long)summary.offline,
         (long long)summary.lacking);
     for (size_t i = 0; i < summary.topics.count && i < TOPICS_TOLD; i++) {
         const struct topic_row *found = &summary.topics.items[i];
@@ -171,7 +173,26 @@ static void print_node(struct admin *admin, struct buf *out)
     buf_printf(out, "}},");
 }
 
-void status_print_cluster(struct admin *admin, struct buf *out)
+static bool may_see_event(const struct http_conn *conn, const struct happening *event)
+{
+    const char *dash =
+        event->type == EVENT_CREATED || event->type == EVENT_DELETED ? NULL : strrchr(event->subject, '-');
+    struct str topic =
+        dash ? (struct str){event->subject, (int32_t)(dash - event->subject)} : str_of(event->subject);
+    return str_empty(topic) || access_may_describe(conn, ACL_TOPIC, topic);
+}
+
+static void print_events(const struct events *events, const struct http_conn *conn, struct buf *out)
+{
+    struct events *visible = mem_zalloc(sizeof *visible);
+    for (uint32_t i = events->count < EVENTS_KEPT ? 0 : events->count - EVENTS_KEPT; i < events->count; i++)
+        if (may_see_event(conn, &events->list[i % EVENTS_KEPT]))
+            visible->list[visible->count++] = events->list[i % EVENTS_KEPT];
+    events_print(visible, out);
+    mem_free(visible);
+}
+
+void status_print_cluster(struct admin *admin, const struct http_conn *conn, struct buf *out)
 {
     const struct raft *raft = &admin->quorum->raft;
     buf_printf(out, "{\"cluster\":");
@@ -182,14 +203,18 @@ void status_print_cluster(struct admin *admin, struct buf *out)
         buf_printf(out, "%s%d", i ? "," : "", raft->voters.items[i].id);
     buf_printf(out, "],");
     print_node(admin, out);
-    if (admin->summary_offset != admin->view->image->next_offset || admin->summary.size == 0) {
+    bool filtered = access_is_filtered(conn);
+    if (!filtered && (admin->summary_offset != admin->view->image->next_offset || admin->summary.size == 0)) {
         admin->summary.size = 0;
         admin->summary_offset = admin->view->image->next_offset;
-        print_summary(admin->view->image, &admin->summary);
+        print_summary(admin->view->image, conn, &admin->summary);
     }
-    buf_put(out, admin->summary.data, admin->summary.size);
+    if (filtered)
+        print_summary(admin->view->image, conn, out);
+    else
+        buf_put(out, admin->summary.data, admin->summary.size);
     buf_printf(out, ",\"events\":");
-    events_print(&admin->events, out);
+    print_events(&admin->events, conn, out);
     buf_printf(out, "}\n");
 }
 
@@ -236,6 +261,7 @@ bool status_print_topic(const struct admin *admin, struct str name, struct buf *
 struct group_row {
     const struct surveyed_group *group;
     int64_t lag;
+    int32_t place_count; /* In topics that the client may describe. */
 };
 
 static int by_lag(const void *a, const void *b)
@@ -269,7 +295,7 @@ static void print_reasons(struct buf *out, struct str lines)
     buf_put_u8(out, ']');
 }
 
-static void print_group(struct buf *out, const struct group_row *row)
+static void print_group(struct buf *out, const struct http_conn *conn, const struct group_row *row)
 {
     const struct surveyed_group *group = row->group;
     buf_printf(out, "{\"id\":");
@@ -281,10 +307,12 @@ static void print_group(struct buf *out, const struct group_row *row)
     buf_printf(out, ",\"coordinator\":%d,\"members\":%d,\"lag\":%lld", group->coordinator, group->members,
                (long long)row->lag);
     print_reasons(out, group->reasons);
-    buf_printf(out, ",\"partitionCount\":%d,\"partitions\":[", group->place_count);
-    for (int32_t i = 0; i < group->place_count && i < PLACES_TOLD; i++) {
+    buf_printf(out, ",\"partitionCount\":%d,\"partitions\":[", row->place_count);
+    for (int32_t i = 0, told = 0; i < group->place_count && told < PLACES_TOLD; i++) {
         const struct group_place *place = &group->places[i];
-        buf_printf(out, "%s{\"topic\":", i ? "," : "");
+        if (!access_may_describe(conn, ACL_TOPIC, place->at->topic))
+            continue;
+        buf_printf(out, "%s{\"topic\":", told++ ? "," : "");
         printable_put_json(out, place->at->topic);
         buf_printf(out, ",\"partition\":%d,\"offset\":%lld,\"end\":%lld,\"lag\":%lld}", place->at->partition,
                    (long long)place->offset, (long long)place->at->end, (long long)place_lag(place));
@@ -292,23 +320,29 @@ static void print_group(struct buf *out, const struct group_row *row)
     buf_printf(out, "]}");
 }
 
-void status_print_groups(const struct survey *survey, struct buf *out)
+void status_print_groups(const struct survey *survey, const struct http_conn *conn, struct buf *out)
 {
-    size_t count = survey->groups.count;
-    struct group_row *rows = mem_alloc((count + 1) * sizeof *rows);
-    for (size_t i = 0; i < count; i++) {
+    size_t count = 0;
+    struct group_row *rows = mem_alloc((survey->groups.count + 1) * sizeof *rows);
+    for (size_t i = 0; i < survey->groups.count; i++) {
         const struct surveyed_group *group = &survey->groups.items[i];
-        rows[i] = (struct group_row){.group = group};
+        if (!access_may_describe(conn, ACL_GROUP, group->id))
+            continue;
+        struct group_row *row = &rows[count++];
+        *row = (struct group_row){.group = group};
         for (int32_t p = 0; p < group->place_count; p++) {
             int64_t lag = place_lag(&group->places[p]);
-            rows[i].lag = sum_capped(rows[i].lag, lag > 0 ? lag : 0);
+            if (!access_may_describe(conn, ACL_TOPIC, group->places[p].at->topic))
+                continue;
+            row->lag = sum_capped(row->lag, lag > 0 ? lag : 0);
+            row->place_count++;
         }
     }
     qsort(rows, count, sizeof *rows, by_lag);
     buf_printf(out, "{\"groupCount\":%zu,\"groups\":[", count);
     for (size_t i = 0; i < count && i < GROUPS_TOLD; i++) {
         buf_printf(out, "%s", i ? "," : "");
-        print_group(out, &rows[i]);
+        print_group(out, conn, &rows[i]);
     }
     buf_printf(out, "]}\n");
     mem_free(rows);

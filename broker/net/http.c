@@ -174,7 +174,7 @@ static void pause_stream(struct http_conn *conn)
     conn->body_size = 0;
     conn->out_count = conn->out_first = 0;
     timer_cancel(conn->http->timers, &conn->timer);
-    if (conn->request.head || conn->overflows)
+    if (conn->request.head || conn->aborted)
         close_conn(conn);
     else
         http_update_events(conn);
@@ -206,7 +206,7 @@ static void send_more(struct http_conn *conn)
     }
     if (sent > 0)
         conn->out_sent += (size_t)sent;
-    if (sent > 0 && conn->streams && !conn->overflows)
+    if (sent > 0 && conn->streams && !conn->aborted)
         http_set_deadline(conn, HTTP_TAKE_MS);
     while (conn->out_first < conn->out_count && conn->out_sent >= conn->out[conn->out_first].size) {
         conn->out_sent -= conn->out[conn->out_first].size;

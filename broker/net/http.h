@@ -47,16 +47,16 @@ struct http_conn {
     char peer[64];               /* The client's address. */
     struct buf certificate_user; /* The principal of its certificate. Empty: there is none. */
     struct buf in;
-    size_t in_size;              /* What the parser has taken of this request. */
-    bool busy;                   /* A request is being answered... */
-    struct http_request request; /* ...this one. */
-    struct buf user;             /* The principal that it runs as. Empty: ACLs do not apply. */
-    struct buf headers;          /* Further lines for the head of its response. */
-    bool is_page;                /* They include Content-Security-Policy and Cache-Control. */
-    bool streams, is_chunked;    /* More of the response is to come. */
-    bool watches;                /* See http_watch(). */
-    bool overflows;              /* The client is too slow for its stream, and is about to be disconnected. */
-    bool lingers;                /* See HTTP_LINGER_MS. */
+    size_t in_size;                 /* What the parser has taken of this request. */
+    bool busy;                      /* A request is being answered... */
+    struct http_request request;    /* ...this one. */
+    struct buf user;                /* The principal that it runs as. Empty: ACLs do not apply. */
+    struct buf headers;             /* Further lines for the head of its response. */
+    bool is_page;                   /* They include Content-Security-Policy and Cache-Control. */
+    bool streams, is_chunked;       /* More of the response is to come. */
+    bool watches;                   /* See http_watch(). */
+    bool aborted;                   /* Its stream gets no more parts, and it is about to be closed. */
+    bool lingers;                   /* See HTTP_LINGER_MS. */
     struct buf out[HTTP_PARTS_MAX]; /* The response: its head, and the parts of its body. */
     int out_count, out_first;       /* Those before the latter are sent... */
     size_t out_sent;                /* ...and so much of it. */
@@ -100,7 +100,7 @@ void http_stream(struct http_conn *conn, const char *type, struct buf *part);
 void http_stream_end(struct http_conn *conn);
 size_t http_unsent(const struct http_conn *conn);
 /* Until the response is complete, a client that closes its side counts as gone. */
-void http_watch(struct http_conn *conn);
+void http_watch(struct http_conn *conn, bool on);
 
 /* ---- between http.c and http_reply.c ---- */
 

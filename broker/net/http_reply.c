@@ -156,10 +156,10 @@ void http_stream(struct http_conn *conn, const char *type, struct buf *part)
     if (!conn->streams)
         begin_stream(conn, type);
     size_t unsent = http_unsent(conn);
-    conn->overflows |=
+    conn->aborted |=
         unsent > HTTP_STREAM_MAX || (unsent > HTTP_SMALL && conn->http->out_bytes > HTTP_OUT_MAX);
     struct buf *out = stream_buffer(conn);
-    if (part->size && !conn->request.head && !conn->overflows) {
+    if (part->size && !conn->request.head && !conn->aborted) {
         if (conn->is_chunked)
             buf_printf(out, "%zx\r\n", part->size);
         buf_put(out, part->data, part->size);
@@ -168,7 +168,7 @@ void http_stream(struct http_conn *conn, const char *type, struct buf *part)
     }
     buf_free(part);
     account_stream(conn);
-    if (conn->overflows)
+    if (conn->aborted)
         http_set_deadline(conn, 0);
 }
 
@@ -176,17 +176,18 @@ void http_stream_end(struct http_conn *conn)
 {
     verify(conn->socket && conn->streams);
     struct buf *out = stream_buffer(conn);
-    if (conn->is_chunked && !conn->overflows)
+    if (conn->is_chunked && !conn->aborted)
         buf_printf(out, "0\r\n\r\n");
-    conn->request.keep &= !conn->overflows;
+    conn->request.keep &= !conn->aborted;
     conn->streams = conn->watches = false;
     conn->on_gone = NULL;
     account_stream(conn);
 }
 
-void http_watch(struct http_conn *conn)
+void http_watch(struct http_conn *conn, bool on)
 {
-    verify(conn->socket && conn->busy);
-    conn->watches = true;
-    http_update_events(conn);
+    verify(conn->busy);
+    conn->watches = on;
+    if (conn->socket)
+        http_update_events(conn);
 }

@@ -1,6 +1,7 @@
 /* keys.c - see keys.h. */
 #include "broker/server/keys.h"
 
+#include "broker/net/http.h"
 #include "broker/net/principal.h"
 #include "common/prng.h"
 
@@ -44,6 +45,16 @@ static bool on_peer(void *context, struct socket *socket, struct str name)
         conn_set_user(socket->owner, (struct str){(char *)user.data, (int32_t)user.size});
     buf_free(&user);
     return known;
+}
+
+/* A certificate that no rule maps is no login, but the probes and /metrics need none. */
+static bool on_visitor(void *context, struct socket *socket, struct str name)
+{
+    const struct lock *lock = context;
+    struct http_conn *conn = socket->owner;
+    if (name.size >= 0)
+        principal_of(lock->rules, name, &conn->certificate_user);
+    return true;
 }
 
 static void on_client_failure(void *context, struct socket *socket, const char *host, const char *why)
@@ -165,6 +176,11 @@ enum err keys_open(struct shell *shell, const struct config *config, struct keys
     for (int i = 0; !err && i < consoles.count; i++)
         any |= consoles.list[i].tls;
     owner.on_failure = on_visitor_failure;
+    if (!err && any && str_is_any_case(str_of(config_text(config, "admin.access")), "full")) {
+        const char *rules = config_listener_text(config, "ADMIN", "ssl.principal.mapping.rules");
+        err = principal_rules_new(str_of(rules), &keys->locks[CONSOLE].rules, why);
+        owner.on_peer = on_visitor;
+    }
     return err || !any ? err : open_lock(keys, CONSOLE, "ADMIN", owner, why);
 }
 

@@ -3,6 +3,8 @@
 
 #include "broker/cluster/listener_plan.h"
 #include "broker/config/config_review.h"
+#include "broker/http/admin.h"
+#include "broker/http/login.h"
 #include "broker/net/migration.h"
 #include "broker/node/node_metadata.h"
 #include "broker/shell/resolver.h"
@@ -132,7 +134,8 @@ static enum err review_keys(const struct config *config, const struct listener *
     config_review_init(&review, config);
     for (size_t i = 0; !err && i < review.findings.count; i++) {
         const struct config_finding *finding = &review.findings.items[i];
-        if (finding->verdict == CONFIG_REJECTED && listener_key_is_of(listener->name, str_of(finding->name))) {
+        if (finding->verdict == CONFIG_REJECTED &&
+            listener_key_is_of(listener->name, str_of(finding->name))) {
             buf_printf(why, "%s: %s", finding->name, finding->reason);
             err = ERR_INVALID;
         }
@@ -235,6 +238,7 @@ static void free_removed(struct live_listeners *live)
             !list_empty(&node->server.dead))
             continue;
         keys_discard(&live->removed_keys[i]);
+        logins_cancel_oauth(node->admin->logins);
         security_close_listener(node->auth.doors[i]);
         node->auth.doors[i] = NULL;
         listener->security = SECURITY_PLAINTEXT;
@@ -273,7 +277,8 @@ static bool has_same_address(const struct listener *open, const struct listener 
 }
 
 /* `index` is free, or that of the same listener before it has had a connection. */
-static enum err open_listener(struct live_listeners *live, int index, struct listener listener, struct buf *why)
+static enum err open_listener(struct live_listeners *live, int index, struct listener listener,
+                              struct buf *why)
 {
     struct node *node = live->node;
     struct listeners *open = &node->view.listeners;
@@ -281,7 +286,8 @@ static enum err open_listener(struct live_listeners *live, int index, struct lis
     bool keeps_socket = index < open->count && !old->removed && has_same_address(old, &listener);
     struct parts parts = {.fd = -1};
     verify(node->server.admission.listeners[index].count == 0);
-    enum err err = open_security(live, node_own_settings(&node->view, node->view.image), &listener, &parts, why);
+    enum err err =
+        open_security(live, node_own_settings(&node->view, node->view.image), &listener, &parts, why);
     if (!err && !keeps_socket)
         err = start_listening(live, &listener, &parts.fd, why);
     if (err) {
@@ -297,6 +303,7 @@ static enum err open_listener(struct live_listeners *live, int index, struct lis
     open->list[index] = listener;
     open->count += index == open->count;
     node->server.admission.listeners[index].closed = false;
+    logins_cancel_oauth(node->admin->logins);
     security_close_listener(node->auth.doors[index]);
     node->auth.doors[index] = parts.sasl;
     keys_exchange(live->keys, index, listener.name, &parts.keys);
@@ -319,8 +326,9 @@ static bool apply_listener(struct live_listeners *live, const struct listener *l
         log_event(&node->runtime.logger, LOG_WARN, "config",
                   "a listener keeps its address until the broker restarts", "listener=%s port=%d next=%s:%d",
                   listener->name, open->list[index].port, listener->host, listener->port);
-    if (exists && (live->ready || !(moved || listener_has_dynamic_configs(
-                                                 node_own_settings(&node->view, node->view.image), listener))))
+    if (exists &&
+        (live->ready || !(moved || listener_has_dynamic_configs(
+                                       node_own_settings(&node->view, node->view.image), listener))))
         return true;
     index = exists ? index : free_index(open);
     if (index < 0)
@@ -353,7 +361,8 @@ static bool apply(struct live_listeners *live, const struct listeners *wanted)
     for (int i = 0; i < wanted->count; i++)
         if (!wanted->list[i].controller)
             done &= apply_listener(live, &wanted->list[i]);
-    node->settings_due = true; /* The connection limits and the number of data loops depend on the listeners. */
+    node->settings_due =
+        true; /* The connection limits and the number of data loops depend on the listeners. */
     node_take_settings(node);
     lifecycle_report_soon(&node->registration);
     return done;

@@ -2,7 +2,7 @@
 #define _GNU_SOURCE
 
 #include "broker/server/server.h"
-#include "broker/http/admin.h"
+#include "broker/http/access.h"
 #include "broker/node/node.h"
 #include "broker/server/config_report.h"
 #include "broker/server/hosts.h"
@@ -405,6 +405,8 @@ int cli_server(int argc, char **argv)
     if (!err)
         err = admin_listeners_parse(&config, &admin_listeners, &why);
     if (!err)
+        err = access_check_config(&config, &why);
+    if (!err)
         err = lock_dirs(&config, &why);
     if (!err) {
         shell_init(&process.shell);
@@ -431,6 +433,7 @@ int cli_server(int argc, char **argv)
     process.live = live_listeners_new(&process.shell, process.node, process.keys,
                                       (struct listener_sockets){&process, get_socket, set_socket});
     settings_log_warnings(&process.node->runtime.logger);
+    access_log_warnings(process.node->admin, &admin_listeners);
     config_report_log(&config, &process.node->runtime.logger);
     if (!place_doors(&process) || !open_doors(&process, true) ||
         !open_admin_doors(&process, &admin_listeners))

@@ -102,7 +102,6 @@ static struct str *field_of(const char *name, struct http_request *request, stru
     } fields[] = {{"Host", &request->host},
                   {"Origin", &request->origin},
                   {"Sec-Fetch-Site", &request->fetch_site},
-                  {"Sec-Fetch-Mode", &request->fetch_mode},
                   {"Authorization", &request->authorization},
                   {"Content-Type", &request->content_type},
                   {"Accept-Encoding", &request->accept_encoding},
@@ -192,7 +191,7 @@ static int read_request(const struct parser *self, struct http_request *request)
         .body = {(const char *)evbuffer_pullup(body, -1), (int32_t)evbuffer_get_length(body)},
         .head = method == EVHTTP_REQ_HEAD,
         .is_old = self->request->minor == 0};
-    request->host = request->origin = request->fetch_site = request->fetch_mode = STR_NULL;
+    request->host = request->origin = request->fetch_site = STR_NULL;
     request->authorization = request->content_type = STR_NULL;
     request->accept_encoding = request->if_none_match = STR_NULL;
     if (!read_headers(self, request, &framing) || !is_framed(&framing, request->is_old) ||

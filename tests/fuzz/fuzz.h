@@ -45,6 +45,8 @@ void fuzz_follow(const uint8_t *data, size_t size);
 /* node.c */
 void fuzz_node(const uint8_t *data, size_t size);
 void fuzz_answers(const uint8_t *data, size_t size);
+void fuzz_login(const uint8_t *data, size_t size);
+void fuzz_origin(const uint8_t *data, size_t size);
 void fuzz_admin(const uint8_t *data, size_t size);
 void fuzz_startup(const uint8_t *data, size_t size);
 /* mirror.c */

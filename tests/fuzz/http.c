@@ -1,5 +1,6 @@
-/* http.c - HTTP requests through evhttp and the checks around it. */
+/* http.c - HTTP requests through evhttp, and the logins and origins in them. */
 #include "broker/net/http.h"
+#include "broker/http/origin.h"
 #include "tests/bench/lab.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -49,4 +50,50 @@ void fuzz_http(const uint8_t *data, size_t size)
            (whole.size == 0 || memcmp(whole.data, pieces.data, whole.size) == 0));
     buf_free(&whole);
     buf_free(&pieces);
+}
+
+/* What is printed reads as the same origin, and holds nothing that could end a header or a directive. */
+void fuzz_origin(const uint8_t *data, size_t size)
+{
+    struct origin origin, again;
+    char text[ORIGIN_MAX];
+    if (size > HTTP_HEAD_MAX || !origin_parse((struct str){(const char *)data, (int32_t)size}, &origin))
+        return;
+    origin_print(&origin, text);
+    verify(text[strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789.-_:/[]")] == '\0');
+    verify(origin_parse(str_of(text), &again) && origin_eq(&origin, &again));
+}
+
+#define LOGIN_SETTINGS                                                                                 \
+    "admin.access=full\nlisteners=PLAINTEXT://n1:9092,CONTROLLER://n1:9093,SASL_PLAINTEXT://n1:9094\n" \
+    "sasl.enabled.mechanisms=PLAIN\nconnection.failed.authentication.max.rate=1000000\n"               \
+    "listener.name.sasl_plaintext.plain.sasl.jaas.config="                                             \
+    "org.apache.kafka.common.security.plain.PlainLoginModule required user_alice=\"mE7xqLw2Vd9s\";\n"
+
+/* The input is the header Authorization, or after a zero the body of a login. It has no valid credential. */
+void fuzz_login(const uint8_t *data, size_t size)
+{
+    enum { PATIENCE_MS = 1000 };
+    static bool begun;
+    struct buf request = {0}, answer = {0};
+    if (size == 0 || size > HTTP_HEAD_MAX / 2 || (data[0] && memchr(data, '\n', size)))
+        return;
+    if (!begun)
+        lab_begin_wild(LOGIN_SETTINGS, NULL);
+    begun = true;
+    buf_printf(&request, "POST /v1/session HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n");
+    if (data[0])
+        buf_printf(&request, "Authorization: ");
+    else
+        buf_printf(&request, "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n", size - 1);
+    buf_put(&request, data + !data[0], size - !data[0]);
+    buf_printf(&request, "%s", data[0] ? "\r\n\r\n" : "");
+    struct tube *tube = lab_dial_http(lab_http_parser());
+    lab_say(tube, request.data, request.size, PATIENCE_MS, &answer);
+    verify(lab_is_up() && answer.size > 12);
+    verify(memcmp(answer.data, "HTTP/1.1 401", 12) == 0 || memcmp(answer.data, "HTTP/1.1 400", 12) == 0);
+    lab_hang_up(tube);
+    lab_wait_ms(1);
+    buf_free(&request);
+    buf_free(&answer);
 }

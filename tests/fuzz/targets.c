@@ -38,6 +38,8 @@ const struct fuzz_target fuzz_targets[] = {
     {"startup", fuzz_startup},         /* What a node finds of the cluster's metadata when it starts. */
     {"export", fuzz_export},           /* The same, for `cairn export`. */
     {"admin", fuzz_admin},             /* HTTP to a living node. */
+    {"login", fuzz_login},             /* Credentials in HTTP requests. */
+    {"origin", fuzz_origin},           /* Host, Origin and the URLs of consoles. */
     {"principal", fuzz_principal},     /* ssl.principal.mapping.rules */
     {"certificate", fuzz_certificate}, /* Names in certificates. */
     {"keystore", fuzz_keystore},       /* JKS and PEM stores. */

@@ -99,7 +99,7 @@ static long metric(const char *name)
 {
     static const char question[] = "GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n";
     struct buf answer = {0};
-    struct tube *tube = lab_dial(LAB_HTTP);
+    struct tube *tube = lab_dial_http(lab_http_parser());
     lab_say(tube, question, sizeof question - 1, 100, &answer);
     buf_put(&answer, "", 1);
     const char *at = strstr((char *)answer.data, name);

@@ -1,0 +1,47 @@
+/*
+ * session.h - the result of a login to the HTTP API, and the token that carries it to any node.
+ *
+ *     cairn1.BASE64(kind, expiry, user).BASE64(signature)
+ *
+ * No node stores a session. The signature's key is derived from the cluster's secret, and the signature also
+ * covers a digest of the user's stored credential. So a token ends when that is changed or deleted.
+ */
+#ifndef BROKER_HTTP_SESSION_H
+#define BROKER_HTTP_SESSION_H
+
+#include "common/crypto.h"
+
+struct admin;
+
+enum { SESSION_USER_MAX = 4096, SESSION_STAMP_SIZE = 32 };
+
+/* The numbers are in tokens. */
+enum session_kind { SESSION_SCRAM = 1, SESSION_PLAIN, SESSION_OAUTH, SESSION_CERTIFICATE };
+
+struct session {
+    enum session_kind kind;
+    int64_t expires_ms;                /* Since 1970. */
+    uint8_t stamp[SESSION_STAMP_SIZE]; /* The digest of the credential. Zero if none is stored. */
+    int32_t user_size;
+    char user[SESSION_USER_MAX];
+};
+
+static inline struct str session_user(const struct session *session)
+{
+    return (struct str){session->user, session->user_size};
+}
+
+/* It lasts admin.session.timeout.ms. false: the name is empty, too long or contains a zero byte. */
+bool session_init(struct session *session, const struct admin *admin, enum session_kind kind,
+                  struct str user);
+/* Sets the stamp. `listener` matters for SESSION_PLAIN. false: the user has no such credential. */
+bool session_stamp(struct session *session, const struct admin *admin, int listener);
+bool session_is_current(const struct session *session, const struct admin *admin);
+
+bool session_can_sign(const struct admin *admin); /* Has this node caught up with the metadata? */
+bool session_is_token(struct str text);           /* By its form. Otherwise it may be an OAuth token. */
+void session_put_token(const struct session *session, const struct admin *admin, struct buf *out);
+/* false: it is malformed, forged or over. */
+bool session_read_token(struct session *session, const struct admin *admin, struct str token);
+
+#endif
