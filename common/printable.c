@@ -46,13 +46,16 @@ int32_t printable_put_escape(struct buf *out, struct str text)
     return size;
 }
 
+/* Without buf_printf(): a page of records can have millions of them. */
 static int32_t put_json_escape(struct buf *out, struct str text)
 {
     int32_t size, code = decode(text, &size);
-    if (code == '"' || code == '\\')
-        buf_printf(out, "\\%c", code);
-    else
-        buf_printf(out, "\\u%04x", code == NOT_UTF8 ? REPLACEMENT_CHARACTER : code);
+    code = code == NOT_UTF8 ? REPLACEMENT_CHARACTER : code;
+    bool is_short = code == '"' || code == '\\';
+    buf_put_u8(out, '\\');
+    buf_put_u8(out, is_short ? (uint8_t)code : 'u');
+    for (int shift = 12; shift >= 0 && !is_short; shift -= 4)
+        buf_put_u8(out, (uint8_t) "0123456789abcdef"[code >> shift & 15]);
     return size;
 }
 
