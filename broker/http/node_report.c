@@ -44,7 +44,7 @@ void node_report_free(struct node_report *report)
 
 void node_report_check(const struct node_report *report)
 {
-    verify(implies(report->samples, timer_is_set(&report->samples->timer)));
+    verify(!report->samples || timer_is_set(&report->samples->timer));
     failovers_check(&report->failovers);
 }
 

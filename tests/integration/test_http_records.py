@@ -174,12 +174,15 @@ def test_a_tail_follows_new_partitions_and_ends_with_its_topic(shared):
 def test_a_tail_waits_for_a_client_that_does_not_read(clusters):
     """It is larger than what the server buffers for a stream."""
     cluster = clusters(1, admin_access="full")
-    api, count = create(cluster, "large"), 50
+    api, count = create(cluster, "large"), 36
     with socket.create_connection((api.node.host, ADMIN_PORT), GUARD_S) as slow:
         query = path("large", "/tail", from_="earliest", maxFieldBytes=1 << 20, limit=count)
         slow.sendall(f"GET {query} HTTP/1.1\r\nHost: {api.node.host}:{ADMIN_PORT}\r\nConnection: close\r\n\r\n".encode())
+        writer = Writer(cluster, "large", compression_type="zstd", enable_idempotence=False)
+        writer.producer.list_topics("large", GUARD_S)
         for _ in range(count):
-            api.post(path("large"), {"value": "\x1b" * 150000})  # Six times as large in JSON.
+            writer.write(bytes(900000))
+        writer.finish()
         assert len(take(api.events(query), count)[0]) == count
         assert b"".join(iter(lambda: slow.recv(1 << 20), b"")).count(b'"offset":') == count
 
