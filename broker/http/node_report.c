@@ -25,8 +25,7 @@ struct node_report *node_report_new(struct admin *admin)
 {
     struct node_report *report = mem_zalloc(sizeof *report);
     report->leader = -1;
-    if (admin->runtime->roles.broker &&
-        strcmp(config_text(admin->runtime->config, "admin.access"), "full") == 0)
+    if (admin->runtime->roles.broker && admin->full)
         report->samples = samples_start(admin);
     return report;
 }
