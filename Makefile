@@ -243,6 +243,17 @@ test-release: ## Test the packages, the image, the chart, the alert rules and th
 	@$(MAKE) --no-print-directory -s -j$$(nproc) all
 	@CAIRN=build/cairn /usr/bin/python3 -m pytest -p no:cacheprovider -q --tb=short $(or $(FILES),tests/release)
 
+SCHEMATHESIS := build/schemathesis/bin/st
+$(SCHEMATHESIS): tests/schemathesis/requirements.txt
+	rm -rf build/schemathesis
+	/usr/bin/python3 -m pip install -q --root-user-action=ignore --target build/schemathesis -r $<
+
+.PHONY: schemathesis
+schemathesis: ## Send generated requests to every route of the HTTP API and check the responses (SECONDS=600)
+	@deploy/deps.sh lint
+	@$(MAKE) --no-print-directory -s -j$$(nproc) $(if $(CAIRN),,build/release/cairn) $(SCHEMATHESIS)
+	@/usr/bin/python3 -B tests/schemathesis/run.py build/schemathesis $(if $(filter file,$(origin SECONDS)),600,$(SECONDS))
+
 tests-built: $(B)/cairn $(B)/unit $(B)/fuzz $(B)/sim
 
 build/release/load: tests/bench/load.c
