@@ -1,14 +1,15 @@
 /*
  * doctor.c - `cairn doctor`: looks for what goes wrong in practice, and says what it means and what cures it.
  *
- * What has one cause is one finding: a broker that is down, not each of its thousand replicas.
+ * The rules that a broker's HTTP API applies too are in broker/diagnosis/.
  */
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
-#include "broker/cli/doctor_mirrors.h"
 #include "broker/cli/lag.h"
+#include "broker/cli/mirror_view.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
+#include "broker/diagnosis/findings.h"
 #include "broker/metadata/image.h"
 #include "broker/net/certificate.h"
 #include "broker/shell/tls.h"
@@ -17,7 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { REACH_MS = 3000, BEHIND_MS = 5000, CLOCK_MS = 2000, LAG_MS = 300000, FULL_PERCENT = 90 };
+enum { REACH_MS = 3000 };
 
 struct patient { /* A broker. */
     struct doctor *doctor;
@@ -25,30 +26,19 @@ struct patient { /* A broker. */
     enum err err;
     int16_t error;
     struct str features; /* That it can have, as text. */
-    int64_t lacking;     /* Its replicas that are not in sync. */
-    struct str example;
 };
 
 struct doctor {
     struct client *client;
     struct arena arena;
-    struct table table;
+    struct diagnosis diagnosis;
     struct patient *patients;
     int32_t patient_count, waiting;
-    int64_t offline, unwritable, moved;
-    struct str offline_example, unwritable_example;
     struct map min_insync; /* Topic -> its setting, plus one. */
     struct map readable;   /* Topics of which all partitions have a leader. */
 };
 
 #define TEXT(doctor, ...) arena_printf(&(doctor)->arena, __VA_ARGS__)
-
-static void find(struct doctor *doctor, struct str finding, const char *meaning, struct str cure)
-{
-    table_text(&doctor->table, finding);
-    table_text(&doctor->table, str_of(meaning));
-    table_text(&doctor->table, cure);
-}
 
 /* ---- brokers ---- */
 
@@ -81,6 +71,8 @@ static void call_brokers(struct doctor *doctor)
         arena_alloc(&doctor->arena, ((size_t)cluster->brokers.count + 1) * sizeof(struct patient));
     for (int32_t i = 0; i < cluster->brokers.count; i++) {
         doctor->patients[i] = (struct patient){.doctor = doctor, .broker = &cluster->brokers.items[i]};
+        diagnosis_add_broker(&doctor->diagnosis, cluster->brokers.items[i].broker_id,
+                             cluster->brokers.items[i].is_fenced);
         if (cluster->brokers.items[i].is_fenced)
             continue;
         struct api_versions_request *request = wire_new(&doctor->arena, api_versions_request);
@@ -105,14 +97,7 @@ static void check_certificate(struct doctor *doctor, const struct describe_clust
                         &shown.end_ms) ||
         !certificate_is_due(&shown, env))
         return;
-    find(doctor,
-         TEXT(doctor, "a TLS certificate of broker %d expires in %.0f days", broker->broker_id,
-              certificate_days(&shown, env)),
-         "After it expires, TLS handshakes from clients fail, and those from other brokers may fail too.",
-         TEXT(doctor,
-              "replace the certificate in the ssl.keystore.location file of broker %d; it is reloaded "
-              "without a restart",
-              broker->broker_id));
+    diagnose_certificate(&doctor->diagnosis, broker->broker_id, certificate_days(&shown, env));
 }
 
 static void check_brokers(struct doctor *doctor)
@@ -123,34 +108,30 @@ static void check_brokers(struct doctor *doctor)
         const struct describe_cluster_response_broker *broker = patient->broker;
         int32_t id = broker->broker_id;
         if (broker->is_fenced)
-            find(doctor, TEXT(doctor, "broker %d is down", id),
-                 "The broker is registered but fenced: the controller receives no heartbeats. Its replicas "
-                 "fall behind.",
-                 TEXT(doctor, "restart broker %d; check its log for the reason that it stopped", id));
+            diagnose_fenced(&doctor->diagnosis, id);
         else if (patient->err)
-            find(doctor,
-                 TEXT(doctor, "broker %d cannot be reached at %.*s:%d%s", id, STR_ARG(broker->host),
-                      broker->port, patient->err == ERR_TIMEOUT ? ": request timed out" : ""),
-                 "This is its advertised address. Clients on this machine can bootstrap, but cannot connect "
-                 "to this broker.",
-                 TEXT(doctor,
-                      "if broker %d is running, set its advertised.listeners to an address that clients can "
-                      "reach",
-                      id));
+            diagnosis_add(
+                &doctor->diagnosis,
+                TEXT(doctor, "broker %d cannot be reached at %.*s:%d%s", id, STR_ARG(broker->host),
+                     broker->port, patient->err == ERR_TIMEOUT ? ": request timed out" : ""),
+                "This is its advertised address. Clients on this machine can bootstrap, but cannot connect "
+                "to this broker.",
+                TEXT(doctor,
+                     "if broker %d is running, set its advertised.listeners to an address that clients can "
+                     "reach",
+                     id));
         else if (patient->error == KE_REBOOTSTRAP_REQUIRED)
-            find(doctor,
-                 TEXT(doctor, "%.*s:%d is advertised by broker %d, but a different broker responds there",
-                      STR_ARG(broker->host), broker->port, id),
-                 "Requests for this broker reach the wrong broker, which rejects them.",
-                 TEXT(doctor, "set advertised.listeners of broker %d to a unique address", id));
+            diagnosis_add(&doctor->diagnosis,
+                          TEXT(doctor,
+                               "%.*s:%d is advertised by broker %d, but a different broker responds there",
+                               STR_ARG(broker->host), broker->port, id),
+                          "Requests for this broker reach the wrong broker, which rejects them.",
+                          TEXT(doctor, "set advertised.listeners of broker %d to a unique address", id));
         else if (!first)
             first = patient;
         else if (!str_eq(first->features, patient->features))
-            find(doctor,
-                 TEXT(doctor, "brokers %d and %d have different versions", first->broker->broker_id, id),
-                 "New features stay disabled until all brokers support them.",
-                 TEXT(doctor, "upgrade the older broker: %d supports %.*s; %d supports %.*s",
-                      first->broker->broker_id, STR_ARG(first->features), id, STR_ARG(patient->features)));
+            diagnose_versions(&doctor->diagnosis, first->broker->broker_id, first->features, id,
+                              patient->features);
     }
 }
 
@@ -173,35 +154,6 @@ static void take_min_insync(struct doctor *doctor, struct str topic)
     map_put_str(&doctor->min_insync, topic, (void *)(intptr_t)(value + 1));
 }
 
-static void count_one(struct doctor *doctor, int64_t *counter, struct str *example, struct str topic,
-                      int32_t partition)
-{
-    if ((*counter)++ == 0)
-        *example = TEXT(doctor, "%.*s-%d", STR_ARG(topic), partition);
-}
-
-/*
- * One broker down stops acks=all. That is a finding where min.insync.replicas was made to fit the topic, and
- * only a note where the topic has fewer replicas than it, or is an internal one of a cluster of two.
- */
-static void report_no_spare_replica(struct doctor *doctor,
-                                    const struct describe_topic_partitions_response_topic *topic,
-                                    int32_t replicas, int64_t min_isr)
-{
-    struct str finding =
-        TEXT(doctor, "topic %.*s needs all of its %d replicas in the ISR", STR_ARG(topic->name), replicas);
-    struct str cure = TEXT(doctor, "cairn config set min.insync.replicas=%d --topic %.*s", replicas - 1,
-                           STR_ARG(topic->name));
-    if (min_isr > replicas || (topic->is_internal && doctor->patient_count <= 2))
-        fprintf(stderr, "cairn: note: %.*s for acks=all. To tolerate a broker that is down: %.*s\n",
-                STR_ARG(finding), STR_ARG(cure));
-    else
-        find(doctor, finding,
-             "min.insync.replicas is not below the replication factor: when one broker is down, acks=all "
-             "fails.",
-             cure);
-}
-
 static void visit_topic(void *context, const struct describe_topic_partitions_response_topic *topic)
 {
     struct doctor *doctor = context;
@@ -211,23 +163,17 @@ static void visit_topic(void *context, const struct describe_topic_partitions_re
     bool readable = topic->partitions.count > 0;
     for (int32_t i = 0; i < topic->partitions.count; i++) {
         const struct describe_topic_partitions_response_partition *p = &topic->partitions.items[i];
-        int32_t replicas = p->replica_nodes.count, index = p->partition_index;
         readable &= p->leader_id >= 0;
-        if (p->leader_id < 0)
-            count_one(doctor, &doctor->offline, &doctor->offline_example, topic->name, index);
-        else if (p->isr_nodes.count < (least < replicas ? least : replicas)) /* The effective minimum. */
-            count_one(doctor, &doctor->unwritable, &doctor->unwritable_example, topic->name, index);
-        for (int32_t b = 0; b < doctor->patient_count; b++) {
-            struct patient *patient = &doctor->patients[b];
-            int32_t id = patient->broker->broker_id;
-            if (has_id(p->replica_nodes.items, replicas, id) &&
-                !has_id(p->isr_nodes.items, p->isr_nodes.count, id))
-                count_one(doctor, &patient->lacking, &patient->example, topic->name, index);
-        }
-        doctor->moved += p->leader_id >= 0 && replicas && p->leader_id != p->replica_nodes.items[0] &&
-                         has_id(p->isr_nodes.items, p->isr_nodes.count, p->replica_nodes.items[0]);
-        if (index == 0 && replicas > 1 && least >= replicas)
-            report_no_spare_replica(doctor, topic, replicas, least);
+        diagnose_partition(&doctor->diagnosis,
+                           &(struct diagnosed_partition){.topic = topic->name,
+                                                         .is_internal = topic->is_internal,
+                                                         .min_isr = least,
+                                                         .index = p->partition_index,
+                                                         .leader = p->leader_id,
+                                                         .replicas = p->replica_nodes.items,
+                                                         .replica_count = p->replica_nodes.count,
+                                                         .isr = p->isr_nodes.items,
+                                                         .isr_count = p->isr_nodes.count});
     }
     if (readable)
         map_put_str(&doctor->readable, topic->name, doctor);
@@ -236,36 +182,7 @@ static void visit_topic(void *context, const struct describe_topic_partitions_re
 static void check_partitions(struct doctor *doctor)
 {
     cluster_topics(doctor->client, NULL, 0, visit_topic, doctor);
-    if (doctor->offline)
-        find(doctor,
-             TEXT(doctor, "%lld partitions are offline (no leader), for example %.*s",
-                  (long long)doctor->offline, STR_ARG(doctor->offline_example)),
-             "Produce and fetch requests fail: no replica that has all committed records is online.",
-             STR("start the brokers that are down; `cairn topic describe` shows the eligible leader replicas "
-                 "(ELIGIBLE). To accept data loss instead: cairn kafka-leader-election --election-type "
-                 "unclean"));
-    if (doctor->unwritable)
-        find(doctor,
-             TEXT(doctor, "%lld partitions are under min ISR, for example %.*s",
-                  (long long)doctor->unwritable, STR_ARG(doctor->unwritable_example)),
-             "The ISR is smaller than min.insync.replicas: produce requests with acks=all fail.",
-             STR("start the brokers that are down"));
-    for (int32_t i = 0; i < doctor->patient_count; i++) {
-        const struct patient *patient = &doctor->patients[i];
-        if (patient->lacking)
-            find(doctor,
-                 TEXT(doctor, "broker %d is out of the ISR of %lld partitions, for example %.*s",
-                      patient->broker->broker_id, (long long)patient->lacking, STR_ARG(patient->example)),
-                 "These partitions are under-replicated.",
-                 patient->broker->is_fenced ? TEXT(doctor, "restart broker %d", patient->broker->broker_id)
-                                            : STR("if it started recently, wait for it to catch up; "
-                                                  "otherwise check its disk and network"));
-    }
-    if (doctor->moved)
-        find(doctor,
-             TEXT(doctor, "%lld partitions are not led by their preferred replica", (long long)doctor->moved),
-             "After a broker restart, other brokers keep its load until the next preferred leader election.",
-             STR("cairn topic elect-leaders"));
+    diagnose_partition_totals(&doctor->diagnosis);
 }
 
 /* ---- readers ---- */
@@ -275,17 +192,7 @@ static void check_groups(struct doctor *doctor)
     struct lag *lags;
     int32_t count = lag_of_groups(doctor->client, &doctor->readable, &doctor->arena, &lags);
     for (int32_t i = 0; i < count; i++)
-        if (lags[i].age_ms > LAG_MS)
-            find(doctor,
-                 TEXT(doctor, "group %.*s has a lag of %lld minutes in %.*s-%d (%lld records)",
-                      STR_ARG(lags[i].group), (long long)(lags[i].age_ms / 60000), STR_ARG(lags[i].topic),
-                      lags[i].partition, (long long)lags[i].records),
-                 "The consumers are slower than the producers, or have stalled. Records older than "
-                 "retention.ms are deleted even if they were not consumed.",
-                 TEXT(doctor,
-                      "cairn group describe %.*s shows the assigned consumer; check its log. If it is slow, "
-                      "add consumers, up to one per partition",
-                      STR_ARG(lags[i].group)));
+        diagnose_lag(&doctor->diagnosis, &lags[i]);
 }
 
 /* ---- quorum, clocks, disks ---- */
@@ -310,85 +217,13 @@ static const struct describe_quorum_response_partition *look_at_quorum(struct do
     }
 }
 
-/* An observer with the id of this voter and another directory was heard after it. */
-static bool has_new_disk(const struct describe_quorum_response_partition *quorum,
-                         const struct describe_quorum_response_current_voter *voter)
-{
-    for (int32_t i = 0; i < quorum->observers.count; i++) {
-        const struct describe_quorum_response_observer *observer = &quorum->observers.items[i];
-        if (observer->replica_id == voter->replica_id && !uuid_is_zero(voter->replica_directory_id) &&
-            !uuid_eq(observer->replica_directory_id, voter->replica_directory_id) &&
-            observer->last_fetch_timestamp > voter->last_fetch_timestamp)
-            return true;
-    }
-    return false;
-}
-
 /* Returns whether it has a leader. */
 static bool check_quorum(struct doctor *doctor)
 {
-    int64_t asked, there = 0;
+    int64_t asked;
     const struct describe_quorum_response_partition *quorum = look_at_quorum(doctor, &asked);
-    int64_t heard = env_wall(&doctor->client->shell.env);
-    if (!quorum) {
-        find(doctor, STR("the metadata quorum has no leader"),
-             "There is no active controller: metadata cannot be changed, and no partition leaders are "
-             "elected.",
-             STR("start controllers until more than half of controller.quorum.voters are up"));
-        return false;
-    }
-    for (int32_t i = 0; i < quorum->current_voters.count; i++)
-        if (quorum->current_voters.items[i].replica_id == quorum->leader_id)
-            there = quorum->current_voters.items[i].last_fetch_timestamp;
-    for (int32_t i = 0; i < quorum->current_voters.count; i++) {
-        const struct describe_quorum_response_current_voter *voter = &quorum->current_voters.items[i];
-        if (has_new_disk(quorum, voter))
-            find(doctor,
-                 TEXT(doctor,
-                      "controller %d has a new directory id (its disk was replaced or erased) and is only an "
-                      "observer",
-                      voter->replica_id),
-                 "It counts as a voter but cannot vote. Another controller failure may stop all metadata "
-                 "changes.",
-                 TEXT(doctor, "cairn quorum remove %d, then cairn quorum add %d@HOST:PORT", voter->replica_id,
-                      voter->replica_id));
-        else if (voter->log_end_offset < 0 || voter->last_fetch_timestamp < there - BEHIND_MS)
-            find(doctor,
-                 TEXT(doctor, "controller %d is not fetching from the quorum leader", voter->replica_id),
-                 "It still counts as a voter. Another controller failure may stop all metadata changes.",
-                 TEXT(doctor, "start it; if it is permanently lost: cairn quorum remove %d",
-                      voter->replica_id));
-        else if (voter->last_caught_up_timestamp < there - BEHIND_MS)
-            find(doctor,
-                 TEXT(doctor, "controller %d lags the metadata log by %lld records", voter->replica_id,
-                      (long long)(quorum->high_watermark - voter->log_end_offset)),
-                 "It cannot become the active controller until it has caught up.",
-                 STR("check its disk and network; `cairn quorum describe` shows its lag"));
-    }
-    /* It told its time somewhere in between, and an answer may have been slow. */
-    int64_t differs = there > heard ? there - heard : asked - there;
-    if (there > 0 && differs > CLOCK_MS)
-        find(doctor,
-             TEXT(doctor, "the clock of controller %d differs from this machine's clock by %lld ms",
-                  quorum->leader_id, (long long)differs),
-             "Retention, offset lookups by timestamp and lag in seconds depend on these clocks.",
-             STR("run chrony or another NTP client on all machines"));
-    return true;
-}
-
-static struct str largest_topic(const struct describe_log_dirs_response_result *dir)
-{
-    struct str name = STR("TOPIC");
-    int64_t most = 0;
-    for (int32_t t = 0; t < dir->topics.count; t++) {
-        int64_t size = 0;
-        for (int32_t p = 0; p < dir->topics.items[t].partitions.count; p++)
-            size += dir->topics.items[t].partitions.items[p].partition_size;
-        if (size > most)
-            name = dir->topics.items[t].name;
-        most = size > most ? size : most;
-    }
-    return name;
+    diagnose_quorum(&doctor->diagnosis, quorum, asked, env_wall(&doctor->client->shell.env));
+    return quorum != NULL;
 }
 
 static void check_disks(struct doctor *doctor, int32_t broker)
@@ -399,53 +234,54 @@ static void check_disks(struct doctor *doctor, int32_t broker)
     request->check_store = true;
     if (client_ask(doctor->client, broker, API_DESCRIBE_LOG_DIRS, 4, request, &doctor->arena, &body))
         return; /* It went down a moment ago. */
-    const struct describe_log_dirs_response *response = body;
-    if (!str_empty(response->store_problem))
-        find(
-            doctor, TEXT(doctor, "broker %d cannot use the remote store", broker),
-            "Tiered topics keep their local segments, so its disks fill up. Consumers of older records wait.",
-            response->store_problem);
-    for (int32_t i = 0; i < response->results.count; i++) {
-        const struct describe_log_dirs_response_result *dir = &response->results.items[i];
-        int64_t used = dir->total_bytes > 0 ? 100 - dir->usable_bytes / (dir->total_bytes / 100 + 1) : 0;
-        if (dir->error_code)
-            find(doctor,
-                 TEXT(doctor, "log directory %.*s on broker %d has failed", STR_ARG(dir->log_dir), broker),
-                 "The log directory and all replicas in it are offline.",
-                 TEXT(doctor, "repair or replace the disk, then restart broker %d", broker));
-        else if (used >= FULL_PERCENT)
-            find(doctor,
-                 TEXT(doctor, "the disk of %.*s on broker %d is %lld %% full", STR_ARG(dir->log_dir), broker,
-                      (long long)used),
-                 "When it is full the broker cannot write, and its replicas go offline.",
-                 TEXT(doctor,
-                      "reduce the retention of the largest topic: cairn config set retention.ms=... --topic "
-                      "%.*s",
-                      STR_ARG(largest_topic(dir))));
+    diagnose_log_dirs(&doctor->diagnosis, broker, body);
+}
+
+static void check_mirrors(struct doctor *doctor)
+{
+    struct mirror_view view = {0};
+    if (mirror_level(doctor->client).finalized >= CAIRN_MIRRORS)
+        mirror_view_load(&view, doctor->client, NULL);
+    for (size_t i = 0; i < view.mirrors.count; i++)
+        diagnose_mirror(&doctor->diagnosis, &view.mirrors.items[i]);
+    mirror_view_free(&view);
+}
+
+static void put_findings(const struct diagnosis *diagnosis, struct table *table)
+{
+    for (size_t i = 0; i < diagnosis->notes.count; i++)
+        fprintf(stderr, "cairn: note: %.*s\n", STR_ARG(diagnosis->notes.items[i]));
+    for (size_t i = 0; i < diagnosis->findings.count; i++) {
+        table_text(table, diagnosis->findings.items[i].text);
+        table_text(table, str_of(diagnosis->findings.items[i].meaning));
+        table_text(table, diagnosis->findings.items[i].cure);
     }
 }
 
 int cli_doctor(const struct args *args)
 {
-    struct doctor doctor = {.client = client_open(args), .table = table_of(args, "finding meaning cure")};
-    doctor.table.tall = true;
+    struct doctor doctor = {.client = client_open(args)};
+    struct table table = table_of(args, "finding meaning cure");
+    table.tall = true;
     call_brokers(&doctor);
     bool has_controller = check_quorum(&doctor);
     check_brokers(&doctor);
     check_partitions(&doctor);
     if (has_controller) /* Otherwise the leaders in the metadata may be down, and would be waited for. */
         check_groups(&doctor);
-    doctor_check_mirrors(doctor.client, &doctor.table);
+    check_mirrors(&doctor);
     for (int32_t i = 0; i < doctor.patient_count; i++)
         if (!doctor.patients[i].broker->is_fenced && !doctor.patients[i].err) {
             check_certificate(&doctor, doctor.patients[i].broker);
             check_disks(&doctor, doctor.patients[i].broker->broker_id);
         }
-    bool well = doctor.table.cells.count == 0;
-    if (well && !doctor.table.json)
+    put_findings(&doctor.diagnosis, &table);
+    bool well = doctor.diagnosis.findings.count == 0;
+    if (well && !table.json)
         printf("No problems found in %d brokers and %zu topics.\n", doctor.patient_count,
                doctor.min_insync.count);
-    table_print(&doctor.table);
+    table_print(&table);
+    diagnosis_free(&doctor.diagnosis);
     map_free(&doctor.min_insync);
     map_free(&doctor.readable);
     client_close(doctor.client);

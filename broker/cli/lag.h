@@ -7,16 +7,11 @@
 #define BROKER_CLI_LAG_H
 
 #include "broker/client/routes.h"
+#include "broker/diagnosis/findings.h"
 
 /* When the record at this offset was written, or the next one; -1: there is none, or nobody can tell. */
 int64_t lag_time_at(struct routes *routes, const struct routed_topic *topic, int32_t partition,
                     int64_t offset);
-
-struct lag { /* Of the partition in which a group is furthest behind. */
-    struct str group, topic;
-    int32_t partition;
-    int64_t records, age_ms;
-};
 
 /*
  * Yields those with members, but no share groups, in `lags`, allocated in `arena`. Only `topics` count, by

@@ -35,7 +35,7 @@ PARTS = QUORUM | broker("coordinator", "group", "lifecycle", "mirror", "quota", 
 FAMILIES = broker("api/admin", "api/data", "api/group", "api/security", "api/share", "api/txn")
 # The commands see the formats and the pure algorithms of the broker, and no component of a node.
 CLIENT = DATA | broker("client", "config", "group", "net", "sasl", "shell")
-CLI = CLIENT | broker("cli", "cluster", "controller", "server")
+CLI = CLIENT | broker("cli", "cluster", "controller", "diagnosis", "server")
 MAY_SEE = {
     "common": set(),
     "protocol": {"common"},
@@ -47,6 +47,7 @@ MAY_SEE = {
     "broker/controller": CORE | {"broker/metadata", "broker/acl", "broker/quota", "broker/sasl", "broker/telemetry"},
     "broker/quota": {"common", "broker/metadata"},
     "broker/telemetry": CORE | {"broker/metadata"},
+    "broker/diagnosis": CORE | {"broker/metadata"},
     "broker/loop": {"common"},
     "broker/replica": DATA | {"broker/loop"},
     "broker/net": CORE | {"broker/loop", "broker/sasl"},
@@ -62,7 +63,7 @@ MAY_SEE = {
     "broker/lifecycle": QUORUM,
     "broker/tier": QUORUM | broker("coordinator", "group"),
     "broker/mirror": QUORUM | broker("coordinator"),
-    "broker/http": PARTS,
+    "broker/http": PARTS | broker("diagnosis"),
     "broker/api/common": PARTS,
     **{family: PARTS | broker("api/common") for family in FAMILIES},
     "broker/api": PARTS | broker("api/common") | FAMILIES,

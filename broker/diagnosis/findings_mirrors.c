@@ -1,7 +1,6 @@
-/* doctor_mirrors.c - see doctor_mirrors.h. One cause is one finding, with one partition as its example. */
-#include "broker/cli/doctor_mirrors.h"
-
-#include "broker/cli/mirror_view.h"
+/* findings_mirrors.c - see findings.h. One cause is one finding, with one partition as its example. */
+#include "broker/diagnosis/findings.h"
+#include "broker/diagnosis/mirror_merge.h"
 
 enum { LAG_MS = 60000 };
 
@@ -9,13 +8,6 @@ struct examples {
     const struct viewed_partition *failed, *troubled, *slowest;
     int32_t troubled_count;
 };
-
-static void add(struct table *findings, struct str finding, const char *meaning, struct str cure)
-{
-    table_text(findings, finding);
-    table_text(findings, str_of(meaning));
-    table_text(findings, cure);
-}
 
 /* Partitions without a leader are a finding of their own already. */
 static struct examples find_examples(const struct viewed_mirror *mirror)
@@ -37,20 +29,23 @@ static struct examples find_examples(const struct viewed_mirror *mirror)
     return found;
 }
 
-static void check_mirror(const struct viewed_mirror *mirror, struct table *findings, struct arena *arena)
+void diagnose_mirror(struct diagnosis *diagnosis, const struct viewed_mirror *mirror)
 {
+    struct arena *arena = &diagnosis->arena;
     const struct describe_mirrors_response_mirror *about = mirror->about;
     const char *name = arena_str(arena, about->name).data;
     struct mirror_totals totals = viewed_totals(mirror);
     struct examples found = find_examples(mirror);
     bool paused = str_is(about->state, mirror_state_name(MIRROR_PAUSED));
     for (int32_t i = 0; i < about->problems.count; i++)
-        add(findings, arena_printf(arena, "mirror %s: %.*s", name, STR_ARG(about->problems.items[i])),
+        diagnosis_add(
+            diagnosis, arena_printf(arena, "mirror %s: %.*s", name, STR_ARG(about->problems.items[i])),
             "Some topics, configs, ACLs or group offsets of the source are not copied.",
             arena_printf(arena, "fix the cause at the source, or change the settings: cairn mirror alter %s",
                          name));
     if (found.failed)
-        add(findings,
+        diagnosis_add(
+            diagnosis,
             arena_printf(arena, "mirror %s has %d failed partitions, for example %.*s-%d: %.*s", name,
                          totals.failed, STR_ARG(found.failed->topic->name), found.failed->index,
                          STR_ARG(found.failed->status->problem)),
@@ -59,14 +54,15 @@ static void check_mirror(const struct viewed_mirror *mirror, struct table *findi
                          "cairn mirror describe %s shows each cause; fix it, then cairn mirror resume %s",
                          name, name));
     if (found.troubled)
-        add(findings,
-            arena_printf(arena, "mirror %s cannot copy %d partitions, for example %.*s-%d: %.*s", name,
-                         found.troubled_count, STR_ARG(found.troubled->topic->name), found.troubled->index,
-                         STR_ARG(found.troubled->status->problem)),
-            "They fall behind the source. The mirror keeps trying.",
-            arena_printf(arena, "cairn mirror describe %s shows each cause", name));
+        diagnosis_add(diagnosis,
+                      arena_printf(arena, "mirror %s cannot copy %d partitions, for example %.*s-%d: %.*s",
+                                   name, found.troubled_count, STR_ARG(found.troubled->topic->name),
+                                   found.troubled->index, STR_ARG(found.troubled->status->problem)),
+                      "They fall behind the source. The mirror keeps trying.",
+                      arena_printf(arena, "cairn mirror describe %s shows each cause", name));
     if (found.slowest && found.slowest->status->lag_ms > LAG_MS)
-        add(findings,
+        diagnosis_add(
+            diagnosis,
             arena_printf(arena, "mirror %s has a lag of %lld seconds in %.*s-%d (%lld records in all)", name,
                          (long long)(found.slowest->status->lag_ms / 1000),
                          STR_ARG(found.slowest->topic->name), found.slowest->index,
@@ -78,14 +74,4 @@ static void check_mirror(const struct viewed_mirror *mirror, struct table *findi
                                "wait if the mirror is new; otherwise check the network, the source's quotas "
                                "and the throttle (cairn mirror alter %s --throttle -1)",
                                name));
-}
-
-void doctor_check_mirrors(struct client *client, struct table *findings)
-{
-    struct mirror_view view = {0};
-    if (mirror_level(client).finalized >= CAIRN_MIRRORS)
-        mirror_view_load(&view, client, NULL);
-    for (size_t i = 0; i < view.mirrors.count; i++)
-        check_mirror(&view.mirrors.items[i], findings, &view.arena);
-    mirror_view_free(&view);
 }

@@ -1,0 +1,83 @@
+/*
+ * findings.h - the rules and the wording of `cairn doctor` and GET /v1/doctor, which collect the facts.
+ *
+ * What has one cause is one finding: a broker that is down, not each of its thousand replicas.
+ *
+ * PURE.
+ */
+#ifndef BROKER_DIAGNOSIS_FINDINGS_H
+#define BROKER_DIAGNOSIS_FINDINGS_H
+
+#include "common/arena.h"
+#include "common/vec.h"
+#include "messages.h"
+
+struct viewed_mirror;
+
+struct finding {
+    struct str text;
+    const char *meaning;
+    struct str cure;
+};
+
+struct partition_tally {
+    int64_t count;
+    struct str example;
+};
+
+struct diagnosed_broker {
+    int32_t id;
+    bool is_fenced;
+    struct partition_tally out_of_sync;
+};
+
+struct diagnosis { /* All zero at first. */
+    struct arena arena;
+    VEC(struct finding) findings;
+    VEC(struct str) notes; /* Worth knowing, but no problem. */
+
+    /* For diagnose_partition_totals(). */
+    VEC(struct diagnosed_broker) brokers;
+    struct partition_tally offline, unwritable;
+    int64_t moved;
+};
+
+struct diagnosed_partition {
+    struct str topic;
+    bool is_internal;
+    int64_t min_isr;
+    int32_t index, leader;
+    const int32_t *replicas, *isr;
+    int32_t replica_count, isr_count;
+};
+
+struct lag { /* Of the partition in which a group is furthest behind. */
+    struct str group, topic;
+    int32_t partition;
+    int64_t records, age_ms;
+};
+
+/* The texts are borrowed. */
+void diagnosis_add(struct diagnosis *diagnosis, struct str text, const char *meaning, struct str cure);
+void diagnosis_add_broker(struct diagnosis *diagnosis, int32_t id,
+                          bool is_fenced); /* Before any partition. */
+void diagnosis_free(struct diagnosis *diagnosis);
+
+/* These add a finding. */
+void diagnose_fenced(struct diagnosis *diagnosis, int32_t broker);
+void diagnose_versions(struct diagnosis *diagnosis, int32_t one, struct str its_features, int32_t other,
+                       struct str other_features);
+void diagnose_certificate(struct diagnosis *diagnosis, int32_t broker, double days);
+
+/* These add what they find, if anything. */
+void diagnose_partition(struct diagnosis *diagnosis, const struct diagnosed_partition *partition);
+void diagnose_partition_totals(struct diagnosis *diagnosis); /* After the last partition. */
+void diagnose_lag(struct diagnosis *diagnosis, const struct lag *lag);
+/* `quorum` is NULL if it has no leader. The times are those of the request, by this machine's wall clock. */
+void diagnose_quorum(struct diagnosis *diagnosis, const struct describe_quorum_response_partition *quorum,
+                     int64_t sent_ms, int64_t received_ms);
+void diagnose_log_dirs(struct diagnosis *diagnosis, int32_t broker,
+                       const struct describe_log_dirs_response *response);
+void diagnose_mirror(struct diagnosis *diagnosis, const struct viewed_mirror *mirror);
+
+#endif
