@@ -12,6 +12,11 @@ static const char *const names[] = {"controller",   "registered", "in-service", 
                                     "isr-joined",   "created",    "deleted"};
 _Static_assert(countof(names) == EVENT_TYPES, "each type has a name");
 
+const char *event_type_name(enum event_type type)
+{
+    return names[type];
+}
+
 void events_note(struct events *events, const struct happening *event)
 {
     for (uint32_t i = 1; event->count > 0 && i <= LOOK_BACK && i <= events->count; i++) {

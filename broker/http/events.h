@@ -43,6 +43,7 @@ struct events {
     uint64_t unclean_elections;         /* Of all. */
 };
 
+const char *event_type_name(enum event_type type);
 void events_note(struct events *events, const struct happening *event);
 /* What the record changes; the image does not have it yet. */
 void events_on_record(struct events *events, const struct image *image, int32_t node_id,

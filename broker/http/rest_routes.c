@@ -11,6 +11,8 @@ static const struct rest_route *const tables[] = {
     rest_quota_routes,
 
     /* Brokers, the quorum, groups and diagnosis. */
+    rest_cluster_routes,
+    rest_group_routes,
 
     /* Records. */
     rest_records_routes,

@@ -9,6 +9,7 @@ extern const struct rest_route rest_topic_routes[], rest_config_routes[], rest_r
     rest_acl_routes[], rest_user_routes[], rest_quota_routes[];
 
 /* Brokers, the quorum, groups and diagnosis. */
+extern const struct rest_route rest_cluster_routes[], rest_group_routes[];
 
 /* Records. */
 extern const struct rest_route rest_records_routes[], rest_produce_routes[];

@@ -29,7 +29,7 @@ def versions(text):
 def parse_field(line):
     line, _, default = line.partition(" = ")
     name, kind, *rest = line.split()
-    kind = kind.partition("?")[0]
+    kind = kind if kind == "{}?" else kind.partition("?")[0]
     empty = {"string": "", "records": b"", "bytes": b"", "uuid": bytes(16), "{}": {}}.get(kind, [] if kind.startswith("[]") else 0)
     words = {"": empty, "null": None, "true": True, "false": False}
     return Field(name, kind, range(0) if "tag" in rest else versions(rest[0] if rest else "0+"),
@@ -81,6 +81,8 @@ class Codec:
     def _put(self, kind, fields, value):
         if kind in NUMBERS:
             return struct.pack(NUMBERS[kind], value)
+        if kind == "{}?":
+            return b"\xff" if value is None else b"\1" + self._put("{}", fields, value)
         if kind in ("{}", ""):
             return b"".join(self._put(one.kind, one.fields, value.get(one.name, one.default))
                             for one in fields if self.version in one.versions) + self.tags
@@ -104,6 +106,8 @@ class Codec:
     def _take(self, kind, fields):
         if kind in NUMBERS:
             return self._number(NUMBERS[kind])
+        if kind == "{}?":
+            return None if self._number("b") < 0 else self._take("{}", fields)
         if kind in ("{}", ""):
             value = {one.name: self._take(one.kind, one.fields) if self.version in one.versions else one.default for one in fields}
             self._skip_tags()
