@@ -23,7 +23,7 @@ export function consoleTests(start) {
         try {
             await body(page, cluster);
         } catch (error) {
-            error.stack += `\nThe page showed:\n${(await page.locator("body").innerText()).slice(0, 1500)}\n${page.problems.join("\n")}`;
+            error.stack += `\nThe page showed:\n${(await page.locator("body").innerText()).slice(0, 1500)}\n${page.problems[0] ?? ""}`;
             throw error;
         } finally {
             await page.close();

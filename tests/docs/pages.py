@@ -17,7 +17,8 @@ class Block:
 def all_pages():
     """Every Markdown file, but for those that a build has downloaded."""
     folders = [one for one in ROOT.iterdir() if one.is_dir() and one.name not in ("build", ".git")]
-    return sorted([*ROOT.glob("*.md"), *(page for folder in folders for page in folder.rglob("*.md"))])
+    nested = [page for folder in folders for page in folder.rglob("*.md") if "node_modules" not in page.parts]
+    return sorted([*ROOT.glob("*.md"), *nested])
 
 
 def headings(text):

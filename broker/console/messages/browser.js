@@ -51,8 +51,8 @@ function localTime(ms) {
 
 /** @param {HTMLFormElement} form */
 function submit(form) {
-    const { time, ...values } = readForm(form);
-    setParams({ offset: null, open: null, ...values, time: time && new Date(time).getTime() });
+    const { time, text, ...values } = readForm(form); // A control named "contains" would hide the form's method.
+    setParams({ offset: null, open: null, ...values, contains: text, time: time && new Date(time).getTime() });
     searchAgain();
 }
 
@@ -69,7 +69,7 @@ function searchForm(partitionCount) {
         start === "offset" && field("Offset", input("offset", { type: "number", min: 0, value: param("offset") })),
         start === "time" && field("Time", input("time", { type: "datetime-local", step: 1, value: localTime(param("time")) })),
         field("Partition", input("partition", { type: "number", min: 0, max: partitionCount ? partitionCount - 1 : null, placeholder: "All", value: param("partition") })),
-        field("Contains", input("contains", { type: "search", placeholder: "Text in the key, value or headers", value: param("contains") })),
+        field("Contains", input("text", { type: "search", placeholder: "Text in the key, value or headers", value: param("contains") })),
         field("Key", input("key", { placeholder: "Exact key", value: param("key") })),
         field("Header", input("header", { placeholder: "name=value", value: param("header") })),
         field("Transactions", select("transactions", ISOLATIONS, { value: param("transactions"), onchange })),
@@ -94,7 +94,7 @@ function progress(search) {
     return h("div.toolbar.progress", null,
         h("strong", { role: "status" }, running ? "Searching…" : plural(records.length, "message")),
         isFiltered() && cursor !== undefined && [meter(total ? scannedRecords / total : 1), muted(scanned)],
-        h("div.actions", null, cursor !== null && button(running ? "Cancel" : "Continue", toggle, "small")));
+        h("div.actions", null, cursor !== null && (isFiltered() || !records.length) && button(running ? "Cancel" : "Continue", toggle, "small")));
 }
 
 /**
