@@ -82,8 +82,9 @@ static void on_node_failure(void *context, struct socket *socket, const char *ho
 static void on_visitor_failure(void *context, struct socket *socket, const char *host, const char *why)
 {
     struct node *node = ((const struct lock *)context)->keys->node;
-    (void)socket;
+    const struct http_conn *conn = socket->owner;
     (void)host;
+    audit_failed_login(&node->server.audit, &(struct audit_login){STR(""), conn->peer, "ADMIN", "SSL", why});
     if (server_may_complain(&node->server))
         log_event(&node->runtime.logger, LOG_WARN, "net", "SSL handshake failed on the admin listener",
                   "reason=\"%s\"", why);

@@ -254,12 +254,12 @@ static int feed(struct http_parser *parser, struct str data, size_t *taken, stru
         evbuffer_drain(input, rest);
         return read_request(self, request);
     }
-    if (status >= 0) /* To an unknown method it responds with 0 or 501. */
-        return status == HTTP_CONTINUE || status == 400 || status == 413 || status == 417 ? status : 405;
+    if (status >= 0 && status != HTTP_CONTINUE) /* To an unknown method it responds with 0 or 501. */
+        return status == 400 || status == 413 || status == 417 ? status : 405;
     if (self->fed > HTTP_HEAD_MAX + HTTP_BODY_MAX + FRAMING_MAX)
         return 413;
     if (*taken == (size_t)data.size)
-        return HTTP_MORE_BODY;
+        return status == HTTP_CONTINUE ? status : HTTP_MORE_BODY;
     size_t head_size = *taken;
     status =
         feed(parser, (struct str){data.data + head_size, data.size - (int32_t)head_size}, taken, request);
@@ -336,6 +336,7 @@ static void adopt(evutil_socket_t unused, short what, void *context)
     }
     evhttp_connection_set_closecb(self->connection, on_close, self);
     bufferevent_setfd(self->pipe, -1);
+    bufferevent_set_timeouts(self->pipe, NULL, NULL);
     acceptor->on_accept(acceptor->context, fd, &self->parser);
 }
 

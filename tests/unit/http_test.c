@@ -48,6 +48,7 @@ Test(http, takes_plain_requests_and_refuses_tricks)
         {"PUT / HTTP/1.1\r\n" HOST "Content-Length: +2\r\n\r\n{}", 400},
         {"PUT / HTTP/1.1\r\n" HOST "Content-Length: 0\r\nContent-Length: 2\r\n\r\n{}", 400},
         {"PUT / HTTP/1.1\r\n" HOST "Content-Length: 2\r\nExpect: 100-continue\r\n\r\n", HTTP_CONTINUE},
+        {"PUT / HTTP/1.1\r\n" HOST "Content-Length: 2\r\nExpect: 100-continue\r\n\r\n{}", 200},
         {"PUT / HTTP/1.1\r\n" HOST "Content-Length: 2\r\nExpect: more\r\n\r\n", 417},
         {"PUT / HTTP/1.1\r\n" HOST "Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n", 200},
         {"PUT / HTTP/1.1\r\n" HOST "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n", 400},
