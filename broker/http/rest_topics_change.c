@@ -169,12 +169,16 @@ void rest_elect_leaders(struct rest_call *call)
     rest_then(call, reply_elected);
 }
 
+enum { RETRY_MS = 100, RETRY_FOR_MS = 1000 }; /* While a partition changes its leader. */
+
 struct deletion {
+    struct uuid topic_id;
     int32_t partition_count;
+    int64_t offset, retry_until_ms;
     const bool *named;
     struct delete_records_response_partition *results; /* By partition. */
+    const struct rest_answer **answers;
     size_t answer_count;
-    const struct rest_answer *answers[];
 };
 
 static void take_deleted(struct deletion *deletion, const struct delete_records_response *response)
@@ -201,11 +205,9 @@ static struct str explain_deletion(int16_t error)
 
 static void reply_records_deleted(struct rest_call *call)
 {
-    struct deletion *deletion = call->state;
+    const struct deletion *deletion = call->state;
     int16_t first_error = KE_NONE;
     bool any_deleted = false;
-    for (size_t a = 0; a < deletion->answer_count; a++)
-        take_deleted(deletion, deletion->answers[a]->response);
     json_out_object(&call->out, NULL);
     json_out_array(&call->out, "partitions");
     for (int32_t i = 0; i < deletion->partition_count; i++) {
@@ -227,10 +229,59 @@ static void reply_records_deleted(struct rest_call *call)
         rest_reply(call, 200);
 }
 
+static bool lacks_leader(const struct deletion *deletion, int32_t partition)
+{
+    int16_t error = deletion->results[partition].error_code;
+    return deletion->named[partition] &&
+           (error == KE_LEADER_NOT_AVAILABLE || error == KE_NOT_LEADER_OR_FOLLOWER);
+}
+
+static rest_step ask_leaders;
+
+static void on_records_deleted(struct rest_call *call)
+{
+    struct deletion *deletion = call->state;
+    bool again = false;
+    for (size_t a = 0; a < deletion->answer_count; a++)
+        take_deleted(deletion, deletion->answers[a]->response);
+    for (int32_t i = 0; i < deletion->partition_count; i++)
+        again |= lacks_leader(deletion, i);
+    if (again && env_now(call->admin->runtime->env) < deletion->retry_until_ms)
+        rest_then_after(call, RETRY_MS, ask_leaders);
+    else
+        reply_records_deleted(call);
+}
+
+static void ask_leaders(struct rest_call *call)
+{
+    struct deletion *deletion = call->state;
+    const struct image *image = call->admin->view->image;
+    const struct topic *topic = image_topic_by_id(image, deletion->topic_id);
+    const struct image_broker *broker;
+    struct delete_records_request_topic asked = {.name = call->params[0]};
+    struct delete_records_request request = {.topics = {&asked, 1}, .timeout_ms = REST_CHANGE_MS};
+    if (!topic) {
+        rest_fails_with(call, KE_UNKNOWN_TOPIC_OR_PARTITION, STR("the topic was deleted"));
+        return;
+    }
+    wire_array(&call->arena, &asked.partitions, delete_records_request_partition, deletion->partition_count);
+    deletion->answers = arena_alloc(&call->arena, image->brokers.count * sizeof(void *));
+    deletion->answer_count = 0;
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);) {
+        asked.partitions.count = 0;
+        for (int32_t i = 0; i < deletion->partition_count; i++)
+            if (lacks_leader(deletion, i) && topic->partitions[i].leader == broker->info.id)
+                asked.partitions.items[asked.partitions.count++] =
+                    (struct delete_records_request_partition){i, deletion->offset};
+        if (asked.partitions.count > 0)
+            deletion->answers[deletion->answer_count++] =
+                rest_ask(call, broker->info.id, API_DELETE_RECORDS, 2, &request);
+    }
+    rest_then(call, on_records_deleted);
+}
+
 void rest_delete_records(struct rest_call *call)
 {
-    const struct map *brokers = &call->admin->view->image->brokers;
-    const struct image_broker *broker;
     rest_allow_members(call, call->body, "offset,partitions");
     int64_t offset = rest_value_int(call, rest_member(call, call->body, "offset", true), "offset",
                                     (struct rest_range){-1, INT64_MAX, 0});
@@ -238,26 +289,15 @@ void rest_delete_records(struct rest_call *call)
     const bool *named = topic ? read_partitions(call, topic) : NULL;
     if (!named)
         return;
-    struct deletion *deletion =
-        arena_zalloc(&call->arena, sizeof *deletion + brokers->count * sizeof(void *));
-    deletion->partition_count = topic->partition_count;
-    deletion->named = named;
+    struct deletion *deletion = arena_alloc(&call->arena, sizeof *deletion);
+    *deletion = (struct deletion){.topic_id = topic->id,
+                                  .partition_count = topic->partition_count,
+                                  .offset = offset,
+                                  .retry_until_ms = env_now(call->admin->runtime->env) + RETRY_FOR_MS,
+                                  .named = named};
     deletion->results = arena_alloc(&call->arena, (size_t)topic->partition_count * sizeof *deletion->results);
     for (int32_t i = 0; i < topic->partition_count; i++)
         deletion->results[i] = (struct delete_records_response_partition){i, -1, KE_LEADER_NOT_AVAILABLE};
     call->state = deletion;
-    struct delete_records_request_topic asked = {.name = call->params[0]};
-    struct delete_records_request request = {.topics = {&asked, 1}, .timeout_ms = REST_CHANGE_MS};
-    wire_array(&call->arena, &asked.partitions, delete_records_request_partition, topic->partition_count);
-    for (size_t at = 0; map_next(brokers, &at, &broker);) {
-        asked.partitions.count = 0;
-        for (int32_t i = 0; i < topic->partition_count; i++)
-            if (named[i] && topic->partitions[i].leader == broker->info.id)
-                asked.partitions.items[asked.partitions.count++] =
-                    (struct delete_records_request_partition){i, offset};
-        if (asked.partitions.count > 0)
-            deletion->answers[deletion->answer_count++] =
-                rest_ask(call, broker->info.id, API_DELETE_RECORDS, 2, &request);
-    }
-    rest_then(call, reply_records_deleted);
+    ask_leaders(call);
 }

@@ -13,6 +13,7 @@ import schemathesis
 NAMES = json.loads(os.environ["CAIRN_NAMES"])  # From run.py.
 PARTITIONS_MAX = 4
 TAIL_MS = 50
+CONFIG_VALUES = ["-1", "0", "1", "50000", "2147483647", "9223372036854775807", "0.5", "true", "compact", "latest"]
 HARMLESS_BROKER_CONFIGS = ["log.retention.bytes", "log.retention.ms", "log.roll.ms", "log.cleaner.delete.retention.ms"]
 
 
@@ -20,6 +21,17 @@ def pick(name: Any, known: list[str]) -> Any:
     """Depends only on the name, so that a request can be repeated."""
     number = zlib.crc32(ascii(name).encode())
     return known[number // 2 % len(known)] if isinstance(name, str) and number % 2 else name
+
+
+def use_existing_partition(move: Any) -> Any:
+    """The prepared topics have three partitions, and the brokers are 1 to 3."""
+    topic = pick(move.get("topic"), NAMES["topics"]) if isinstance(move, dict) else None
+    try:
+        return move if topic not in NAMES["topics"] else {
+            **move, "topic": topic, "partition": move["partition"] % 3,
+            "replicas": list(dict.fromkeys(broker % 3 + 1 for broker in move["replicas"]))}
+    except (KeyError, TypeError, ValueError):  # It is meant to be invalid.
+        return move
 
 
 def use_existing_names(case: schemathesis.Case, body: dict[str, Any]) -> None:
@@ -30,9 +42,11 @@ def use_existing_names(case: schemathesis.Case, body: dict[str, Any]) -> None:
         path["group"] = pick(path["group"], NAMES["groups"])
     if "topic" in body:
         body["topic"] = pick(body["topic"], NAMES["topics"])
+    if case.path == "/v1/reassignments" and isinstance(body.get("partitions"), list):
+        body["partitions"] = [use_existing_partition(move) for move in body["partitions"]]
     if isinstance(body.get("configs"), dict):
         known = NAMES["configs"].get(case.path.split("/")[2], HARMLESS_BROKER_CONFIGS)
-        body["configs"] = {pick(name, known): value for name, value in body["configs"].items()}
+        body["configs"] = {pick(name, known): pick(value, CONFIG_VALUES) for name, value in body["configs"].items()}
 
 
 def keep_topics(method: str, route: str, path: dict[str, Any]) -> None:

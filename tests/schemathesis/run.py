@@ -23,7 +23,7 @@ def fill(cluster: Cluster, root: Api) -> dict[str, object]:
 
     topics = ["orders", "payments", "clicks"]
     for topic in topics:
-        cluster.create(topic, partitions=3)
+        cluster.create(topic, partitions=3, retention_ms=-1, retention_bytes=-1)
         cluster.cairn("produce", topic, text="".join(f"record {number}\n" for number in range(1000)))
     cluster.cairn("kafka-consumer-groups", "--reset-offsets", "--group", "billing", "--topic", "orders", "--to-earliest",
                   "--execute")

@@ -22,6 +22,7 @@ PURE = re.compile(
     LZ4F_\w+ | ZSTD_\w+ | snappy_\w+ | EVP_(Digest|sha\d+) | HMAC | PKCS5_PBKDF2_HMAC | CRYPTO_memcmp |
      (de|in)flate\w* | crc32_iscsi | protobuf_c_\w+ | pcre2_\w+ |
     json_(loadb|delete|object\w*|array\w*|string\w*|number_value) |   # broker/sasl/jwt*.c: tokens and their signatures
+    json_(loads|pack|dump_callback|integer_value) |   # broker/http: bodies and the OpenAPI file
     BN_\w+ | OSSL_PARAM_\w+ | EVP_(PKEY_|MD_CTX_|DigestVerify)\w* | (i2d_)?ECDSA_SIG\w* | ERR_clear_error | CRYPTO_free
     )""", re.VERBOSE)
 WRITABLE = re.compile(r"\.(data(?!\.rel\.ro)|bss|tdata|tbss)|\*COM\*")
