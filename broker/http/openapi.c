@@ -22,13 +22,16 @@ extern const char openapi_fragments[];
 
 static void add_error_statuses(json_t *operation)
 {
-    static const char *const statuses[] = {"400", "401", "403", "404", "409",
-                                           "413", "415", "429", "503", "504"};
+    static const struct {
+        const char *status, *response;
+    } errors[] = {{"400", "Error"}, {"401", "Error"}, {"403", "Error"}, {"404", "Error"},
+                  {"409", "Error"}, {"413", "Limit"}, {"415", "Error"}, {"429", "Error"},
+                  {"431", "Limit"}, {"503", "Limit"}, {"504", "Error"}};
     json_t *responses = json_object_get(operation, "responses");
-    for (size_t i = 0; responses && i < countof(statuses); i++)
-        if (!json_object_get(responses, statuses[i]))
-            json_object_set_new(responses, statuses[i],
-                                json_pack("{ss}", "$ref", "#/components/responses/Error"));
+    for (size_t i = 0; responses && i < countof(errors); i++)
+        if (!json_object_get(responses, errors[i].status))
+            json_object_set_new(responses, errors[i].status,
+                                json_pack("{ss+}", "$ref", "#/components/responses/", errors[i].response));
 }
 
 /* No two fragments have a member of the same name. */
