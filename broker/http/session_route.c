@@ -25,8 +25,9 @@ static void describe(struct http_conn *conn, struct str user)
 {
     const struct admin *admin = conn->http->owner;
     struct json_out out = {0};
+    bool is_broker = admin->view->listeners.inter_broker >= 0;
     json_out_object(&out, NULL);
-    json_out_text(&out, "access", admin->full ? "full" : "read-only");
+    json_out_text(&out, "access", admin->full && is_broker ? "full" : "read-only");
     json_out_bool(&out, "loginRequired", access_requires_login(admin));
     put_principal(&out, user);
     json_out_array(&out, "methods");
