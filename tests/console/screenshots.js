@@ -17,7 +17,7 @@ function startTraffic(cluster) {
     const producers = ["orders", "payments", "shipments"].map(topic => cluster.background(produceCommand(topic)));
     let tick = 0;
     const timer = setInterval(() => {
-        const count = Math.round(60 + 18 * Math.sin(++tick / 90) + 7 * Math.sin(tick / 23));
+        const count = Math.round(120 + 26 * Math.sin(++tick / 90) + 11 * Math.sin(tick / 23));
         producers.forEach((producer, index) => producer.stdin.write(orders(50000 + tick * 90, count >> 2 * index)));
     }, 100);
     cleanUps.push(() => clearInterval(timer));
@@ -47,10 +47,11 @@ async function main(names) {
     const browser = await launchBrowser();
     cleanUps.push(() => browser.close());
     const cluster = await startShop(cleanUp => cleanUps.push(cleanUp));
+    startTraffic(cluster);
+    await sleep(TRAFFIC_MS / 3);
     await failOver(cluster);
     await cluster.cairn(["kafka-leader-election", "--election-type", "preferred", "--all-topic-partitions"]);
-    startTraffic(cluster);
-    await sleep(TRAFFIC_MS);
+    await sleep(TRAFFIC_MS * 2 / 3);
     const page = await openPage(browser, cluster.nodes[1].url);
     await page.getByLabel("Username").waitFor();
     await shoot(page, "login");

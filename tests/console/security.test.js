@@ -5,7 +5,7 @@ import { click, fill, logIn, show, submit } from "./browser.js";
 import { consoleTests, row, see } from "./fixture.js";
 import { failOver, startShop, visitViews } from "./shop.js";
 
-const test = consoleTests(cleanUp => startShop(cleanUp, 0.01));
+const test = consoleTests(startShop);
 
 async function enter(page, user) {
     await logIn(page, user);

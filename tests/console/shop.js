@@ -4,9 +4,9 @@ import { click, fill, show, submit } from "./browser.js";
 import { Cluster, waitFor } from "./cluster.js";
 
 const TOPICS = {
-    "orders": [6, 48000], "payments": [3, 12500], "shipments": [3, 3100], "inventory.updates": [4, 8200],
-    "customers": [3, 900, "cleanup.policy=compact"], "notifications.email": [2, 640], "orders.dlq": [1, 0],
-    "clickstream": [2, 30000, "remote.storage.enable=true", "segment.bytes=1048576", "local.retention.ms=1000"],
+    "orders": [6, 960], "payments": [3, 250], "shipments": [3, 60], "inventory.updates": [4, 820],
+    "customers": [3, 90, "cleanup.policy=compact"], "notifications.email": [2, 64], "orders.dlq": [1, 0],
+    "clickstream": [2, 600, "remote.storage.enable=true", "segment.bytes=1048576", "local.retention.ms=1000"],
 };
 const CITIES = ["Lisbon", "Oslo", "Kraków", "Ghent", "Turin", "Graz", "Leeds"];
 const STATES = ["placed", "paid", "packed", "shipped", "delivered"];
@@ -52,8 +52,8 @@ export async function failOver(cluster) {
     await waitFor(async () => (await cluster.api("GET", "/v1/cluster")).underReplicated === 0, "the broker to catch up");
 }
 
-/** `cleanUp(function)` is told how to end what this starts. `scale` multiplies the numbers of records. */
-export async function startShop(cleanUp, scale = 1) {
+/** `cleanUp(function)` is told how to end what this starts. */
+export async function startShop(cleanUp) {
     const source = new Cluster({ size: 1 });
     const cluster = new Cluster({
         secure: true,
@@ -69,14 +69,14 @@ export async function startShop(cleanUp, scale = 1) {
     await Promise.all([cluster.start(), source.start()]);
     await Promise.all(Object.entries(TOPICS).map(async ([topic, [partitions, records, ...configs]]) => {
         await cluster.cairn(["topic", "create", topic, "--partitions", partitions, ...configs.flatMap(config => ["--config", config])]);
-        await cluster.cairn(produceCommand(topic), orders(0, Math.ceil(records * scale)));
+        await cluster.cairn(produceCommand(topic), orders(0, records));
     }));
-    await source.cairn(produceCommand("legacy.invoices"), orders(0, 500));
+    await source.cairn(produceCommand("legacy.invoices"), orders(0, 50));
     await Promise.all([
         cluster.cairn(["mirror", "create", "old-datacenter", "--source", source.bootstrap]),
         cluster.cairn(["topic", "create", "scratch", "--replication-factor", 2]),
-        cluster.cairn(["consume", "orders", "--group", "analytics", "--count", 40000 * scale, "--format", "%o"]),
-        cluster.cairn(["consume", "inventory.updates", "--group", "search-indexer", "--count", 7000 * scale, "--format", "%o"]),
+        cluster.cairn(["consume", "orders", "--group", "analytics", "--count", 800, "--format", "%o"]),
+        cluster.cairn(["consume", "inventory.updates", "--group", "search-indexer", "--count", 300, "--format", "%o"]),
         addSecurity(cluster),
     ]);
     for (const [topic, group] of [["payments", "billing"], ["orders", "fulfillment"], ["orders", "fulfillment"], ["shipments", "tracking"]]) {

@@ -33,7 +33,7 @@ test("changes and resets a config", async (page, cluster) => {
     await assert.rejects(submit(page, "Save"), /INVALID_CONFIG/);
     await fill(page, { Value: "7200000" });
     await submit(page, "Save");
-    await see(page, "7200000 2 h");
+    await see(page, "7200000 (2 h)");
     await waitFor(async () => (await described()).includes("retention.ms=7200000"), "the config");
     await click(page, "Reset retention.ms");
     await submit(page, "Reset");

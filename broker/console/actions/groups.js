@@ -34,9 +34,9 @@ function resetPreview({ partitions }) {
             label: "Preview", rows: partitions.slice(0, PREVIEW_ROWS_MAX), key: row => `${row.topic} ${row.partition}`,
             columns: [
                 { title: "Partition", kind: "text", cell: row => `${row.topic}-${row.partition}` },
-                { title: "Current offset", kind: "number", cell: row => whole(row.oldOffset) },
+                { title: "Old offset", kind: "number", cell: row => whole(row.oldOffset) },
                 { title: "New offset", kind: "number", cell: row => h("strong", null, whole(row.newOffset)) },
-                { title: "New lag", kind: "number", cell: row => whole(row.endOffset - row.newOffset) },
+                { title: "New lag", kind: "number wide", cell: row => whole(row.endOffset - row.newOffset) },
             ],
         }),
         partitions.length > PREVIEW_ROWS_MAX && h("p.muted", null, `And ${plural(partitions.length - PREVIEW_ROWS_MAX, "more partition")}.`),

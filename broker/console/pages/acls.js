@@ -87,6 +87,7 @@ function aclTable(acls) {
         [acl.principal, acl.resourceType, acl.resourceName, acl.patternType, acl.operation, acl.permission, acl.host].join("\n");
     return pagedTable({
         label: "ACLs",
+        stacked: true,
         rows: acls.filter(acl => matchesFilter(acl.principal, acl.resourceName, acl.host)).sort((a, b) => key(a) < key(b) ? -1 : 1),
         key,
         none: noMatch() ?? empty("No ACLs", "Only super.users have access, unless allow.everyone.if.no.acl.found is set."),

@@ -1,7 +1,7 @@
 // One broker: its traffic, listeners, log directories, requests and configs.
 import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
-import { UNKNOWN, bytes, duration, whole } from "../lib/format.js";
+import { UNKNOWN, bytes, duration, sentence, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
 import { configsCard } from "../ui/configs.js";
 import { hostAndPort } from "../ui/kafka.js";
@@ -56,7 +56,7 @@ function summary(broker) {
             card({ title: "Requests", note: "Latency includes waiting, such as a long poll" }, table({
                 label: "Requests", rows: broker.requests, key: request => request.name,
                 columns: [
-                    { title: "Request", cell: request => request.name },
+                    { title: "Request", cell: request => request.name.split("_").map(sentence).join("") },
                     { title: "Count", kind: "number", cell: request => whole(request.count) },
                     { title: "p50", kind: "number", cell: request => duration(request.p50Ms) },
                     { title: "p99", kind: "number", cell: request => duration(request.p99Ms) },

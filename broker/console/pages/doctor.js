@@ -13,7 +13,7 @@ export function doctorPage() {
                 ` found in ${plural(brokers, "broker")} and ${plural(topics, "topic")}.`),
             findings.length > 0 && card({ title: "Problems" }, findings.map(({ finding, meaning, cure }) =>
                 h("div.finding", { key: finding }, h("span.warn", null, icon("warn")), h("div", null,
-                    h("h3", null, finding), h("p.muted", null, meaning), h("p", null, h("strong", null, "What to do: "), cure))))),
+                    h("h3", null, finding), h("p.muted", null, meaning), h("p", null, h("strong", null, "What to do: "), cure.startsWith("cairn ") ? h("code", null, cure) : cure))))),
             notes.length > 0 && card({ title: "Notes" }, notes.map(note =>
                 h("div.finding", { key: note }, h("span.info", null, icon("info")), h("p", null, note)))),
         ]),

@@ -1,9 +1,10 @@
 // The failover timeline: which node failed, which took over, and how long partitions had no working leader.
 import { h } from "../lib/dom.js";
-import { clock, dateTime, duration, plural, recentTime, whole } from "../lib/format.js";
+import { dateTime, duration, plural, whole } from "../lib/format.js";
+import { param } from "../lib/router.js";
 import { watch } from "../lib/watch.js";
 import { eventList, unreachableNotice } from "../ui/kafka.js";
-import { table } from "../ui/table.js";
+import { filterSwitch, table } from "../ui/table.js";
 import { recordsChart } from "../ui/traffic.js";
 import { badge, button, card, empty, loaded, muted, pageHead, status } from "../ui/widgets.js";
 
@@ -18,26 +19,38 @@ function startOf(failover) {
  * A row for each node, in which the times that it was down are marked.
  * @param {Api.Failover[]} failovers
  * @param {number[]} brokers
- * @param {number} nowMs
+ * @param {number[]} range
  */
-function lanes(failovers, brokers, nowMs) {
-    const span = Math.max(SHORTEST_WINDOW_MS, ...failovers.map(failover => 1.1 * (nowMs - startOf(failover))));
-    const percent = (/** @type {number} */ ms) => `${Math.max(0, 100 * ms / span).toFixed(2)}%`;
+function lanes(failovers, brokers, [fromMs, nowMs]) {
+    const percent = (/** @type {number} */ ms) => `${Math.max(0, 100 * ms / (nowMs - fromMs)).toFixed(2)}%`;
     const nodes = [...new Set([...brokers, ...failovers.map(failover => failover.node)])].sort((a, b) => a - b);
     /** @param {Api.Failover} failover */
     const outage = failover => {
         // The return of a node that is no broker is not recorded.
         const end = failover.returnedMs ?? (failover.fencedMs === null ? failover.recoveredMs : null) ?? nowMs;
-        return h("i", {
+        return end >= fromMs && h("i", {
             key: failover.id,
             class: failover.kind === "failure" ? "bad" : "warn",
             title: `Down from ${dateTime(startOf(failover))} for ${duration(end - startOf(failover))}`,
-            style: { right: percent(nowMs - end), width: percent(end - startOf(failover)) },
+            style: { right: percent(nowMs - end), width: percent(end - Math.max(fromMs, startOf(failover))) },
         });
     };
     return h("div.lanes", { role: "img", "aria-label": "When each node was down; the failovers below have the details" },
-        nodes.map(node => [h("span", null, `Node ${node}`), h("div.lane", null, failovers.filter(failover => failover.node === node).map(outage))]),
-        h("div.x-axis", null, h("span", null, recentTime(nowMs - span)), h("span", null, recentTime(nowMs - span / 2)), h("span", null, clock(nowMs))));
+        nodes.map(node => [h("span", null, `Node ${node}`), h("div.lane", null, failovers.filter(failover => failover.node === node).map(outage))]));
+}
+
+/**
+ * The outages above the traffic, on one time axis.
+ * @param {Api.Failover[]} failovers
+ * @param {Api.Overview} overview
+ */
+function timeline(failovers, { history, nowMs }) {
+    const brokers = watch("GET /v1/brokers").data?.brokers.map(broker => broker.id) ?? [];
+    const recent = Math.min(nowMs - SHORTEST_WINDOW_MS, history[0]?.atMs ?? nowMs);
+    const first = Math.min(recent, ...failovers.map(startOf));
+    const range = [param("all") ? first : recent, nowMs];
+    const actions = [first < recent && filterSwitch("Since the first failover", "all"), status("Up", "good"), status("Shut down", "warn"), status("Failed", "bad")];
+    return h("div.timeline", null, card({ title: "Timeline", actions }, lanes(failovers, brokers, range), recordsChart(history, range)));
 }
 
 /** @param {Api.Failover} failover */
@@ -69,7 +82,7 @@ function failoverCard(failover) {
     const steps = stepsOf(failover);
     return h("div", { key: failover.id }, card({
         title: `Node ${failover.node} ${failover.kind === "failure" ? "failed" : "shut down"}`,
-        note: `${dateTime(failover.atMs)} · led ${plural(failover.partitions, "partition")}, followed ${whole(failover.followed)}`,
+        note: dateTime(failover.atMs),
         actions: outcome(failover),
     }, table({
         label: `Failover of node ${failover.node}`,
@@ -79,7 +92,7 @@ function failoverCard(failover) {
             { title: "After", kind: "number tight", cell: step => muted(`+${duration(step.atMs - steps[0].atMs)}`) },
             { title: "Step", kind: "text", cell: step => step.text },
         ],
-    })));
+    }), h("div.card-foot", null, muted(`It was the leader of ${plural(failover.partitions, "partition")} and an in-sync follower of ${whole(failover.followed)}.`))));
 }
 
 /** @param {object} data */
@@ -95,15 +108,11 @@ export function failoversPage() {
     const list = watch("GET /v1/failovers");
     const events = watch("GET /v1/events");
     const overview = watch("GET /v1/overview").data;
-    const brokers = watch("GET /v1/brokers").data?.brokers.map(broker => broker.id) ?? [];
     return [
         pageHead({ title: "Failovers", actions: list.data && button("Export JSON", () => download({ ...list.data, ...events.data })) }),
         loaded(list, ({ failovers, unreachable }) => [
             unreachableNotice(unreachable),
-            overview && [
-                card({ title: "Timeline", actions: [status("Up", "good"), status("Shut down", "warn"), status("Failed", "bad")] }, lanes(failovers, brokers, overview.nowMs)),
-                recordsChart(overview.history),
-            ],
+            overview && timeline(failovers, overview),
             h("div.columns", null,
                 h("div.stack", null, failovers.length ? failovers.map(failoverCard)
                     : h("section.card", null, empty("No failovers", "When a node fails or shuts down, this page shows which brokers took over and how long that took."))),

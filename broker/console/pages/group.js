@@ -30,13 +30,12 @@ function offsetTable({ partitions, members }) {
         key: row => `${row.topic} ${row.partition}`,
         none: empty("No committed offsets"),
         columns: [
-            { title: "Topic", kind: "text", cell: row => topicLink(row.topic) },
-            { title: "Partition", kind: "number", cell: row => row.partition },
+            { title: "Partition", kind: "text", cell: row => [topicLink(row.topic), `-${row.partition}`] },
             { title: "Consumer", kind: "text wide", cell: row => row.members.map(id => clients.get(id) ?? id).join(", ") || muted("Unassigned") },
             { title: "Committed offset", kind: "number wide", cell: committedOffset },
             { title: "End offset", kind: "number wide", cell: row => whole(row.endOffset) },
             { title: "Lag", kind: "number", cell: row => [whole(row.lag), meter((row.lag ?? 0) / most)] },
-            { title: "Time lag", kind: "number wide", cell: row => seconds(row.lagSeconds) },
+            { title: "Time lag", kind: "number", cell: row => seconds(row.lagSeconds) },
         ],
     });
 }
@@ -50,7 +49,7 @@ function memberTable({ members }) {
         none: empty("No members", "No consumer of this group is running."),
         columns: [
             { title: "Client id", kind: "name", cell: member => [member.clientId, h("small", null, member.instanceId && `${member.instanceId} · `, member.id)] },
-            { title: "Host", kind: "wide", cell: member => h("span.mono", null, member.host) },
+            { title: "Host", kind: "wide", cell: member => h("span.mono", null, member.host.replace(/^\//, "")) },
             { title: "Assignment", kind: "text", cell: member => member.assignment.map(part => h("div", null, topicLink(part.topic), " ", muted(part.partitions.join(", ")))) },
             { title: "Lag", kind: "number", cell: member => whole(member.lag) },
             { title: "Time lag", kind: "number wide", cell: member => seconds(member.lagSeconds) },

@@ -32,7 +32,11 @@ function mirrorCard(mirror) {
         facts([
             ["Source", h("span.mono", null, mirror.configs.find(config => config.name === "bootstrap.servers")?.value ?? UNKNOWN)],
             ["Source cluster id", h("span.mono", null, mirror.sourceClusterId ?? UNKNOWN)],
-            ["Partitions", `${whole(mirror.partitions)}, of which ${whole(mirror.failedPartitions)} failed and ${whole(mirror.unknownPartitions)} unknown`],
+            ["Partitions", [
+                whole(mirror.partitions),
+                mirror.failedPartitions > 0 && h("span.bad", null, `, ${whole(mirror.failedPartitions)} failed`),
+                mirror.unknownPartitions > 0 && `, ${whole(mirror.unknownPartitions)} in an unknown state`,
+            ]],
             ["Lag", `${whole(mirror.lagRecords)} records, ${seconds(mirror.lagSeconds)}`],
         ]),
         pagedTable({

@@ -47,7 +47,7 @@ export function overviewPage() {
             unreachableNotice(cluster.unreachable),
             counts(cluster),
             trafficCharts(cluster.history),
-            h("div.columns", null,
+            h("div.columns.level", null,
                 laggingGroups(),
                 card({ title: "Recent events", actions: link(["failovers"], "All events") },
                     loaded(watch("GET /v1/events"), ({ events }) => eventList(events.slice(0, EVENTS_SHOWN))))),

@@ -77,6 +77,7 @@ function deleteQuota({ entity, values }) {
 function quotaTable(quotas) {
     return pagedTable({
         label: "Quotas",
+        stacked: true,
         rows: quotas.filter(quota => matchesFilter(entityName(quota.entity))),
         key: quota => JSON.stringify(quota.entity),
         none: noMatch() ?? empty("No quotas", "A quota limits the throughput of a user or a client id, or the connections from an address."),

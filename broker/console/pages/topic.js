@@ -103,7 +103,7 @@ function summary({ partitionCount, partitions, replicationFactor, records, bytes
         plural(partitionCount, "partition"),
         `replication factor ${replicationFactor}`,
         totals && records !== null && plural(records, "message"),
-        totals && size !== null && `${bytes(size)} on all replicas`,
+        totals && size !== null && `${bytes(size)} on disk`,
     ].filter(Boolean).join(" · ");
 }
 

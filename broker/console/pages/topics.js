@@ -35,7 +35,7 @@ export function topicsPage() {
                         { title: "Partitions", kind: "number wide", sort: "-partitions", cell: topic => whole(topic.partitions) },
                         { title: "Replication factor", kind: "number wide", cell: topic => topic.replicationFactor },
                         { title: "Messages", kind: "number wide", cell: topic => whole(topic.records) },
-                        { title: "Size", kind: "number", sort: "-bytes", cell: topic => bytes(topic.bytes) },
+                        { title: "On disk", kind: "number", sort: "-bytes", cell: topic => bytes(topic.bytes) },
                     ],
                 }),
                 pager(total),

@@ -1,12 +1,20 @@
 // A line chart over time. Its legend shows the latest values, or those under the pointer.
 import { h } from "../lib/dom.js";
-import { clock } from "../lib/format.js";
+import { clock, recentTime } from "../lib/format.js";
 import { redraw } from "../lib/redraw.js";
 import { viewState } from "../lib/watch.js";
 
 /** @import { Maybe } from "../lib/format.js" */
 /** @typedef {{label: string, values: Maybe[]}} Series */
-/** @typedef {{title: string, times: number[], series: Series[], format: (value: Maybe) => string, base?: number}} Chart */
+/**
+ * @typedef {object} Chart
+ * @property {string} title
+ * @property {number[]} times
+ * @property {Series[]} series
+ * @property {(value: Maybe) => string} format
+ * @property {number} [base] 1024 for bytes.
+ * @property {number[]} [range] The times at its left and right edge. Default: the first and the last.
+ */
 
 /**
  * A round number at or above `most`, whose half is round too.
@@ -40,10 +48,10 @@ function runsOf(values, xs, top) {
 }
 
 /** @param {Chart} spec */
-export function chart({ title, times, series, format, base = 1000 }) {
+export function chart({ title, times, series, format, base = 1000, range = [times[0], times[times.length - 1]] }) {
     const pointer = viewState(`chart ${title}`, () => ({ x: /** @type {number | null} */ (null) }));
     const last = times.length - 1;
-    const xs = times.map(time => 100 * (time - times[0]) / Math.max(1, times[last] - times[0]));
+    const xs = times.map(time => 100 * (time - range[0]) / Math.max(1, range[1] - range[0]));
     const top = axisTop(Math.max(0, ...series.flatMap(line => line.values.map(value => value ?? 0))) || 2, base);
     const at = pointer.x === null ? last : Math.max(0, xs.findLastIndex(x => x <= Number(pointer.x) + 50 / xs.length));
     const point = (/** @type {PointerEvent} */ event) => {
@@ -70,5 +78,5 @@ export function chart({ title, times, series, format, base = 1000 }) {
                 onpointermove: point, onpointerleave: point,
             }, h("path.grid", { d: "M0 0H100M0 50H100M0 100H100" }), lines,
             pointer.x !== null && last >= 0 && h("path.cursor", { d: `M${xs[at]} 0V100` })),
-            h("div.x-axis", { "aria-hidden": true }, last > 0 && [times[0], times[last]].map(time => h("span", null, clock(time))))));
+            h("div.x-axis", { "aria-hidden": true }, range[1] > range[0] && range.map(time => h("span", null, recentTime(time))))));
 }

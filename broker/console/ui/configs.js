@@ -29,7 +29,7 @@ const SOURCES = {
 const DELETES_RECORDS = /retention\.(ms|bytes|hours|minutes)$|cleanup\.policy$/;
 
 /**
- * "7 d" for a retention.ms of 604800000.
+ * "(7 d)" for a retention.ms of 604800000.
  * @param {Config} config
  */
 function inUnits({ name, value }) {
@@ -37,7 +37,7 @@ function inUnits({ name, value }) {
     if (!(number >= 1024 && number <= Number.MAX_SAFE_INTEGER)) {
         return null;
     }
-    return name.endsWith(".ms") ? duration(number) : name.endsWith(".bytes") ? bytes(number) : null;
+    return name.endsWith(".ms") ? `(${duration(number)})` : name.endsWith(".bytes") ? `(${bytes(number)})` : null;
 }
 
 /**
@@ -88,6 +88,7 @@ export function configsCard(owner) {
             h("div.actions", null, button("Set a config", () => editConfig(owner)))),
         loaded(owner.resource, ({ configs }) => pagedTable({
             label: "Configs",
+            stacked: true,
             rows: configs.filter(config => matchesFilter(config.name) && !(param("changed") && config.source === "DEFAULT_CONFIG"))
                 .sort((a, b) => Number(isOwn(b)) - Number(isOwn(a)) || a.name.localeCompare(b.name)),
             key: config => config.name,

@@ -22,6 +22,7 @@ import { button, empty, muted } from "./widgets.js";
  * @property {(row: T) => string | number} key
  * @property {(Column<T> | false)[]} columns
  * @property {(row: T) => View} [detail] A row below the row, if it returns one.
+ * @property {boolean} [stacked] On a phone, its cells wrap instead of forming columns.
  * @property {View} [none] Shown when there is no row.
  */
 
@@ -47,7 +48,7 @@ function heading({ title, kind, sort, oneWay }) {
  * @template T
  * @param {Table<T>} spec
  */
-export function table({ label, rows, key, columns, detail, none }) {
+export function table({ label, rows, key, columns, detail, none, stacked }) {
     if (!rows.length) {
         return none ?? empty("Nothing to show");
     }
@@ -55,12 +56,13 @@ export function table({ label, rows, key, columns, detail, none }) {
     const body = rows.flatMap(row => {
         const below = detail?.(row);
         return [
-            h("tr", { key: `row ${key(row)}`, class: below && "open" }, shown.map(column => h("td", { class: column.kind }, column.cell(row)))),
+            h("tr", { key: `row ${key(row)}`, class: below && "open" },
+                shown.map(column => h("td", { class: column.kind, "data-title": stacked && column.title }, column.cell(row)))),
             below && h("tr.detail", { key: `detail ${key(row)}` }, h("td", { colspan: shown.length }, below)),
         ];
     });
     return h("div.scroll", { role: "group", "aria-label": label, tabindex: 0 },
-        h("table", { "aria-label": label }, h("thead", null, h("tr", null, shown.map(heading))), h("tbody", null, body)));
+        h("table", { "aria-label": label, class: stacked && "stacked" }, h("thead", null, h("tr", null, shown.map(heading))), h("tbody", null, body)));
 }
 
 /** @param {string} name Of the page's number in the URL. */

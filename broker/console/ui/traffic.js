@@ -3,10 +3,13 @@ import { h } from "../lib/dom.js";
 import { byteRate, duration, rate } from "../lib/format.js";
 import { chart } from "./chart.js";
 
-/** @param {Api.Sample[]} history */
-export function recordsChart(history) {
+/**
+ * @param {Api.Sample[]} history
+ * @param {number[]} [range]
+ */
+export function recordsChart(history, range) {
     return chart({
-        title: "Messages", times: history.map(sample => sample.atMs), format: rate,
+        title: "Messages", times: history.map(sample => sample.atMs), format: rate, range,
         series: [{ label: "In", values: history.map(sample => sample.recordsInPerSec) }],
     });
 }
