@@ -50,7 +50,7 @@ function connectionNotice() {
 function readOnlyNotice() {
     return session.info?.access !== "full" && notice("info", h("strong", null, "Read-only console. "),
         "To browse messages and make changes, set ", h("code", null, "admin.access=full"),
-        " in the brokers' server.properties, restart them, and open the console of a broker.");
+        " on the brokers, restart them, and open a broker's console.");
 }
 
 /** @param {string[]} path */

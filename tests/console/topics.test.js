@@ -11,7 +11,11 @@ test("creates a topic with the keyboard alone, and shows why a second one fails"
     await show(page, "topics");
     await see(page, `cairn topic create orders --bootstrap-server ${cluster.nodes[0].host}:9092`);
     await page.getByRole("button", { name: "Create topic" }).press("Enter");
-    await page.keyboard.type("orders\t4\t2\tretention.ms=86400000\t\t\n");
+    for (const text of ["orders", "4", "2", "retention.ms=86400000", ""]) {
+        await page.keyboard.type(text);
+        await page.keyboard.press("Tab");
+    }
+    await page.keyboard.press("Enter");
     await see(page, "4 partitions · replication factor 2");
     assert.equal(new URL(page.url()).hash, "#/topics/orders");
     assert.match(await cluster.cairn(["kafka-topics", "--describe", "--topic", "orders"]), /PartitionCount: 4.*retention.ms=86400000/);
@@ -115,12 +119,12 @@ test("keeps focus, typed text, selection and scroll position while rows come and
     const link = page.getByRole("link", { name: "kept-20" });
     await link.focus();
     await link.selectText();
-    await page.evaluate(() => scrollTo(0, 100));
     await cluster.api("POST", "/v1/topics/kept-20/partitions", { count: 5 });
     await page.locator("tbody tr:first-child", { hasText: "kept-20" }).waitFor();
-    const [focused, selected, scrolled] = await page.evaluate(() => [document.activeElement.textContent, String(getSelection()), scrollY]);
-    assert.deepEqual([focused, selected], ["kept-20", "kept-20"]);
-    assert.ok(scrolled > 0);
+    await page.evaluate(() => scrollTo(0, 100));
+    await cluster.api("POST", "/v1/topics/kept-20/partitions", { count: 7 });
+    await row(page, "kept-20").getByRole("cell", { name: "7", exact: true }).waitFor();
+    assert.deepEqual(await page.evaluate(() => [document.activeElement.textContent, String(getSelection()), scrollY]), ["kept-20", "kept-20", 100]);
 
     await page.reload();
     await see(page, "31 topics");
@@ -135,7 +139,6 @@ test("shows a failover, and continues on another node when its own is killed", a
     await see(page, "Connected to node 1");
     const produce = text => cluster.cairn(["produce", "steady"], `${text}\n`);
     await waitFor(async () => await produce("before") !== null && tail.getByRole("cell", { name: "before" }).count(), "the tail");
-    await waitFor(async () => (await (await fetch(`${cluster.nodes[0].url}/v1/session`)).json()).consoles.length === 3, "the other consoles");
 
     await cluster.kill(cluster.nodes[0].process);
     await produce("after");

@@ -5,7 +5,7 @@ import { credentials, probe, session } from "./session.js";
 /**
  * @template {Route} R
  * @typedef {object} Options
- * @property {Api.Routes[R]["params"]} [params] For the path and the query. Empty ones are left out of the query.
+ * @property {Api.Routes[R]["params"]} [params] For the path and the query. A read leaves out empty ones.
  * @property {Api.Routes[R]["body"]} [body]
  * @property {AbortSignal} [signal]
  * @property {Record<string, string>} [headers]
@@ -39,7 +39,7 @@ export function pathOf(route, params = {}) {
     for (const [name, value] of Object.entries(params)) {
         if (path.includes(`{${name}}`)) {
             path = path.replace(`{${name}}`, encodeURIComponent(value));
-        } else if ((value ?? "") !== "") {
+        } else if (value !== undefined && (value !== "" || !route.startsWith("GET"))) {
             query.set(name, value);
         }
     }

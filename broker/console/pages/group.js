@@ -6,7 +6,7 @@ import { UNKNOWN, seconds, sentence, whole } from "../lib/format.js";
 import { href } from "../lib/router.js";
 import { watch } from "../lib/watch.js";
 import { configsCard } from "../ui/configs.js";
-import { eventList, groupState, topicLink } from "../ui/kafka.js";
+import { groupState, rebalanceList, topicLink } from "../ui/kafka.js";
 import { pagedTable } from "../ui/table.js";
 import { button, card, empty, loaded, meter, muted, pageHead, stats, tabs } from "../ui/widgets.js";
 
@@ -65,7 +65,7 @@ function tabContent(group, tab) {
     switch (tab) {
     case "members": return h("section.card", { key: tab }, memberTable(group));
     case "rebalances": return card({ title: "Rebalance reasons", note: "As far as the current coordinator has seen them" },
-        eventList(group.rebalances.map(({ atMs, reason }) => ({ atMs, message: reason })), "No rebalances"));
+        rebalanceList(group.rebalances));
     case "configs": return configsCard({
         name: `group ${group.id}`,
         source: "DYNAMIC_GROUP_CONFIG",

@@ -4,6 +4,7 @@ import { h } from "../lib/dom.js";
 import { redraw } from "../lib/redraw.js";
 import { logIn, session } from "../lib/session.js";
 import { viewState } from "../lib/watch.js";
+import { closeDialog } from "../ui/dialog.js";
 import { field, input, readForm } from "../ui/form.js";
 import { logo } from "../ui/icons.js";
 import { button, errorNotice, notice } from "../ui/widgets.js";
@@ -26,7 +27,10 @@ function fields(withToken) {
 export function loginPage() {
     const methods = session.info?.methods ?? [];
     const hasPasswords = methods.includes("password");
-    const state = viewState("login", () => ({ withToken: !hasPasswords, error: /** @type {import("../lib/api.js").ApiError | null} */ (null) }));
+    const state = viewState("login", () => {
+        closeDialog(); // What it showed belongs to the session that has ended.
+        return { withToken: !hasPasswords, error: /** @type {import("../lib/api.js").ApiError | null} */ (null) };
+    });
     const onsubmit = async (/** @type {SubmitEvent} */ event) => {
         event.preventDefault();
         try {

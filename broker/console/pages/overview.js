@@ -1,6 +1,6 @@
 // The first page: health, counts, traffic, the groups with the most lag, and recent events.
 import { h } from "../lib/dom.js";
-import { whole } from "../lib/format.js";
+import { plural, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
 import { cairnCommand, eventList, groupLink, groupState, healthNotice, unreachableNotice } from "../ui/kafka.js";
 import { table } from "../ui/table.js";
@@ -17,7 +17,7 @@ function counts(cluster) {
         cluster.controller === null
             ? { label: "Active controller", value: "None", tone: "bad" }
             : { label: "Active controller", value: `Node ${cluster.controller}`, note: `epoch ${cluster.controllerEpoch}` },
-        { label: "Topics", value: whole(cluster.topics), note: `${whole(cluster.partitions)} partitions` },
+        { label: "Topics", value: whole(cluster.topics), note: plural(cluster.partitions, "partition") },
         { label: "Under-replicated", value: whole(cluster.underReplicated), tone: cluster.underReplicated > 0 && "warn" },
         { label: "Under min ISR", value: whole(cluster.underMinIsr), tone: cluster.underMinIsr > 0 && "bad" },
         { label: "Offline partitions", value: whole(cluster.offline), tone: cluster.offline > 0 && "bad" });

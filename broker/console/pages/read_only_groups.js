@@ -2,7 +2,7 @@
 import { h } from "../lib/dom.js";
 import { plural, sentence, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
-import { eventList, groupLink, groupState, topicLink } from "../ui/kafka.js";
+import { groupLink, groupState, rebalanceList, topicLink } from "../ui/kafka.js";
 import { filterBox, matchesFilter, noMatch, pagedTable, toolbar } from "../ui/table.js";
 import { card, empty, loaded, muted, pageHead, stats } from "../ui/widgets.js";
 
@@ -55,7 +55,7 @@ function groupDetail(group) {
                 { title: "Lag", kind: "number", cell: row => known(row.lag) },
             ],
         })),
-        card({ title: "Rebalance reasons" }, eventList(group.rebalances.map(({ at, reason }) => ({ atMs: at, message: reason })), "No rebalances")),
+        card({ title: "Rebalance reasons" }, rebalanceList(group.rebalances.map(({ at, reason }) => ({ atMs: at, reason })))),
     ];
 }
 

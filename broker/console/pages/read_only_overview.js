@@ -49,7 +49,7 @@ function nodeCharts({ self, nowMs }) {
         values: later.map((sample, index) => Math.max(0, 1000 * (total(sample.self) - total(samples[index].self)) / (sample.nowMs - samples[index].nowMs))),
     });
     return h("div.charts", null,
-        chart({ title: "Messages and requests", times, format: rate, series: [perSecond("Messages", node => node.recordsIn), perSecond("Requests", node => node.requests)] }),
+        chart({ title: "Messages and requests", times, format: rate, series: [perSecond("In", node => node.recordsIn), perSecond("Requests", node => node.requests)] }),
         chart({
             title: "Throughput", times, format: byteRate, base: 1024,
             series: [perSecond("In", node => node.bytesIn + node.replicaBytesIn), perSecond("Out", node => node.bytesOut + node.replicaBytesOut)],
@@ -88,7 +88,7 @@ function overview(cluster) {
         stats(
             { label: "Brokers up", value: brokersUp, note: `of ${brokers.length}`, tone: brokersUp < brokers.length && "bad" },
             { label: "Active controller", value: controller === null ? "None" : `Node ${controller}`, note: `epoch ${cluster.epoch}`, tone: controller === null && "bad" },
-            { label: "Topics", value: whole(cluster.topicCount), note: `${whole(cluster.partitions)} partitions` },
+            { label: "Topics", value: whole(cluster.topicCount), note: plural(cluster.partitions, "partition") },
             { label: "Under-replicated", value: whole(underReplicated), tone: underReplicated > 0 && "warn" },
             { label: "Offline partitions", value: whole(offline), tone: offline > 0 && "bad" },
             { label: "Consumer lag", value: compact(groups && sum(groups, group => group.lag)), note: "records" }),

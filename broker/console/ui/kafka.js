@@ -74,14 +74,20 @@ export function unreachableNotice(brokers) {
     return brokers && brokers.length > 0 && notice("warn", `No response from broker ${brokers.join(", ")}. The figures may be incomplete.`);
 }
 
-/**
- * @param {{atMs: number, message: string, type?: string}[]} events
- * @param {string} none
- */
-export function eventList(events, none = "No events yet") {
+/** @param {{atMs: number, message: string, type: string}[]} events */
+export function eventList(events) {
     return events.length ? h("ol.events", null, events.map(({ atMs, message, type }) =>
         h("li", { key: `${atMs} ${message}` },
-            h("time", { title: dateTime(atMs) }, recentTime(atMs)), status(message, EVENT_TONES[type ?? ""] ?? "")))) : empty(none);
+            h("time", { title: dateTime(atMs) }, recentTime(atMs)), status(message, EVENT_TONES[type] ?? "")))) : empty("No events yet");
+}
+
+/** @param {{atMs: number, reason: string}[]} rebalances A reason is a sentence, followed by name=value fields. */
+export function rebalanceList(rebalances) {
+    return rebalances.length ? h("ol.events", null, rebalances.map(({ atMs, reason }) => {
+        const [words, ...fields] = reason.split(/ (?=\w+=)/);
+        return h("li", { key: `${atMs} ${reason}` }, h("time", { title: dateTime(atMs) }, recentTime(atMs)),
+            h("p", null, words.charAt(0).toUpperCase() + words.slice(1), " ", h("span.mono.muted", null, fields.join(" "))));
+    })) : empty("No rebalances");
 }
 
 /**
