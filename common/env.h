@@ -51,6 +51,7 @@ enum {
     FILE_READ_ONLY = 2,
     FILE_FRESH = 4, /* What others have read of it is forgotten, so that reading shows what is on the disk. */
     FILE_PASSING = 8, /* Nobody will want it soon: reading leaves in memory only what was there before. */
+    FILE_DIRECT = 16, /* The same for large reads by one thread: they bypass the page cache where they can. */
 };
 
 struct disk;

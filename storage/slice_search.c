@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 enum { HEADER_BYTES_MIN = 64 * 1024, UNCACHED_BYTES = 1024 * 1024 };
+enum { PEEK_BYTES = 128 * 1024 }; /* A kernel may not preempt a thread while it copies. */
 
 /* ---- matches ---- */
 
@@ -188,12 +189,15 @@ static enum err read_cached(struct file *file, int64_t pos, void *data, size_t s
 {
     struct slice_search *search = container_of(file, struct reader, file)->search;
     struct file *segment = search->slice.file;
-    search->missed = search->missed || !segment->ops->peek || !segment->ops->peek(segment, pos, data, size);
+    for (size_t at = 0; at < size && !search->missed; at += PEEK_BYTES)
+        search->missed =
+            !segment->ops->peek || !segment->ops->peek(segment, pos + (int64_t)at, (char *)data + at,
+                                                       size - at < PEEK_BYTES ? size - at : PEEK_BYTES);
     *got = search->missed ? 0 : size;
     return search->missed ? ERR_IO : OK;
 }
 
-/* The kernel does not read ahead in a passing file. */
+/* The kernel does not read ahead in such a file. */
 static enum err read_uncached(struct file *file, int64_t pos, void *data, size_t size, size_t *got)
 {
     struct reader *reader = container_of(file, struct reader, file);

@@ -64,7 +64,7 @@ struct slice_search {
     struct proof proof; /* Begun, unless the slice is in memory (file_ops.bytes). */
     aborted_list aborted;
     enum slice_reading reading;
-    struct file *passing; /* The slice's file, opened with FILE_PASSING. */
+    struct file *passing; /* The slice's file, opened with FILE_DIRECT. */
     int64_t from, end;    /* Offsets. `from` moves to the start of the first batch, but not below... */
     int64_t floor;        /* ...this one. */
     int64_t max_work;     /* It stops after the batch with which `work` reaches this. */

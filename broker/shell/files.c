@@ -243,12 +243,56 @@ static enum err passing_read(struct file *file, int64_t pos, void *data, size_t 
     return err;
 }
 
+static bool is_all_resident(int fd, int64_t pos, int64_t end, int64_t page)
+{
+    unsigned char resident[PASSING_PAGES];
+    for (int64_t size; pos < end; pos += size) {
+        size = end - pos < PASSING_PAGES * page ? end - pos : PASSING_PAGES * page;
+        if (!find_resident(fd, pos, (size_t)size, resident))
+            return false;
+        for (int64_t i = 0; i * page < size; i++)
+            if (!(resident[i] & 1))
+                return false;
+    }
+    return true;
+}
+
+/*
+ * A page that somebody has read ahead makes the kernel read the next ones, even in a passing file. They count
+ * as having been there, and a long read would cache the whole file that way. O_DIRECT ends that chain.
+ */
+static enum err direct_read(struct file *file, int64_t pos, void *data, size_t size, size_t *got)
+{
+    const int64_t page = sysconf(_SC_PAGESIZE), before = pos % page;
+    int64_t end = pos + (int64_t)size, file_end = file_size(file);
+    end = end < file_end ? end : file_end;
+    int fd = end > pos ? acquire(file) : -1;
+    if (fd < 0)
+        return passing_read(file, pos, data, size, got);
+    bool is_read = false;
+    if (!is_all_resident(fd, pos - before, end, page) && fcntl(fd, F_SETFL, O_DIRECT) == 0) {
+        size_t whole = (size_t)((end - pos + before + page - 1) / page * page);
+        char *memory = mem_alloc(whole + (size_t)page),
+             *aligned = memory + (-(uintptr_t)memory % (size_t)page);
+        is_read = pread(fd, aligned, whole, pos - before) >= before + end - pos;
+        *got = is_read ? (size_t)(end - pos) : 0;
+        memcpy(data, aligned + before, *got);
+        mem_free(memory);
+        fcntl(fd, F_SETFL, 0);
+    }
+    release(file);
+    return is_read ? OK : passing_read(file, pos, data, size, got);
+}
+
 static const struct file_ops file_ops = {file_read,    file_write,      file_truncate, file_sync,
                                          file_size,    file_changed_ms, file_close,    file_peek,
                                          file_reserve, file_is_cold,    NULL};
 static const struct file_ops passing_ops = {passing_read, file_write,      file_truncate, file_sync,
                                             file_size,    file_changed_ms, file_close,    file_peek,
                                             file_reserve, file_is_cold,    NULL};
+static const struct file_ops direct_ops = {direct_read,  file_write,      file_truncate, file_sync,
+                                           file_size,    file_changed_ms, file_close,    file_peek,
+                                           file_reserve, file_is_cold,    NULL};
 
 static enum err disk_open(struct disk *disk, const char *path, int flags, struct file **file)
 {
@@ -263,7 +307,10 @@ static enum err disk_open(struct disk *disk, const char *path, int flags, struct
         file_cache_release(cached);
     }
     struct shell_file *opened = mem_zalloc(sizeof *opened);
-    opened->file = (struct file){.ops = flags & FILE_PASSING ? &passing_ops : &file_ops, .refs = 1};
+    const struct file_ops *ops = flags & FILE_DIRECT    ? &direct_ops
+                                 : flags & FILE_PASSING ? &passing_ops
+                                                        : &file_ops;
+    opened->file = (struct file){.ops = ops, .refs = 1};
     opened->cached = cached;
     *file = &opened->file;
     return OK;

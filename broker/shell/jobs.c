@@ -50,6 +50,19 @@ static void lower_priority(const struct lane *lane)
         pthread_setschedparam(pthread_self(), SCHED_IDLE, &(struct sched_param){0});
 }
 
+/*
+ * A thread of idle priority does not wait for more work. On a busy machine it would wake late, and delay
+ * whoever signals it, and the exit of a killed process, by which other nodes detect the failure.
+ */
+static void leave_lane(struct lane *lane)
+{
+    int at = 0;
+    while (!pthread_equal(lane->threads[at], pthread_self()))
+        at++;
+    lane->threads[at] = lane->threads[--lane->thread_count];
+    pthread_detach(pthread_self());
+}
+
 static void *run(void *context)
 {
     struct lane *lane = context;
@@ -61,6 +74,10 @@ static void *run(void *context)
         if (!job) {
             if (lane->ending)
                 break;
+            if (lane->key == &job_lane_idle) {
+                leave_lane(lane);
+                break;
+            }
             lane->idle++;
             pthread_cond_wait(&lane->more, &lane->lock);
             lane->idle--;

@@ -53,15 +53,6 @@ def test_a_search_of_evicted_segments_finds_the_same(shared, million):
         f"record {n}." for n in range(99999, 1000000, 100000))
 
 
-def test_search_threads_have_a_low_priority(shared, million):
-    million.get(path("million", contains="nothing", timeoutMs=60000))
-    threads = [int(task.name) for task in pathlib.Path(f"/proc/{shared.nodes[1].process.pid}/task").iterdir()]
-    own = os.getpriority(os.PRIO_PROCESS, threads[0])
-    assert os.sched_getscheduler(threads[0]) == os.SCHED_OTHER
-    assert os.SCHED_IDLE in map(os.sched_getscheduler, threads)
-    assert min(own + 10, 19) in (os.getpriority(os.PRIO_PROCESS, thread) for thread in threads)
-
-
 def test_remote_segments_are_searched_without_aborted_transactions(shared):
     shared.tiered("tiered")
     writer, kept = Writer(shared, "tiered", transactional_id="searched", batch_num_messages=10), []

@@ -34,7 +34,7 @@ static void stay_on_this_processor(void)
     cr_assert_eq(sched_setaffinity(0, sizeof here, &here), 0);
 }
 
-Test(files, who_only_passes_leaves_in_memory_what_was_there)
+static void check_passing_reads(int flags)
 {
     char path[] = "/var/tmp/cairn-XXXXXX";
     static char data[PAGES * PAGE], back[WINDOW];
@@ -51,7 +51,7 @@ Test(files, who_only_passes_leaves_in_memory_what_was_there)
     bool forgets = count_resident(fd, 0, PAGES) == 0; /* Some file systems are nothing but memory. */
     for (int page = HOT; page < HOT_END; page++)
         cr_assert_eq(pread(fd, back, PAGE, page * PAGE), PAGE);
-    cr_assert_eq(shell_disk.ops->open(&shell_disk, path, FILE_READ_ONLY | FILE_PASSING, &file), OK);
+    cr_assert_eq(shell_disk.ops->open(&shell_disk, path, FILE_READ_ONLY | flags, &file), OK);
     unlink(path);
     for (size_t at = 0, got; at < sizeof data; at += got) {
         cr_assert_eq(file->ops->read(file, (int64_t)at, back, WINDOW, &got), OK);
@@ -65,6 +65,19 @@ Test(files, who_only_passes_leaves_in_memory_what_was_there)
     size_t got;
     cr_expect_eq(file->ops->read(file, PAGES * PAGE - 5, back, WINDOW, &got), OK);
     cr_expect_eq(got, 5);
+    cr_expect_eq(file->ops->read(file, 7, back, WINDOW - 10, &got), OK);
+    cr_expect(got == WINDOW - 10 && memcmp(back, data + 7, got) == 0);
+    cr_expect(file->ops->read(file, PAGES * PAGE + 1, back, WINDOW, &got) == OK && got == 0);
     file_unref(file);
     close(fd);
+}
+
+Test(files, who_only_passes_leaves_in_memory_what_was_there)
+{
+    check_passing_reads(FILE_PASSING);
+}
+
+Test(files, direct_reads_leave_in_memory_what_was_there)
+{
+    check_passing_reads(FILE_DIRECT);
 }

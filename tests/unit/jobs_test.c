@@ -1,8 +1,11 @@
 /* jobs_test.c - helper threads: who may have to wait for whom. */
+#define _GNU_SOURCE
 #include "broker/shell/resolver.h"
 #include "broker/shell/shell.h"
+#include "common/job_lanes.h"
 
 #include <criterion/criterion.h>
+#include <sched.h>
 #include <semaphore.h>
 #include <sys/resource.h>
 #include <time.h>
@@ -136,5 +139,35 @@ Test(jobs, a_name_can_be_asked_for_without_descriptors)
     cr_assert(!resolver_ask(shell.resolver, "a.name.invalid", &asker));
     wait_for(&shell, 1);
     close(last);
+    shell_free(&shell);
+}
+
+static int job_policy, job_nice, job_thread;
+
+static void note_priority(struct job *job)
+{
+    (void)job;
+    job_policy = sched_getscheduler(0);
+    job_nice = getpriority(PRIO_PROCESS, 0);
+    job_thread = gettid();
+}
+
+Test(jobs, two_lanes_have_a_lower_priority_than_the_loop)
+{
+    struct shell shell;
+    struct job job;
+    int policy = sched_getscheduler(0), own = getpriority(PRIO_PROCESS, 0);
+    shell_init(&shell);
+    submit(&shell, &job, note_priority, &job_lane_low);
+    wait_for(&shell, 1);
+    cr_expect_eq(job_nice, own + 10 < 19 ? own + 10 : 19);
+    for (int i = 0; i < 2; i++) {
+        submit(&shell, &job, note_priority, &job_lane_idle);
+        wait_for(&shell, 1);
+        cr_expect_eq(job_policy, SCHED_IDLE);
+        for (time_t end = time(NULL) + GUARD_S; sched_getscheduler(job_thread) >= 0; usleep(1000))
+            cr_assert_lt(time(NULL), end, "a thread of idle priority has not exited without work");
+    }
+    cr_expect(sched_getscheduler(0) == policy && getpriority(PRIO_PROCESS, 0) == own);
     shell_free(&shell);
 }

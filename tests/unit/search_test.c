@@ -5,7 +5,7 @@
 #include "broker/node/node.h"
 #include "common/job_lanes.h"
 #include "common/prng.h"
-#include "protocol/record_batch.h"
+#include "protocol/record_filter.h"
 #include "tests/bench/lab.h"
 
 #include <criterion/criterion.h>
@@ -72,20 +72,23 @@ static void produce(int producer, int32_t count)
         record->value = draw_field(TEXT_MAX, 8);
         record->name = draw_field(2, 2);
         record->header = draw_field(3, 4);
-        const struct record_header header = {{record->name.text, record->name.size}, bytes_of(&record->header)};
-        batch_add(&writer, &(struct record_data){model.end + i, bytes_of(&record->key), bytes_of(&record->value),
-                                                 &header, record->name.size >= 0});
+        const struct record_header header = {{record->name.text, record->name.size},
+                                             bytes_of(&record->header)};
+        batch_add(&writer, &(struct record_data){model.end + i, bytes_of(&record->key),
+                                                 bytes_of(&record->value), &header, record->name.size >= 0});
     }
     if (producer >= 0) {
-        meta = (struct batch_meta){
-            .attributes = BATCH_TRANSACTIONAL, .producer_id = producer, .base_sequence = model.sequences[producer]};
+        meta = (struct batch_meta){.attributes = BATCH_TRANSACTIONAL,
+                                   .producer_id = producer,
+                                   .base_sequence = model.sequences[producer]};
         model.sequences[producer] += count;
     }
     meta.attributes |= (int16_t)(draw(3) ? CODEC_NONE : draw(CODEC_COUNT));
     batch_finish(&writer, &meta, &batch);
     struct produce_request_partition partition = {0, {.data = batch.data, .size = (int32_t)batch.size}};
     struct produce_request_topic topic = {.name = str_of(model.topic), .partitions = {&partition, 1}};
-    lab_ask(1, API_PRODUCE, 9, &(struct produce_request){producer < 0 ? STR_NULL : STR("x"), -1, 1000, {&topic, 1}},
+    lab_ask(1, API_PRODUCE, 9,
+            &(struct produce_request){producer < 0 ? STR_NULL : STR("x"), -1, 1000, {&topic, 1}},
             take_produced);
     model.end += count;
     buf_free(&writer.records);
@@ -118,10 +121,12 @@ static void make_log(uint64_t seed)
     memset(&model, 0, sizeof model);
     model.prng.state = seed;
     snprintf(model.topic, sizeof model.topic, "t%d", (int)seed);
-    struct create_topics_request_config config = {STR("segment.bytes"), seed % 2 ? STR("2000") : STR("1000000")};
+    struct create_topics_request_config config = {STR("segment.bytes"),
+                                                  seed % 2 ? STR("2000") : STR("1000000")};
     struct create_topics_request_topic topic = {
         .name = str_of(model.topic), .num_partitions = 1, .replication_factor = 1, .configs = {&config, 1}};
-    lab_ask(1, API_CREATE_TOPICS, 7, &(struct create_topics_request){.timeout_ms = 1000, .topics = {&topic, 1}}, NULL);
+    lab_ask(1, API_CREATE_TOPICS, 7,
+            &(struct create_topics_request){.timeout_ms = 1000, .topics = {&topic, 1}}, NULL);
     lab_wait_ms(100);
     for (int64_t end = 100 + draw(700); model.end < end;) {
         int producer = draw(2 * PRODUCERS) - PRODUCERS;
@@ -162,7 +167,8 @@ static bool is_wanted(int64_t offset)
     return equals(&record->key, asked.key) &&
            (asked.header_name.size < 0 ||
             (equals(&record->name, asked.header_name) && equals(&record->header, asked.header_value))) &&
-           (asked.contains.size <= 0 || holds(&record->key, asked.contains) || holds(&record->value, asked.contains) ||
+           (asked.contains.size <= 0 || holds(&record->key, asked.contains) ||
+            holds(&record->value, asked.contains) ||
             (has_header && (holds(&record->name, asked.contains) || holds(&record->header, asked.contains))));
 }
 
@@ -189,12 +195,14 @@ static void check_response(const void *body)
     cr_assert_eq(response->end_offset, asked.isolation_level ? stable_offset() : model.end);
     cr_assert_leq(response->records.count, asked.max_records);
     cr_assert(begin >= end || (asked.backwards ? next >= begin && next < end : next > begin && next <= end));
-    for (int64_t at = asked.backwards ? end - 1 : begin; asked.backwards ? at >= next : at < next; at += step) {
+    for (int64_t at = asked.backwards ? end - 1 : begin; asked.backwards ? at >= next : at < next;
+         at += step) {
         if (!is_wanted(at))
             continue;
         cr_assert_lt(count, response->records.count, "offset %lld is missing", (long long)at);
         const struct search_records_response_record *got = &response->records.items[count++];
-        cr_assert(got->offset == at && got->timestamp == at && got->headers.count == (records[at].name.size >= 0));
+        cr_assert(got->offset == at && got->timestamp == at &&
+                  got->headers.count == (records[at].name.size >= 0));
         check_field(&records[at].key, got->key, got->key_size);
         check_field(&records[at].value, got->value, got->value_size);
         if (got->headers.count)
@@ -245,6 +253,28 @@ Test(search, finds_what_a_plain_scan_finds)
     lab_end();
 }
 
+Test(search, the_check_of_a_whole_batch_agrees_with_memmem)
+{
+    struct record_filter filter = RECORD_FILTER_ALL;
+    int found = 0;
+    for (int i = 0; i < 5000; i++) {
+        size_t size = (size_t)draw(1500), part_size = (size_t)(1 + draw(draw(2) ? 8 : 80));
+        uint8_t *data = mem_alloc(size + 1), part[80];
+        int letters = 2 + draw(20);
+        for (size_t at = 0; at < size + part_size; at++)
+            *(at < size ? &data[at + 1] : &part[at - size]) = (uint8_t)(120 + draw(letters));
+        if (part_size <= size && draw(2))
+            memcpy(data + 1 + (draw(4) ? (size_t)draw((int64_t)(size - part_size) + 1) : size - part_size),
+                   part, part_size);
+        filter.contains = (struct bytes){part, (int32_t)part_size};
+        bool is_there = memmem(data + 1, size, part, part_size) != NULL;
+        cr_assert_eq(record_filter_may_pass(&filter, data + 1, size), is_there, "case %d", i);
+        found += is_there;
+        mem_free(data);
+    }
+    cr_expect(found > 1000 && found < 4000);
+}
+
 static struct search_records_response last;
 
 static void keep_response(const void *body)
@@ -277,7 +307,8 @@ Test(search, shows_nothing_above_the_high_watermark)
     struct batch_writer writer = {0};
     struct buf batch = {0};
     lab_begin(3);
-    lab_ask(1, API_CREATE_TOPICS, 7, &(struct create_topics_request){.timeout_ms = 1000, .topics = {&topic, 1}}, NULL);
+    lab_ask(1, API_CREATE_TOPICS, 7,
+            &(struct create_topics_request){.timeout_ms = 1000, .topics = {&topic, 1}}, NULL);
     lab_wait_ms(100);
     model.topic[0] = 't';
     produce(-1, 3);
@@ -363,7 +394,9 @@ Test(search, stops_when_its_connection_closes)
     put_be32(frame.data, (uint32_t)frame.size - 4);
     struct tube *tube = lab_dial(LAB_CLIENTS);
     cr_assert(lab_say(tube, frame.data, frame.size, 10, &response));
+    cr_expect_eq(held->lane, &job_lane_low);
     cr_assert(release_job());
+    cr_expect_eq(held->lane, &job_lane_idle);
     lab_hang_up(tube);
     lab_wait_ms(10);
     cr_expect(!release_job());
@@ -389,8 +422,8 @@ Test(search, from_reads_the_times_that_libc_writes)
     }
     cr_expect(records_from_parse(STR("-15m"), 1000000, &from) && from.value == 100000);
     cr_expect(records_from_parse(STR("2026"), 0, &from) && from.kind == FROM_OFFSET && from.value == 2026);
-    static const char *const wrong[] = {"",           "-5",         "@",  "1x", "2026-02-29", "2026-00-01",
-                                        "2026-01-31T24:00", "9223372036854775808", "Latest"};
+    static const char *const wrong[] = {
+        "", "-5", "@", "1x", "2026-02-29", "2026-00-01", "2026-01-31T24:00", "9223372036854775808", "Latest"};
     for (size_t i = 0; i < countof(wrong); i++)
         cr_expect(!records_from_parse(str_of(wrong[i]), 0, &from), "%s", wrong[i]);
 }

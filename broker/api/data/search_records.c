@@ -337,7 +337,7 @@ static void submit_step(struct search *search, const struct partition *partition
         proof_begin(&step->proof, log, step->from, &step->slice);
     if (step->reading == SLICE_UNCACHED &&
         log->disk->ops->open(log->disk, log->segments.items[plog_segment_at(log, step->slice.base)]->path,
-                             FILE_READ_ONLY | FILE_PASSING, &step->passing)) {
+                             FILE_READ_ONLY | FILE_DIRECT, &step->passing)) {
         step->passing = NULL; /* No descriptor is left, and the slice has one. */
         step->reading = SLICE_READ;
     }
