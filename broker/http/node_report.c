@@ -10,6 +10,8 @@
 #include "broker/replication/fetcher.h"
 #include "common/version.h"
 
+enum { ROUNDING_MS = 2 }; /* Between the wall clock and the monotonic one. */
+
 struct node_report {
     struct samples *samples; /* NULL without admin.access=full. */
     struct failovers failovers;
@@ -94,7 +96,7 @@ void node_report_on_record(struct admin *admin, const struct meta_record *record
         return;
     /* A node that applies the record late may have heard from the broker after its return. */
     int64_t silent_ms = silence_of_broker(admin, failed->broker);
-    if (silent_ms >= 0 && env_wall(admin->runtime->env) - silent_ms <= failed->fenced_ms)
+    if (silent_ms >= 0 && env_wall(admin->runtime->env) - silent_ms <= failed->fenced_ms + ROUNDING_MS)
         failed->silent_ms = silent_ms;
 }
 

@@ -74,7 +74,17 @@ static void find_ages(struct rest_call *call)
 
 static void find_lags(struct rest_call *call)
 {
-    group_query_find_lags(call, find_ages);
+    struct examination *examination = call->state;
+    if (group_query_count_offsets(&examination->groups) <= GROUP_OFFSETS_MAX) {
+        group_query_find_lags(call, find_ages);
+        return;
+    }
+    vec_push(
+        &examination->diagnosis.notes,
+        arena_printf(&call->arena,
+                     "the lag of groups was not checked: they have more than %d offsets. Run cairn doctor",
+                     GROUP_OFFSETS_MAX));
+    reply_findings(call);
 }
 
 static void describe_active_groups(struct rest_call *call)

@@ -4,7 +4,7 @@
  * The result depends only on which brokers respond, not on the node that merges.
  *
  * THE BOUND. A broker measures a silence from the last sign of life until it applies the fencing, which is
- * after the record's timestamp. So the timestamp minus any such silence is not later than the failure, and
+ * after the record's timestamp. So the timestamp minus any such silence is not later than that sign, and
  * the shortest silence gives the closest bound. No two machines' clocks are compared for it.
  */
 #include "broker/http/failovers.h"

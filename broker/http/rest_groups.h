@@ -14,7 +14,11 @@
 
 #include "broker/http/rest_cluster.h"
 
-enum { GROUP_AGES_MAX = 256 }; /* Partitions in which one call reads a record. */
+enum {
+    GROUP_AGES_MAX = 256, /* Partitions in which one call reads a record. */
+    GROUP_OFFSETS_MAX =
+        200000, /* Of several groups whose lag one call finds: it sorts them on the control loop. */
+};
 
 enum group_type {
     GROUP_TYPE_CLASSIC,
@@ -123,6 +127,7 @@ int16_t group_query_take_response(struct rest_call *call, int16_t key, const voi
 void group_sort_partitions(struct described_group *group); /* After all responses. */
 
 /* ---- rest_groups_lag.c ---- */
+size_t group_query_count_offsets(const struct group_query *query); /* Assigned or committed, of all groups. */
 void group_query_find_lags(struct rest_call *call, rest_step *next);
 void group_query_find_ages(struct rest_call *call, rest_step *next);
 /* ListOffsets at the leaders. The caller has set `items` and `count`. */

@@ -118,12 +118,18 @@ static void on_ends(struct rest_call *call)
     rest_then(call, query->next);
 }
 
+size_t group_query_count_offsets(const struct group_query *query)
+{
+    size_t count = 0;
+    for (size_t g = 0; g < query->list.count; g++)
+        count += query->list.items[g].partitions.count;
+    return count;
+}
+
 void group_query_find_lags(struct rest_call *call, rest_step *next)
 {
     struct group_query *query = call->state;
-    size_t count = 0, kept = 0;
-    for (size_t g = 0; g < query->list.count; g++)
-        count += query->list.items[g].partitions.count;
+    size_t count = group_query_count_offsets(query), kept = 0;
     struct offset_lookup *ends = arena_alloc(&call->arena, (count + 1) * sizeof *ends);
     for (size_t g = 0, i = 0; g < query->list.count; g++)
         for (size_t p = 0; p < query->list.items[g].partitions.count; p++)

@@ -105,7 +105,13 @@ static void filter_by_topic(struct rest_call *call)
             described_group_free(&query->list.items[i]);
     listing->total -= query->list.count - kept;
     query->list.count = kept;
-    group_query_find_lags(call, reply_list);
+    if (kept > 1 && group_query_count_offsets(query) > GROUP_OFFSETS_MAX)
+        rest_fail(call, 413, "MESSAGE_TOO_LARGE",
+                  "these groups have more than %d offsets; narrow the list by contains, or ask for a smaller "
+                  "limit without topic and sort",
+                  GROUP_OFFSETS_MAX);
+    else
+        group_query_find_lags(call, reply_list);
 }
 
 static void filter_by_id(struct rest_call *call)

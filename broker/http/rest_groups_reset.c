@@ -242,6 +242,12 @@ static void look_up_offsets(struct rest_call *call)
 
 /* ---- the partitions ---- */
 
+static int32_t index_at(struct rest_call *call, const struct reset *reset, size_t i)
+{
+    return (int32_t)rest_value_int(call, json_array_get(reset->indexes, i), "a partition",
+                                   (struct rest_range){0, INT32_MAX, 0});
+}
+
 static void choose_of_topic(struct rest_call *call, struct reset *reset)
 {
     const struct topic *topic = image_topic(call->admin->view->image, reset->topic);
@@ -251,7 +257,7 @@ static void choose_of_topic(struct rest_call *call, struct reset *reset)
     }
     bool *chosen = arena_zalloc(&call->arena, (size_t)topic->partition_count * sizeof *chosen);
     for (size_t i = 0; i < json_array_size(reset->indexes); i++) {
-        int32_t index = (int32_t)json_integer_value(json_array_get(reset->indexes, i));
+        int32_t index = index_at(call, reset, i);
         if (topic_partition(topic, index))
             chosen[index] = true;
         else
@@ -339,8 +345,7 @@ void rest_reset_offsets(struct rest_call *call)
     if (reset->indexes && json_array_size(reset->indexes) == 0)
         rest_fail(call, 400, "INVALID_REQUEST", "partitions must be an array of at least one number");
     for (size_t i = 0; i < json_array_size(reset->indexes); i++)
-        rest_value_int(call, json_array_get(reset->indexes, i), "a partition",
-                       (struct rest_range){0, INT32_MAX, 0});
+        index_at(call, reset, i);
     if (!call->ended &&
         rest_authorize(call, reset->dry_run ? ACL_DESCRIBE : ACL_READ, ACL_GROUP, call->params[0]) &&
         (reset->topic.size < 0 || rest_authorize(call, ACL_DESCRIBE, ACL_TOPIC, reset->topic)))

@@ -23,6 +23,7 @@ from tiered_tools import TieredCluster
 
 FULL = {"admin.access": "full", "offsets.topic.num.partitions": 3}
 HOUR_MS = 3600000
+TRANSIT_MS = 250  # A busy node may read the last message of another after its death.
 TYPES = {"object": dict, "array": list, "string": str, "integer": int, "number": (int, float), "boolean": bool}
 
 
@@ -327,7 +328,7 @@ def latest_failover(nodes: list[Node], condition: Callable[[dict[str, Any]], Any
     return failover
 
 
-def test_a_killed_controller_and_a_controlled_shutdown(clusters: Callable[..., Cluster]) -> None:
+def test_killed_nodes_and_a_controlled_shutdown(clusters: Callable[..., Cluster]) -> None:
     cluster = clusters(**FULL, **PATIENT)
     victim = cluster.controller()
     one, other = survivors = [node for node in cluster.nodes.values() if node is not victim]
@@ -344,7 +345,7 @@ def test_a_killed_controller_and_a_controlled_shutdown(clusters: Callable[..., C
     assert (failure["node"], failure["kind"], failure["partitions"], failure["followed"], failure["offline"]) == (v, "failure", 3, 1, 0)
     assert {row["broker"]: row["partitions"] for row in failure["takeovers"]} == {a: 2, b: 1}
     assert failure["election"]["leader"] == cluster.controller().id
-    assert failure["lastAliveMs"] <= min(dead_ms, failure["election"]["atMs"]) and failure["fencedMs"] <= failure["recoveredMs"] <= now_ms()
+    assert failure["lastAliveMs"] <= dead_ms + TRANSIT_MS and failure["fencedMs"] <= failure["recoveredMs"] <= now_ms()
     assert failure["waitedAtMostMs"] == failure["recoveredMs"] - failure["lastAliveMs"]
     assert (api.get("/v1/overview")["health"], api.get(f"/v1/brokers/{v}")["state"]) == ("degraded", "fenced")
     assert f"Broker {a} took over 2 partitions (first: t-0) from broker {v}" in [row["message"] for row in api.get("/v1/events")["events"]]
@@ -365,6 +366,14 @@ def test_a_killed_controller_and_a_controlled_shutdown(clusters: Callable[..., C
     leaving.start()
     returned = latest_failover(staying, lambda row: row["recoveredMs"])
     assert returned["offline"] == 0 and {"broker": leaving.id, "partitions": 1, "atMs": returned["recoveredMs"]} in returned["takeovers"]
+
+    cluster.wait_in_sync("t")
+    follower = next(node for node in cluster.nodes.values() if node is not cluster.controller() and node is not leaving)
+    alive_ms = now_ms()
+    follower.kill()
+    dead_ms = now_ms()
+    failure = latest_failover([node for node in cluster.nodes.values() if node is not follower], lambda row: row["node"] == follower.id and not row["returnedMs"])
+    assert failure["election"] is None and failure["lastAliveMs"] <= dead_ms + TRANSIT_MS and alive_ms <= failure["fencedMs"]
 
 
 def test_mirrors_and_tiered_storage(shared: Cluster) -> None:
