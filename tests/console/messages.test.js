@@ -112,11 +112,10 @@ test("tails a topic, and misses nothing while it is paused", async (page, cluste
 
 test("draws and fetches one page of 10,000 topics", async (page, cluster) => {
     const names = Array.from({ length: 10000 }, (_, index) => `many-${String(index).padStart(4, "0")}`);
-    await Promise.all(Array.from({ length: 16 }, async () => {
-        while (names.length) {
-            await cluster.api("POST", "/v1/topics", { name: names.pop() });
-        }
-    }));
+    while (names.length) {
+        await cluster.cairn(["topic", "create", ...names.splice(0, 2000)]);
+    }
+    await waitFor(async () => (await cluster.api("GET", "/v1/topics?contains=many-&limit=1")).total === 10000, "the topics");
     const response = page.waitForResponse(/\/v1\/topics\?/);
     await show(page, "topics?q=many-");
     assert.equal((await (await response).json()).topics.length, 50);

@@ -103,7 +103,7 @@ test("resets a group's offsets after a preview, and deletes the group", async (p
 
 test("keeps focus, typed text, selection and scroll position while rows come and move", async (page, cluster) => {
     const names = Array.from({ length: 30 }, (_, index) => `kept-${10 + index}`);
-    await Promise.all(names.map(name => cluster.api("POST", "/v1/topics", { name, replicationFactor: 1 })));
+    await cluster.cairn(["topic", "create", ...names]);
     await show(page, "topics?sort=-partitions");
     await page.keyboard.press("/");
     await page.keyboard.type("kpt-");
