@@ -12,6 +12,7 @@ import schemathesis
 
 NAMES = json.loads(os.environ["CAIRN_NAMES"])  # From run.py.
 PARTITIONS_MAX = 4
+SCRATCH_TOPICS = ["scratch1", "scratch2"]  # The run creates and deletes them.
 TAIL_MS = 50
 CONFIG_VALUES = ["-1", "0", "1", "50000", "2147483647", "9223372036854775807", "0.5", "true", "compact", "latest"]
 HARMLESS_BROKER_CONFIGS = ["log.retention.bytes", "log.retention.ms", "log.roll.ms", "log.cleaner.delete.retention.ms"]
@@ -37,9 +38,12 @@ def use_existing_partition(move: Any) -> Any:
 def use_existing_names(case: schemathesis.Case, body: dict[str, Any]) -> None:
     path = case.path_parameters or {}
     if "topic" in path:
-        path["topic"] = pick(path["topic"], NAMES["topics"])
+        path["topic"] = pick(path["topic"], NAMES["topics"] + SCRATCH_TOPICS)
     if "group" in path:
         path["group"] = pick(path["group"], NAMES["groups"])
+    if case.path == "/v1/topics" and pick(body.get("name"), SCRATCH_TOPICS) in SCRATCH_TOPICS:
+        body["name"] = pick(body["name"], SCRATCH_TOPICS)
+        body.update({key: body[key] % 3 + 1 for key in ("partitions", "replicationFactor") if isinstance(body.get(key), int)})
     if "topic" in body:
         body["topic"] = pick(body["topic"], NAMES["topics"])
     if case.path == "/v1/reassignments" and isinstance(body.get("partitions"), list):
@@ -54,7 +58,7 @@ def keep_topics(method: str, route: str, path: dict[str, Any]) -> None:
     if method != "GET" and path.get("topic") in (*NAMES["internalTopics"], NAMES["topics"][-1]):
         path["topic"] = NAMES["topics"][0]
     if (method, route) == ("DELETE", "/v1/topics/{topic}") and path.get("topic") in NAMES["topics"]:
-        path["topic"] += "-copy"
+        path["topic"] = SCRATCH_TOPICS[0]
 
 
 def keep_broker_configs(body: dict[str, Any]) -> None:
