@@ -59,7 +59,10 @@ def main() -> int:
         status = run(cluster, sys.argv[1], sys.argv[2], sys.argv[3:])
         return status
     finally:
-        cluster.end(failed=status is None)
+        try:
+            cluster.end(failed=status is None)
+        finally:
+            cluster.close()  # end() prints first, which fails if the output is a closed pipe.
 
 
 if __name__ == "__main__":
