@@ -32,9 +32,9 @@ static int32_t index_of(const struct records_page *page, const struct page_parti
     return page->first + (int32_t)(partition - page->partitions.items);
 }
 
-#define each_partition(page, it)                               \
-    for (struct page_partition *it = (page)->partitions.items; \
-         it != NULL && it < (page)->partitions.items + (page)->partitions.count; it++)
+#define each_partition(page, it)                                  \
+    for (struct page_partition * (it) = (page)->partitions.items; \
+         (it) != NULL && (it) < (page)->partitions.items + (page)->partitions.count; (it)++)
 
 /* ---- a partition's state ---- */
 

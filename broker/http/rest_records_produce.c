@@ -318,6 +318,7 @@ static void probe_leaders(struct rest_call *call)
 static int32_t random_partition(struct env *env, const struct topic *topic)
 {
     uint32_t random, count = (uint32_t)topic->partition_count;
+    verify(count > 0);
     env->ops->random(env, &random, sizeof random);
     for (uint32_t i = 0; i < count && records_leader(topic, (int32_t)(random % count)) < 0; i++)
         random = random % count + 1;

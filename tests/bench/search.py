@@ -84,7 +84,7 @@ def measure_speed(cluster: Cluster, expected: int) -> None:
             ours[name].append(seconds(way, expected))
             cpu.append(meter.used_cpu_s())
     for name, times in ours.items():
-        ratio = statistics.median(their / our for their, our in zip(theirs, times))
+        ratio = statistics.median(their / our for their, our in zip(theirs, times, strict=True))
         print(f"{name}: {statistics.median(times):.2f} s; kcat | grep: {statistics.median(theirs):.2f} s; {ratio:.1f} times as fast; "
               f"{'reached' if ratio >= SPEED_MIN else 'MISSED'}: at least {SPEED_MIN}", flush=True)
     print(f"The broker's CPU time for one search: {statistics.median(cpu):.2f} s", flush=True)
@@ -118,7 +118,7 @@ def measure_latency(cluster: Cluster, expected: int) -> None:
     for pair in range(int(os.environ.get("PAIRS") or LATENCY_PAIRS)):
         for searching in (pair % 2 == 0, pair % 2 == 1):
             runs[searching].append(p99_ms(cluster, expected, searching, search_s))
-    ratios = sorted(busy / quiet for busy, quiet in zip(runs[True], runs[False]))
+    ratios = sorted(busy / quiet for busy, quiet in zip(runs[True], runs[False], strict=True))
     ratio = statistics.median(ratios)
     print(f"Produce p99 during searches: {statistics.median(runs[True]):.2f} ms; without: {statistics.median(runs[False]):.2f} ms; "
           f"ratio {ratio:.2f} ({ratios[0]:.2f} to {ratios[-1]:.2f}); {'reached' if ratio <= P99_MAX else 'MISSED'}: at most {P99_MAX}")

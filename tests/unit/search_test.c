@@ -258,7 +258,7 @@ Test(search, the_check_of_a_whole_batch_agrees_with_memmem)
     struct record_filter filter = RECORD_FILTER_ALL;
     int found = 0;
     for (int i = 0; i < 5000; i++) {
-        size_t size = (size_t)draw(1500), part_size = (size_t)(1 + draw(draw(2) ? 8 : 80));
+        size_t size = (size_t)draw(1500), part_size = 1 + (size_t)draw(draw(2) ? 8 : 80);
         uint8_t *data = mem_alloc(size + 1), part[80];
         int letters = 2 + draw(20);
         for (size_t at = 0; at < size + part_size; at++)

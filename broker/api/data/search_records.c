@@ -272,16 +272,18 @@ static void on_step_done(struct job *job)
     struct fetch_api *api = search->api;
     verify(search->state == SEARCH_RUNNING);
     search->state = SEARCH_QUEUED;
-    if (api)
-        api->searches.running--;
+    if (!api) {
+        search_free(search);
+        return;
+    }
+    api->searches.running--;
     if (search->request && search->request->conn)
         take_step(search);
     else if (search->request)
         respond(search, KE_NONE);
     else
         search_free(search);
-    if (api)
-        run_queue(api);
+    run_queue(api);
 }
 
 /* ---- before a step ---- */
