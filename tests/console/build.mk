@@ -13,7 +13,8 @@ lint-console: ## Check the web console with tsc and eslint
 test-console: ## Test the web console in headless Chromium (FILES="..." selects files)
 	@deploy/deps.sh console
 	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/cairn $(CONSOLE_TOOLS)
-	@CAIRN=$(B)/cairn node --test --test-reporter=./tests/console/reporter.js $(or $(FILES),tests/console/*.test.js)
+	@CAIRN=$(B)/cairn node --test --test-concurrency=2 --test-reporter=./tests/console/reporter.js \
+		$(or $(FILES),tests/console/*.test.js)
 
 screenshots: ## Take screenshots of the web console into build/screenshots, and the README's picture
 	@deploy/deps.sh screenshots

@@ -60,6 +60,7 @@ async function main(names) {
     await visitViews(page, name => shoot(page, name), names);
     await show(page, "");
     await page.emulateMedia({ colorScheme: "light" });
+    await page.setViewportSize({ ...DESKTOP, height: 770 });
     execFileSync("pngquant", ["--force", "--strip", "--output", "docs/console.png", "128", "-"], { input: await page.screenshot() });
     await shootReadOnly(browser);
     console.log(page.problems.join("\n") || `Wrote ${FOLDER}/ and docs/console.png`);

@@ -79,10 +79,10 @@ export async function startShop(cleanUp) {
         cluster.cairn(["consume", "inventory.updates", "--group", "search-indexer", "--count", 300, "--format", "%o"]),
         addSecurity(cluster),
     ]);
-    for (const [topic, group] of [["payments", "billing"], ["orders", "fulfillment"], ["orders", "fulfillment"], ["shipments", "tracking"]]) {
+    for (const [topic, group] of [["payments", "billing"], ["orders", "billing-audit"], ["orders", "fulfillment"], ["orders", "fulfillment"], ["shipments", "tracking"]]) {
         cluster.background(["consume", topic, "--group", group]);
     }
-    await waitFor(async () => (await cluster.api("GET", "/v1/consumer-groups")).groups.filter(group => group.members).length === 3, "the consumers");
+    await waitFor(async () => (await cluster.api("GET", "/v1/consumer-groups")).groups.filter(group => group.members).length === 4, "the consumers");
     return cluster;
 }
 

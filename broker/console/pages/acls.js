@@ -96,7 +96,7 @@ function aclTable(acls) {
             { title: "Permission", cell: acl => badge(sentence(acl.permission), acl.permission === "ALLOW" ? "good" : "bad") },
             { title: "Operation", cell: acl => sentence(acl.operation) },
             { title: "Resource", kind: "name", cell: resource },
-            { title: "Host", cell: acl => h("span.mono", null, acl.host) },
+            { title: "Host", kind: "titled", cell: acl => h("span.mono", null, acl.host) },
             { title: "Actions", kind: "buttons", cell: acl => button("Delete", () => deleteAcl(acl), "small quiet danger", `Delete ${sentence(acl.operation)} on ${acl.resourceName} for ${acl.principal}`) },
         ],
     });

@@ -104,7 +104,7 @@ function summary({ partitionCount, partitions, replicationFactor, records, bytes
         `replication factor ${replicationFactor}`,
         totals && records !== null && plural(records, "message"),
         totals && size !== null && `${bytes(size)} on disk`,
-    ].filter(Boolean).join(" · ");
+    ].filter(Boolean).map((part, index) => [index > 0 && " · ", h("span.unbroken", null, part)]);
 }
 
 /** @param {string} name */

@@ -10,7 +10,8 @@ import { button, empty, muted } from "./widgets.js";
  * @typedef {object} Column
  * @property {string} title
  * @property {(row: T) => View} cell
- * @property {string} [kind] Classes: number, name (takes the spare width), wide (left out on a phone), buttons.
+ * @property {string} [kind] Classes: number, name (takes the spare width), wide (left out on a phone), buttons,
+ *     titled (keeps its title in a stacked table).
  * @property {string} [sort] The value of the URL's `sort` that orders by it; "-" in front means descending.
  * @property {boolean} [oneWay] Its order cannot be reversed.
  */
