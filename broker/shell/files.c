@@ -169,6 +169,7 @@ static ssize_t read_without_waiting(struct file *file, int64_t pos, void *data, 
 
 static bool file_peek(struct file *file, int64_t pos, void *data, size_t size)
 {
+    shell_give_way();
     return read_without_waiting(file, pos, data, size) == (ssize_t)size;
 }
 

@@ -40,6 +40,14 @@ struct job_pool {
     struct mailbox finished;
 };
 
+static _Thread_local bool has_idle_priority;
+
+void shell_give_way(void)
+{
+    if (has_idle_priority)
+        sched_yield();
+}
+
 /* On Linux both calls concern only this thread. Where they are denied, it keeps the normal priority. */
 static void lower_priority(const struct lane *lane)
 {
@@ -47,7 +55,7 @@ static void lower_priority(const struct lane *lane)
     if (lane->key == &job_lane_low)
         setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + LOW_NICE);
     else if (lane->key == &job_lane_idle)
-        pthread_setschedparam(pthread_self(), SCHED_IDLE, &(struct sched_param){0});
+        has_idle_priority = pthread_setschedparam(pthread_self(), SCHED_IDLE, &(struct sched_param){0}) == 0;
 }
 
 /*

@@ -95,6 +95,11 @@ void job_pool_submit(struct job_pool *pool, struct job *job);        /* On the t
 void job_pool_note_wakes(struct job_pool *pool, int64_t *woke_ns);   /* See struct mailbox. */
 void job_pool_free(struct job_pool *pool); /* Waits for what is under way and reports it. */
 void shell_finish(struct env *env, struct job *const *jobs, size_t count, int64_t ms);
+/*
+ * In a job of idle priority, lets other threads run. The scheduler sometimes picks such a thread although
+ * others wait, and then leaves it the core until the next tick, for up to 4 ms.
+ */
+void shell_give_way(void);
 /* One that no signal disturbs. false: the machine has no room for it. */
 bool shell_start_thread(pthread_t *thread, void *(*run)(void *context), void *context);
 
