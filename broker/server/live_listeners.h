@@ -6,7 +6,8 @@
  *
  *     FREE --added--> OPEN --removed--> REMOVED --its last connection is freed--> FREE
  *
- * A listener opens with its socket, TLS and SASL, or not at all. A failure is logged and changes nothing else.
+ * A listener opens with its socket, TLS and SASL, or not at all. A failure is logged and changes nothing
+ * else.
  *
  * THREAD: the control loop. The table changes with the data loops paused.
  */

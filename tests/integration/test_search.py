@@ -55,7 +55,8 @@ def test_a_search_of_evicted_segments_finds_the_same(shared, million):
 
 def test_remote_segments_are_searched_without_aborted_transactions(shared):
     shared.tiered("tiered")
-    writer, kept = Writer(shared, "tiered", transactional_id="searched", batch_num_messages=10), []
+    writer, kept = Writer(shared, "tiered", transactional_id="searched", batch_num_messages=10,
+                          transaction_timeout_ms=GUARD_S * 1000), []
     writer.producer.init_transactions(GUARD_S)
     writer.producer.list_topics("tiered", GUARD_S)
     for number in range(6):

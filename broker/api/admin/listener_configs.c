@@ -19,8 +19,8 @@ struct proposal {
     struct arena *arena;
     const struct map *before; /* The broker's dynamic configs; never NULL. */
     struct map after;
-    VEC(struct str) named;   /* The keys that the request sets or deletes. */
-    VEC(change) marks;       /* To be added to the request. */
+    VEC(struct str) named; /* The keys that the request sets or deletes. */
+    VEC(change) marks;     /* To be added to the request. */
     struct listeners wanted;
     struct buf why;
 };
@@ -43,8 +43,9 @@ static void resolve_list(const struct proposal *proposal, change *config)
     bool appends = config->config_operation == OP_APPEND;
     if ((!appends && config->config_operation != OP_SUBTRACT) || option->type != OPTION_LIST)
         return;
-    config->value = controller_edit_list(stored ? stored : option->value,
-                                         arena_str(proposal->arena, config->value).data, appends, proposal->arena);
+    config->value =
+        controller_edit_list(stored ? stored : option->value, arena_str(proposal->arena, config->value).data,
+                             appends, proposal->arena);
     config->config_operation = OP_SET;
 }
 
@@ -63,10 +64,11 @@ static void read_changes(struct proposal *proposal, resource *asked, bool replac
         if (dynamic_needs_mark(config->name))
             resolve_list(proposal, config);
         vec_push(&proposal->named, config->name);
-        put_after(proposal, config->name,
-                  config->config_operation == OP_DELETE
-                      ? STR_NULL
-                      : controller_plain_value(RESOURCE_BROKER, config->name, config->value, proposal->arena));
+        put_after(
+            proposal, config->name,
+            config->config_operation == OP_DELETE
+                ? STR_NULL
+                : controller_plain_value(RESOURCE_BROKER, config->name, config->value, proposal->arena));
     }
 }
 
@@ -129,7 +131,8 @@ static void make_marks(struct proposal *proposal, const resource *asked)
 /* Marks come first and `listeners` last: a listener is never opened before all its configs are applied. */
 static void add_marks(const struct proposal *proposal, resource *asked)
 {
-    change *all = arena_alloc(proposal->arena, (proposal->marks.count + (size_t)asked->configs.count) * sizeof *all);
+    change *all =
+        arena_alloc(proposal->arena, (proposal->marks.count + (size_t)asked->configs.count) * sizeof *all);
     int32_t count = 0;
     for (size_t i = 0; i < proposal->marks.count; i++)
         all[count++] = proposal->marks.items[i];
@@ -165,7 +168,8 @@ static bool check_existing(struct proposal *proposal, const struct listeners *li
 {
     bool reconfigures = false;
     for (size_t i = 0; i < proposal->named.count; i++)
-        reconfigures |= is_reconfigurable(proposal->named.items[i]) && is_changed(proposal, proposal->named.items[i]);
+        reconfigures |=
+            is_reconfigurable(proposal->named.items[i]) && is_changed(proposal, proposal->named.items[i]);
     for (int i = 0; reconfigures && i < listeners->count; i++) {
         const struct listener *listener = &listeners->list[i];
         if (listeners_find(&proposal->api->view->listeners, listener->name) >= 0 &&
@@ -186,7 +190,8 @@ static bool try_listeners(struct proposal *proposal)
     const struct listener_auth *auth = proposal->api->auth;
     bool general = false;
     for (size_t i = 0; i < proposal->named.count; i++)
-        general |= dynamic_needs_mark(proposal->named.items[i]) && !dynamic_defines_listeners(proposal->named.items[i]);
+        general |= dynamic_needs_mark(proposal->named.items[i]) &&
+                   !dynamic_defines_listeners(proposal->named.items[i]);
     for (int i = 0; auth->try_listener && i < proposal->wanted.count; i++) {
         const struct listener *listener = &proposal->wanted.list[i];
         bool affected = general || listeners_find(&proposal->api->view->listeners, listener->name) < 0 ||
@@ -203,8 +208,8 @@ static bool needs_plan(const struct proposal *proposal)
 {
     for (size_t i = 0; i < proposal->named.count; i++) {
         struct str key = proposal->named.items[i];
-        if (dynamic_needs_mark(key) ||
-            (listener_key_is_of_added(proposal->before, key) && dynamic_config_of(key).effect != DYNAMIC_APPLIED))
+        if (dynamic_needs_mark(key) || (listener_key_is_of_added(proposal->before, key) &&
+                                        dynamic_config_of(key).effect != DYNAMIC_APPLIED))
             return true;
     }
     return false;
@@ -232,10 +237,12 @@ static struct str find_misplaced(const resource *asked, bool is_own, struct aren
     for (int32_t i = 0; i < asked->configs.count; i++) {
         const change *config = &asked->configs.items[i];
         if (dynamic_is_mark(config->name) && (is_own || config->config_operation != OP_DELETE))
-            return arena_printf(arena, "Cannot update these configs dynamically: %.*s", STR_ARG(config->name));
+            return arena_printf(arena, "Cannot update these configs dynamically: %.*s",
+                                STR_ARG(config->name));
         if (!is_own && !str_empty(asked->resource_name) && config->config_operation != OP_DELETE &&
             dynamic_defines_listeners(config->name))
-            return arena_printf(arena, "%.*s: only broker %.*s can check this change; send it there while it runs",
+            return arena_printf(arena,
+                                "%.*s: only broker %.*s can check this change; send it there while it runs",
                                 STR_ARG(config->name), STR_ARG(asked->resource_name));
     }
     return STR_NULL;
