@@ -137,7 +137,7 @@ def test_keys_and_tokens_from_files_need_no_libcurl(start, tmp_path):
     token.write_text(old.sign(claims()) + "\r\n", encoding="utf-16")
     assert command(node, f"{TOKEN_URL}=file:{token}").returncode == 0
     keys.write_text(json.dumps(jwks(new)))
-    wait_for(lambda: outcome(node.oauth, old.sign(claims())) == INVALID, "the old key to be withdrawn")
+    wait_for(lambda: error_of(node.oauth, message(old.sign(claims()))) == INVALID, "the old key to be withdrawn")
     assert outcome(node.oauth, new.sign(claims())) == "User:alice"
     assert INVALID in command(node, f"{TOKEN_URL}=file:{token}").stderr
     token.write_text(new.sign(claims(iat=1, exp=2)))
