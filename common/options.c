@@ -33,7 +33,7 @@ const struct option broker_options[] = {
     {.name = "security.inter.broker.protocol", .type = OPTION_STRING, .scope = OPTION_STATIC, .value = "PLAINTEXT", .choices = "PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL",
      .doc = "Security protocol between brokers. Used when inter.broker.listener.name is not set."},
     {.name = "admin.listeners", .type = OPTION_LIST, .scope = OPTION_STATIC, .value = "",
-     .doc = "Addresses that serve Prometheus metrics, health checks and the web console, as http://host:port or https://host:port. Empty disables them. HTTPS uses listener.name.admin.ssl.*. There is no password: any client that can connect sees the names of topics, groups and clients."},
+     .doc = "Addresses that serve Prometheus metrics, health checks and the web console, as http://host:port or https://host:port. Empty disables them. HTTPS uses listener.name.admin.ssl.*. By default there is no login: any client that can connect sees the names of topics, groups and clients. See admin.access."},
     {.name = "metrics.partition.level", .type = OPTION_STRING, .scope = OPTION_DYNAMIC, .value = "true", .choices = "true|false|top:N",
      .doc = "Which partitions get per-partition metrics: all (true), none (false) or the N largest (top:N)."},
     {.name = "config.providers", .type = OPTION_LIST, .scope = OPTION_STATIC, .value = "",
