@@ -56,6 +56,8 @@ struct role { /* What kind of client lives on a machine. */
 };
 extern const struct role writer_role, reader_role, admin_role, member_role, taker_role;
 const struct role *client_role(const struct machine *machine);
+/* The positions of all readers in all partitions, added up. */
+int64_t readers_offset_sum(const struct world *world);
 bool writers_are_done(const struct world *world, struct buf *why);
 bool client_error_passes(int16_t error); /* What was asked for is worth another try. */
 

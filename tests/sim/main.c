@@ -55,19 +55,21 @@ static bool clients_are_done(struct world *world, struct buf *why)
 static void get_well(struct world *world)
 {
     struct buf clients = {0}, nodes = {0};
-    int64_t begun = world->now_us, until = begun + PATIENCE_US, most = 0, searched_most = 0;
+    int64_t begun = world->now_us, until = begun + PATIENCE_US, most = 0, searched_most = 0, read_most = 0;
     for (;;) {
         clients.size = nodes.size = 0;
         bool done = clients_are_done(world, &clients);
         if (truth_is_well(world, &nodes) && done)
             break;
-        /* Some plans are slow. Nothing is stuck while the logs grow, or scrubbing is on its first way round.
-         */
+        /* Some plans are slow. Nothing is stuck while the logs grow, readers catch up, or scrubbing is on its
+         * first way round. */
         int64_t stored = truth_stored(world), searched = rot_logs_searched(world, begun);
-        if (stored > most || searched > searched_most)
+        int64_t read = readers_offset_sum(world);
+        if (stored > most || searched > searched_most || read > read_most)
             until = world->now_us + PATIENCE_US;
         most = stored > most ? stored : most;
         searched_most = searched > searched_most ? searched : searched_most;
+        read_most = read > read_most ? read : read_most;
         if (world->now_us > until)
             world_fail(world, "P15", "not well %lld s after the last fault: %.*s; %.*s",
                        (long long)(world->now_us - begun) / 1000000, (int)clients.size, clients.data,

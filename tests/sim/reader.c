@@ -142,6 +142,18 @@ static bool is_done(const struct machine *machine, struct buf *why)
     return true;
 }
 
+int64_t readers_offset_sum(const struct world *world)
+{
+    int64_t sum = 0;
+    for (int i = 1; i <= world->plan.clients; i++) {
+        const struct machine *machine = &world->machines[world->plan.nodes + i];
+        const struct client *client = (const struct client *)(const void *)machine->process;
+        for (size_t p = 0; client_role(machine) == &reader_role && p < client->partitions.count; p++)
+            sum += ((const struct lane *)client->partitions.items[p]->state)->next;
+    }
+    return sum;
+}
+
 static void start(struct machine *machine)
 {
     static const struct client_ops ops = {meet, leave, turn, NULL};
