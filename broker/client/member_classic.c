@@ -6,6 +6,7 @@
  */
 #include "broker/client/member.h"
 #include "broker/group/consumer_protocol.h"
+#include "common/sort.h"
 
 #include <stdlib.h>
 
@@ -82,7 +83,7 @@ static void share_out(struct routes *routes, const struct join_group_response *j
 {
     struct map sharings = {0};
     struct join_group_response_member *members = joined->members.items;
-    qsort(members, (size_t)joined->members.count, sizeof *members, compare_members);
+    sort_array(&joined->members, compare_members);
     for (int32_t i = 0; i < joined->members.count; i++)
         count_wish(routes, &sharings, wish_of(&members[i], arena), arena);
     routes_await(routes,

@@ -1,6 +1,7 @@
 /* mirror_merge.c - see mirror_merge.h. */
 #include "broker/diagnosis/mirror_merge.h"
 
+#include "common/sort.h"
 #include "protocol/kafka_error.h"
 
 #include <stdlib.h>
@@ -65,7 +66,7 @@ static void take_statuses(struct viewed_mirror *mirror, int32_t broker,
     for (int32_t i = 0; i < topic->partitions.count; i++) {
         const struct describe_mirrors_response_partition *status = &topic->partitions.items[i];
         struct viewed_partition key = {.topic = topic, .index = status->index};
-        struct viewed_partition *partition = bsearch(
+        struct viewed_partition *partition = sort_find(
             &key, mirror->partitions, (size_t)mirror->partition_count, sizeof key, compare_partitions);
         if (partition && uuid_eq(partition->topic->topic_id, topic->topic_id) &&
             (!partition->status || partition->status->leader_epoch < status->leader_epoch)) {

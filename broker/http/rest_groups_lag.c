@@ -5,6 +5,7 @@
  * SearchRecords returns its timestamp without its contents, and reads it on a background thread.
  */
 #include "broker/http/rest_groups.h"
+#include "common/sort.h"
 #include "protocol/list_offsets.h"
 
 #include <stdlib.h>
@@ -63,7 +64,7 @@ void offset_lookups_ask(struct rest_call *call, struct offset_lookups *lookups, 
 
 static struct offset_lookup *find_lookup(const struct offset_lookups *lookups, struct topic_partition_id id)
 {
-    return bsearch(&id, lookups->items, lookups->count, sizeof *lookups->items, compare_partition_ids);
+    return sort_find(&id, lookups->items, lookups->count, sizeof *lookups->items, compare_partition_ids);
 }
 
 void offset_lookups_take(struct rest_call *call, struct offset_lookups *lookups)

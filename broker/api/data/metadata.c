@@ -9,6 +9,7 @@
 #include "broker/quorum/quorum.h"
 #include "broker/replication/replication.h"
 #include "common/bugs.h"
+#include "common/sort.h"
 
 #include <stdlib.h>
 
@@ -415,7 +416,7 @@ static struct str *wanted_names(const struct metadata_api *api,
         names[most++] = str_of(topic->name);
     for (int32_t i = 0; i < asked->topics.count; i++)
         names[most++] = asked->topics.items[i].name;
-    qsort(names, (size_t)most, sizeof *names, by_name);
+    sort_items(names, most, sizeof *names, by_name);
     *count = 0;
     for (int32_t i = 0; i < most; i++)
         if ((*count == 0 || !str_eq(names[i], names[*count - 1])) &&

@@ -5,6 +5,7 @@
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/kafka/tools.h"
 #include "broker/client/terminal.h"
+#include "common/sort.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -314,7 +315,7 @@ static void describe_one(struct config_command *command, size_t kind, const char
     const struct describe_configs_response_result *result = client_first(response->results);
     if (result->error_code)
         configs_fail(command, result->error_code, result->error_message);
-    qsort(result->configs.items, (size_t)result->configs.count, sizeof *result->configs.items, by_name);
+    sort_array(&result->configs, by_name);
     for (int32_t i = 0; i < result->configs.count; i++)
         if (all ||
             result->configs.items[i].config_source == (*name ? kinds[kind].source : SOURCE_ALL_BROKERS))

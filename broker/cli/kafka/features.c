@@ -2,6 +2,7 @@
 #include "broker/cli/kafka/admin.h"
 #include "broker/cli/kafka/releases.h"
 #include "broker/cli/kafka/tools.h"
+#include "common/sort.h"
 
 #include <stdlib.h>
 
@@ -53,8 +54,7 @@ static void describe(struct admin *admin)
     if (node != ANY_BROKER && !client_peer(admin->client, node))
         opts_fail(admin->opts, "There is no broker %d", node);
     const struct api_versions_response *response = admin_ask(admin, node, API_API_VERSIONS, 4, request);
-    qsort(response->supported_features.items, (size_t)response->supported_features.count,
-          sizeof *response->supported_features.items, by_name);
+    sort_array(&response->supported_features, by_name);
     for (int32_t i = 0; i < response->supported_features.count; i++) {
         const struct api_versions_response_supported_feature *feature =
             &response->supported_features.items[i];

@@ -2,6 +2,7 @@
 #include "broker/cli/kafka/groups.h"
 #include "broker/cli/kafka/places.h"
 #include "broker/client/terminal.h"
+#include "common/sort.h"
 #include "protocol/list_offsets.h"
 
 #include <stdlib.h>
@@ -270,7 +271,7 @@ void groups_describe(struct admin *admin)
     struct names names = groups_selected(admin, "consumer");
     const struct opts *opts = admin->opts;
     struct group_view *groups = arena_alloc(&admin->arena, ((size_t)names.count + 1) * sizeof *groups);
-    qsort(names.items, (size_t)names.count, sizeof *names.items, by_name);
+    sort_array(&names, by_name);
     for (int32_t i = 0; i < names.count; i++) { /* One that is missing spoils it for all. */
         int16_t error = group_view_look(&groups[i], admin->client, names.items[i].data);
         if (error)

@@ -1,6 +1,8 @@
 /* perf_metrics.c - see perf_metrics.h. */
 #include "broker/cli/kafka/perf_metrics.h"
 
+#include "common/sort.h"
+
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,7 +62,7 @@ static void finish(struct sheet *sheet)
 {
     struct figure *figures = sheet->figures.items;
     int width = 0;
-    qsort(figures, sheet->figures.count, sizeof *figures, compare);
+    sort_array(&sheet->figures, compare);
     for (size_t i = 0; i < sheet->figures.count; i++)
         width = figures[i].name.size > width ? figures[i].name.size : width;
     printf("\n%-*s   Value\n", width, "Metric Name");

@@ -3,6 +3,7 @@
 
 #include "broker/cli/throttle.h"
 #include "broker/metadata/image.h"
+#include "common/sort.h"
 
 #include <stdlib.h>
 
@@ -39,7 +40,7 @@ void moves_throttle_clear(struct admin *admin, const struct moves *moves)
         for (int32_t r = 0; r < moves->items.items[i].count; r++)
             if (!has_id(ids.items, (int32_t)ids.count, moves->items.items[i].replicas[r]))
                 vec_push(&ids, moves->items.items[i].replicas[r]);
-    qsort(ids.items, ids.count, sizeof *ids.items, compare_ids);
+    sort_array(&ids, compare_ids);
     printf("Clearing broker-level throttles on broker%s ", ids.count == 1 ? "" : "s");
     for (size_t i = 0; i < ids.count; i++)
         printf("%s%d", i ? "," : "", ids.items[i]);

@@ -4,6 +4,7 @@
 #include "broker/cli/kafka/places.h"
 #include "broker/cli/kafka/tools.h"
 #include "broker/client/terminal.h"
+#include "common/sort.h"
 
 #include <stdlib.h>
 
@@ -176,7 +177,7 @@ static void describe(struct admin *admin)
 {
     struct names names = groups_selected(admin, "share");
     struct group_view *groups = arena_alloc(&admin->arena, ((size_t)names.count + 1) * sizeof *groups);
-    qsort(names.items, (size_t)names.count, sizeof *names.items, by_name);
+    sort_array(&names, by_name);
     for (int32_t i = 0; i < names.count; i++) { /* One that is missing spoils it for all. */
         int16_t error = group_view_look_shared(&groups[i], admin->client, names.items[i].data);
         if (error)

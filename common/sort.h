@@ -1,0 +1,32 @@
+/*
+ * sort.h - qsort() and bsearch() for arrays that may be empty or null.
+ *
+ * WHY. An empty VEC or wire array has no memory, and a null wire array has the count -1. The C library
+ * takes neither, even where there is nothing to sort.
+ */
+#ifndef COMMON_SORT_H
+#define COMMON_SORT_H
+
+#include <stdint.h>
+#include <stdlib.h>
+
+typedef int (*sort_compare)(const void *, const void *);
+
+static inline void sort_items(void *items, int64_t count, size_t size, sort_compare compare)
+{
+    if (count > 1)
+        qsort(items, (size_t)count, size, compare);
+}
+
+/* The item that equals `key`, or NULL. */
+static inline void *sort_find(const void *key, const void *items, size_t count, size_t size,
+                              sort_compare compare)
+{
+    return count ? bsearch(key, items, count, size, compare) : NULL;
+}
+
+/* For a VEC, a wire array, or any other struct with `items` and `count`. */
+#define sort_array(array, compare) \
+    sort_items((array)->items, (int64_t)(array)->count, sizeof *(array)->items, compare)
+
+#endif
