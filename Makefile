@@ -35,6 +35,9 @@ SNAPPY := $(if $(and $(filter release debug,$(MODE)),$(call has_static,snappy),$
 	-Wl$(comma)-Bstatic -lsnappy -lstdc++ -Wl$(comma)-Bdynamic -static-libgcc,-lsnappy)
 # Only commands, OAuth and S3 credentials need JSON. Linked statically, its pages stay on disk in a node.
 JANSSON := $(if $(call has_static,jansson),-l:libjansson.a,-ljansson)
+# Packed relocations take 250 KB less of the binary and of a node's memory. They need glibc 2.36 and binutils 2.38.
+PACK_RELOCS = $(shell flag=-Wl,-z,pack-relative-relocs; grep -qs GLIBC_ABI_DT_RELR "$$($(CC) -print-file-name=libc.so.6)" && \
+	$(CC) -shared -Wl,--fatal-warnings $$flag -o $(B)/probe.so -xc /dev/null 2>/dev/null && echo $$flag; rm -f $(B)/probe.so)
 LIBS := -levent_extra -levent_core -lssl -lcrypto -lprotobuf-c -llz4 -lzstd -lz $(SNAPPY) -lisal -lpcre2-8 $(JANSSON)
 
 .DEFAULT_GOAL := all
@@ -65,7 +68,7 @@ build/cairn: $(B)/cairn
 	@ln -sfn $(MODE)/cairn $@
 
 $(B)/cairn: $(OUTER_O) $(B)/libcairn.a
-	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
+	$(CC) $(LDFLAGS) $(PACK_RELOCS) -o $@ $^ $(LIBS)
 
 $(B)/libcairn.a: $(CORE_O)
 	@rm -f $@

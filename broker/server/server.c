@@ -10,6 +10,7 @@
 #include "broker/server/live_listeners.h"
 #include "broker/server/log4j.h"
 #include "broker/server/settings.h"
+#include "broker/shell/event_table.h"
 #include "broker/shell/file_cache.h"
 #include "broker/shell/heap.h"
 #include "broker/shell/http_parser.h"
@@ -200,6 +201,7 @@ static bool open_door(struct door *door, const char *host, int port)
     int backlog = (int)config_int(process->node->runtime.config, "socket.listen.backlog.size");
     if (!is_well(listen(door->fd, backlog) == 0, host, port))
         return false;
+    event_table_reserve(process->shell.base, door->fd);
     if (door->number < 0) {
         door->acceptor = http_acceptor_new(process->shell.base, door->fd, on_admin_door, door);
         return true;
@@ -266,7 +268,7 @@ static void set_socket(void *owner, int index, int fd)
         return;
     door->tls = keys_of_listener(process->keys, index);
     event_assign(&door->event, process->shell.base, fd, EV_READ | EV_PERSIST, on_door, door);
-    event_add(&door->event, NULL);
+    event_table_add(&door->event, NULL);
 }
 
 /* These answer from the beginning: whoever waits for the node wants to know what it waits for. */

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/shell/shell.h"
 
+#include "broker/shell/event_table.h"
 #include "broker/shell/kerberos.h"
 #include "broker/shell/loop_threads.h"
 #include "broker/shell/mailbox.h"
@@ -262,7 +263,7 @@ void shell_init(struct shell *shell)
 {
     enum { DISK_THREADS = 4 };
     *shell = (struct shell){.env = {&env_ops, &shell_disk}, .start_ms = clock_ms(CLOCK_REALTIME)};
-    event_set_mem_functions(mem_alloc, mem_realloc, mem_free);
+    event_set_mem_functions(mem_alloc, event_table_realloc, mem_free);
     struct event_config *config = event_config_new();
     event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK);
     shell->base = event_base_new_with_config(config);

@@ -1,5 +1,6 @@
 /* sockets.c - TCP behind common/env.h. */
 #define _GNU_SOURCE
+#include "broker/shell/event_table.h"
 #include "broker/shell/file_cache.h"
 #include "broker/shell/mailbox.h"
 #include "broker/shell/prefetch.h"
@@ -83,7 +84,7 @@ static void on_write(evutil_socket_t fd, short what, void *context);
 static void await_read(struct shell_socket *self, bool on)
 {
     if (on)
-        event_add(&self->read, NULL);
+        event_table_add(&self->read, NULL);
     else
         event_del(&self->read);
 }
@@ -96,7 +97,7 @@ static void await_write(struct shell_socket *self, bool on, const struct timeval
     if (on) {
         self->write = mem_alloc(sizeof *self->write);
         event_assign(self->write, self->shell->base, self->fd, EV_WRITE | EV_PERSIST, on_write, self);
-        event_add(self->write, within);
+        event_table_add(self->write, within);
     } else {
         event_del(self->write);
         mem_free(self->write);
