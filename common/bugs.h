@@ -129,6 +129,10 @@ enum bug {
     BUG_MARKER_ENDS_NEXT,   /* T6: a duplicate marker ends the transaction of the epoch that it began. */
     BUG_EPOCHS_REPEATED,    /* T4: a producer that has used up its epochs begins them anew. */
     BUG_ACCEPTED_UNWRITTEN, /* Q1: a record of a share group is done with before that is written down. */
+
+    /* Searches. */
+    BUG_ABORTED_FOUND,   /* N1: a search with read_committed does not skip aborted transactions. */
+    BUG_DROPPED_SKIPPED, /* N2: a backward search goes on before the matches that it had no room for. */
 };
 
 #ifndef BUG

@@ -1,6 +1,8 @@
 /* slice_search.c - see slice_search.h. */
 #include "storage/slice_search.h"
 
+#include "common/bugs.h"
+
 #include <stdlib.h>
 
 enum { HEADER_BYTES_MIN = 64 * 1024, UNCACHED_BYTES = 1024 * 1024 };
@@ -119,7 +121,7 @@ static bool is_hidden(const struct slice_search *search, const struct record_bat
 {
     const aborted_list *aborted = &search->aborted;
     return (batch->attributes & BATCH_CONTROL) || batch->count <= 0 ||
-           ((batch->attributes & BATCH_TRANSACTIONAL) && aborted->count &&
+           ((batch->attributes & BATCH_TRANSACTIONAL) && aborted->count && !has_bug(BUG_ABORTED_FOUND) &&
             bsearch(batch, aborted->items, aborted->count, sizeof *aborted->items, compare_batch_to_txn));
 }
 

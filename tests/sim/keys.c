@@ -69,13 +69,20 @@ void keys_decided(struct history *history, const struct committed *batch)
             history->records.items[offset].key = 0;
 }
 
+bool keys_may_miss(const struct history *history, int64_t offset)
+{
+    if (offset >= (int64_t)history->records.count)
+        return history->compacted;
+    uint32_t key = history->records.items[offset].key;
+    return !key || history->latest.items[key] > offset;
+}
+
 /* All in between must have been written again later. */
 static void check_gap(const struct world *world, const struct history *history, int64_t from, int64_t to,
                       const char *who)
 {
     for (int64_t offset = from; offset < to && offset < (int64_t)history->records.count; offset++) {
-        uint32_t key = history->records.items[offset].key;
-        if (key && history->latest.items[key] <= offset)
+        if (!keys_may_miss(history, offset))
             world_fail(world, "C1", "%s: %s misses the record at %lld, and it is the last one of its key",
                        history->name, who, (long long)offset);
     }

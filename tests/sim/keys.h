@@ -14,6 +14,7 @@ void keys_decided(struct history *history, const struct committed *batch); /* So
 /* `who` gets this batch as the next one after what ended before `from`. */
 void keys_check(const struct world *world, const struct history *history, int64_t from,
                 const struct record_batch *batch, const char *who);
+bool keys_may_miss(const struct history *history, int64_t offset); /* Compaction may have removed it. */
 void keys_free(struct history *history);
 
 #endif

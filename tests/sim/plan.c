@@ -248,6 +248,12 @@ static void draw_truncation(struct plan *plan, struct prng of)
         plan->truncation_seed = prng_next(&of) | 1;
 }
 
+static void draw_searches(struct plan *plan, struct prng of)
+{
+    of.state ^= 0x736561726368;
+    plan->searches = prng_below(&of, 3) == 0;
+}
+
 void plan_draw(struct plan *plan, struct prng *prng)
 {
     *plan = (struct plan){0};
@@ -276,6 +282,7 @@ void plan_draw(struct plan *plan, struct prng *prng)
     draw_slices(plan, *prng);
     draw_late(plan, *prng);
     draw_truncation(plan, *prng);
+    draw_searches(plan, *prng);
 }
 
 /* The other load shrinks to one topic with one producer and one reader. */
@@ -361,6 +368,8 @@ void plan_print(const struct plan *plan, struct buf *out)
         buf_printf(out, "; compacted with %d keys every %d ms", plan->keys, plan->cleaner_ms);
     if (plan->cold_percent)
         buf_printf(out, "; %d %% cold", plan->cold_percent);
+    if (plan->searches)
+        buf_printf(out, "; searches");
     if (plan->source_brokers)
         buf_printf(out, "; mirrors from %d brokers", plan->source_brokers);
     tier_plan_print(&plan->tier, out);
@@ -402,6 +411,10 @@ bool plan_may_break(uint64_t seed, const char *invariant)
         return plan.late_seed != 0;
     if (strcmp(invariant, "I5") == 0 || strcmp(invariant, "S9") == 0)
         return plan.truncation_seed != 0;
+    if (strcmp(invariant, "N1") == 0)
+        return plan.searches && plan.copiers > 0;
+    if (strcmp(invariant, "N2") == 0)
+        return plan.searches;
     if (strcmp(invariant, "T5") == 0)
         return plan.copiers > 0;
     if (strcmp(invariant, "T6") == 0)

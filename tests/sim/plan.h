@@ -91,6 +91,7 @@ struct plan {
     int scrub_ms;     /* How often brokers look for damage; 0: as seldom as in life. */
     int cold_percent; /* Of the places in files, which are not in memory when a node looks. */
     bool proves_all;  /* Even fresh records are checked before they are sent. */
+    bool searches;    /* Readers search as well; see searcher.h. */
 
     uint64_t late_seed;       /* Of the random stream of late.h; 0: no request is late. */
     bool reregisters;         /* The run ends with late_reregister(). */

@@ -4,6 +4,7 @@
  * The end that it is told must never fall.
  */
 #include "tests/sim/feed.h"
+#include "tests/sim/searcher.h"
 
 enum { CALL_MS = 5000 };
 
@@ -15,6 +16,7 @@ struct book {         /* A partition. */
 struct reader {
     struct client client; /* First. */
     struct feed feed;
+    struct searcher searcher;
     struct timer restart, ask;
     int64_t rot_us; /* Of the last damage that it went back to. */
 };
@@ -165,6 +167,7 @@ static void start(struct machine *machine)
     reader->ask.fire = on_ask;
     timer_set(&reader->client.timers, &reader->restart, client_now(&reader->client) + 10000);
     timer_set(&reader->client.timers, &reader->ask, client_now(&reader->client) + 100);
+    searcher_start(&reader->searcher, &reader->client);
 }
 
 const struct role reader_role = {start, is_done, false};

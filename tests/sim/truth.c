@@ -13,6 +13,7 @@
 #include "tests/sim/platter.h"
 #include "tests/sim/quorum.h"
 #include "tests/sim/replication.h"
+#include "tests/sim/searcher.h"
 #include "tests/sim/shares.h"
 #include "tests/sim/takings.h"
 #include "tests/sim/tier.h"
@@ -56,6 +57,7 @@ static void free_history(struct history *history)
     mem_free(history->watched);
     vec_free(&history->batches);
     vec_free(&history->leaders);
+    vec_free(&history->searchable);
 }
 
 void truth_free(struct world *world)
@@ -170,6 +172,8 @@ static void extend(struct world *world, struct history *history, int64_t start_o
     history->end = batch_next_offset(batch);
     if (history->compacted)
         keys_note(history, batch);
+    if (history != &world->truth->metadata)
+        searcher_note(world, history, batch);
     if (strcmp(history->topic, TAKERS_DLQ) == 0)
         takings_dead_lettered(world, batch);
     markers_note(world, history, batch);

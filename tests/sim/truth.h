@@ -32,6 +32,11 @@ struct committed { /* One batch: all replicas have it. */
     int64_t producer_id; /* Of one with a transaction. */
 };
 
+struct searchable {         /* What stands at one offset. */
+    bool is_record, passes; /* The filter of searcher.c. */
+    uint32_t crc;           /* Of its key and value. */
+};
+
 struct copy;
 struct decisions;
 struct keyed;
@@ -56,6 +61,7 @@ struct history {
     VEC(struct keyed) records; /* Of a compacted one; see keys.h. */
     VEC(int64_t) latest;
     struct map keys;
+    VEC(struct searchable) searchable; /* By offset; see searcher.h. */
     bool
         unseen; /* A leader died in the middle of a turn: it may have committed more, and have told others. */
 };

@@ -6,6 +6,7 @@
 #include "broker/api/data/fetch_api.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
+#include "common/bugs.h"
 #include "common/job_lanes.h"
 #include "protocol/search_records.h"
 #include "storage/slice_search.h"
@@ -178,7 +179,8 @@ static void advance_backwards(struct search *search)
             shrink_window(search);
         return;
     }
-    int64_t reached = step->dropped ? step->matches.list.items[step->matches.first]->offset : window->begin;
+    bool has_dropped = step->dropped && !has_bug(BUG_DROPPED_SKIPPED);
+    int64_t reached = has_dropped ? step->matches.list.items[step->matches.first]->offset : window->begin;
     double factor = (double)search->step_bytes / (double)(window->work + 1);
     double span = (double)(search->end - window->begin) * (factor < GROWTH ? factor : GROWTH);
     verify(reached < search->end);
