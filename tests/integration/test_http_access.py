@@ -477,6 +477,23 @@ def test_bodies_are_limited_each_and_together(open_node: Node) -> None:
     wait_for(lambda: api.request("POST", "/v1/topics", b" " * most).status == 400, "their memory")
 
 
+def test_a_body_has_a_limited_number_of_values(open_node: Node) -> None:
+    api = Api(open_node)
+    api.post("/v1/topics", {"name": "values"}, 201)
+    path = "/v1/topics/values/records"
+    assert api.post(path, {"records": [{"value": '\\"\\'}] + [{}] * 130000}, 413)["error"]["code"] == "MESSAGE_TOO_LARGE"
+    api.post(path, {"value": '"' + "[{," * 130000})
+    api.post(path, {"records": [{"key": "k", "value": "v", "headers": [{"name": "n", "value": "v"}] * 5}] * 10000})
+
+
+def test_get_and_delete_do_not_ignore_a_body(open_node: Node) -> None:
+    api = Api(open_node)
+    api.post("/v1/topics", {"name": "kept"}, 201)
+    api.delete("/v1/topics/kept", {"dryRun": True}, 400)
+    api.call("GET", "/v1/topics", {"limit": 1}, 400)
+    api.post("/v1/topics", {"name": "kept"}, 409)
+
+
 def test_streams_leave_room_for_probes_and_end_with_their_clients(open_node: Node) -> None:
     api = Api(open_node)
     api.post("/v1/topics", {"name": "tailed"}, 201)
