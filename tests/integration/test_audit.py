@@ -6,9 +6,11 @@ import subprocess
 
 from clients import text
 from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, own_address, wait_for
+from listener_tools import Connection
 from test_sasl import FAILED, PLAIN, Talk, token
 from test_tls import Certificates
 
+TOPIC_AUTHORIZATION_FAILED = 29
 SETTINGS = {"audit_log_enable": "true", "log_level": "error", "sasl_enabled_mechanisms": "PLAIN",
             "sasl_jaas_config": PLAIN + 'user_root="root" user_eve="eve";', "super_users": "User:ANONYMOUS;User:root",
             "authorizer_class_name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -82,6 +84,27 @@ def test_denied_requests_are_logged(clusters, tmp_path):
     cluster.cairn("acl", "add", "eve", "write", "--topic", "other")
     assert run_as("eve", node, tmp_path, "produce", "orders", stdin="a\n").returncode == 1
     assert {("init_producer_id", "IDEMPOTENT_WRITE"), ("produce", "WRITE")} <= set(rows(node, "request", "operation"))
+
+
+def test_a_group_description_that_is_denied_for_its_topics_is_logged(clusters, tmp_path):
+    cluster = start(clusters, tmp_path, offsets_topic_num_partitions=1, share_coordinator_state_topic_num_partitions=1)
+    node = cluster.nodes[1]
+    cluster.create("orders")
+    root, eve = Connection(node, node.port), Connection(node, 9094)
+    assert eve.logs_in("eve", "eve")
+    wait_for(lambda: root.call("find_coordinator", 0, key="any")["error_code"] == 0, "the coordinator")
+    for kind, own in ("consumer", {"rebalance_timeout_ms": 60000, "topic_partitions": []}), ("share", {}):
+        cluster.cairn("acl", "add", "eve", "describe", "--group", kind)
+
+        def is_denied(kind=kind, own=own):
+            root.call(kind + "_group_heartbeat", 1, group_id=kind, member_id="A" * 22, subscribed_topic_names=["orders"], **own)
+            return eve.call(kind + "_group_describe", 1, group_ids=[kind])["groups"][0]["error_code"] == TOPIC_AUTHORIZATION_FAILED
+
+        wait_for(is_denied, "an assignment")
+    for topics in None, [{"topic_name": "named", "partitions": [0]}]:
+        eve.call("describe_share_group_offsets", 0, groups=[{"group_id": "share", "topics": topics}])
+    assert [(event["request"], event["resource"]) for event in events(node, "authorization denied") if event["resource_type"] == "TOPIC"] == [
+        ("consumer_group_describe", "orders"), ("share_group_describe", "orders"), ("describe_share_group_offsets", "named")]
 
 
 def test_the_controller_logs_changes_with_the_principal_of_the_client(clusters, tmp_path):

@@ -59,12 +59,12 @@ static bool shows_hidden(const struct request *request,
     for (int32_t m = 0; api->view->acl_rules.on && m < out->members.count; m++) {
         const member_out *member = &out->members.items[m];
         for (int32_t t = 0; t < member->assignment.topic_partitions.count; t++)
-            if (!may_quietly(request, ACL_DESCRIBE, ACL_TOPIC,
-                             member->assignment.topic_partitions.items[t].topic_name))
+            if (!may(request, ACL_DESCRIBE, ACL_TOPIC,
+                     member->assignment.topic_partitions.items[t].topic_name))
                 return true;
         for (int32_t t = 0; t < member->target_assignment.topic_partitions.count; t++)
-            if (!may_quietly(request, ACL_DESCRIBE, ACL_TOPIC,
-                             member->target_assignment.topic_partitions.items[t].topic_name))
+            if (!may(request, ACL_DESCRIBE, ACL_TOPIC,
+                     member->target_assignment.topic_partitions.items[t].topic_name))
                 return true;
     }
     return false;

@@ -162,7 +162,7 @@ static bool may_see_topics(const struct request *request, const topology_value *
 {
     struct str topic;
     for (size_t at = 0; topology && topology_next_topic(topology, &at, &topic);)
-        if (!may_quietly(request, ACL_DESCRIBE, ACL_TOPIC, topic))
+        if (!may(request, ACL_DESCRIBE, ACL_TOPIC, topic))
             return false;
     return true;
 }

@@ -61,8 +61,8 @@ static bool may_see_topics(const struct request *request,
 {
     for (int32_t m = 0; m < group->members.count; m++)
         for (int32_t t = 0; t < group->members.items[m].assignment.topic_partitions.count; t++)
-            if (!may_quietly(request, ACL_DESCRIBE, ACL_TOPIC,
-                             group->members.items[m].assignment.topic_partitions.items[t].topic_name))
+            if (!may(request, ACL_DESCRIBE, ACL_TOPIC,
+                     group->members.items[m].assignment.topic_partitions.items[t].topic_name))
                 return false;
     return true;
 }

@@ -176,7 +176,7 @@ static void refuse_hidden_topics(const struct request *request, group_out *out, 
     int32_t kept = 0;
     for (int32_t t = 0; t < out->topics.count; t++) {
         struct describe_share_group_offsets_response_topic *topic = &out->topics.items[t];
-        bool hidden = !may_quietly(request, ACL_DESCRIBE, ACL_TOPIC, topic->topic_name);
+        bool hidden = !(named ? may : may_quietly)(request, ACL_DESCRIBE, ACL_TOPIC, topic->topic_name);
         if (hidden && !named)
             continue;
         for (int32_t p = 0; hidden && p < topic->partitions.count; p++) {
