@@ -156,19 +156,25 @@ static enum err check_listener(const struct cluster_view *view, const struct lis
                                const struct listener *in_file, bool starting, struct buf *why)
 {
     int index = listeners_find(&view->listeners, listener->name);
-    const struct listener *old = !listener->added          ? in_file
-                                 : index >= 0 && !starting ? &view->listeners.list[index]
-                                                           : NULL;
+    const struct listener *open = index >= 0 && !starting ? &view->listeners.list[index] : NULL;
     if (listener->controller && !in_file) {
         buf_printf(why, "listeners: %s is a controller listener, which only server.properties can add",
                    listener->name);
         return ERR_INVALID;
     }
-    if (old && old->security != listener->security) {
+    if (!listener->added && in_file->security != listener->security) {
         buf_printf(why,
                    PROTOCOL_MAP ": Security protocol cannot be updated for existing listener %s; add a "
                                 "listener of another name, or change server.properties and delete this "
                                 "dynamic config",
+                   listener->name);
+        return ERR_INVALID;
+    }
+    /* An open listener keeps its protocol, even if it was added in the place of one of the file. */
+    if (open && open->security != listener->security) {
+        buf_printf(why,
+                   PROTOCOL_MAP ": Security protocol cannot be updated for existing listener %s; remove it "
+                                "from listeners first",
                    listener->name);
         return ERR_INVALID;
     }

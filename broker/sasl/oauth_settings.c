@@ -85,11 +85,12 @@ bool oauth_config_is_local(struct str key, struct str value)
     if (str_empty(key) || str_empty(value))
         return false;
     char *name = mem_copy_str(key), *text = mem_copy_str(value);
+    /* A JAAS config is trimmed of control characters before it is used, so it is here too. */
     bool is_local = (strstr(name, "sasl.oauthbearer.") &&
                      (text_ends_with(name, ".url") || text_ends_with(name, ".file"))) ||
                     (text_ends_with(name, "sasl.server.callback.handler.class") &&
                      strstr(text, "OAuthBearerUnsecured")) ||
-                    (text_ends_with(name, "sasl.jaas.config") && has_store_location(str_of(text)));
+                    (text_ends_with(name, "sasl.jaas.config") && has_store_location(jwt_trim(str_of(text))));
     mem_free(name);
     mem_free(text);
     return is_local;

@@ -8,9 +8,12 @@ from cluster import CONTROLLER_PORT, PATIENT, wait_for
 from identity_provider import IdentityProvider, Key, claims
 from listener_tools import (APPEND, BROKER, INVALID_REQUEST, MAP, PLAIN, SUBTRACT, Connection, advertised, alter, at, change,
                             is_open, listeners, protocols, stored, sync)
-from oauth_tools import INVALID, outcome, validator_settings
+from oauth_tools import INVALID, MODULE, outcome, validator_settings
 from schemas import call
 from test_tls import Certificates
+from test_tokens import STANDARD
+
+CLUSTER_AUTHORIZATION_FAILED = 31
 
 
 def start(clusters, nodes=1, ports=(), **settings):
@@ -110,7 +113,12 @@ def test_an_oauth_listener_is_added_with_the_url_of_the_file(clusters):
         general = {name: configs.pop(name) for name in list(configs) if not name.startswith("listener.")}
         node = start(clusters, connection_failed_authentication_delay_ms=0, **general).nodes[1]
         configs["listener.name.new.oauthbearer.sasl.oauthbearer.expected.audience"] = "new"
-        change(node, {"listeners": listeners(node, NEW=9096), MAP: protocols(NEW="SASL_PLAINTEXT"), **configs})
+        configs |= {"listeners": listeners(node, NEW=9096), MAP: protocols(NEW="SASL_PLAINTEXT")}
+        for padded in "%s", "\1%s", "%s\1":
+            jaas = padded % (MODULE + 'ssl.truststore.location="/ca.crt";')
+            error, message = alter(node, {**configs, "listener.name.new.oauthbearer.sasl.jaas.config": jaas})
+            assert error == INVALID_REQUEST and "cannot be dynamic configs" in message
+        change(node, configs)
         wait_open(node, 9096)
         assert outcome((node.host, 9096), provider.keys[0].sign(claims(aud="new"))) == "User:alice"
         assert outcome((node.host, 9096), provider.keys[0].sign(claims())) == INVALID
@@ -185,6 +193,34 @@ def test_a_wrong_change_is_rejected_with_its_cause(clusters):
     assert "it is in advertised.listeners" in alter(node, {"listeners": listeners(node)})[1]
     restart(node, advertised_listeners="")
     assert "advertised.listeners is not set" in alter(node, {"listeners": listeners(node)})[1]
+
+
+def test_a_user_without_the_right_cannot_test_a_guess_of_a_secret_config(clusters):
+    jaas = PLAIN % ("eve", "secret")
+    node = start(clusters, ports={"SEC": 9095}, sasl_enabled_mechanisms="PLAIN", listener_name_sec_plain_sasl_jaas_config=jaas,
+                 listener_security_protocol_map=protocols(SEC="SASL_PLAINTEXT"), authorizer_class_name=STANDARD,
+                 super_users="User:ANONYMOUS").nodes[1]
+    eve = Connection(node, 9095)
+    assert eve.logs_in("eve", "secret")
+    for guess in jaas, PLAIN % ("eve", "wrong"):
+        configs = [{"name": "max.connections", "value": "500"}, {"name": "listener.name.sec.plain.sasl.jaas.config", "value": guess}]
+        response = eve.call("incremental_alter_configs", 0, resources=[{"resource_type": BROKER, "resource_name": "1", "configs": configs}])
+        assert response["responses"][0]["error_code"] == CLUSTER_AUTHORIZATION_FAILED
+
+
+def test_an_added_listener_does_not_pass_for_the_protected_one_of_the_file(clusters):
+    node = start(clusters, ports={"SEC": 9095}, sasl_enabled_mechanisms="SCRAM-SHA-256",
+                 listener_security_protocol_map=protocols(SEC="SASL_PLAINTEXT")).nodes[1]
+    change(node, {"listeners": listeners(node)})
+    change(node, {"listeners": listeners(node, SEC=9095), MAP: protocols(SEC="PLAINTEXT")})
+    wait_open(node, 9095)
+    error, message = alter(node, {"listeners": None, MAP: None})
+    assert error == INVALID_REQUEST and "listener SEC; remove it from listeners first" in message
+    change(node, {"listeners": listeners(node)})
+    wait_open(node, 9095, False)
+    change(node, {"listeners": None, MAP: None})
+    wait_open(node, 9095)
+    assert not Connection(node, 9095).is_served()
 
 
 def test_a_restart_applies_general_configs_and_addresses_but_no_prefixed_config_of_the_file(clusters):

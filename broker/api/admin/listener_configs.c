@@ -218,11 +218,14 @@ static bool needs_plan(const struct proposal *proposal)
 static bool check_proposal(struct request *request, struct proposal *proposal, resource *asked)
 {
     const struct cluster_view *view = proposal->api->view;
+    /*
+     * The controller rejects it and logs that. Until then it must not show which files exist, which ports are
+     * free, or whether a value is the one that a secret config has.
+     */
+    if (!may_quietly(request, ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME))
+        return true;
     if (!needs_plan(proposal))
         return check_existing(proposal, &view->listeners);
-    /* The controller rejects it. Until then it must not show which files exist and which ports are free. */
-    if (!may(request, ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME))
-        return true;
     make_marks(proposal, asked);
     if (listener_plan(view, &proposal->after, false, &proposal->wanted, &proposal->why) ||
         !check_existing(proposal, &proposal->wanted) || !try_listeners(proposal))
