@@ -56,8 +56,8 @@ bool access_requires_login(const struct admin *admin)
 {
     const struct listeners *own = &admin->view->listeners;
     const struct image_broker *broker;
-    if (!admin->full)
-        return false;
+    if (!admin->full || admin->keeps_login)
+        return admin->full;
     for (int i = 0; i < own->count; i++)
         if (authenticates(admin, &own->list[i]))
             return true;

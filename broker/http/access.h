@@ -18,7 +18,8 @@ struct session;
 
 NODISCARD enum err access_check_config(const struct config *config, struct buf *why);
 void access_log_warnings(const struct admin *admin, const struct admin_listeners *listeners);
-/* Is admin.access full, and does any listener of the cluster authenticate its clients, or may it? */
+/* Is admin.access full, and does any listener of the cluster authenticate its clients, or may it,
+ * or did it while this node was running? */
 bool access_requires_login(const struct admin *admin);
 bool access_takes_certificates(const struct admin *admin);
 /* The SASL settings of the listener at `index`, if logins may use them with this mechanism; else NULL. */

@@ -243,6 +243,7 @@ struct admin *admin_new(const struct admin *wired)
     admin->http.owner = admin;
     admin->http.conns_max = admin->full ? HTTP_CONNS_FULL_MAX : HTTP_CONNS_MAX;
     admin->http.on_request = on_request;
+    admin->keeps_login = access_requires_login(admin);
     return admin;
 }
 
@@ -262,6 +263,8 @@ void admin_free(struct admin *admin)
 
 void admin_on_record(struct admin *admin, const struct meta_record *record)
 {
+    if (admin->runtime->published) /* Earlier records are history. */
+        admin->keeps_login = access_requires_login(admin);
     events_on_record(&admin->events, admin->view->image, admin->runtime->id, record, admin->view->decided_ms);
     node_report_on_record(admin, record);
 }

@@ -46,7 +46,9 @@ struct admin {
     struct tiers *tiers;
     struct mirrors *mirrors;
 
-    bool full; /* admin.access */
+    bool full;        /* admin.access */
+    bool keeps_login; /* This process has required one. Removing a listener must not open the API to
+                         everybody. */
     struct logins *logins;
     struct consoles *consoles;
     struct http http;

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 from clients import Writer, check_complete
 from cluster import CONTROLLER_PORT, PATIENT, wait_for
+from http_api import Api
 from identity_provider import IdentityProvider, Key, claims
 from listener_tools import (APPEND, BROKER, INVALID_REQUEST, MAP, PLAIN, SUBTRACT, Connection, advertised, alter, at, change,
                             is_open, listeners, protocols, stored, sync)
@@ -73,6 +74,21 @@ def test_a_sasl_listener_is_added_replaced_and_kept_over_a_restart(clusters):
     assert users(node, 9096) == ["bob"] and 'listener="NEW"' in node.get("/metrics")
     restart(node)
     assert users(node, 9096) == ["bob"] and "secret" not in node.log()
+
+
+def test_removing_the_last_sasl_listener_does_not_open_the_http_api(clusters):
+    node = start(clusters, admin_access="full").nodes[1]
+    api = Api(node)
+    api.get("/v1/topics", 200)
+    change(node, sasl_listener(node, "alice"))
+    wait_open(node, 9096)
+    api.get("/v1/topics", 401)
+    change(node, {"listeners": None})
+    wait_open(node, 9096, False)
+    sync(node)
+    api.get("/v1/topics", 401)
+    restart(node)
+    api.get("/v1/topics", 200)
 
 
 def test_a_tls_listener_is_added_to_a_node_without_tls_and_renewed(clusters, tmp_path):
