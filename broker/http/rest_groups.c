@@ -2,6 +2,7 @@
 #include "broker/http/rest_groups.h"
 
 #include "broker/http/rest_routes.h"
+#include "broker/http/rest_strict.h"
 
 #include <stdlib.h>
 
@@ -223,7 +224,8 @@ static void find_coordinator(struct rest_call *call)
 
 static void delete_group(struct rest_call *call)
 {
-    if (begin(call, ACL_DELETE))
+    rest_reject_query(call);
+    if (!call->ended && begin(call, ACL_DELETE))
         find_coordinator(call);
 }
 

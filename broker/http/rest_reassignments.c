@@ -6,6 +6,7 @@
  */
 #include "broker/http/admin.h"
 #include "broker/http/rest_routes.h"
+#include "broker/http/rest_strict.h"
 #include "broker/http/rest_topics.h"
 #include "messages.h"
 
@@ -173,6 +174,7 @@ static void read_move(struct rest_call *call, json_t *item, struct map *seen, st
 static void start_reassignments(struct rest_call *call)
 {
     struct map seen = {0};
+    rest_reject_query(call);
     rest_allow_members(call, call->body, "partitions,dryRun");
     rest_member(call, call->body, "partitions", true);
     const json_t *items = rest_member_array(call, call->body, "partitions", REST_PARTITIONS_MAX);
@@ -194,6 +196,7 @@ static void cancel_reassignments(struct rest_call *call)
 {
     struct str name = rest_query(call, "topic");
     int64_t only = rest_query_int(call, "partition", (struct rest_range){0, INT32_MAX, -1});
+    rest_allow_parameters(call, "topic,partition");
     if (str_empty(name))
         rest_fail(call, 400, "INVALID_REQUEST", "the parameter topic is required");
     if (call->ended || !rest_authorize(call, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME))

@@ -330,6 +330,7 @@ static void produce_records(struct rest_call *call)
     struct env *env = call->admin->runtime->env;
     struct production *production = call->state = arena_zalloc(&call->arena, sizeof *production);
     call->on_free = production_free;
+    rest_allow_parameters(call, "partition");
     production->default_partition =
         (int32_t)rest_query_int(call, "partition", (struct rest_range){0, INT32_MAX, -1});
     production->deadline_ms = env_now(env) + LEADER_WAIT_MS;

@@ -229,6 +229,26 @@ def test_bad_input_is_rejected(shared: Cluster, method: str, path: str, body: An
     assert error(roots(shared)[0], method, "/v1" + path, body) == INVALID
 
 
+def test_a_change_rejects_a_dry_run_or_a_filter_that_it_would_ignore(shared: Cluster) -> None:
+    root = roots(shared)[0]
+    create(root, "kept")
+    root.post("/v1/topics/kept/records", {"value": "x"})
+    acl = {"resourceType": "TOPIC", "resourceName": "kept", "principal": "User:kept", "operation": "READ"}
+    for path in "/topics/kept", "/groups/kept", "/users/kept", "/acls?principal=User:kept", "/reassignments?topic=kept":
+        assert error(root, "DELETE", "/v1" + path, {"dryRun": True}) == INVALID, path
+        assert error(root, "DELETE", "/v1" + path + ("&" if "?" in path else "?") + "dryRun=true") == INVALID, path
+    for method, path, body in (
+            ("POST", "/topics", {"name": "unborn"}), ("POST", "/topics/kept/partitions", {"count": 2}),
+            ("POST", "/topics/kept/delete-records", {"offset": -1}), ("POST", "/topics/kept/elect-leaders", None),
+            ("POST", "/topics/kept/records", {"value": "y"}), ("PATCH", "/topics/kept/configs", {"configs": {"retention.ms": "1"}}),
+            ("POST", "/groups/kept/reset-offsets", {"to": "latest", "topic": "kept"}), ("POST", "/acls", {"acls": [acl]}),
+            ("POST", "/reassignments", {"partitions": [{"topic": "kept", "partition": 0, "replicas": [1]}]}),
+            ("PUT", "/users/kept", {"password": "x"}),
+            ("PATCH", "/quotas", {"entity": {"user": "kept"}, "values": {"request_percentage": 1}})):
+        assert error(root, method, f"/v1{path}?dryRun=true", body) == INVALID, path
+    assert root.get("/v1/topics/kept")["records"] == 1
+
+
 def test_reassignments_and_a_broker_that_is_down(clusters: Any) -> None:
     cluster = start_secured(clusters(start=False), ("admin",))
     one, two, _ = roots(cluster)
