@@ -122,7 +122,7 @@ struct rest_answer *group_query_ask(struct rest_call *call, int32_t broker, int1
 void *group_query_take(struct rest_call *call, const struct rest_answer *answer); /* Its response, or NULL. */
 
 /* ---- rest_groups_members.c: from the responses of coordinators ---- */
-/* Returns the last error of a group in it, other than GROUP_ID_NOT_FOUND. */
+/* Returns the last error of a group in it, other than GROUP_ID_NOT_FOUND and UNSUPPORTED_VERSION. */
 int16_t group_query_take_response(struct rest_call *call, int16_t key, const void *response);
 void group_sort_partitions(struct described_group *group); /* After all responses. */
 

@@ -17,12 +17,12 @@ static int has_id(const void *id, const void *group)
     return str_cmp(*(const struct str *)id, ((const struct described_group *)group)->id);
 }
 
-/* NULL: it was not asked for, or has an error. That is put into `last`, unless the group is of another type.
- */
+/* NULL: it was not asked for, or has an error. That is put into `last`, unless the group is of another type,
+ * or the feature of this type is disabled. */
 static struct described_group *find(struct rest_call *call, struct str id, int16_t error, int16_t *last)
 {
     struct group_query *query = call->state;
-    if (error && error != KE_GROUP_ID_NOT_FOUND)
+    if (error && error != KE_GROUP_ID_NOT_FOUND && error != KE_UNSUPPORTED_VERSION)
         *last = error;
     return error || !query->list.count
                ? NULL

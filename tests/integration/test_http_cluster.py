@@ -233,6 +233,18 @@ def test_offsets_are_previewed_reset_and_deleted(shared: Cluster) -> None:
     assert api.get("/v1/groups/idle")["lag"] == 14
 
 
+def test_a_group_is_served_while_other_types_are_disabled(clusters: Callable[..., Cluster]) -> None:
+    cluster = clusters(1, **FULL)
+    api = CheckedApi(cluster.nodes[1])
+    cluster.create("orders")
+    commit(cluster, "plain", orders=[0])
+    for feature in "streams.version", "share.version", "group.version":
+        cluster.cairn("kafka-features", "disable", "--feature", feature)
+        assert api.get("/v1/groups/plain")["type"] == "classic"
+        assert api.post("/v1/groups/plain/reset-offsets", {"to": "latest"})["partitions"][0]["newOffset"] == 0
+        assert api.error("GET", "/v1/groups/missing") == (404, "GROUP_ID_NOT_FOUND")
+
+
 def grant(cluster: Cluster, name: str, operation: str, *resource: str) -> None:
     """Waits until all brokers have the ACL."""
     def counts() -> set[int]:
