@@ -249,6 +249,14 @@ def test_a_change_rejects_a_dry_run_or_a_filter_that_it_would_ignore(shared: Clu
     assert root.get("/v1/topics/kept")["records"] == 1
 
 
+def test_a_limit_or_a_cleanup_policy_is_not_a_lack_of_rights(shared: Cluster) -> None:
+    root = roots(shared)[0]
+    create(root, "compacted", configs={"cleanup.policy": "compact"})
+    for path, body in (("", {"name": "huge", "partitions": 1000000}), ("/compacted/partitions", {"count": 1000000}),
+                       ("/compacted/delete-records", {"offset": 0})):
+        assert error(root, "POST", "/v1/topics" + path, body) == (400, "POLICY_VIOLATION")
+
+
 def test_reassignments_and_a_broker_that_is_down(clusters: Any) -> None:
     cluster = start_secured(clusters(start=False), ("admin",))
     one, two, _ = roots(cluster)
