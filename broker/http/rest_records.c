@@ -16,6 +16,7 @@ enum { TAIL_UNSENT_MAX = 256 * 1024, TAIL_UNSENT_MS = 20 };
 struct tail {
     struct records_page page; /* First. */
     int64_t records_left, end_ms;
+    int64_t begun_wall_ms;
     int64_t event_ms; /* Of the last one; -1: there was none. */
 };
 
@@ -177,6 +178,9 @@ static void on_tail_page(struct rest_call *call)
     struct records_cursor next;
     int64_t now = now_ms(call), throttle_ms = page->throttled_until_ms - now;
     bool has_cursor = page->partitions.count <= CURSOR_PARTITIONS_MAX;
+    /* A partition that had no leader begins at the time of the request: its later end is past new records. */
+    if (page->from.kind == FROM_LATEST)
+        page->from = (struct records_from){FROM_TIME, tail->begun_wall_ms};
     if (has_cursor)
         records_page_cursor(page, &next);
     if (page->count > 0 || tail->event_ms < 0 || now - tail->event_ms >= TAIL_SILENCE_MS) {
@@ -199,6 +203,7 @@ static void tail_records(struct rest_call *call)
     int64_t timeout_ms = rest_query_int(call, "timeoutMs", (struct rest_range){1, 86400000, -1});
     tail->records_left = rest_query_int(call, "limit", (struct rest_range){1, INT32_MAX, INT64_MAX});
     tail->end_ms = timeout_ms < 0 ? INT64_MAX : now_ms(call) + timeout_ms;
+    tail->begun_wall_ms = env_wall(call->admin->runtime->env);
     tail->event_ms = -1;
     tail->page.on_page = on_tail_page;
     if (prepare(call, &tail->page, true))

@@ -202,6 +202,22 @@ def test_partitions_without_a_leader_are_named_and_tried_again(clusters):
     assert values(api.get(path("split", cursor=page["next"]))) == ["1"]
 
 
+def test_a_tail_that_begins_without_a_leader_skips_nothing(clusters):
+    cluster = clusters(admin_access="full")
+    cluster.place("late", "2")
+    api = Api(cluster.nodes[3])
+    wait_for(lambda: api.request("GET", path("late")).status == 200, "the topic")
+    api.post(path("late"), {"value": "old"})
+    assert cluster.nodes[2].stop() == 0
+    (_, first), = api.events(path("late", "/tail", timeoutMs=1))
+    assert first["progress"]["unavailablePartitions"] == [0]
+    cluster.nodes[2].start()
+    cluster.wait_ready()
+    api.post(path("late"), {"value": "new"})
+    events = api.events(path("late", "/tail", cursor=first["next"]))
+    assert values(next(page for _, page in events if page["records"] or not any(page["progress"].values()))) == ["new"]
+
+
 def test_records_need_read_and_write_and_a_tail_ends_without_them(clusters):
     cluster = start_secured(clusters(1, start=False), users=("admin", "alice"))
     cluster.create("secret")
