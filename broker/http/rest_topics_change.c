@@ -6,14 +6,6 @@
 
 #include <jansson.h>
 
-/* Here POLICY_VIOLATION is a limit or the topic's config, and no ACL would help. */
-static bool fails_with(struct rest_call *call, int16_t error, struct str message)
-{
-    if (error == KE_POLICY_VIOLATION && !str_empty(message))
-        rest_fail(call, 400, kafka_error_name(error), "%.*s", STR_ARG(message));
-    return rest_fails_with(call, error, message);
-}
-
 /* ---- creating and deleting ---- */
 
 static void reply_created(struct rest_call *call)
@@ -22,7 +14,7 @@ static void reply_created(struct rest_call *call)
     if (!response || !rest_has_results(call, response->topics.count, 1))
         return;
     const struct create_topics_response_topic *topic = response->topics.items;
-    if (fails_with(call, topic->error_code, topic->error_message))
+    if (rest_fails_with(call, topic->error_code, topic->error_message))
         return;
     json_out_object(&call->out, NULL);
     json_out_str(&call->out, "name", topic->name);
@@ -90,7 +82,7 @@ static void reply_partitions(struct rest_call *call)
 {
     const struct create_partitions_response *response = rest_require(call, call->state);
     if (!response || !rest_has_results(call, response->results.count, 1) ||
-        fails_with(call, response->results.items->error_code, response->results.items->error_message))
+        rest_fails_with(call, response->results.items->error_code, response->results.items->error_message))
         return;
     json_out_object(&call->out, NULL);
     json_out_str(&call->out, "name", call->params[0]);
@@ -238,7 +230,7 @@ static void reply_records_deleted(struct rest_call *call)
     }
     json_out_end(&call->out);
     json_out_end(&call->out);
-    if (any_deleted || !fails_with(call, first_error, explain_deletion(first_error)))
+    if (any_deleted || !rest_fails_with(call, first_error, explain_deletion(first_error)))
         rest_reply(call, 200);
 }
 
