@@ -94,7 +94,7 @@ enum bug {
     BUG_IDENTITY_UNSYNCED, /* S0: the file that says whose directory it is takes its place unsynced. */
     BUG_OWN_UNFLUSHED,     /* S1: with flush.messages=1 a leader counts what it has not flushed itself. */
     BUG_FAILURE_FORGOTTEN, /* S1: after a sync that failed the next process believes the page cache. */
-    BUG_NAMES_UNSYNCED,    /* S1: a flush brings bytes onto the platter, but no names. */
+    BUG_NAMES_UNSYNCED,    /* S1: a flush brings bytes onto the platter, but not the names of their files. */
     BUG_FLUSH_OVERRATED,   /* S1: metadata that was appended during a flush counts as flushed. */
     BUG_TORN_END_KEPT,     /* S2: after a crash nobody looks at the checksums. */
     BUG_EPOCHS_LOST,       /* S3: a list of epochs that cannot be read is not made anew. */

@@ -96,9 +96,7 @@ void plog_flush_work(struct plog_flush *flush)
 {
     if (!flush->err)
         sync_files(flush);
-    if (has_bug(BUG_NAMES_UNSYNCED))
-        return;
-    if (flush->names && !flush->err)
+    if (flush->names && !flush->err && !has_bug(BUG_NAMES_UNSYNCED))
         flush->err = flush->disk->ops->sync_dir(flush->disk, flush->dir);
     if (flush->is_new && !flush->err)
         flush->err = plog_sync_parent(flush->disk, flush->dir);
