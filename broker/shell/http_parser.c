@@ -18,6 +18,12 @@
 
 enum { FRAMING_MAX = 256 * 1024 }; /* What the chunks of a body may add to its size. */
 
+struct text_count { /* Of a request's bytes other than line ends, which is how evhttp counts headers. */
+    size_t all, head;
+    size_t indented_at; /* Where the last line began that begins with white space; 0: there is none. */
+    bool is_line_start;
+};
+
 struct parser {
     struct http_parser parser; /* First. */
     struct http_acceptor *acceptor;
@@ -26,6 +32,7 @@ struct parser {
     struct evhttp_request *request;       /* It is complete. */
     size_t fed;                           /* Bytes of this request. */
     int header_count;                     /* evhttp appends trailers to the headers; they are ignored. */
+    struct text_count text;
 };
 
 struct http_acceptor {
@@ -88,6 +95,26 @@ static int find_head(struct str *data, int *header_count)
 }
 
 /* ---- after evhttp ---- */
+
+static void count_text(struct text_count *text, struct str data, bool is_head)
+{
+    for (int32_t i = 0; i < data.size; i++) {
+        char c = data.data[i];
+        if (text->is_line_start && (c == ' ' || c == '\t'))
+            text->indented_at = text->all;
+        text->all += c != '\r' && c != '\n';
+        text->is_line_start = c == '\n';
+    }
+    if (is_head)
+        text->head = text->all;
+}
+
+/* evhttp accepts one only if it arrives together with the line before it. It is rejected, as in a head. */
+static bool has_folded_trailer(const struct parser *self)
+{
+    const struct text_count *text = &self->text;
+    return text->indented_at && text->all - text->indented_at + text->head <= self->request->headers_size;
+}
 
 struct framing {
     struct str length, encoding;
@@ -195,7 +222,8 @@ static int read_request(const struct parser *self, struct http_request *request)
     request->authorization = request->content_type = STR_NULL;
     request->accept_encoding = request->if_none_match = STR_NULL;
     if (!read_headers(self, request, &framing) || !is_framed(&framing, request->is_old) ||
-        (request->host.size < 0 && !request->is_old) || !read_target(self, request))
+        (request->host.size < 0 && !request->is_old) || !read_target(self, request) ||
+        has_folded_trailer(self))
         return 400;
     request->has_body =
         framing.encoding.size >= 0 || (framing.length.size > 0 && strpbrk(framing.length.data, "123456789"));
@@ -247,9 +275,11 @@ static int feed(struct http_parser *parser, struct str data, size_t *taken, stru
     bufferevent_trigger(self->pipe, EV_READ, BEV_TRIG_IGNORE_WATERMARKS);
     self->acceptor->feeding = NULL;
     status = take_output(self);
+    size_t rest = self->request ? evbuffer_get_length(input) : 0;
+    verify(rest <= (size_t)part.size);
+    count_text(&self->text, (struct str){part.data, part.size - (int32_t)rest},
+               self->fed == (size_t)part.size);
     if (self->request) {
-        size_t rest = evbuffer_get_length(input);
-        verify(rest <= *taken);
         *taken -= rest;
         evbuffer_drain(input, rest);
         return read_request(self, request);
@@ -274,6 +304,7 @@ static void release(struct http_parser *parser)
     struct evhttp_request *request = self->request;
     self->request = NULL;
     self->fed = 0;
+    self->text = (struct text_count){0};
     request->flags &= ~EVHTTP_PROXY_REQUEST;
     request->minor = 1;
     evhttp_clear_headers(evhttp_request_get_input_headers(request));
