@@ -78,5 +78,11 @@ lost=$(seq "$records" | sort | comm -23 - <(sort -u "$work/read") | wc -l)
 doubled=$(uniq -d "$work/read" | wc -l)
 compose up --detach >>"$work/log" 2>&1
 compose exec -T cairn1 cairn ready --wait 60 --brokers 3
+for port in 9644 9645 9646; do # Each console's node finds a record, wherever its partition is.
+    python3 -c 'import json, sys, urllib.request
+found = json.load(urllib.request.urlopen(sys.argv[1], timeout=60))["records"]
+assert [record["value"] for record in found] == [sys.argv[2]], found' \
+        "http://localhost:$port/v1/topics/numbers/records?contains=$records" "$records"
+done
 echo "$records records written while one of three containers was killed: $lost lost, $doubled duplicated"
 [ "$lost" -eq 0 ] && [ "$doubled" -eq 0 ]
