@@ -150,7 +150,10 @@ struct str rest_query(struct rest_call *call, const char *name); /* The same, fi
 int64_t rest_query_int(struct rest_call *call, const char *name, struct rest_range range);
 bool rest_query_bool(struct rest_call *call, const char *name, bool fallback);
 bool rest_parse_int(struct str text, int64_t *number); /* Decimal, and nothing else. */
-/* Rejects a parameter that is not in `names`, a list with commas. Returns how many there are. */
+/*
+ * Rejects a parameter that is not in `names`, a list with commas. Returns how many there are. Every route
+ * that changes something calls it: a `dryRun` or a filter that is ignored would change more than was meant.
+ */
 int rest_allow_parameters(struct rest_call *call, const char *names);
 
 /* Members of `object`, which may be NULL. One that is null counts as not given. */

@@ -1,6 +1,5 @@
 /* rest_acls.c - lists, creates and deletes ACLs; see openapi/security.json. */
 #include "broker/http/rest_routes.h"
-#include "broker/http/rest_strict.h"
 #include "messages.h"
 
 #include <jansson.h>
@@ -162,7 +161,7 @@ static struct acl read_acl(struct rest_call *call, json_t *item)
 static void create_acls(struct rest_call *call)
 {
     struct create_acls_request request = {0};
-    rest_reject_query(call);
+    rest_allow_parameters(call, "");
     rest_allow_members(call, call->body, "acls");
     rest_member(call, call->body, "acls", true);
     const json_t *items = rest_member_array(call, call->body, "acls", CREATIONS_MAX);

@@ -2,7 +2,6 @@
 #include "broker/controller/config_request.h"
 #include "broker/http/admin.h"
 #include "broker/http/rest_routes.h"
-#include "broker/http/rest_strict.h"
 #include "broker/http/rest_topics.h"
 #include "messages.h"
 
@@ -121,7 +120,7 @@ static void alter(struct rest_call *call, struct resource resource)
     struct incremental_alter_configs_request_resource asked = {.resource_type = resource.type,
                                                                .resource_name = resource.name};
     struct incremental_alter_configs_request request = {.resources = {&asked, 1}};
-    rest_reject_query(call);
+    rest_allow_parameters(call, "");
     rest_allow_members(call, call->body, "configs,dryRun");
     json_t *configs = rest_member(call, call->body, "configs", true);
     size_t count = json_object_size(configs);

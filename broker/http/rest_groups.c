@@ -2,7 +2,6 @@
 #include "broker/http/rest_groups.h"
 
 #include "broker/http/rest_routes.h"
-#include "broker/http/rest_strict.h"
 
 #include <stdlib.h>
 
@@ -224,7 +223,7 @@ static void find_coordinator(struct rest_call *call)
 
 static void delete_group(struct rest_call *call)
 {
-    rest_reject_query(call);
+    rest_allow_parameters(call, "");
     if (!call->ended && begin(call, ACL_DELETE))
         find_coordinator(call);
 }

@@ -5,7 +5,6 @@
  * between the partition's start and end. The coordinator refuses the commit if a member joins meanwhile.
  */
 #include "broker/http/rest_groups.h"
-#include "broker/http/rest_strict.h"
 #include "protocol/list_offsets.h"
 
 #include <jansson.h>
@@ -338,7 +337,7 @@ void rest_reset_offsets(struct rest_call *call)
 {
     struct reset *reset = call->state = arena_zalloc(&call->arena, sizeof *reset);
     call->on_free = group_query_free;
-    rest_reject_query(call);
+    rest_allow_parameters(call, "");
     rest_allow_members(call, call->body, "to,value,topic,partitions,dryRun");
     read_target(call, reset);
     reset->dry_run = rest_member_bool(call, call->body, "dryRun", false);

@@ -87,8 +87,8 @@ int rest_allow_parameters(struct rest_call *call, const char *names)
         if (is_listed(names, name))
             count++;
         else if (name.size > 0)
-            INVALID(call, "unknown parameter \"%.*s\"; the parameters are: %s",
-                    name.size < 100 ? name.size : 100, name.data, names);
+            INVALID(call, "unknown parameter \"%.*s\"; %s%s", name.size < 100 ? name.size : 100, name.data,
+                    *names ? "the parameters are: " : "this route takes none in the URL", names);
         while (at < call->query.size && query[at] != '&')
             at++;
     }

@@ -1,6 +1,5 @@
 /* rest_quotas.c - lists and changes client quotas; see openapi/security.json. */
 #include "broker/http/rest_routes.h"
-#include "broker/http/rest_strict.h"
 #include "messages.h"
 
 #include <jansson.h>
@@ -95,7 +94,7 @@ static void alter_quotas(struct rest_call *call)
 {
     struct alter_client_quotas_request_entry entry = {0};
     struct alter_client_quotas_request request = {.entries = {&entry, 1}};
-    rest_reject_query(call);
+    rest_allow_parameters(call, "");
     rest_allow_members(call, call->body, "entity,values,dryRun");
     read_entity(call, &entry);
     read_values(call, &entry);

@@ -6,7 +6,6 @@
  */
 #include "broker/http/admin.h"
 #include "broker/http/rest_routes.h"
-#include "broker/http/rest_strict.h"
 #include "broker/http/rest_topics.h"
 #include "messages.h"
 
@@ -174,7 +173,7 @@ static void read_move(struct rest_call *call, json_t *item, struct map *seen, st
 static void start_reassignments(struct rest_call *call)
 {
     struct map seen = {0};
-    rest_reject_query(call);
+    rest_allow_parameters(call, "");
     rest_allow_members(call, call->body, "partitions,dryRun");
     rest_member(call, call->body, "partitions", true);
     const json_t *items = rest_member_array(call, call->body, "partitions", REST_PARTITIONS_MAX);

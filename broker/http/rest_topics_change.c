@@ -1,6 +1,5 @@
 /* rest_topics_change.c - the routes that create, delete and change a topic; see openapi/topics.json. */
 #include "broker/http/admin.h"
-#include "broker/http/rest_strict.h"
 #include "broker/http/rest_topics.h"
 #include "messages.h"
 
@@ -46,7 +45,7 @@ void rest_create_topic(struct rest_call *call)
     const json_t *body = call->body;
     struct create_topics_request_topic topic = {0};
     struct create_topics_request request = {.topics = {&topic, 1}, .timeout_ms = REST_CHANGE_MS};
-    rest_reject_query(call);
+    rest_allow_parameters(call, "");
     rest_allow_members(call, call->body, "name,partitions,replicationFactor,configs,dryRun");
     topic.name = rest_member_str(call, body, "name", true);
     topic.num_partitions =
@@ -71,7 +70,7 @@ static void reply_deleted(struct rest_call *call)
 void rest_delete_topic(struct rest_call *call)
 {
     struct delete_topics_request request = {.topic_names = {call->params, 1}, .timeout_ms = REST_CHANGE_MS};
-    rest_reject_query(call);
+    rest_allow_parameters(call, "");
     call->state = rest_ask(call, REST_ANY_BROKER, API_DELETE_TOPICS, 5, &request);
     rest_then(call, reply_deleted);
 }
@@ -95,7 +94,7 @@ void rest_add_partitions(struct rest_call *call)
 {
     struct create_partitions_request_topic topic = {.name = call->params[0], .assignments.count = -1};
     struct create_partitions_request request = {.topics = {&topic, 1}, .timeout_ms = REST_CHANGE_MS};
-    rest_reject_query(call);
+    rest_allow_parameters(call, "");
     rest_allow_members(call, call->body, "count,dryRun");
     topic.count = (int32_t)rest_value_int(call, rest_member(call, call->body, "count", true), "count",
                                           (struct rest_range){1, INT32_MAX, 1});
@@ -151,7 +150,7 @@ static void reply_elected(struct rest_call *call)
 
 void rest_elect_leaders(struct rest_call *call)
 {
-    rest_reject_query(call);
+    rest_allow_parameters(call, "");
     rest_allow_members(call, call->body, "type,partitions");
     struct str type = rest_member_str(call, call->body, "type", false);
     if (type.size >= 0 && !str_is(type, "preferred") && !str_is(type, "unclean"))
@@ -287,7 +286,7 @@ static void ask_leaders(struct rest_call *call)
 
 void rest_delete_records(struct rest_call *call)
 {
-    rest_reject_query(call);
+    rest_allow_parameters(call, "");
     rest_allow_members(call, call->body, "offset,partitions");
     int64_t offset = rest_value_int(call, rest_member(call, call->body, "offset", true), "offset",
                                     (struct rest_range){-1, INT64_MAX, 0});

@@ -5,7 +5,6 @@
  */
 #include "broker/http/admin.h"
 #include "broker/http/rest_routes.h"
-#include "broker/http/rest_strict.h"
 #include "broker/sasl/sasl.h"
 #include "messages.h"
 
@@ -182,7 +181,7 @@ static void store_credentials(struct rest_call *call)
 static void put_password(struct rest_call *call)
 {
     struct env *env = call->admin->runtime->env;
-    rest_reject_query(call);
+    rest_allow_parameters(call, "");
     rest_allow_members(call, call->body, "password,mechanism,iterations");
     struct user_change *change = new_change(call, rest_member_str(call, call->body, "mechanism", false));
     const json_t *password = rest_member(call, call->body, "password", true);
