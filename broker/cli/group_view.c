@@ -249,7 +249,10 @@ static int16_t look_at_streams_group(struct group_view *view)
 static int16_t look_at_group(struct group_view *view)
 {
     int16_t error = look_at_consumer_group(view);
-    return error == KE_GROUP_ID_NOT_FOUND ? look_at_classic_group(view) : error;
+    if (error == KE_GROUP_ID_NOT_FOUND)
+        error = look_at_classic_group(view);
+    /* A classic group may have become a consumer group between the two requests. */
+    return error == KE_GROUP_ID_NOT_FOUND ? look_at_consumer_group(view) : error;
 }
 
 static int16_t look(struct group_view *view, struct client *client, const char *name,

@@ -97,6 +97,7 @@ struct group_query {
         int64_t deadline_ms;
     } ages;
     int retries;
+    bool is_asked_again;
 };
 
 void group_query_free(struct rest_call *call);

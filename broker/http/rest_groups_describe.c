@@ -303,9 +303,15 @@ static void on_offsets_of_one(struct rest_call *call)
 
 static void on_one_described(struct rest_call *call)
 {
-    struct described_group *group = ((struct group_query *)call->state)->list.items;
+    struct group_query *query = call->state;
+    struct described_group *group = query->list.items;
     if (!take_all(call))
         return;
+    if (!group->is_described && !query->is_asked_again) { /* Its type may have changed meanwhile. */
+        query->is_asked_again = true;
+        rest_then(call, describe_one);
+        return;
+    }
     if (group->is_described)
         ask_offsets(call, group->coordinator, group->type, &group->id, 1);
     rest_then(call, on_offsets_of_one);
