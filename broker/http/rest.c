@@ -115,28 +115,40 @@ static int32_t any_broker(const struct admin *admin)
     return found;
 }
 
-struct rest_answer *rest_ask(struct rest_call *call, int32_t broker, int16_t key, int16_t version,
-                             const void *request)
+/* NULL: the broker is down, or the call has ended. */
+static struct rest_link *find_link(struct rest_call *call, int32_t broker)
 {
-    struct question *question = arena_zalloc(&call->answers, sizeof *question);
-    broker = broker == REST_ANY_BROKER ? any_broker(call->admin) : broker;
-    *question = (struct question){{broker, ERR_MISSING, NULL}, call, key, version};
     const struct meta_broker *known = image_broker(call->admin->view->image, broker);
     if (call->ended || !known || known->fenced)
-        return &question->answer;
-    verify(!call->next);
+        return NULL;
     struct rest_link *link = map_get_int(&call->links, broker);
     if (!link) {
         link = rest_link_take(&call->rest->links, broker, call->user, call->host);
         map_put_int(&call->links, broker, link);
     }
     int64_t throttle_ms = link->throttle_end_ms - env_now(link->peer.env);
-    if (throttle_ms > call->timeout_ms * 3 / 4) {
+    if (throttle_ms > call->timeout_ms * 3 / 4)
         rest_fail(call, 429, "THROTTLING_QUOTA_EXCEEDED",
                   "User:%.*s has exceeded a quota; broker %d throttles it for %lld ms", STR_ARG(call->user),
                   broker, (long long)throttle_ms);
+    return call->ended ? NULL : link;
+}
+
+void rest_require_quota(struct rest_call *call, int32_t broker)
+{
+    (void)find_link(call, broker);
+}
+
+struct rest_answer *rest_ask(struct rest_call *call, int32_t broker, int16_t key, int16_t version,
+                             const void *request)
+{
+    struct question *question = arena_zalloc(&call->answers, sizeof *question);
+    broker = broker == REST_ANY_BROKER ? any_broker(call->admin) : broker;
+    *question = (struct question){{broker, ERR_MISSING, NULL}, call, key, version};
+    struct rest_link *link = find_link(call, broker);
+    if (!link)
         return &question->answer;
-    }
+    verify(!call->next);
     call->waiting++;
     peer_to_broker(call->admin->peers, &link->peer, broker);
     peer_call(&link->peer, &(struct call){on_response, question, key, version, call->timeout_ms}, request);

@@ -285,6 +285,8 @@ static void on_probed(struct rest_call *call)
         return;
     }
     call->timeout_ms = REST_TIMEOUT_MS;
+    for (size_t i = 0; i < production->batches.count; i++)
+        rest_require_quota(call, records_leader(topic, production->batches.items[i]->partition));
     for (size_t i = 0; i < production->batches.count; i++) {
         struct outgoing *batch = production->batches.items[i];
         if (records_leader(topic, batch->partition) < 0)

@@ -271,6 +271,9 @@ static void ask_leaders(struct rest_call *call)
     wire_array(&call->arena, &asked.partitions, delete_records_request_partition, deletion->partition_count);
     deletion->answers = arena_alloc(&call->arena, image->brokers.count * sizeof(void *));
     deletion->answer_count = 0;
+    for (int32_t i = 0; i < deletion->partition_count; i++)
+        if (lacks_leader(deletion, i))
+            rest_require_quota(call, topic->partitions[i].leader);
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);) {
         asked.partitions.count = 0;
         for (int32_t i = 0; i < deletion->partition_count; i++)
