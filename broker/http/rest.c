@@ -6,8 +6,6 @@
 #include "broker/net/act_as.h"
 #include "messages.h"
 
-#include <jansson.h>
-
 /* ---- steps ---- */
 
 static void run_step(struct rest_call *call, rest_step *step)
@@ -233,45 +231,6 @@ static void read_params(struct rest_call *call)
                       "a name in the path is too long, or has a %% without two hexadecimal digits");
 }
 
-/* Of the members and the items in JSON text, with one more for each empty object or array. */
-static int32_t count_values(struct str text)
-{
-    int32_t count = 0;
-    bool quoted = false;
-    for (int32_t i = 0; i < text.size; i++) {
-        char c = text.data[i];
-        if (c == '\\')
-            i++;
-        else if (c == '"')
-            quoted = !quoted;
-        else if (!quoted && (c == ',' || c == '[' || c == '{'))
-            count++;
-    }
-    return count;
-}
-
-/* A value of 3 bytes takes up to 230 when it is parsed, so the body's size alone is no useful limit. */
-static void read_body(struct rest_call *call, struct str method, struct str body)
-{
-    enum { VALUES_MAX = 250000 };
-    json_error_t error;
-    if (str_empty(body))
-        return;
-    if (str_is(method, "GET") || str_is(method, "DELETE"))
-        rest_fail(call, 400, "INVALID_REQUEST", "%.*s takes no body", STR_ARG(method));
-    else if (count_values(body) > VALUES_MAX)
-        rest_fail(call, 413, "MESSAGE_TOO_LARGE", "the body has more than %d JSON values; send less at once",
-                  VALUES_MAX);
-    if (call->ended)
-        return;
-    call->body = json_loadb(body.data, (size_t)body.size, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
-    if (!call->body)
-        rest_fail(call, 400, "INVALID_REQUEST", "the body is not a JSON object: error at line %d, column %d",
-                  error.line, error.column);
-    else if (!json_is_object(call->body))
-        rest_fail(call, 400, "INVALID_REQUEST", "the body must be a JSON object");
-}
-
 void rest_dispatch(struct rest *rest, struct rest_client *client, const struct rest_request *request)
 {
     struct rest_call *call = mem_alloc(sizeof *call);
@@ -300,13 +259,12 @@ void rest_dispatch(struct rest *rest, struct rest_client *client, const struct r
         return;
     require_brokers(call);
     read_params(call);
-    read_body(call, request->method, request->body);
+    if (!str_empty(request->body) && (str_is(request->method, "GET") || str_is(request->method, "DELETE")))
+        rest_fail(call, 400, "INVALID_REQUEST", "%.*s takes no body", STR_ARG(request->method));
+    call->handler = route->handler;
+    call->body_text = request->body;
     if (!call->ended)
-        run_step(call, route->handler);
-    if (call->ended) { /* Or the rejected bodies of one iteration would add up. */
-        json_decref(call->body);
-        call->body = NULL;
-    }
+        run_step(call, rest_start);
 }
 
 /* ---- the end ---- */
@@ -340,7 +298,7 @@ static void call_free(struct rest_call *call)
     if (call->on_free)
         call->on_free(call);
     map_free(&call->links);
-    json_decref(call->body);
+    rest_drop_body(call);
     buf_free(&call->out.text);
     arena_free(&call->answers);
     arena_free(&call->arena);

@@ -36,12 +36,13 @@ struct rest {
     struct admin *admin;
     struct rest_links links;
     struct list calls, ended;
+    int64_t pause_end_ms; /* No large body is parsed before. */
 };
 
 struct rest_request {       /* Borrowed for rest_dispatch(). */
     struct str method;      /* "GET" also for HEAD. */
     struct str path, query; /* As they were sent; the latter without its question mark. */
-    struct str body;        /* JSON, or empty. */
+    struct str body;        /* JSON, or empty. Borrowed until the call ends. */
     struct str user, host;  /* The principal's name without its type, and the client's address. */
 };
 
@@ -103,6 +104,8 @@ struct rest_call {
     struct rest_client *client;
     struct map links; /* Broker id -> struct rest_link */
     struct arena answers;
+    struct str body_text;
+    rest_step *handler;
     int waiting;
     rest_step *next;
     struct timer timer;
@@ -139,6 +142,11 @@ bool rest_fails_with(struct rest_call *call, int16_t error, struct str message);
 /* Sends a server-sent event whose data is call->out, and empties that. rest_reply() ends the stream. */
 void rest_send_event(struct rest_call *call, const char *name);
 size_t rest_unsent(const struct rest_call *call);
+
+/* ---- rest_body.c ---- */
+
+void rest_start(struct rest_call *call);     /* The first step of every call. */
+void rest_drop_body(struct rest_call *call); /* For a handler that has copied what it needs. */
 
 /* ---- rest_input.c: on a wrong value the call ends with 400, and the fallback is returned ---- */
 

@@ -343,6 +343,7 @@ static void produce_records(struct rest_call *call)
         return;
     production->keyless_partition = random_partition(env, topic);
     read_records(call, topic);
+    rest_drop_body(call);
     probe_leaders(call);
 }
 

@@ -1,0 +1,78 @@
+/*
+ * rest_body.c - parses the JSON body of a call, and starts its handler; see rest.h.
+ *
+ * A large body takes the control loop tens of milliseconds, and that loop also runs the quorum. So large
+ * bodies are handled one at a time, and each is followed by a pause as long as it took.
+ */
+#include "broker/http/admin.h"
+#include "broker/http/rest.h"
+
+#include <jansson.h>
+
+enum { SMALL_BODY = 16 * 1024, VALUES_MAX = 250000 };
+
+/* Of the members and the items in JSON text, with one more for each empty object or array. */
+static int32_t count_values(struct str text)
+{
+    int32_t count = 0;
+    bool quoted = false;
+    for (int32_t i = 0; i < text.size; i++) {
+        char c = text.data[i];
+        if (c == '\\')
+            i++;
+        else if (c == '"')
+            quoted = !quoted;
+        else if (!quoted && (c == ',' || c == '[' || c == '{'))
+            count++;
+    }
+    return count;
+}
+
+/* A value of 3 bytes takes up to 230 when it is parsed, so the body's size alone is no useful limit. */
+static void parse(struct rest_call *call, struct str text)
+{
+    json_error_t error;
+    if (count_values(text) > VALUES_MAX) {
+        rest_fail(call, 413, "MESSAGE_TOO_LARGE", "the body has more than %d JSON values; send less at once",
+                  VALUES_MAX);
+        return;
+    }
+    call->body = json_loadb(text.data, (size_t)text.size, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+    if (!call->body)
+        rest_fail(call, 400, "INVALID_REQUEST", "the body is not a JSON object: error at line %d, column %d",
+                  error.line, error.column);
+    else if (!json_is_object(call->body))
+        rest_fail(call, 400, "INVALID_REQUEST", "the body must be a JSON object");
+}
+
+void rest_drop_body(struct rest_call *call)
+{
+    json_decref(call->body);
+    call->body = NULL;
+}
+
+static void handle(struct rest_call *call)
+{
+    if (!str_empty(call->body_text))
+        parse(call, call->body_text);
+    if (!call->ended)
+        call->handler(call);
+    if (call->ended) /* Or the rejected bodies of one iteration would add up. */
+        rest_drop_body(call);
+}
+
+void rest_start(struct rest_call *call)
+{
+    struct env *env = call->admin->runtime->env;
+    struct rest *rest = call->rest;
+    int64_t begin_ms = env_now(env);
+    if (call->body_text.size <= SMALL_BODY) {
+        handle(call);
+    } else if (begin_ms < rest->pause_end_ms) {
+        rest_then_after(call, rest->pause_end_ms - begin_ms, rest_start);
+    } else {
+        handle(call);
+        int64_t end_ms = env_now(env);
+        rest->pause_end_ms = end_ms + (end_ms - begin_ms) + 1;
+    }
+}
