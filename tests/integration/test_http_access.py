@@ -10,15 +10,15 @@ import socket
 import struct
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from cluster import ADMIN_PORT, CONTROLLER_PORT, GUARD_S, Cluster, Node, wait_for
-from http_api import (SASL_PORT, Api, allow, basic, password_of, set_password, start_secured, start_secured_node,
-                      wait_for_login)
+from http_api import (SASL_PORT, Api, Response, allow, basic, password_of, set_password, start_secured,
+                      start_secured_node, wait_for_login)
 from test_admin import converse
 from test_tls import Certificates
 
@@ -52,7 +52,7 @@ def secured() -> Iterator[Cluster]:
     try:
         start_secured(cluster, audit_log_enable="true", admin_allowed_hosts="kafka.example.com",
                       connection_failed_authentication_delay_ms=1, offsets_topic_num_partitions=1,
-                      offsets_topic_replication_factor=1,
+                      offsets_topic_replication_factor=1, broker_hang_timeout_ms=0,
                       sasl_enabled_mechanisms="PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER")
         for topic in "open", "secret":
             cluster.create(topic)
@@ -199,7 +199,7 @@ def test_a_session_ends_with_its_credential(secured: Cluster) -> None:
         second.at(node).get("/v1/topics")
     tail = second.events("/v1/topics/open/records/tail")
     allow(secured, "erin", "Read", "--topic", "open")
-    wait_for(lambda: topics_of(second) == ["open"], "the ACL")
+    wait_for(lambda: all(topics_of(second.at(node)) == ["open"] for node in (one, two)), "the ACL")
     next(tail)
     renewed = second.post("/v1/session")
     assert "Bearer " + renewed["token"] == second.headers["Authorization"], "a token must not extend itself"
@@ -289,12 +289,14 @@ def test_the_released_routes_show_what_the_principal_may_describe(secured: Clust
     assert bob.get("/v1/groups") == {"groupCount": 0, "groups": []}
 
 
-def act_as(connection: socket.socket, user: str) -> int:
+def act_as(connection: socket.socket, user: str) -> int | None:
+    """The error code. None: the broker has closed the connection."""
     texts = b"".join(bytes([len(text) + 1]) + text.encode() for text in (user, "127.0.0.1"))
     request = struct.pack(">hhih", ACT_AS, 0, 1, -1) + b"\0" + texts + b"\0"
     connection.sendall(struct.pack(">i", len(request)) + request)
-    size = struct.unpack(">i", connection.recv(4, socket.MSG_WAITALL))[0]
-    return int(struct.unpack_from(">h", connection.recv(size, socket.MSG_WAITALL), 5)[0])
+    if not (size := connection.recv(4, socket.MSG_WAITALL)):
+        return None
+    return int(struct.unpack_from(">h", connection.recv(struct.unpack(">i", size)[0], socket.MSG_WAITALL), 5)[0])
 
 
 def test_act_as_is_accepted_once_and_only_on_the_inter_broker_listener(clusters: Any) -> None:
@@ -320,6 +322,17 @@ def sasl_plain(node: Node, user: str, password: str) -> socket.socket:
     return connection
 
 
+def in_one_session(node: Node, send: Callable[[], Any]) -> Any:
+    """The result of `send`. None means a lost connection: it is sent again, if a SASL session has expired."""
+    def attempt() -> list[Any]:
+        before = node.log().count("the SASL session has expired")
+        result = send()
+        assert result is not None or node.log().count("the SASL session has expired") > before
+        return [] if result is None else [result]
+
+    return wait_for(attempt, "a request within its session")[0]
+
+
 def test_a_call_has_the_rights_of_its_user_and_never_those_of_the_node(clusters: Any) -> None:
     cluster = clusters(nodes=1, start=False, admin_access="full", authorizer_class_name=AUTHORIZER,
                        super_users="User:ANONYMOUS;User:node", sasl_enabled_mechanisms="PLAIN", log_level="debug",
@@ -331,19 +344,31 @@ def test_a_call_has_the_rights_of_its_user_and_never_those_of_the_node(clusters:
     start_secured_node(node)
     cluster.wait_ready()
     cluster.create("t")
-    with sasl_plain(node, "carol", "c") as connection:
-        assert act_as(connection, "node") == CLUSTER_AUTHORIZATION_FAILED
+
+    def act_as_node() -> int | None:
+        with sasl_plain(node, "carol", "c") as connection:
+            return act_as(connection, "node")
+
+    def call(api: Api, method: str, path: str, body: Any = None) -> Response:
+        def send() -> Response | None:
+            response = api.request(method, path, body)
+            return None if response.status == 503 else response
+
+        return in_one_session(node, send)
+
+    assert in_one_session(node, act_as_node) == CLUSTER_AUTHORIZATION_FAILED
     carol = Api(node).login("carol", "c")
 
     def is_denied_across_a_reauthentication(before: int) -> bool:
-        assert carol.post("/v1/topics", {"name": "mine"}, 403)["error"]["code"] == "TOPIC_AUTHORIZATION_FAILED"
-        carol.get("/v1/acls", 403)
+        response = call(carol, "POST", "/v1/topics", {"name": "mine"})
+        assert (response.status, response.code) == (403, "TOPIC_AUTHORIZATION_FAILED")
+        assert call(carol, "GET", "/v1/acls").status == 403
         return sum("re-authentication succeeded" in line and "carol" in line for line in node.log().splitlines()) > before
 
     wait_for(lambda: is_denied_across_a_reauthentication(0), "the node to re-authenticate")
     assert is_denied_across_a_reauthentication(0)
     assert {line["principal"] for line in audit_lines(node) if "operation" in line} == {"User:carol"}
-    Api(node).login("node", "n").get("/v1/acls")
+    assert call(Api(node).login("node", "n"), "GET", "/v1/acls").status == 200
 
 
 def test_a_call_keeps_its_user_when_a_broker_restarts(secured: Cluster) -> None:
@@ -463,6 +488,13 @@ def test_bodies_come_in_any_framing_and_may_be_pipelined(open_node: Node) -> Non
         assert connection.recv(12, socket.MSG_WAITALL) == b"HTTP/1.1 201"
 
 
+def bytes_in_transit(node: Node) -> int:
+    """What the kernel holds of the open HTTP connections of `node`, at both of their ends."""
+    address = f"{socket.inet_aton(node.host)[::-1].hex()}:{ADMIN_PORT:04x}".upper()
+    rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
+    return sum(int(size, 16) for row in rows if address in row[1:3] and row[3] == "01" for size in row[4].split(":"))
+
+
 def test_bodies_are_limited_each_and_together(open_node: Node) -> None:
     api, most = Api(open_node), 4 << 20
     assert api.request("POST", "/v1/topics", b" " * most).status == 400
@@ -470,6 +502,8 @@ def test_bodies_are_limited_each_and_together(open_node: Node) -> None:
     unfinished = [socket.create_connection((open_node.host, ADMIN_PORT), GUARD_S) for _ in range(8)]
     for connection in unfinished:
         connection.sendall(POST + b"Content-Length: %d\r\n\r\n" % most + b" " * (most - 1000))
+    # While they are still being read, the next body could get one of them rejected in its place.
+    wait_for(lambda: bytes_in_transit(open_node) == 0, "the node to read them")
     wait_for(lambda: api.request("POST", "/v1/topics", b" " * 100000).status == 503, "the limit of all bodies")
     api.post("/v1/topics", {"name": "small"}, 201)
     for connection in unfinished:
