@@ -102,5 +102,6 @@ class Kdc:
         """librdkafka, with the tickets of `name`."""
         return subprocess.run(
             ["kcat", "-b", f"{node.host}:{SASL_PORT}", "-X", "security.protocol=sasl_plaintext", "-X", "sasl.mechanisms=GSSAPI",
-             "-X", "sasl.kerberos.min.time.before.relogin=0", *arguments], input=text, capture_output=True, text=True,
+             "-X", "sasl.kerberos.min.time.before.relogin=0", "-m", str(GUARD_S), *arguments],
+            input=text, capture_output=True, text=True,
             env={**os.environ, **self.environment, "KRB5CCNAME": f"FILE:{self.kinit(name)}"}, timeout=GUARD_S)

@@ -5,10 +5,12 @@ import re
 import socket
 import struct
 import subprocess
+import threading
+from types import SimpleNamespace
 
 import pytest
 
-from cluster import CAIRN, GUARD_S, ROOT, wait_for
+from cluster import CAIRN, GUARD_S, ROOT, own_address, wait_for
 from kdc import MODULE, REALM, SASL_PORT, Kdc
 
 ACLS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:kafka;User:ANONYMOUS"}
@@ -43,7 +45,8 @@ def command(kdc, tmp_path):
         done = subprocess.run([CAIRN, *(words or ("topic", "list")), "--bootstrap-server", f"{node.host}:{SASL_PORT}", "--command-config", path],
                               input=text, capture_output=True, text=True, timeout=GUARD_S, env={**os.environ, **kdc.environment, **variables})
         assert done.returncode == status, done.stderr
-        return done.stdout + done.stderr
+        # A command that succeeds prints this notice if its login takes long.
+        return done.stdout + (done.stderr if status else re.sub("cairn: no response yet from .*\n", "", done.stderr))
     return run
 
 
@@ -163,11 +166,12 @@ def test_bad_and_replayed_tokens_are_refused(start, kdc, command):
     command(node, kdc.java_settings("alice"))
 
 
-def relay_until_token(server, node):
-    def frame(connection):
-        size = connection.recv(4, socket.MSG_WAITALL)
-        return size + connection.recv(struct.unpack(">i", size)[0], socket.MSG_WAITALL)
+def frame(connection):
+    size = connection.recv(4, socket.MSG_WAITALL)
+    return size + connection.recv(struct.unpack(">i", size)[0], socket.MSG_WAITALL)
 
+
+def relay_until_token(server, node):
     server.settimeout(GUARD_S)
     with server.accept()[0] as client, socket.create_connection((node.host, SASL_PORT), GUARD_S) as broker:
         while (request := frame(client))[4:6] != b"\0\x24":
@@ -227,11 +231,21 @@ def test_a_kdc_that_never_responds_delays_nothing_else(start, kdc, command):
         held.close()
 
 
+def close_after_handshake(server, node):
+    """As a broker does with a client that sends no token in time."""
+    with server.accept()[0] as client, socket.create_connection((node.host, SASL_PORT), GUARD_S) as broker:
+        request = b""
+        while request[4:6] != b"\0\x11":
+            broker.sendall(request := frame(client))
+            client.sendall(frame(broker))
+
+
 def test_a_command_names_the_kdc_that_never_responds(start, kdc, command):
-    node = start(connections_max_idle_ms=500).nodes[1]
-    with socket.create_server(("127.0.0.1", 0)) as silent:
+    node, relay = start().nodes[1], SimpleNamespace(host=own_address())
+    with socket.create_server(("127.0.0.1", 0)) as silent, socket.create_server((relay.host, SASL_PORT)) as server:
+        threading.Thread(target=close_after_handshake, args=(server, node), daemon=True).start()
         config = kdc.write_config("silent.conf", silent.getsockname()[1])
-        assert "Check that the KDC" in command(node, kdc.java_settings("alice"), status=1, KRB5_CONFIG=str(config))
+        assert "Check that the KDC" in command(relay, kdc.java_settings("alice"), status=1, KRB5_CONFIG=str(config))
 
 
 def test_a_node_without_gssapi_maps_no_kerberos_library(clusters):
