@@ -5,7 +5,7 @@ import socket
 import subprocess
 
 from clients import text
-from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, own_address, wait_for
+from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, own_address, wait_for
 from listener_tools import Connection
 from test_sasl import FAILED, PLAIN, Talk, token
 from test_tls import Certificates
@@ -30,7 +30,8 @@ def start(clusters, tmp_path, nodes=1, **settings):
 
 
 def events(node, message=None):
-    lines = [json.loads(line) for line in node.log().splitlines() if '"subsystem":"audit"' in line]
+    complete = node.log().rpartition("\n")[0]  # A read may see a part of the line that is being written.
+    lines = [json.loads(line) for line in complete.splitlines() if '"subsystem":"audit"' in line]
     assert all(re.fullmatch(r"\d{4}-\d\d-\d\dT[\d:.]{12}Z", line["time"]) for line in lines)
     return [line for line in lines if message in (None, line["msg"])]
 
@@ -108,7 +109,7 @@ def test_a_group_description_that_is_denied_for_its_topics_is_logged(clusters, t
 
 
 def test_the_controller_logs_changes_with_the_principal_of_the_client(clusters, tmp_path):
-    cluster = start(clusters, tmp_path, nodes=3)
+    cluster = start(clusters, tmp_path, nodes=3, controller_quorum_fetch_timeout_ms=30000, **PATIENT)
     cluster.create("orders")
     controller = cluster.controller()
     broker = next(node for node in cluster.nodes.values() if node is not controller)

@@ -202,7 +202,8 @@ def test_nodes_log_in_to_each_other_and_renew_their_tokens(clusters, provider):
         "sasl.mechanism.controller.protocol": "OAUTHBEARER", TOKEN_URL: provider.token_url, "num.io.threads": 3,
         "sasl.login.refresh.window.factor": 0.5, "sasl.oauthbearer.client.credentials.client.id": "node",
         OWN + "sasl.oauthbearer.client.credentials.client.secret": "node-secret",
-        "sasl.oauthbearer.client.credentials.client.secret": "node-secret", "min.insync.replicas": 3}
+        "sasl.oauthbearer.client.credentials.client.secret": "node-secret", "min.insync.replicas": 3,
+        "broker.hang.timeout.ms": 0}
     cluster = configure(clusters, settings, nodes=3)
     cluster.wait_ready()
     cluster.create("a", partitions=3)

@@ -140,7 +140,7 @@ def test_waiting_records_can_be_dropped(start):
 
 
 def test_the_next_leader_writes_what_a_crashed_one_could_not(start):
-    cluster = start(3)
+    cluster = start(3, broker_hang_timeout_ms=0)  # A new leader would not know the consumer's locks.
     cluster.create("t")
     write(cluster, 3)
     consumer = configure(cluster, share_delivery_count_limit=2)
