@@ -154,6 +154,10 @@ int64_t plog_slice_end(const struct plog *log, int64_t offset, const struct plog
 NODISCARD enum err plog_read_into(struct plog *log, const struct plog_want *want, struct buf *out);
 /* Damaged records are there, too: for who looks at the checksums and can do without some. */
 NODISCARD enum err plog_read_raw(struct plog *log, const struct plog_want *want, struct buf *out);
+/* If the segment of `offset` is too small to have a record: where the next begins. Otherwise INT64_MAX. */
+int64_t plog_find_empty(struct plog *log, int64_t offset, struct segment **segment);
+/* Reads such a segment. false: it may have lost records, which plog_read() reports. */
+bool plog_check_empty(struct segment *segment, int64_t end);
 
 /* Cuts the end so that nothing at or above `offset` is left. ERR_CORRUPT: the log is unchanged. */
 NODISCARD enum err plog_cut_end(struct plog *log, int64_t offset);

@@ -55,6 +55,7 @@ struct segment {
     bool age_warmed;         /* What segment_check_age() reads has been sent for: see cold.h. */
     bool unreadable;         /* A helper has tried in vain, and it has not been opened since. */
     bool flawed;             /* Records were found damaged when they were to be made anew. */
+    bool is_empty;           /* It has passed plog_check_empty(). */
     VEC(struct index_entry) index;
     VEC(struct time_entry) times;
     int64_t unindexed; /* Bytes since the last entry. */

@@ -294,10 +294,11 @@ struct read_want {
     bool any_replica;    /* A consumer that may read from followers (KIP-392). */
     bool committed_only; /* read_committed */
     bool whole_batch;
-    bool full;     /* A follower without room: he only tells and hears where logs begin. */
-    bool inspects; /* The node itself is going to read what he gets. */
-    bool bare;     /* Without a list of aborted transactions: see partition_aborted(). */
-    bool unsent;   /* What the last read found was not sent, so asking again is no sign of damage. */
+    bool full;        /* A follower without room: he only tells and hears where logs begin. */
+    bool inspects;    /* The node itself is going to read what he gets. */
+    bool bare;        /* Without a list of aborted transactions: see partition_aborted(). */
+    bool unsent;      /* What the last read found was not sent, so asking again is no sign of damage. */
+    bool skips_empty; /* The slice may begin behind segments without records: see plog_empty.c. */
 };
 
 struct read_result {

@@ -80,8 +80,7 @@ def test_gaps_from_compaction_are_passed_in_both_directions(shared):
                                                   "value": f"{number}:{index}" + "." * 40} for index in range(20)]})
     wait_for(lambda: len(read_pages(shared, "compacted", limit=1000)) <= 43, "compaction")
     found = searched(shared, "compacted", limit=2)
-    assert [f"{offset} {value}" for offset, value in found] == shared.cairn(
-        "consume", "compacted", "--until-end", "--format", "%o %s\n").splitlines()
+    assert found == [(offset, value.decode()) for offset, value in shared.records("compacted")]
     assert [offset for offset, _ in found[:3]] == [65, 265, 465]
 
 

@@ -53,6 +53,7 @@ struct part_query part_query_of(const struct slot *slot)
                  .max_bytes = slot->max_bytes,
                  .any_replica = request->version >= VERSION_RACKS,
                  .unsent = slot->crowded_out,
+                 .skips_empty = fetch_replica(request) == -1,
                  .committed_only = asked->isolation_level == 1,
                  .full = session->follower && slot->max_bytes == 0},
         .rack = request->version >= VERSION_RACKS ? asked->rack_id : STR_NULL,
