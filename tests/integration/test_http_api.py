@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from cluster import GUARD_S, Cluster, wait_for
+from cluster import GUARD_S, PATIENT, Cluster, wait_for
 from http_api import SASL_PORT, Api, start_secured
 
 INVALID = 400, "INVALID_REQUEST"
@@ -18,7 +18,7 @@ NOT_ON_CLUSTER = 403, "CLUSTER_AUTHORIZATION_FAILED"
 
 @pytest.fixture(scope="module", name="shared")
 def shared_cluster() -> Iterator[Cluster]:
-    cluster = Cluster(3, audit_log_enable="true", ssl_key_password="hidden-password")
+    cluster = Cluster(3, audit_log_enable="true", ssl_key_password="hidden-password", **PATIENT)
     try:
         yield start_secured(cluster, ("admin", "eve"))
     finally:
@@ -258,7 +258,7 @@ def test_a_limit_or_a_cleanup_policy_is_not_a_lack_of_rights(shared: Cluster) ->
 
 
 def test_reassignments_and_a_broker_that_is_down(clusters: Any) -> None:
-    cluster = start_secured(clusters(start=False), ("admin",))
+    cluster = start_secured(clusters(start=False, **PATIENT), ("admin",))
     one, two, _ = roots(cluster)
     cluster.place("moved", "1")
     cluster.place("lost", "3")

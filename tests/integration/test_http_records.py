@@ -6,13 +6,13 @@ from urllib.parse import urlencode
 
 import pytest
 from clients import Writer, kcat
-from cluster import ADMIN_PORT, GUARD_S, Cluster, wait_for
+from cluster import ADMIN_PORT, GUARD_S, PATIENT, Cluster, wait_for
 from http_api import Api, allow, start_secured
 
 
 @pytest.fixture(scope="module")
 def shared(request):
-    cluster, failed = Cluster(3, admin_access="full"), request.session.testsfailed
+    cluster, failed = Cluster(3, admin_access="full", **PATIENT), request.session.testsfailed
     try:
         yield cluster.start()
     finally:
@@ -143,7 +143,7 @@ def take(events, count):
 
 
 def test_a_tail_survives_a_failover_and_resumes_at_another_node(clusters):
-    cluster = clusters(admin_access="full")
+    cluster = clusters(admin_access="full", **PATIENT)
     create(cluster, "live")
     leader = cluster.leader("live")
     api, other = (Api(node) for node in cluster.nodes.values() if node is not leader)
@@ -188,7 +188,7 @@ def test_a_tail_waits_for_a_client_that_does_not_read(clusters):
 
 
 def test_partitions_without_a_leader_are_named_and_tried_again(clusters):
-    cluster = clusters(admin_access="full")
+    cluster = clusters(admin_access="full", **PATIENT)
     cluster.place("split", "1,2")
     api = Api(cluster.nodes[3])
     wait_for(lambda: api.request("GET", path("split")).status == 200, "the topic")
@@ -203,7 +203,7 @@ def test_partitions_without_a_leader_are_named_and_tried_again(clusters):
 
 
 def test_a_tail_that_begins_without_a_leader_skips_nothing(clusters):
-    cluster = clusters(admin_access="full")
+    cluster = clusters(admin_access="full", **PATIENT)
     cluster.place("late", "2")
     api = Api(cluster.nodes[3])
     wait_for(lambda: api.request("GET", path("late")).status == 200, "the topic")
