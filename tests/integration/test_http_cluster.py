@@ -164,6 +164,9 @@ def test_groups_of_the_other_types(shared: Cluster) -> None:
                   rebalance_timeout_ms=1000, topology=topology, process_id="p", active_tasks=[], standby_tasks=[], warmup_tasks=[])
     assert not joined["error_code"], joined
     set_group(shared, "type-share", share_auto_offset_reset="earliest")
+    # A join is answered without partitions if their state is not initialized within 3 s.
+    wait_for(lambda: call(coordinator(shared, "type-share"), "share_group_heartbeat", 1, group_id="type-share", member_id="A" * 22,
+                          subscribed_topic_names=["orders"])["assignment"]["topic_partitions"], "the assignment")
     consumer = ShareConsumer(shared, "orders", group="type-share")
     consumer.acknowledge(dict.fromkeys(consumer.acquire(3), ACCEPT))
     consumer.close()
