@@ -85,8 +85,10 @@ test("finds one record among a million, and can cancel and continue", async (pag
     await cluster.cairn(["produce", "haystack"], Array.from({ length: 1000000 }, (_, index) => index === 123456 ? "the needle\n" : `straw ${index}\n`).join(""));
     await show(page, "topics/haystack");
     await page.route("**/records?*", () => {}, { times: 1 }); // The first request stays open.
+    const held = page.waitForRequest(/needle/);
     await page.getByLabel("Contains").fill("needle");
     await page.keyboard.press("Enter");
+    await held; // A request that is cancelled before it reaches the route would leave it to the next one.
     const aborted = page.waitForEvent("requestfailed", request => request.url().includes("needle"));
     await click(page, "Cancel");
     await aborted;
