@@ -173,6 +173,10 @@ def groups(jvm, cluster):
     read = ["--bootstrap-server", cluster.bootstrap, "--include", "one|two|t.three", "--group", "both"]
     members = [jvm.start(TOOLS["kafka-console-consumer"], *read, "--command-property", "group.protocol=" + protocol,
                          "--command-property", "group.instance.id=" + protocol) for protocol in ("consumer", "classic")]
+    # With the consumer protocol Java may join before it has matched its pattern, and subscribes with the next heartbeat.
+    # The group can be Stable in between.
+    wait_for(lambda: len({row["member"] for row in cluster.ask("group", "describe", "both") if row["member"]}) == 2,
+             "both members to have partitions")
     wait_for(lambda: state(cluster) == {"state": "Stable", "members": 2}, "both members")
     # They commit by themselves after a while, which shows.
     wait_for(lambda: [row["committed"] >= 0 for row in cluster.ask("group", "describe", "both")] == [True] * 5, "their first commits")
