@@ -201,7 +201,9 @@ def test_a_throttled_move_keeps_to_its_rate(on):
     """The tool sets the throttles, and takes them away when it sees that all is done."""
     megabyte = 1000 * 1000
     create(on, "heavy", "1,2")
-    on.ask("kafka-producer-perf-test", "--topic", "heavy", "--num-records", 20000, "--record-size", 1000, "--throughput", -1)
+    # Java avoids a slow broker, whose partition might then be small enough to move with its first fetch.
+    on.ask("kafka-producer-perf-test", "--topic", "heavy", "--num-records", 20000, "--record-size", 1000, "--throughput", -1,
+           "--command-property", "partitioner.adaptive.partitioning.enable=false")
     plan = file_of(on, "heavy.json", {"version": 1, "partitions": [{"topic": "heavy", "partition": 0, "replicas": [3]},
                                                                    {"topic": "heavy", "partition": 1, "replicas": [3]}]})
     move = ["kafka-reassign-partitions", "--reassignment-json-file", plan]
@@ -483,7 +485,7 @@ def test_load_generators(on):
     assert said.startswith("20000 records sent, "), said
     said = on.ask(*load, "--num-records", 2000, "--transactional-id", "perf", "--transaction-duration-ms", 50)
     assert said.startswith("2000 records sent, "), said
-    said = on.ask("kafka-consumer-perf-test", "--topic", "load", "--num-records", 22000, "--hide-header")
+    said = on.ask("kafka-consumer-perf-test", "--topic", "load", "--num-records", 22000, "--hide-header", "--timeout", GUARD_S * 1000)
     assert int(said.split(", ")[4]) == 22000, said
     said = on.ask("kafka-e2e-latency", "--topic", "load", "--num-records", 200, "--producer-acks", "all", "--record-size", 100)
     assert [line.split(" ")[0] for line in said.splitlines()[1:]] == ["Avg", "Percentiles:"], said
