@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from cluster import wait_for
+from cluster import PATIENT, wait_for
 from clients import Writer, kcat
 from jvm import java
 from test_names import same_dump
@@ -142,7 +142,10 @@ def test_windows_add_up_while_instances_are_killed(cluster, protocol):
             instance.wait()
 
 
-def test_kafkas_tool_looks_after_an_application(jvm, cluster):
+def test_kafkas_tool_looks_after_an_application(jvm, clusters):
+    # The group has to stay Stable for many commands, so its member keeps the default session timeout.
+    cluster = clusters(**PATIENT, group_streams_heartbeat_interval_ms=500, group_streams_min_heartbeat_interval_ms=500,
+                       group_streams_initial_rebalance_delay_ms=500)
     on = Transcript(jvm, cluster)
     groups = ["kafka-streams-groups", "--group", "words"]
     various = [r"\S{22}(?= streams)", r"\b[0-9a-f-]{36}\b", r"host\d:9092 \(\d\)", r"\b\d+(?= 0 #)|(?<=words )\d+(?= 0 )|(?<=streams )\d+", r"(?<=Stable )\d+ \d+", r"(?<=words )\S{22}(?= #)"]

@@ -7,7 +7,7 @@ import threading
 import pytest
 
 from clients import coordinator_of
-from cluster import GUARD_S, wait_for
+from cluster import GUARD_S, PATIENT, wait_for
 from history import commits
 from jvm import java
 from transcript import TOOLS
@@ -119,7 +119,8 @@ def test_a_team_is_bounced_while_a_broker_dies(jvm, clusters, run, protocol):
     assert all(offsets == sorted(offsets) for offsets in history.values()), "a committed offset went back"
 
 
-def test_they_end_by_themselves(cluster, run):
+def test_they_end_by_themselves(clusters, run):
+    cluster = clusters(**PATIENT)  # The producer does not retry, so it loses records when a leader changes.
     cluster.create("t", partitions=PARTITIONS)
     writer = run(Program, "kafka-verifiable-producer", cluster, "--max-messages", 500, "--acks", -1)
     reader = run(Program, "kafka-verifiable-consumer", cluster, "--group-id", "g", "--max-messages", 500, "--verbose")
