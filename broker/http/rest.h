@@ -115,8 +115,7 @@ struct rest_call {
 /* Sends a request as the call's principal. The answer is filled in before the next step. */
 struct rest_answer *rest_ask(struct rest_call *call, int32_t broker, int16_t key, int16_t version,
                              const void *request);
-/* Responds with 429 where rest_ask() would. A change on several brokers checks them all before it asks any.
- */
+/* Responds with 429 where rest_ask() would. A change checks all of its brokers before it asks any. */
 void rest_require_quota(struct rest_call *call, int32_t broker);
 void rest_then(struct rest_call *call, rest_step *next); /* When all requests have their answers. */
 void rest_then_after(struct rest_call *call, int64_t ms,

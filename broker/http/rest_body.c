@@ -1,8 +1,8 @@
 /*
  * rest_body.c - parses the JSON body of a call, and starts its handler; see rest.h.
  *
- * A large body takes the control loop tens of milliseconds, and that loop also runs the quorum. So large
- * bodies are handled one at a time, and each is followed by a pause as long as it took.
+ * The largest body takes the control loop some tenths of a second, and that loop also runs the quorum. So
+ * large bodies are handled one at a time, and each is followed by a pause as long as it took.
  */
 #include "broker/http/admin.h"
 #include "broker/http/rest.h"
