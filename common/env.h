@@ -158,6 +158,12 @@ struct loop_body { /* What a data loop runs. */
     int64_t (*settle)(struct loop_body *body);
 };
 
+struct loop_pause {
+    struct env *loop;
+    struct job *on_late; /* Posted to the control loop once, if the loop stops after the wait has ended. */
+    bool stopped;        /* The result. */
+};
+
 struct loop_usage {
     int64_t cpu_ns;     /* Of its thread, so far. */
     int64_t longest_ns; /* Of its iterations in the last minute or two. */
@@ -225,12 +231,17 @@ struct env_ops {
     struct env *(*start_loop)(struct env *control, int number, struct loop_body *body);
     /* job->done() runs on the loop `to`, after that of all jobs that `from` has posted to it before. */
     void (*post)(struct env *from, struct env *to, struct job *job);
-    /* For the control loop. Returns when each of them stands still between two events. */
-    void (*pause_loops)(struct env *const *loops, size_t count);
+    /*
+     * For the control loop. Returns when each of them stands still between two events, or after `wait_ms`
+     * unless that is negative. A loop that is late stops all the same, and may be waited for again.
+     */
+    void (*pause_loops)(struct loop_pause *pauses, size_t count, int64_t wait_ms);
+    /* For any loop: when this one began its current iteration, by env_now(). -1: it waits for events. */
+    int64_t (*busy_since_ms)(struct env *loop);
     void (*resume_loop)(struct env *loop);
     int (*current_loop)(
         struct env *env); /* Of the caller, once a loop was started: its number or ENV_NO_LOOP. */
-    /* Of the caller's loop, or a paused one. May be NULL. */
+    /* For the control loop, of any loop. May be NULL. */
     void (*loop_usage)(struct env *env, struct loop_usage *usage);
 
     const struct oauth_ops *oauth;       /* See oauth.h. NULL: there is no identity provider to reach. */

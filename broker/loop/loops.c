@@ -1,13 +1,11 @@
 /* loops.c - see loops.h. */
 #include "broker/loop/loops.h"
 
-enum { SINGLE_PAUSES_MAX = 2 };
-
 static void on_call(struct job *job)
 {
     struct loop *loop = container_of(job, struct loop, call);
-    loops_pause(loop->loops, loop->number);
-    loop->calling = false;
+    if (!loops_defer_job(loop->loops, loop->number, job))
+        loop->calling = false;
 }
 
 void loop_init(struct loop *loop, struct loops *loops, int number, struct env *env)
@@ -17,8 +15,9 @@ void loop_init(struct loop *loop, struct loops *loops, int number, struct env *e
     list_init(&loop->reported);
 }
 
-void loops_init(struct loops *loops, struct env *env)
+void loops_init(struct loops *loops, struct env *env, struct timers *timers)
 {
+    loops->timers = timers;
     loop_init(&loops->control, loops, CONTROL_LOOP, env);
     loops->at[CONTROL_LOOP] = &loops->control;
 }
@@ -34,16 +33,10 @@ void loops_start(struct loops *loops)
             return;
         }
         loop->paused = true;
+        loop->paused_ns = env_now_ns(loop->env);
         loops->paused_count++;
         loops->at[++loops->started] = loop;
     }
-}
-
-/* ---- pauses ---- */
-
-static bool on_control_loop(const struct loops *loops)
-{
-    return env_current_loop(loops->control.env) == CONTROL_LOOP;
 }
 
 bool loops_may_use(const struct loops *loops, int number)
@@ -55,50 +48,34 @@ bool loops_may_use(const struct loops *loops, int number)
            (current == CONTROL_LOOP && loops->at[number]->paused);
 }
 
-/* All are asked before any is waited for, so that they stop at the same time. */
-static void pause_range(struct loops *loops, int first, int last)
+/* ---- stalls ---- */
+
+bool loop_is_stalled(const struct loop *loop)
 {
-    struct env *running[DATA_LOOPS_MAX];
-    size_t count = 0;
-    verify(first > CONTROL_LOOP && last <= loops->started);
-    for (int number = first; number <= last; number++) {
+    enum { STALLED_MS = 200 };
+    int64_t since_ms = loop->number == CONTROL_LOOP ? -1 : loop->env->ops->busy_since_ms(loop->env);
+    return since_ms >= 0 && env_now(loop->env) - since_ms >= STALLED_MS;
+}
+
+/* It counts intervals and not the clock, so that a process that was suspended blames no loop. */
+void loops_watch(struct loops *loops, int64_t interval_ms)
+{
+    for (int number = 1; number <= loops->started; number++) {
         struct loop *loop = loops->at[number];
-        if (!loop->paused)
-            running[count++] = loop->env;
-        loop->paused = true;
+        int64_t since_ms = loop->paused ? -1 : loop->env->ops->busy_since_ms(loop->env);
+        bool is_same = since_ms >= 0 && since_ms == loop->seen_busy_ms;
+        loop->stalled_ms = is_same ? loop->stalled_ms + interval_ms : 0;
+        loop->seen_busy_ms = since_ms;
     }
-    loops->paused_count += (int)count;
-    if (count)
-        loops->control.env->ops->pause_loops(running, count);
 }
 
-void loops_pause(struct loops *loops, int number)
+const struct loop *loops_most_stalled(const struct loops *loops)
 {
-    if (number == CONTROL_LOOP || !on_control_loop(loops) || loops->at[number]->paused)
-        return;
-    /* Those that are paused would otherwise stand still while all others are waited for, one by one. */
-    if (loops->paused_count >= SINGLE_PAUSES_MAX)
-        pause_range(loops, 1, loops->started);
-    else
-        pause_range(loops, number, number);
-}
-
-void loops_pause_all(struct loops *loops)
-{
-    if (loops_exist(loops) && on_control_loop(loops) && loops->paused_count < loops->started)
-        pause_range(loops, 1, loops->started);
-}
-
-void loops_resume(struct loops *loops)
-{
-    for (int number = 1; loops && loops->paused_count; number++) {
-        struct loop *loop = loops->at[number];
-        if (!loop->paused)
-            continue;
-        loop->paused = false;
-        loops->paused_count--;
-        loop->env->ops->resume_loop(loop->env);
-    }
+    const struct loop *worst = NULL;
+    for (int number = 1; number <= loops->started; number++)
+        if (loops->at[number]->stalled_ms > (worst ? worst->stalled_ms : 0))
+            worst = loops->at[number];
+    return worst;
 }
 
 /* ---- messages ---- */
@@ -138,13 +115,18 @@ void loops_drain(struct loops *loops)
 
 void loops_check(const struct loops *loops)
 {
-    verify(loops->paused_count == 0);
+    int paused = 0, late = 0;
     verify(loops->wanted >= 0 && loops->wanted <= DATA_LOOPS_MAX);
     for (int number = 0; number <= loops->started; number++) {
         const struct loop *loop = loops->at[number];
         verify(loop->number == number);
-        verify(!loop->paused);
+        verify(implies(loop->paused, loop->late || loop->held_until_ms));
+        verify(implies(loop->deferred != NULL, loops->late_count > 0));
         verify(loop->clients >= 0);
         verify(list_empty(&loop->reported) || loop->calling);
+        paused += loop->paused;
+        late += loop->late;
     }
+    verify(paused == loops->paused_count);
+    verify(late == loops->late_count);
 }

@@ -15,20 +15,35 @@
  * State that all loops read (the metadata image, the table of partitions, their roles and configs) is changed
  * only by the control loop, with all data loops paused.
  *
- * INVARIANTS (loops_check). No loop stays paused after the control loop's iteration. `paused_count` counts
- * the paused loops. OWNER: struct node.
+ * A PAUSE CAN FAIL, since a loop may hang in a write. After a few milliseconds the control loop goes on
+ * without it. The loop stops when it can and reports that, and what was deferred is tried again.
+ *
+ *     running --stops in time--> paused --the control loop's iteration ends--> running
+ *     running --does not--> late --reports--> paused and held --what was deferred has been tried--> running
+ *
+ * Several slow loops might never stop at the same time. So while a pause of all loops is due, one that was
+ * late is held for the others, for up to twice as long as it took to stop.
+ *
+ * INVARIANTS (loops_check). Only a loop that was late stays paused after the control loop's iteration. Jobs
+ * are deferred only while a loop is late. OWNER: struct node.
  */
 #ifndef BROKER_LOOP_LOOPS_H
 #define BROKER_LOOP_LOOPS_H
 
 #include "common/env.h"
 #include "common/list.h"
+#include "common/timers.h"
 
-enum { CONTROL_LOOP = 0, DATA_LOOPS_MAX = 64 };
+enum { ALL_LOOPS = -1, CONTROL_LOOP = 0, DATA_LOOPS_MAX = 64 };
 
 struct api_common;
 struct replication;
 struct server;
+
+struct pause_counts { /* Of one data loop, since its start. */
+    uint64_t pauses, timeouts;
+    int64_t paused_ns;
+};
 
 struct loop {
     /* Constant. Each loop has components of its own. */
@@ -39,7 +54,17 @@ struct loop {
     struct replication *replication;
     struct api_common *api;
 
-    bool paused;  /* Only the control loop uses it. */
+    /* Only the control loop uses these. */
+    bool paused;
+    bool late; /* It has not stopped in time, and `stopped` has yet to arrive. */
+    struct job stopped;
+    int64_t asked_ns, paused_ns; /* When it was last asked to stop, and since when it is paused. */
+    int64_t held_until_ms;       /* The longest that it waits for other late loops; 0: it is not held. */
+    struct job *deferred, *last_deferred; /* Jobs that wait for it. The control loop's wait for all loops. */
+    struct pause_counts counts;
+    int64_t seen_busy_ms; /* The start of its iteration at the last loops_watch(). */
+    int64_t stalled_ms;   /* For how long loops_watch() has seen that same iteration. */
+
     int clients;  /* Connections that were assigned to it. Atomic. */
     bool calling; /* `call` is on its way: see loop_call_control(). */
     struct job call;
@@ -54,7 +79,11 @@ struct loops {
     struct loop *at[DATA_LOOPS_MAX + 1]; /* By number, up to `started`. */
     int started;                         /* Data loops. They start with the first partition, and never end. */
     int wanted;                          /* By the configs; 0: the control loop does their work. */
-    int paused_count;
+    int paused_count, late_count;
+    bool awaits_all;       /* A pause of all loops has failed since a late loop last reported. */
+    struct timers *timers; /* The control loop's. */
+    struct timer retried;  /* Fires after the deferred timers. */
+    struct timer hold_end;
     int64_t informed_until_ms; /* Until then the metadata counts as up to date. Atomic. */
     bool closing;              /* The node is being destroyed, and messages wait for loops_drain(). */
     struct job *undelivered, *last_undelivered;
@@ -63,7 +92,7 @@ struct loops {
 };
 
 void loop_init(struct loop *loop, struct loops *loops, int number, struct env *env);
-void loops_init(struct loops *loops, struct env *env);
+void loops_init(struct loops *loops, struct env *env, struct timers *timers);
 /* Starts the data loops that are wanted. If some cannot start, fewer are wanted. */
 void loops_start(struct loops *loops);
 
@@ -87,10 +116,30 @@ static inline bool loops_on_data_loop(const struct loops *loops)
 
 /* May the caller use what this loop owns? */
 bool loops_may_use(const struct loops *loops, int number);
-/* On the control loop they return when the loops have stopped. Anywhere else they do nothing. */
+
+/*
+ * Every event of the control loop that uses a data loop's state begins with one of these three. `number` may
+ * be ALL_LOOPS. Anywhere but on the control loop they pause nothing and let the caller go on.
+ */
+/* false: it is late. The control loop has an iteration when that has changed. */
+NODISCARD bool loops_try_pause(struct loops *loops, int number);
+/* true: it is late, and job->done() is called again. Jobs for the same `number` keep their order. */
+NODISCARD bool loops_defer_job(struct loops *loops, int number, struct job *job);
+/* true: it is late, and the timer is set to fire when a late loop has stopped. */
+NODISCARD bool loops_defer_timer(struct loops *loops, int number, struct timer *timer);
+
+NODISCARD bool loops_pause_all_within(struct loops *loops, int64_t wait_ms);
+/* For code below such a beginning. If the loops are not paused yet, these wait without a limit. */
 void loops_pause(struct loops *loops, int number);
 void loops_pause_all(struct loops *loops);
 void loops_resume(struct loops *loops); /* At the end of each iteration of the control loop. */
+
+/* For any loop: has this one been in one iteration for so long that it should get no new work? */
+bool loop_is_stalled(const struct loop *loop);
+/* Updates `stalled_ms` of each loop. The control loop calls it every `interval_ms`. */
+void loops_watch(struct loops *loops, int64_t interval_ms);
+/* The data loop that has been in one iteration for longest; NULL: loops_watch() has seen none. */
+const struct loop *loops_most_stalled(const struct loops *loops);
 
 /* job->done() runs on the loop `to`. The caller may use `from`. */
 void loop_post(struct loop *from, int to, struct job *job);

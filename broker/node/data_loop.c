@@ -133,7 +133,7 @@ static struct loop *start(struct loops *loops, int number)
 
 void data_loops_init(struct node *node)
 {
-    loops_init(&node->loops, node->runtime.env);
+    loops_init(&node->loops, node->runtime.env, &node->runtime.timers);
     node->loops.start = start;
     node->loops.control.server = &node->server;
     node->loops.control.replication = &node->replication;
@@ -215,6 +215,8 @@ void data_loops_free(struct node *node)
         mem_free(self);
     }
     node->loops.started = node->loops.paused_count = 0;
+    timer_cancel(&node->runtime.timers, &node->loops.retried);
+    timer_cancel(&node->runtime.timers, &node->loops.hold_end);
 }
 
 void data_loop_check(const struct loop *loop)

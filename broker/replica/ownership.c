@@ -36,6 +36,21 @@ struct env *partition_env(const struct partition *partition)
     return partition->loop == CONTROL_LOOP ? partition->replicas->env : loop_of(partition)->env;
 }
 
+bool partition_try_pause(const struct partition *partition)
+{
+    return !partition || loops_try_pause(partition->replicas->loops, partition->loop);
+}
+
+bool partition_defer_job(const struct partition *partition, struct job *job)
+{
+    return partition && loops_defer_job(partition->replicas->loops, partition->loop, job);
+}
+
+bool partition_defer_timer(const struct partition *partition, struct timer *timer)
+{
+    return partition && loops_defer_timer(partition->replicas->loops, partition->loop, timer);
+}
+
 void partition_pause(const struct partition *partition)
 {
     if (partition->loop != CONTROL_LOOP)

@@ -43,6 +43,10 @@ void replicas_settle_loop(struct loop *loop);             /* At the end of each 
 
 /* ---- for the control loop ---- */
 
+/* loops_try_pause(), loops_defer_job() and loops_defer_timer() for its owner. `partition` may be NULL. */
+NODISCARD bool partition_try_pause(const struct partition *partition);
+NODISCARD bool partition_defer_job(const struct partition *partition, struct job *job);
+NODISCARD bool partition_defer_timer(const struct partition *partition, struct timer *timer);
 void partition_pause(const struct partition *partition);
 void replicas_pause_all(const struct replicas *replicas);
 /* Their callbacks run on the control loop, which may unlink them at any time. The owner must be paused. */

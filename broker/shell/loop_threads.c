@@ -36,6 +36,8 @@ struct loop_thread {
     pthread_mutex_t lock;
     pthread_cond_t change;
     enum { LOOP_RUNNING, LOOP_ASKED, LOOP_PAUSED } state;
+    struct job *on_late; /* Set while it is asked and the control loop has given up waiting. */
+    struct mailbox *control_inbox;
 };
 
 /* The number of this thread's loop, plus one. Background threads have 0. */
@@ -92,12 +94,20 @@ void shell_end_iteration(struct shell *shell, int64_t now_ns)
 
     int64_t window = now_ns / NS_PER_MS / WINDOW_MS, took_ns = shell->woke_ns ? now_ns - shell->woke_ns : 0;
     if (window != shell->window) {
-        shell->longest_before_ns = window == shell->window + 1 ? shell->longest_ns : 0;
-        shell->longest_ns = 0;
+        __atomic_store_n(&shell->longest_before_ns, window == shell->window + 1 ? shell->longest_ns : 0,
+                         __ATOMIC_RELAXED);
+        __atomic_store_n(&shell->longest_ns, 0, __ATOMIC_RELAXED);
         shell->window = window;
     }
-    shell->longest_ns = took_ns > shell->longest_ns ? took_ns : shell->longest_ns;
-    shell->woke_ns = 0;
+    if (took_ns > shell->longest_ns)
+        __atomic_store_n(&shell->longest_ns, took_ns, __ATOMIC_RELAXED);
+    __atomic_store_n(&shell->woke_ns, 0, __ATOMIC_RELAXED);
+}
+
+int64_t shell_busy_since_ms(struct env *loop)
+{
+    int64_t woke_ns = __atomic_load_n(&shell_of(loop)->woke_ns, __ATOMIC_RELAXED);
+    return woke_ns ? woke_ns / NS_PER_MS : -1;
 }
 
 void shell_loop_usage(struct env *env, struct loop_usage *usage)
@@ -109,8 +119,10 @@ void shell_loop_usage(struct env *env, struct loop_usage *usage)
         pthread_getcpuclockid(thread_of(env)->thread, &clock);
     clock_gettime(clock, &used);
     usage->cpu_ns = used.tv_sec * MS_PER_S * NS_PER_MS + used.tv_nsec;
-    usage->longest_ns =
-        shell->longest_ns > shell->longest_before_ns ? shell->longest_ns : shell->longest_before_ns;
+
+    int64_t longest_ns = __atomic_load_n(&shell->longest_ns, __ATOMIC_RELAXED);
+    int64_t before_ns = __atomic_load_n(&shell->longest_before_ns, __ATOMIC_RELAXED);
+    usage->longest_ns = longest_ns > before_ns ? longest_ns : before_ns;
 }
 
 /* ---- pauses ---- */
@@ -129,27 +141,50 @@ static void on_pause(struct job *job)
     pthread_mutex_lock(&self->lock);
     verify(self->state == LOOP_ASKED);
     self->state = LOOP_PAUSED;
+    if (self->on_late)
+        mailbox_put(self->control_inbox, self->on_late);
+    self->on_late = NULL;
     pthread_cond_broadcast(&self->change);
     wait_for_resume(self);
 }
 
-void shell_pause_loops(struct env *const *loops, size_t count)
+static void ask_to_stop(struct loop_thread *self)
 {
-    for (size_t i = 0; i < count; i++) {
-        struct loop_thread *self = thread_of(loops[i]);
-        pthread_mutex_lock(&self->lock);
-        verify(self->state == LOOP_RUNNING);
+    pthread_mutex_lock(&self->lock);
+    bool runs = self->state == LOOP_RUNNING;
+    if (runs)
         self->state = LOOP_ASKED;
-        pthread_mutex_unlock(&self->lock);
+    pthread_mutex_unlock(&self->lock);
+
+    if (runs)
         mailbox_put(&self->shell.exchange->inbox, &self->pause);
-    }
-    for (size_t i = 0; i < count; i++) {
-        struct loop_thread *self = thread_of(loops[i]);
-        pthread_mutex_lock(&self->lock);
-        while (self->state != LOOP_PAUSED)
-            pthread_cond_wait(&self->change, &self->lock);
-        pthread_mutex_unlock(&self->lock);
-    }
+}
+
+/* `until` may be NULL. */
+static void await_stop(struct loop_pause *pause, const struct timespec *until)
+{
+    struct loop_thread *self = thread_of(pause->loop);
+    pthread_mutex_lock(&self->lock);
+    for (int failure = 0; self->state != LOOP_PAUSED && !failure;)
+        failure = until ? pthread_cond_timedwait(&self->change, &self->lock, until)
+                        : pthread_cond_wait(&self->change, &self->lock);
+
+    pause->stopped = self->state == LOOP_PAUSED;
+    if (!pause->stopped)
+        self->on_late = pause->on_late;
+    pthread_mutex_unlock(&self->lock);
+}
+
+void shell_pause_loops(struct loop_pause *pauses, size_t count, int64_t wait_ms)
+{
+    const int64_t ns_per_s = (int64_t)MS_PER_S * NS_PER_MS;
+    for (size_t i = 0; i < count; i++)
+        ask_to_stop(thread_of(pauses[i].loop));
+
+    int64_t until_ns = env_now_ns(pauses[0].loop) + wait_ms * NS_PER_MS;
+    struct timespec until = {until_ns / ns_per_s, until_ns % ns_per_s};
+    for (size_t i = 0; i < count; i++)
+        await_stop(&pauses[i], wait_ms < 0 ? NULL : &until);
 }
 
 void shell_resume_loop(struct env *loop)
@@ -192,6 +227,15 @@ static bool has_descriptors(int any_fd)
     return count == LOOP_FDS;
 }
 
+static void init_monotonic(pthread_cond_t *condition)
+{
+    pthread_condattr_t attributes;
+    pthread_condattr_init(&attributes);
+    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+    pthread_cond_init(condition, &attributes);
+    pthread_condattr_destroy(&attributes);
+}
+
 struct env *shell_start_loop(struct env *control, int number, struct loop_body *body)
 {
     struct shell *main_shell = shell_of(control);
@@ -211,7 +255,8 @@ struct env *shell_start_loop(struct env *control, int number, struct loop_body *
     self->pause.done = on_pause;
     self->state = LOOP_PAUSED;
     pthread_mutex_init(&self->lock, NULL);
-    pthread_cond_init(&self->change, NULL);
+    init_monotonic(&self->change);
+    self->control_inbox = &main_shell->exchange->inbox;
     if (shell_start_thread(&self->thread, run, self))
         return &self->shell.env;
     mailbox_close(&self->shell.exchange->inbox);

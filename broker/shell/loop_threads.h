@@ -17,7 +17,8 @@
 /* For struct env_ops. */
 struct env *shell_start_loop(struct env *control, int number, struct loop_body *body);
 void shell_post(struct env *from, struct env *to, struct job *job);
-void shell_pause_loops(struct env *const *loops, size_t count);
+void shell_pause_loops(struct loop_pause *pauses, size_t count, int64_t wait_ms);
+int64_t shell_busy_since_ms(struct env *loop);
 void shell_resume_loop(struct env *loop);
 int shell_current_loop(struct env *env);
 void shell_loop_usage(struct env *env, struct loop_usage *usage);

@@ -53,7 +53,7 @@ void note_wake(int64_t *woke_ns)
     if (!woke_ns || *woke_ns)
         return;
     clock_gettime(CLOCK_MONOTONIC, &now);
-    *woke_ns = now.tv_sec * 1000000000LL + now.tv_nsec;
+    __atomic_store_n(woke_ns, now.tv_sec * 1000000000LL + now.tv_nsec, __ATOMIC_RELAXED);
 }
 
 void mailbox_empty(struct mailbox *box)

@@ -218,6 +218,7 @@ static const struct env_ops env_ops = {.now_ms = now_ms,
                                        .start_loop = lab_start_loop,
                                        .post = lab_post,
                                        .pause_loops = lab_pause_loops,
+                                       .busy_since_ms = lab_busy_since_ms,
                                        .resume_loop = lab_resume_loop,
                                        .current_loop = lab_current_loop};
 

@@ -26,10 +26,19 @@ void lab_post(struct env *from, struct env *to, struct job *job)
     loop->last_message = job;
 }
 
-void lab_pause_loops(struct env *const *loops, size_t count)
+void lab_pause_loops(struct loop_pause *pauses, size_t count, int64_t wait_ms)
 {
-    for (size_t i = 0; i < count; i++)
-        verify(loop_of(loops[i])->place->current_loop == 0);
+    (void)wait_ms;
+    for (size_t i = 0; i < count; i++) {
+        verify(loop_of(pauses[i].loop)->place->current_loop == 0);
+        pauses[i].stopped = true;
+    }
+}
+
+int64_t lab_busy_since_ms(struct env *env)
+{
+    (void)env;
+    return -1;
 }
 
 void lab_resume_loop(struct env *env)

@@ -49,7 +49,8 @@ struct place { /* Where a node runs; the first one is the client's. */
 /* lab_loops.c. The first five are for struct env_ops. */
 struct env *lab_start_loop(struct env *control, int number, struct loop_body *body);
 void lab_post(struct env *from, struct env *to, struct job *job);
-void lab_pause_loops(struct env *const *loops, size_t count);
+void lab_pause_loops(struct loop_pause *pauses, size_t count, int64_t wait_ms);
+int64_t lab_busy_since_ms(struct env *env);
 void lab_resume_loop(struct env *env);
 int lab_current_loop(struct env *env);
 bool lab_run_jobs(struct lab_loop *loop); /* And messages. false: there was none. */

@@ -22,6 +22,7 @@ struct sim_loop {
     struct loop_body *body;
     struct channel from[SIM_LOOPS_MAX + 1];
     int64_t next_ms, held_until_us;
+    int64_t blocked_us, blocked_until_us; /* In between it hangs, as in a write. */
     bool paused, unsettled;
     int unread; /* Iterations since it has read its sockets. */
 };
@@ -64,11 +65,30 @@ struct env *sim_start_loop(struct env *control, int number, struct loop_body *bo
     return &loop->env.env;
 }
 
-void sim_pause_loops(struct env *const *loops, size_t count)
+static bool is_blocked(struct env *env)
+{
+    return !process_of(env)->dead && process_of(env)->world->now_us < loop_of(env)->blocked_until_us;
+}
+
+int64_t sim_busy_since_ms(struct env *env)
+{
+    return is_blocked(env) ? (loop_of(env)->blocked_us - process_of(env)->machine->born_us) / US_PER_MS : -1;
+}
+
+/* A late loop runs nothing more before it stops, so its report can be sent at once, with a later arrival. */
+void sim_pause_loops(struct loop_pause *pauses, size_t count, int64_t wait_ms)
 {
     for (size_t i = 0; i < count; i++) {
-        verify(sim_current_loop(loops[i]) == CONTROL_LOOP && !loop_of(loops[i])->paused);
-        loop_of(loops[i])->paused = true;
+        struct env *env = pauses[i].loop;
+        struct process *process = process_of(env);
+        struct sim_loop *loop = loop_of(env);
+        verify(process->current_loop == CONTROL_LOOP);
+
+        pauses[i].stopped = wait_ms < 0 || !is_blocked(env);
+        if (!pauses[i].stopped && !loop->paused)
+            vec_push(&process->loops->at[CONTROL_LOOP].from[loop_number_of(env)].messages,
+                     ((struct message){pauses[i].on_late, loop->blocked_until_us}));
+        loop->paused = true;
     }
 }
 
@@ -153,6 +173,8 @@ static int64_t work_us(struct process *process, int number)
 {
     const struct sim_loop *loop = &process->loops->at[number];
     int64_t at_us = first_arrival_us(process->loops, number);
+    if (loop->paused)
+        return INT64_MAX;
     if (loop->unsettled || process_has_events(process, number))
         at_us = 0;
     else if (loop->next_ms < FOR_EVER_MS / US_PER_MS &&

@@ -16,7 +16,8 @@
 /* For struct env_ops. */
 struct env *sim_start_loop(struct env *control, int number, struct loop_body *body);
 void sim_post(struct env *from, struct env *to, struct job *job);
-void sim_pause_loops(struct env *const *loops, size_t count);
+void sim_pause_loops(struct loop_pause *pauses, size_t count, int64_t wait_ms);
+int64_t sim_busy_since_ms(struct env *env);
 void sim_resume_loop(struct env *env);
 int sim_current_loop(struct env *env);
 

@@ -120,6 +120,7 @@ static const struct env_ops env_ops = {.now_ms = now_ms,
                                        .start_loop = sim_start_loop,
                                        .post = sim_post,
                                        .pause_loops = sim_pause_loops,
+                                       .busy_since_ms = sim_busy_since_ms,
                                        .resume_loop = sim_resume_loop,
                                        .current_loop = sim_current_loop};
 

@@ -52,7 +52,7 @@ static void begin(void)
     node = mem_zalloc(sizeof *node);
     node->runtime.env = &group_world.env;
     node->server.owner = &common;
-    loops_init(&node->loops, &group_world.env);
+    loops_init(&node->loops, &group_world.env, &node->runtime.timers);
     node->loops.control.replication = &node->replication;
     node->replication = (struct replication){.runtime = &node->runtime, .loop = &node->loops.control};
     common = (struct api_common){.runtime = &node->runtime,
