@@ -6,7 +6,7 @@
  * unreadable. What a level does stands where it is read: image_feature() finds the places.
  */
 #include "broker/controller/roster.h"
-#include "broker/metadata/mirrors.h"
+#include "broker/metadata/levels.h"
 #include "broker/metadata/tiers.h"
 
 #include <stdio.h>
@@ -19,7 +19,7 @@ const struct feature_range features[] = {
     {"transaction.version", 0, 2, 2},
     {"share.version", 0, 2, 1}, /* 2: dead-letter topics, of Kafka 4.4. */
     {"streams.version", 0, 1, 1},
-    {CAIRN_FEATURE, 0, CAIRN_HTTP_API, 0}, /* Raised by the first use of what needs it. */
+    {CAIRN_FEATURE, 0, CAIRN_SAFEGUARDS, 0}, /* Raised by the first use of what needs it. */
 };
 const size_t feature_count = countof(features);
 _Static_assert(countof(features) <= FEATURES_MAX, "room for a level of each");
@@ -166,11 +166,12 @@ static int32_t metadata_then(const struct controller *controller,
 static int32_t level_in_use(const struct image *image)
 {
     const struct config_set *set;
+    bool has_safeguards = image_feature(image, CAIRN_FEATURE) >= CAIRN_SAFEGUARDS;
     if (image_tier_generations(image).count)
-        return CAIRN_TIERS;
+        return has_safeguards ? CAIRN_SAFEGUARDS : CAIRN_TIERS;
     for (size_t at = 0; map_next(&image->configs, &at, &set);)
         if (set->type == RESOURCE_MIRROR || set->type == RESOURCE_MIRROR_TOPIC)
-            return CAIRN_MIRRORS;
+            return has_safeguards ? CAIRN_SAFEGUARDS : CAIRN_MIRRORS;
     return 0;
 }
 

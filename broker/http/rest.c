@@ -2,7 +2,7 @@
 #include "broker/http/rest.h"
 
 #include "broker/http/admin.h"
-#include "broker/metadata/mirrors.h"
+#include "broker/metadata/levels.h"
 #include "broker/net/act_as.h"
 #include "messages.h"
 
@@ -198,10 +198,7 @@ void rest_forget_answers(struct rest_call *call)
 
 bool rest_is_supported_by(const struct meta_broker *broker)
 {
-    for (int32_t i = 0; i < broker->feature_count; i++)
-        if (str_is(broker->features[i].name, CAIRN_FEATURE))
-            return broker->features[i].max >= CAIRN_HTTP_API;
-    return false;
+    return broker_supports_level(broker, CAIRN_HTTP_API);
 }
 
 /* Nothing of this level is stored, so it need not be finalized, and a rollback stays possible. */

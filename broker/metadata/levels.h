@@ -1,0 +1,22 @@
+/*
+ * levels.h - which level of cairn.version the brokers support.
+ *
+ * What is stored needs a finalized level: see controller_raise_level(). A request that stores nothing only
+ * needs its receiver to support the level, so that a rollback stays possible.
+ *
+ * PURE.
+ */
+#ifndef BROKER_METADATA_LEVELS_H
+#define BROKER_METADATA_LEVELS_H
+
+#include "broker/metadata/mirrors.h"
+
+/* The level that has the fence of the remote store, and what mirrors store to keep records and positions. */
+enum { CAIRN_SAFEGUARDS = 4 };
+
+bool broker_supports_level(const struct meta_broker *broker, int32_t level);
+
+/* Whether all registered brokers do. Controllers that are not brokers are not examined. */
+bool brokers_support_level(const struct image *image, int32_t level);
+
+#endif
