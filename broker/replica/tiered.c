@@ -137,8 +137,10 @@ void tiered_take_state(struct partition *partition)
     tier->behind = partition->log && partition->role == PARTITION_LEADER && !continues_remote(partition);
     if (partition->role != PARTITION_LEADER)
         tier->wanted_start = 0;
-    if (partition->role != PARTITION_FOLLOWER || !tier_covers(&tier->state, tier->resume_at - 1))
-        tier->resume_at = 0;
+    if (partition->role != PARTITION_FOLLOWER || !tier_covers(&tier->state, tier->resume_at - 1) ||
+        tier->leader_epoch != partition->state.leader_epoch)
+        tier->resume_at = 0; /* Another leader may have the records that this one lacked. */
+    tier->leader_epoch = partition->state.leader_epoch;
     if (partition->log && skips_uploaded(partition))
         tier->resume_at = tier->state.head.end;
     if (partition->log)
@@ -212,7 +214,8 @@ void tiered_trim(struct partition *partition)
 bool tiered_follow(struct partition *partition, int64_t leader_start)
 {
     struct tiered *tier = partition->tier;
-    if (!tier || !tier_covers(&tier->state, leader_start - 1))
+    /* A follower that waits goes on fetching, and may join the ISR. So it waits only to move forwards. */
+    if (!tier || leader_start <= partition->log->end_offset || !tier_covers(&tier->state, leader_start - 1))
         return false;
     tier->resume_at = leader_start;
     hooks_of(partition)->on_wish(hooks_of(partition)->owner, partition);
@@ -225,6 +228,7 @@ bool tiered_resume(struct partition *partition, int64_t offset, const struct epo
     struct replicas *replicas = partition->replicas;
     struct plog *log = partition->log;
     int64_t start = log->start_offset, end = log->end_offset;
+    verify(partition->role == PARTITION_LEADER || offset > end);
     /* The recovery point comes down first, or a restart would take the log for damaged. */
     log->recovery_point = 0;
     if (partition_is_noted_beyond(partition, 0) || partition->dir->points_unsaved)

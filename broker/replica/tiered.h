@@ -26,7 +26,8 @@ struct tiered {
     int64_t wanted_start;                  /* Of a leader, until the metadata has it. */
     bool behind;                           /* Of a leader: see above. */
     int64_t resume_at; /* A follower waits for a log that begins at this offset or later; 0: it does not. */
-    bool searching;    /* ListOffsets waits for a search in the store. */
+    int32_t leader_epoch;           /* The leader epoch that resume_at belongs to. */
+    bool searching;                 /* ListOffsets waits for a search in the store. */
     struct epoch_start start_epoch; /* At the log start offset. The local log forgets it with its segments. */
     struct remote_segment last_read;
     struct tier_work *work; /* The hooks' own. */
