@@ -326,7 +326,10 @@ bool replication_has_lost(const struct world *world, struct place place, int32_t
     if (!history || !history->watched)
         return false;
     const struct sighting *own = &history->watched[id].last, *others = &history->watched[other].last;
-    return (own->end < history->end || history->unseen) && (own->end < others->end || !others->number);
+    /* A mirror's leader has moved on to the source's start offset, and this replica has not followed yet. */
+    bool missed_cut = mirror_cut_is_pending(world, history) && own->end < others->start;
+    return (own->end < history->end || history->unseen || missed_cut) &&
+           (own->end < others->end || !others->number);
 }
 
 int32_t replication_proposed_in(const struct world *world, struct place place, int32_t leader)
