@@ -247,14 +247,15 @@ static enum err copy_records(struct clean_filter *filter, const struct record_ba
 enum err clean_filter_copy(struct clean_filter *filter, const struct record_batch *batch, bool last,
                            struct buf *out)
 {
-    bool control = batch->attributes & BATCH_CONTROL, last_word = is_last_word(filter, batch);
+    bool control = batch->attributes & BATCH_CONTROL, begins_epoch = batch->leader_epoch != filter->epoch;
+    bool needed = last || begins_epoch || is_last_word(filter, batch);
     bool over = control ? ends_nothing(filter, batch) : is_aborted(filter, batch);
-    bool drop = control ? over && horizon_passed(filter, batch) && !last_word : over;
-    bool begins_epoch = batch->leader_epoch != filter->epoch;
+    bool drop = control ? over && horizon_passed(filter, batch) && !needed : over;
     filter->epoch = batch->leader_epoch;
+
     size_t start = out->size;
     enum err err = drop || batch->count == 0 ? OK : copy_records(filter, batch, control && over, out);
-    if (!err && out->size == start && (last || last_word || begins_epoch))
+    if (!err && out->size == start && needed)
         put_empty(batch, out);
     return err;
 }

@@ -6,7 +6,8 @@
  * deletion. The batch notes until when: its delete horizon (KIP-534).
  *
  * OF AN ABORTED TRANSACTION nothing stays. The end marker of any transaction goes like a tombstone, and its
- * horizon is set only when no batch of the transaction is left.
+ * horizon is set only when no batch of the transaction is left. A marker whose batch has to stay keeps its
+ * record, because some consumers fail at a control batch without one.
  *
  * FOR A REPLICA THAT IS BEHIND tombstones and markers stay beyond their horizon. It may have the records that
  * they end, and would keep a deleted key or an open transaction for ever. Kafka goes by the clock alone.
