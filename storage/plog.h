@@ -52,6 +52,11 @@ struct rot {        /* A batch on disk that is not what was written: see scrub.h
     bool unfit;       /* What others have there is good and not the same, or it never reached them. */
 };
 
+struct empty_run { /* Offsets without a record: see plog_empty.h. */
+    int64_t from, to;
+    uint32_t cuts; /* Of the log, when the run was found. */
+};
+
 struct plog {
     struct disk *disk;
     const struct logger *logger;
@@ -94,6 +99,7 @@ struct plog {
     uint32_t cuts;          /* How often its end was cut: who works on its files looks for a change. */
     uint32_t swaps;         /* The same for what compaction did. */
     VEC(struct rot) rotten; /* What is known to be. Nobody gets to read it. */
+    VEC(struct empty_run) empty_runs;
 };
 
 struct plog_how {
@@ -134,7 +140,13 @@ struct plog_slice { /* Batches as they stand in a file. The receiver owns one re
     int64_t base; /* Of its segment. */
     int64_t pos;
     int32_t size; /* 0: nothing to read, and no file. The last batch may be cut short. */
-    bool goes_on; /* A later segment has more: waiting would not make it longer. */
+    /* These two are also set if the first batch is too large for the reader. */
+    int32_t backlog;   /* Its size if there were no max_bytes. */
+    bool goes_on;      /* A later segment or epoch has more: waiting would not make it longer. */
+    bool begins_empty; /* Its first batch is too small to have a record. */
+    /* The reader sets these two for proof_work(). */
+    bool ends_at_empty_marker; /* Nothing passes from such a batch on, unless it is the first. */
+    bool trusted;              /* The proof looks for nothing else. */
 };
 
 struct plog_want {
@@ -154,10 +166,6 @@ int64_t plog_slice_end(const struct plog *log, int64_t offset, const struct plog
 NODISCARD enum err plog_read_into(struct plog *log, const struct plog_want *want, struct buf *out);
 /* Damaged records are there, too: for who looks at the checksums and can do without some. */
 NODISCARD enum err plog_read_raw(struct plog *log, const struct plog_want *want, struct buf *out);
-/* If the segment of `offset` is too small to have a record: where the next begins. Otherwise INT64_MAX. */
-int64_t plog_find_empty(struct plog *log, int64_t offset, struct segment **segment);
-/* Reads such a segment. false: it may have lost records, which plog_read() reports. */
-bool plog_check_empty(struct segment *segment, int64_t end);
 
 /* Cuts the end so that nothing at or above `offset` is left. ERR_CORRUPT: the log is unchanged. */
 NODISCARD enum err plog_cut_end(struct plog *log, int64_t offset);

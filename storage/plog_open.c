@@ -537,6 +537,7 @@ void plog_close(struct plog *log)
     vec_free(&log->dirty);
     vec_free(&log->garbage);
     vec_free(&log->rotten);
+    vec_free(&log->empty_runs);
     epochs_free(&log->epochs);
     producers_clear(&log->producers);
     mem_free(log->dir);

@@ -137,8 +137,9 @@ static enum err find_slice(struct plog *log, const struct plog_want *want, bool 
             continue; /* Compaction took the end of this segment. */
         if (!err && !raw && (want->careful || first.offset > want->offset))
             err = check_place(log, segment, want->offset, pos);
+        int64_t limit = limit_from(log, want, first.last);
         if (!err)
-            err = visible_end(log, i, limit_from(log, want, first.last), &end);
+            err = visible_end(log, i, limit, &end);
         if (err)
             return err;
         if (end <= pos)
@@ -146,6 +147,9 @@ static enum err find_slice(struct plog *log, const struct plog_want *want, bool 
         err = raw ? OK : stop_at_rot(log, segment, want->offset, pos, &end);
         if (err)
             return err;
+        slice->backlog = end - pos < INT32_MAX ? (int32_t)(end - pos) : INT32_MAX;
+        slice->goes_on = (!last && log->segments.items[i + 1]->base < want->limit) ||
+                         (limit < want->limit && limit < log->end_offset);
         int64_t size = want->max_bytes > 0 ? want->max_bytes : 0;
         if (size < first.size && !want->whole_batch)
             return OK;
@@ -157,7 +161,7 @@ static enum err find_slice(struct plog *log, const struct plog_want *want, bool 
         if (err || __atomic_load_n(&file->unreadable, __ATOMIC_RELAXED))
             return err ? err : ERR_IO;
         slice->size = (int32_t)(end - pos < size ? end - pos : size);
-        slice->goes_on = !last && log->segments.items[i + 1]->base < want->limit;
+        slice->begins_empty = first.size == BATCH_HEADER;
         slice->pos = pos;
         slice->file = file_ref(file);
         return OK;

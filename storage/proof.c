@@ -26,6 +26,8 @@ void proof_begin(struct proof *proof, const struct plog *log, int64_t offset, co
                             .good = slice->pos,
                             .size = segment->size,
                             .next = segment->base,
+                            .ends_at_empty_marker = slice->ends_at_empty_marker,
+                            .trusted = slice->trusted,
                             .limit = number + 1 < log->segments.count ? log->segments.items[number + 1]->base
                                                                       : log->end_offset};
     const struct epoch_start *starts = log->epochs.list.items;
@@ -147,14 +149,36 @@ enum err proof_next(struct proof *proof, struct batch_scan *scan, struct record_
     return OK;
 }
 
+/* What cannot be read passes, as it would without a proof. */
+static void pass_next(struct proof *proof, struct batch_scan *scan, struct record_batch *batch)
+{
+    bool is_whole = scan_next(scan, batch) == OK;
+    proof->good = is_whole ? scan->pos : proof->end;
+    if (!is_whole)
+        batch->size = 0;
+}
+
+static void work_on_batch(struct proof *proof, struct batch_scan *scan)
+{
+    struct record_batch batch;
+    int64_t pos = proof->good;
+    if (proof->trusted)
+        pass_next(proof, scan, &batch);
+    else
+        proof->err = proof_next(proof, scan, &batch);
+
+    bool is_marker = !proof->err && batch.size && batch_is_empty_marker(&batch);
+    if (is_marker && proof->ends_at_empty_marker && pos > proof->first)
+        proof->good = proof->end = pos;
+}
+
 bool proof_work(struct proof *proof, int64_t *bytes)
 {
     struct batch_scan scan;
-    struct record_batch batch;
     int64_t from = proof->good;
-    scan_init(&scan, proof->file, from, proof->end, true);
+    scan_init(&scan, proof->file, from, proof->end, !proof->trusted);
     do
-        proof->err = proof_next(proof, &scan, &batch);
+        work_on_batch(proof, &scan);
     while (!proof->err && proof->good < proof->end && proof->good - from < *bytes);
     scan_free(&scan);
     *bytes -= proof->good - from + (from == proof->first ? PLACE_BYTES : 0);

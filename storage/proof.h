@@ -22,7 +22,8 @@ struct proof {
     int64_t size;          /* and of the segment's end. */
     int64_t next, limit;   /* Offsets behind what has passed, and behind the segment. */
     struct epochs epochs;
-    enum err err; /* Why nothing passes behind `good`: ERR_CORRUPT, or ERR_IO. */
+    bool ends_at_empty_marker, trusted; /* As in the slice. Such a marker lowers `end`. */
+    enum err err;                       /* Why nothing passes behind `good`: ERR_CORRUPT, or ERR_IO. */
 };
 
 /* `slice` is not empty, and has just been read from `offset` on. The proof takes a reference of its own. */

@@ -55,7 +55,8 @@ struct segment {
     bool age_warmed;         /* What segment_check_age() reads has been sent for: see cold.h. */
     bool unreadable;         /* A helper has tried in vain, and it has not been opened since. */
     bool flawed;             /* Records were found damaged when they were to be made anew. */
-    bool is_empty;           /* It has passed plog_check_empty(). */
+    bool all_noted;          /* This process has passed its batches to segment_note() from the first on. */
+    bool has_empty_marker;   /* segment_note() has seen one. */
     VEC(struct index_entry) index;
     VEC(struct time_entry) times;
     int64_t unindexed; /* Bytes since the last entry. */
@@ -89,6 +90,12 @@ void segment_path(const struct segment *segment, const char *ending, char out[SE
 NODISCARD enum err segment_read_beside(struct segment *segment, const char *ending, struct buf *out);
 NODISCARD enum err segment_write_beside(struct segment *segment, const char *ending, const struct buf *bytes,
                                         struct file **file);
+
+/* A control batch whose record compaction has removed: see plog_empty.h. */
+static inline bool batch_is_empty_marker(const struct record_batch *batch)
+{
+    return batch->count == 0 && (batch->attributes & BATCH_CONTROL);
+}
 
 /* Takes note of a batch that now stands at `pos`. */
 void segment_note(struct segment *segment, const struct record_batch *batch, int64_t pos,

@@ -28,6 +28,8 @@ void segment_note(struct segment *segment, const struct record_batch *batch, int
     segment->unindexed += batch->size;
     segment->size = pos + batch->size;
     segment->next = last + 1;
+    segment->all_noted |= pos == 0;
+    segment->has_empty_marker |= batch_is_empty_marker(batch);
     segment->index_saved = false;
 }
 

@@ -66,9 +66,10 @@ int64_t lag_time_at(struct routes *routes, const struct routed_topic *topic, int
                 time = record.offset >= offset ? record.timestamp : -1;
             record_iter_free(&iter);
         }
-        offset = control ? batch_next_offset(&batch) : offset;
+        /* Compaction may have left this batch no record from `offset` on. */
+        offset = got ? batch_next_offset(&batch) : offset;
         arena_free(&arena);
-        if (!control)
+        if (!got)
             break;
     }
     return time;

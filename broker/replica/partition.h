@@ -280,6 +280,8 @@ bool partition_time_is_cold(struct partition *partition, int64_t timestamp, int6
 bool partition_dirt_is_cold(struct partition *partition);
 /* Up to which offset retention needs no disk. For the rest partition_retain() is called again. */
 int64_t partition_warm_ages(struct partition *partition, int64_t wall_ms);
+/* Watches are told in a later loop iteration, as after a wait for the disk. */
+void partition_wake_readers_soon(struct partition *partition);
 
 /* ---- read.c ---- */
 
@@ -294,11 +296,10 @@ struct read_want {
     bool any_replica;    /* A consumer that may read from followers (KIP-392). */
     bool committed_only; /* read_committed */
     bool whole_batch;
-    bool full;        /* A follower without room: he only tells and hears where logs begin. */
-    bool inspects;    /* The node itself is going to read what he gets. */
-    bool bare;        /* Without a list of aborted transactions: see partition_aborted(). */
-    bool unsent;      /* What the last read found was not sent, so asking again is no sign of damage. */
-    bool skips_empty; /* The slice may begin behind segments without records: see plog_empty.c. */
+    bool full;     /* A follower without room: he only tells and hears where logs begin. */
+    bool inspects; /* The node itself is going to read what he gets. */
+    bool bare;     /* Without a list of aborted transactions: see partition_aborted(). */
+    bool unsent;   /* What the last read found was not sent, so asking again is no sign of damage. */
 };
 
 struct read_result {
@@ -316,6 +317,9 @@ struct read_result {
 
 void partition_read(struct partition *partition, const struct read_want *want, int64_t now_ms,
                     struct read_result *result);
+/* The same for a consumer's Fetch, without the empty batches that it could fail on: see read_empty.c. */
+void partition_read_records(struct partition *partition, const struct read_want *want, int64_t now_ms,
+                            struct read_result *result);
 /* Appends the aborted transactions with records in [from, to), as they ended. */
 NODISCARD enum err partition_aborted(struct partition *partition, int64_t from, int64_t to,
                                      aborted_list *found);

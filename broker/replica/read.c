@@ -164,25 +164,14 @@ enum err partition_aborted(struct partition *partition, int64_t from, int64_t to
 }
 
 /* He has no room for records, or they have to come from the disk first. */
-static bool is_put_off(struct partition *partition, const struct read_want *want, int64_t offset,
-                       int64_t now_ms, bool *cold)
+static bool is_put_off(struct partition *partition, const struct read_want *want, int64_t now_ms, bool *cold)
 {
-    if (offset < partition->log->start_offset)
+    if (want->offset < partition->log->start_offset)
         return false;
     bool has_room = want->max_bytes > 0 || want->whole_batch;
-    *cold = has_room && partition_is_cold(partition, offset, want->inspects ? want->max_bytes : 0, now_ms);
+    *cold =
+        has_room && partition_is_cold(partition, want->offset, want->inspects ? want->max_bytes : 0, now_ms);
     return *cold || !has_room;
-}
-
-/* The last batch below `limit` is never skipped: it is what takes a consumer to the end. */
-static int64_t skip_empty(struct partition *partition, int64_t offset, int64_t limit, int64_t now_ms)
-{
-    struct segment *segment;
-    for (int64_t end; (end = plog_find_empty(partition->log, offset, &segment)) < limit; offset = end)
-        if (!segment->is_empty &&
-            (partition_is_cold(partition, offset, 0, now_ms) || !plog_check_empty(segment, end)))
-            break;
-    return offset;
 }
 
 static void read_local(struct partition *partition, const struct read_want *want, int64_t now_ms,
@@ -213,18 +202,17 @@ static void read_local(struct partition *partition, const struct read_want *want
                     : want->committed_only && !has_bug(BUG_OPEN_SHOWN) ? result->stable_offset
                                                                        : result->high_watermark;
     result->more = want->offset < limit;
-    int64_t offset = want->skips_empty ? skip_empty(partition, want->offset, limit, now_ms) : want->offset;
-    if (result->more && is_put_off(partition, want, offset, now_ms, &result->cold))
+    if (result->more && is_put_off(partition, want, now_ms, &result->cold))
         return;
     /* Who is in sync asks for what was written a moment ago. */
     bool careful = follower && !ids_has(&partition->state.isr, want->replica_id);
-    struct plog_want range = {offset, limit, want->max_bytes, want->whole_batch, careful};
+    struct plog_want range = {want->offset, limit, want->max_bytes, want->whole_batch, careful};
     enum err err = plog_read(log, &range, &result->slice);
     if (err == ERR_IO)
         partition_fail_dir(partition, err);
     if (!err && result->slice.size && want->committed_only && !want->bare)
-        err = partition_aborted(partition, offset, plog_slice_end(log, offset, &result->slice, limit),
-                                &result->aborted);
+        err = partition_aborted(partition, want->offset,
+                                plog_slice_end(log, want->offset, &result->slice, limit), &result->aborted);
     if (err == ERR_CORRUPT || err == ERR_MISSING)
         look_for_damage(partition, result->slice.base);
     if (follower && result->slice.size && !want->unsent &&

@@ -107,6 +107,11 @@ bool partition_is_cold(struct partition *partition, int64_t offset, int64_t byte
     return is_cold(partition, WARMTH_READERS, (struct cold_want){.offset = offset, .bytes = bytes}, now_ms);
 }
 
+void partition_wake_readers_soon(struct partition *partition)
+{
+    send_for(partition, WARMTH_READERS, -1, &(struct cold){.round = COLD_RECORDS});
+}
+
 int64_t partition_cold_wait_ms(struct partition *partition, int64_t offset, int64_t bytes)
 {
     int64_t now = env_now(partition->replicas->env);

@@ -102,7 +102,7 @@ struct share_taken {
 };
 /* Hands records out to a member, if the log has any for him. Call share_leader_changed() afterwards. */
 void share_leader_take(struct share_leader *leader, const struct share_take *take, struct share_taken *taken);
-/* How many bytes it would be, up to `max`. */
+/* How many bytes it would be, up to `max`. INT32_MAX: a later segment has more, so waiting is of no use. */
 int32_t share_leader_offers(struct share_leader *leader, int32_t max);
 
 #endif

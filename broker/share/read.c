@@ -27,6 +27,7 @@ static enum err look(const struct read_result *read, int64_t reach, int32_t *loo
     uint8_t header[BATCH_HEADER];
     struct record_batch batch;
     struct file *file = read->slice.file;
+    bool any_shown = false;
     for (int64_t at = 0; at + BATCH_HEADER <= read->slice.size && *looks > 0; at += batch.size) {
         size_t got;
         enum err err = file->ops->read(file, read->slice.pos + at, header, sizeof header, &got);
@@ -36,10 +37,13 @@ static enum err look(const struct read_result *read, int64_t reach, int32_t *loo
             return err;
         if (at + batch.size > read->slice.size)
             break; /* The last one may be cut short. */
+        if (any_shown && batch_is_empty_marker(&batch))
+            break; /* No consumer gets one, so the next look begins with it. */
         --*looks;
+        bool hidden = batch.count == 0 || (batch.attributes & BATCH_CONTROL);
+        any_shown |= !hidden;
         int64_t last = batch_last_offset(&batch);
-        vec_push(&sight->found,
-                 ((struct share_found){batch.base_offset, last, batch.attributes & BATCH_CONTROL}));
+        vec_push(&sight->found, ((struct share_found){batch.base_offset, last, hidden}));
         vec_push(&sight->ends, (int32_t)(at + batch.size));
         vec_push(&sight->producers, batch.attributes & BATCH_TRANSACTIONAL ? batch.producer_id : -1);
         if (last >= reach)
@@ -137,15 +141,20 @@ static int16_t survey(struct share_leader *leader, const struct share_want *want
     return error;
 }
 
-/* Drops what lies behind the last record that the member got. */
+/* Drops the batches before the first record that the member got, and those after the last. */
 static void shorten(struct share_taken *taken, const struct sight *sight)
 {
-    int64_t last = vec_last(&taken->records).last;
-    for (size_t i = 0; i < sight->found.count; i++)
+    int64_t first = taken->records.items[0].first, last = vec_last(&taken->records).last;
+    int32_t skipped = 0;
+    for (size_t i = 0; i < sight->found.count; i++) {
+        if (sight->found.items[i].last < first)
+            skipped = sight->ends.items[i];
         if (sight->found.items[i].last >= last) {
-            taken->slice.size = sight->ends.items[i];
+            taken->slice.pos += skipped;
+            taken->slice.size = sight->ends.items[i] - skipped;
             return;
         }
+    }
 }
 
 /* false: there is nothing to be read. */
@@ -199,11 +208,12 @@ int32_t share_leader_offers(struct share_leader *leader, int32_t max)
 {
     int64_t from = share_next(&leader->share);
     struct read_result read;
-    int32_t size = 0;
     if (from < 0)
         return 0;
-    if (read_at(leader, (struct read_want){.offset = from, .max_bytes = max}, &read))
-        size = read.slice.size;
+
+    read_at(leader, (struct read_want){.offset = from, .max_bytes = max}, &read);
     file_unref(read.slice.file);
-    return size;
+    if (read.slice.goes_on || read.remote)
+        return INT32_MAX;
+    return read.slice.backlog < max ? read.slice.backlog : max;
 }

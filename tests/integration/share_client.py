@@ -50,15 +50,15 @@ class ShareConsumer:
         response = Codec(api, "response", 2).decode(self._send(self.connection, api, 2, request))
         return response["error_code"], [one for topic in response["responses"] for one in topic["partitions"]]
 
-    def poll(self, max_records=500):
+    def poll(self, max_records=500, max_wait_ms=100, min_bytes=1, **request):
         """The offsets that one ShareFetch acquires."""
         try:
             if not self.connection:
                 self._connect()
             if not self.connection:
                 return []
-            error, partitions = self._call("share_fetch", max_wait_ms=100, min_bytes=1, max_records=max_records,
-                                           batch_size=max_records, share_acquire_mode=1)
+            error, partitions = self._call("share_fetch", max_wait_ms=max_wait_ms, min_bytes=min_bytes, max_records=max_records,
+                                           batch_size=max_records, share_acquire_mode=1, **request)
         except ConnectionError:
             error, partitions = True, []
         if error or any(one["error_code"] for one in partitions):

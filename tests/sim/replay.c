@@ -84,21 +84,16 @@ static const char *find_lacking(const struct producer *producer, const struct wr
     return NULL;
 }
 
-/* A mirror may get one from its source, and learns nothing from it. */
-static bool is_empty_marker(const struct record_batch *batch)
-{
-    return (batch->attributes & BATCH_CONTROL) && batch->count == 0;
-}
-
 void replay_check(const struct world *world, const struct machine *machine, const struct plog *log, bool gaps)
 {
     written_list all = {0};
     const struct producer *producer;
     struct log_walk walk;
     log_walk_init(&walk, machine, log, log->start_offset);
+    /* A mirror may get an empty marker from its source, and learns nothing from it. */
     while (log_walk_next(&walk))
         if (walk.batch.producer_id >= 0 && walk.batch.leader_epoch >= log->config.promoted_epoch &&
-            !(world->source && is_empty_marker(&walk.batch)))
+            !(world->source && batch_is_empty_marker(&walk.batch)))
             note_batch(&all, &walk.batch);
     if (log->config.promoted_epoch && !all.count)
         return; /* It forgets the source's producers with its first batch after the promotion, at the latest.

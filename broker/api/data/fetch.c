@@ -100,7 +100,7 @@ static void fill_partition(struct arena *arena, const struct request *request, c
 
 static void count_part(const struct part *part, bool follower)
 {
-    if (part->read.slice.size)
+    if (part->read.slice.size && !part->read.unproved) /* A proof counts what has passed it. */
         traffic_count(follower ? &part->traffic->replica_bytes_out : &part->traffic->bytes_out,
                       (uint64_t)part->read.slice.size);
     if (traffic_is_failure(part->read.error))
@@ -209,7 +209,7 @@ void fetch_serve_gathered(struct fetch_session *session, bool expired)
          urgent = expired || asked->max_wait_ms <= 0 || session->slots.count == 0;
     urgent |= session->follower && session->id &&
               full; /* It cannot name more partitions until it knows the session. */
-    int64_t bytes = 0, awaited_ms = 0;
+    int64_t bytes = 0, backlog = 0, awaited_ms = 0;
     int32_t count = 0;
     urgent |= session->look_ms > session->expires_ms &&
               env_now(api->runtime->env) >= session->expires_ms; /* See hold(). */
@@ -228,9 +228,10 @@ void fetch_serve_gathered(struct fetch_session *session, bool expired)
             continue;
         }
         bytes += part->read.slice.size;
+        backlog += part->backlog;
         awaited_ms = part->awaited_ms > awaited_ms ? part->awaited_ms : awaited_ms;
-        urgent |= part->read.error || part->read.diverged || part->preferred >= 0 ||
-                  part->read.slice.goes_on || part->fills;
+        urgent |=
+            part->read.error || part->read.diverged || part->preferred >= 0 || part->is_behind || part->fills;
         if (has_news(part, full)) {
             count++;
             continue;
@@ -239,7 +240,8 @@ void fetch_serve_gathered(struct fetch_session *session, bool expired)
         drop_parts(part, 1);
     }
     bool held = awaited_ms && !expired && hold(session, awaited_ms);
-    if (!held && (urgent || bytes >= asked->min_bytes || (bytes > 0 && bytes >= room))) {
+    bool enough = bytes >= asked->min_bytes || (bytes > 0 && (backlog >= asked->min_bytes || bytes >= room));
+    if (!held && (urgent || enough)) {
         for (int32_t i = 0; i < count; i++)
             pass_turn(&parts[i]);
         send(session, request, parts, count);

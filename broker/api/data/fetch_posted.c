@@ -245,7 +245,8 @@ static void on_read(struct job *job)
             gathered->part.proof = mem_alloc(sizeof *gathered->part.proof);
             proof_begin(gathered->part.proof, partition->log, gathered->query.want.offset, &result->slice);
         }
-        bool ends_poll = result->error || (result->slice.size && result->slice.size >= gathering->min_bytes);
+        bool ends_poll =
+            result->error || (result->slice.size && gathered->part.backlog >= gathering->min_bytes);
         if (!gathered->watched && !ends_poll)
             leave_watch(read, partition, gathered);
     }

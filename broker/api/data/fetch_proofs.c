@@ -1,6 +1,7 @@
 /* fetch_proofs.c - see fetch_proofs.h. */
 #include "broker/api/data/fetch_proofs.h"
 
+#include "broker/api/common/quotas.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 #include "storage/proof.h"
@@ -85,6 +86,25 @@ static void take_out_damage(struct fetch_api *api, const struct proved *part)
         refuse(part->out, error);
 }
 
+/* The response keeps what has passed, and the client's quota is charged for no more. */
+static void keep_passed(const struct fetch_proofs *proofs, const struct proved *part)
+{
+    struct fetch_api *api = proofs->api;
+    struct records *records = &part->out->records;
+    int32_t charged = records->size;
+    if (part->proof.err)
+        take_out_damage(api, part);
+    else
+        records->size = (int32_t)(part->proof.end - part->proof.first);
+
+    const struct partition *partition =
+        replicas_peek(api->replicas, part->topic_id, part->out->partition_index);
+    if (partition)
+        traffic_count(&partition->traffic->bytes_out, (uint64_t)records->size);
+    if (records->size < charged && proofs->request->conn)
+        throttle(api->common, proofs->request, QUOTA_FETCH, records->size - charged);
+}
+
 static void answer(struct fetch_proofs *proofs)
 {
     struct conn *conn = proofs->request->conn;
@@ -98,8 +118,8 @@ static void answer(struct fetch_proofs *proofs)
 static void end_parts(struct fetch_proofs *proofs)
 {
     for (size_t i = 0; i < proofs->parts.count; i++) {
-        if (proofs->request && proofs->parts.items[i].proof.err)
-            take_out_damage(proofs->api, &proofs->parts.items[i]);
+        if (proofs->request)
+            keep_passed(proofs, &proofs->parts.items[i]);
         proof_free(&proofs->parts.items[i].proof);
     }
     vec_free(&proofs->parts);

@@ -53,7 +53,6 @@ struct part_query part_query_of(const struct slot *slot)
                  .max_bytes = slot->max_bytes,
                  .any_replica = request->version >= VERSION_RACKS,
                  .unsent = slot->crowded_out,
-                 .skips_empty = fetch_replica(request) == -1,
                  .committed_only = asked->isolation_level == 1,
                  .full = session->follower && slot->max_bytes == 0},
         .rack = request->version >= VERSION_RACKS ? asked->rack_id : STR_NULL,
@@ -84,6 +83,16 @@ static int32_t preferred_replica(const struct fetch_api *api, const struct parti
     return -1;
 }
 
+/* As in Kafka, fetch.min.bytes goes by what the partition has, whether or not the response has room for it.
+ */
+static void note_backlog(const struct part_query *query, struct part *part)
+{
+    const struct read_result *read = &part->read;
+    int32_t most = query->want.max_bytes > 0 ? query->want.max_bytes : 0;
+    part->backlog = read->slice.backlog < most ? read->slice.backlog : most;
+    part->is_behind = read->slice.goes_on || (read->remote && !read->cold);
+}
+
 void part_read(struct fetch_api *api, struct partition *partition, const struct part_query *query,
                int32_t room, bool first, struct part *part)
 {
@@ -101,8 +110,11 @@ void part_read(struct fetch_api *api, struct partition *partition, const struct 
     }
     if (partition->codec == CODEC_ZSTD && !query->knows_zstd)
         part->read = read_failure(KE_UNSUPPORTED_COMPRESSION_TYPE);
+    else if (want.replica_id == -1)
+        partition_read_records(partition, &want, now, &part->read);
     else
         partition_read(partition, &want, now, &part->read);
+    note_backlog(query, part);
     if (part->read.cold && !part->read.remote && query->awaits_disk)
         part->awaited_ms = partition->warmth[WARMTH_READERS].begun_ms + COLD_MS;
     if (query->follower && part->read.slice.size)

@@ -27,6 +27,8 @@ struct part {
     struct read_result read;
     struct proof *proof; /* Owned. Begun by another loop, if `read.unproved`; otherwise NULL. */
     bool fills;          /* The response has no room for its records. */
+    bool is_behind;  /* The reader is not in the last segment, so the response does not wait for min_bytes. */
+    int32_t backlog; /* Bytes that the partition has for the reader, up to its partition_max_bytes. */
     int32_t preferred;
     int64_t awaited_ms; /* Until when the response waits for its disk; 0: it does not. */
     int64_t again_ms;   /* When a throttled follower may have more; 0: it is not throttled. */
