@@ -179,6 +179,8 @@ NODISCARD enum err plog_learn_producers(struct plog *log, int64_t offset, const 
 void plog_cut_start(struct plog *log, int64_t offset);
 /* Applies retention to whole segments below `limit`. true: the start has moved. */
 bool plog_retain(struct plog *log, int64_t wall_ms, int64_t limit);
+int64_t plog_expired_end(struct plog *log, int64_t wall_ms,
+                         int64_t limit); /* Up to where that would delete. */
 NODISCARD enum err plog_roll(struct plog *log);
 
 struct plog_time {

@@ -262,7 +262,7 @@ static bool has_lost_all(const struct plog *log, struct segment *segment)
     return segment_check_end(segment, segment->base, log->config.index_interval_bytes) != OK;
 }
 
-bool plog_retain(struct plog *log, int64_t wall_ms, int64_t limit)
+static int64_t pass_expired(struct plog *log, int64_t wall_ms, int64_t limit, bool rolls)
 {
     int64_t before = log->start_offset, start = before, size = plog_size(log);
     for (size_t i = 0; log->config.remove && i < log->segments.count; i++) {
@@ -275,11 +275,22 @@ bool plog_retain(struct plog *log, int64_t wall_ms, int64_t limit)
             log->config.retention_bytes >= 0 && size - segment->size >= log->config.retention_bytes;
         if (end > limit || !(end <= before || too_large || expired(log, segment, wall_ms)))
             break;
-        if (last && plog_roll(log))
+        if (last && rolls && plog_roll(log))
             break;
         size -= segment->size;
         start = end;
     }
+    return start;
+}
+
+int64_t plog_expired_end(struct plog *log, int64_t wall_ms, int64_t limit)
+{
+    return pass_expired(log, wall_ms, limit, false);
+}
+
+bool plog_retain(struct plog *log, int64_t wall_ms, int64_t limit)
+{
+    int64_t before = log->start_offset, start = pass_expired(log, wall_ms, limit, true);
     /* In any case: what was deleted up to here could not go while its segment was written to. */
     plog_cut_start(log, start);
     return log->start_offset != before;

@@ -38,7 +38,8 @@ enum err restored_open(struct log_dirs *log_dirs, struct buf *why)
 void restored_review(struct log_dirs *log_dirs, const struct image *image)
 {
     uint64_t own = log_dirs->restored_generation, other = image_tier_generations(image).ids[0];
-    if (!own || own == other)
+    const char *first = image_config(image, RESOURCE_TIER_CLUSTER, STR(""), TIER_KEY_FIRST);
+    if (!own || own == other || (first && own == strtoull(first, NULL, HEX)))
         return;
     if (!log_dirs->runtime->failed)
         log_event(

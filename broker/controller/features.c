@@ -7,7 +7,7 @@
  */
 #include "broker/controller/roster.h"
 #include "broker/metadata/levels.h"
-#include "broker/metadata/tiers.h"
+#include "broker/metadata/tier_claim.h"
 
 #include <stdio.h>
 
@@ -167,6 +167,8 @@ static int32_t level_in_use(const struct image *image)
 {
     const struct config_set *set;
     bool has_safeguards = image_feature(image, CAIRN_FEATURE) >= CAIRN_SAFEGUARDS;
+    if (image_tier_claim(image).number >= 0)
+        return CAIRN_SAFEGUARDS;
     if (image_tier_generations(image).count)
         return has_safeguards ? CAIRN_SAFEGUARDS : CAIRN_TIERS;
     for (size_t at = 0; map_next(&image->configs, &at, &set);)

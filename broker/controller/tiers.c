@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/metadata/levels.h"
+#include "broker/metadata/tier_claim.h"
 #include "common/bugs.h"
 #include "protocol/kafka_error.h"
 
@@ -164,6 +166,74 @@ void controller_end_tiering(struct controller *controller, struct str name)
               "disabled tiered storage; the remote segments are deleted", "topic=%.*s", STR_ARG(name));
 }
 
+/* ---- claims ---- */
+
+static void set_cluster_key(struct controller *controller, const char *key, const char *value)
+{
+    controller_set_config(controller, RESOURCE_TIER_CLUSTER, STR(""), str_of(key), str_of(value));
+}
+
+/* A sweep of inherited objects knows no leader epochs, and would take those that are in use. */
+static void forget_disabled_topics(struct controller *controller)
+{
+    const struct topic *topic;
+    char id[UUID_TEXT];
+    for (size_t at = 0; map_next(&controller->image->topics, &at, &topic);)
+        if (image_config(controller->image, RESOURCE_TIER_DELETED, STR(""), uuid_print(topic->id, id)))
+            controller_set_config(controller, RESOURCE_TIER_DELETED, STR(""), str_of(id), STR_NULL);
+}
+
+static void begin_generation(struct controller *controller)
+{
+    const struct tier_generations old = image_tier_generations(controller->image);
+    char claim_key[CLAIM_TEXT], before[NUMBER_TEXT], next[NUMBER_TEXT];
+    struct buf text = {0};
+
+    claim_config_key(controller->image, claim_key);
+    tier_generations_print(&old, &text);
+    snprintf(before, sizeof before, "%016llx", (unsigned long long)old.ids[0]);
+    snprintf(next, sizeof next, "%016llx", (unsigned long long)prng_next(&controller->prng));
+
+    forget_disabled_topics(controller);
+    if (!image_config(controller->image, RESOURCE_TIER_CLUSTER, STR(""), TIER_KEY_FIRST))
+        set_cluster_key(controller, TIER_KEY_FIRST, before);
+    set_cluster_key(controller, TIER_KEY_RESTORED, NULL);
+    set_cluster_key(controller, TIER_KEY_GENERATION, next);
+    set_cluster_key(controller, TIER_KEY_INHERITED, (const char *)text.data);
+    set_cluster_key(controller, claim_key, NULL);
+    buf_free(&text);
+
+    log_event(controller->logger, LOG_WARN, "tier",
+              "the cluster has lost its claim on the remote store and continues in a new generation; the "
+              "objects of "
+              "the old one are read, and not deleted",
+              "generation=%s old_generation=%s", next, before);
+}
+
+static bool supports_claims(const struct controller *controller)
+{
+    struct buf why = {0};
+    bool supports = controller_supports_level(controller, CAIRN_SAFEGUARDS, &why);
+    buf_free(&why);
+    return supports;
+}
+
+static void take_claim(struct controller *controller, const struct update_tier_request *request)
+{
+    const struct tier_generations generations = image_tier_generations(controller->image);
+    struct tier_claim claim = image_tier_claim(controller->image), next;
+    char key[CLAIM_TEXT], text[CLAIM_TEXT];
+    if (!generations.count || generations.ids[0] != (uint64_t)request->generation ||
+        !claim_parse(request->claim, &next) || !claim_follows(&next, &claim))
+        return;
+
+    controller_raise_level(controller, CAIRN_SAFEGUARDS);
+    if (request->new_generation)
+        begin_generation(controller);
+    else
+        set_cluster_key(controller, claim_config_key(controller->image, key), claim_print(&next, text));
+}
+
 /* ---- UpdateTier ---- */
 
 static void take_report(struct controller *controller, int32_t broker_id,
@@ -200,6 +270,9 @@ void controller_update_tier(struct controller *controller, const struct update_t
         response->error_code = KE_STALE_BROKER_EPOCH;
         return;
     }
+    response->takes_claims = request->claim.size > 0 && supports_claims(controller);
+    if (response->takes_claims)
+        take_claim(controller, request);
     for (int32_t i = 0; i < request->partitions.count && !controller_is_full(controller); i++)
         take_report(controller, request->broker_id, &request->partitions.items[i]);
     for (int32_t i = 0; i < request->swept.count && !controller_is_full(controller); i++) {

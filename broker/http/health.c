@@ -158,7 +158,7 @@ bool health_report(struct admin *admin, struct health_query query, struct buf *o
     check_records(&report, admin);
     check_coordinators(&report, admin);
     check_certificates(&report, admin);
-    if (admin->tiers->store)
+    if (admin->tiers->store || tiers_lack_store(admin->tiers))
         check(&report, "store", false, tiers_problem(admin->tiers) ? tiers_problem(admin->tiers) : "");
     if (query.isr)
         check_isr(&report, admin);

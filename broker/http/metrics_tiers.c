@@ -73,6 +73,32 @@ static void collect(const struct admin *admin, struct arena *arena, struct map *
     }
 }
 
+static void put_store_problems(const struct tiers *tiers, struct buf *out)
+{
+    const char *name = "cairn_remote_store_problem";
+    const struct {
+        const char *reason;
+        bool holds;
+    } problems[] = {
+        {"not_configured", tiers_lack_store(tiers)},
+        {"check_failed", tiers->probe.problem != NULL},
+        {"other_store", tiers->fence.view.state == FENCE_OTHER_STORE},
+        {"other_copy", tiers->fence.view.state == FENCE_OTHER_COPY},
+        {"source_running", tiers->fence.view.inherited_is_live},
+        {"unreadable", tiers_unreadable_count(tiers) > 0},
+        {"checkpoint_failed", tiers->checkpoints.problem.size > 0},
+    };
+    struct buf labels = {0};
+
+    metric_begin(out, name, "gauge",
+                 "1 while this reason keeps the broker from using the remote store fully");
+    for (size_t i = 0; i < countof(problems); i++, labels.size = 0) {
+        label_put(&labels, "reason", str_of(problems[i].reason));
+        metric_put(out, name, &labels, problems[i].holds);
+    }
+    buf_free(&labels);
+}
+
 void metrics_of_tiers(const struct admin *admin, struct buf *out)
 {
     struct arena arena = {0};
@@ -81,6 +107,8 @@ void metrics_of_tiers(const struct admin *admin, struct buf *out)
     struct values total = {0};
     const struct values *values;
     struct str topic;
+    if (admin->tiers->store || tiers_lack_store(admin->tiers))
+        put_store_problems(admin->tiers, out);
     if (!admin->tiers->store)
         return;
     collect(admin, &arena, &topics, &total);

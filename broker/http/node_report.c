@@ -281,6 +281,6 @@ void node_report_describe(struct admin *admin, const struct describe_node_reques
         samples_describe(admin->report->samples, arena, response);
     if (request->include_failovers)
         describe_failovers(admin->report, arena, response);
-    if (request->include_tiers && response->has_store)
+    if (request->include_tiers && (response->has_store || tiers_lack_store(admin->tiers)))
         describe_tiers(admin, arena, response);
 }

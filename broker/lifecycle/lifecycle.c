@@ -22,6 +22,7 @@ enum {
     REFUSED_AGAIN_MS = 10000,
     CALL_TIMEOUT_MS = 4000,
     LEAVE_WITHOUT_WORD_MS = 4000,
+    HAND_OVER_DELAY_MS_MAX = 1500,
     PARTING_MS = 50
 };
 
@@ -200,7 +201,7 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
         again_in(registration, SOON_MS);
         return;
     } else if (registration->runtime->state == NODE_LEAVING) {
-        if (response->should_shut_down)
+        if (response->should_shut_down && registration->may_leave(registration->owner, true))
             finish(registration);
     } else if (response->is_fenced) {
         registration->runtime->state = NODE_FENCED;
@@ -250,7 +251,14 @@ static void tell_logs(struct registration *registration, struct arena *arena,
     registration->replicas->logs_untold = false;
 }
 
-static void report(struct registration *registration)
+static bool wants_shut_down(const struct registration *registration)
+{
+    return registration->runtime->state == NODE_LEAVING &&
+           (registration->may_leave(registration->owner, false) ||
+            env_now(registration->runtime->env) - registration->leaving_ms > HAND_OVER_DELAY_MS_MAX);
+}
+
+static void report(struct registration *registration, bool shuts_down)
 {
     struct arena arena = {0};
     struct broker_heartbeat_request *request = wire_new(&arena, broker_heartbeat_request);
@@ -258,7 +266,7 @@ static void report(struct registration *registration)
     request->broker_epoch = registration->replicas->broker_epoch;
     request->current_metadata_offset = registration->view->image->next_offset - 1;
     request->want_fence = !registration->runtime->published;
-    request->want_shut_down = registration->runtime->state == NODE_LEAVING;
+    request->want_shut_down = shuts_down;
     if (image_feature(registration->view->image, "metadata.version") >= METADATA_CORDONS) {
         request->cordoned_log_dirs.items =
             arena_alloc(&arena, registration->log_dirs->dirs.count * sizeof(struct uuid));
@@ -327,8 +335,9 @@ static void on_timer(struct timer *timer)
         registration->dirs_untold) /* Before the controller might count on them. */
         dirs_report(registration);
     amend_registration(registration);
+    bool shuts_down = wants_shut_down(registration);
     if (!registration->reporting)
-        report(registration);
+        report(registration, shuts_down);
     if (registration->runtime->state == NODE_LEAVING)
         again_in(registration, SOON_MS);
 }

@@ -18,6 +18,9 @@ struct registration {
     struct replicas *replicas;
     struct quorum *quorum;
     void (*on_running)(void *owner); /* Each time the broker is unfenced. */
+    /* In a controlled shutdown: may it hand over its partitions, or with `ends` stop? Asked for a bounded
+     * time. */
+    bool (*may_leave)(void *owner, bool ends);
     void *owner;
 
     int64_t previous_epoch; /* Of the life before, if it ended in order and nothing was damaged. */

@@ -19,6 +19,13 @@ struct tier_generations image_tier_generations(const struct image *image)
     return all;
 }
 
+void tier_generations_print(const struct tier_generations *generations, struct buf *out)
+{
+    for (int i = 0; i < generations->count && i < TIER_GENERATIONS_MAX - 1; i++)
+        buf_printf(out, "%s%016llx", i ? "," : "", (unsigned long long)generations->ids[i]);
+    buf_put_u8(out, 0);
+}
+
 struct str tier_index_key(int32_t index, char key[TIER_INDEX_KEY])
 {
     return (struct str){key, snprintf(key, TIER_INDEX_KEY, "%d", index)};

@@ -4,7 +4,7 @@
  * It is kept in Config records of resource types that no request can name, from cairn.version 2 on:
  *
  *     RESOURCE_TIER          name: a topic; key: a partition; value: its struct tier_state
- *     RESOURCE_TIER_CLUSTER  no name; TIER_KEY_GENERATION, TIER_KEY_INHERITED
+ *     RESOURCE_TIER_CLUSTER  no name; the TIER_KEY_* below, and the claim (tier_claim.h)
  *     RESOURCE_TIER_DELETED  no name; key: a topic id; value: "EPOCH MS PARTITIONS". The objects of
  *                            earlier leader epochs are to be deleted, of the partitions that the topic had
  *                            at that time. One that is added later begins with epoch 0.
@@ -22,6 +22,9 @@
 
 #define TIER_KEY_GENERATION "generation" /* 16 hex digits. */
 #define TIER_KEY_INHERITED "inherited"   /* The generations that a restore took segments from, by commas. */
+#define TIER_KEY_RESTORED "restored.ms"  /* When the plan of the restore that began the generation was made. \
+                                          */
+#define TIER_KEY_FIRST "first" /* The generation that the nodes began with, if they have taken another. */
 
 enum { CAIRN_TIERS = 2 }; /* The level of cairn.version that has tiered storage. */
 enum { TIER_GENERATIONS_MAX = 32, TIER_INDEX_KEY = 12 };
@@ -32,6 +35,8 @@ struct tier_generations {
 };
 
 struct tier_generations image_tier_generations(const struct image *image);
+/* Appends the value of TIER_KEY_INHERITED for the next generation, with a NUL. */
+void tier_generations_print(const struct tier_generations *generations, struct buf *out);
 struct str tier_index_key(int32_t index, char key[TIER_INDEX_KEY]);
 struct tier_state image_tier_state(const struct image *image, struct str topic, int32_t index); /* Or zero. */
 

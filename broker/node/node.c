@@ -132,6 +132,13 @@ static void on_running(void *owner)
     tiers_refresh(&node->tiers);
 }
 
+/* The final checkpoint takes group offsets and coverage from what the broker still leads. */
+static bool may_leave(void *owner, bool ends)
+{
+    struct node *node = owner;
+    return tiers_stop(&node->tiers) >= (ends ? FINAL_DONE : FINAL_WRITING);
+}
+
 /* ---- the beginning ---- */
 
 static void wire_components(struct node *node)
@@ -172,6 +179,7 @@ static void wire_components(struct node *node)
                                                .replicas = &node->replicas,
                                                .quorum = &node->quorum,
                                                .on_running = on_running,
+                                               .may_leave = may_leave,
                                                .owner = node};
 }
 

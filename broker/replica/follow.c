@@ -1,6 +1,7 @@
 /* follow.c - taking in what the leader sent; see partition.h. */
 #include "broker/replica/mirrored.h"
 #include "broker/replica/replicas.h"
+#include "broker/replica/tiered.h"
 
 /*
  * How much of `data` is whole batches. Each is checked: a leader's rotten disk must not become ours.
@@ -98,7 +99,8 @@ void partition_follow(struct partition *partition, const struct intake *intake)
     partition->old_watermark = intake->taken_size ? 0 : partition->old_watermark;
     traffic_count(&partition->traffic->replica_bytes_in, intake->taken_size);
     traffic_count(&partition->traffic->replica_records_in, (uint64_t)intake->taken_count);
-    if (intake->leader_start > log->start_offset && intake->leader_start <= log->end_offset)
+    if (intake->leader_start > log->start_offset && intake->leader_start <= log->end_offset &&
+        !tiered_keeps_start(partition, intake->leader_start))
         plog_cut_start(log, intake->leader_start);
     int64_t watermark =
         intake->leader_watermark < log->end_offset ? intake->leader_watermark : log->end_offset;

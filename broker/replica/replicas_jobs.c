@@ -510,7 +510,10 @@ void partition_retain(struct partition *partition)
     int64_t warm = partition_warm_ages(partition, wall);
     int64_t limit = tiered_retention_limit(partition);
     limit = limit < watermark ? limit : watermark;
-    if (plog_retain(partition->log, wall, warm < limit ? warm : limit))
+    limit = warm < limit ? warm : limit;
+    if (partition->tier)
+        limit = tiered_permit_cut(partition, plog_expired_end(partition->log, wall, limit));
+    if (plog_retain(partition->log, wall, limit))
         partition_touch(partition);
     lookout_oldest(partition);
 }

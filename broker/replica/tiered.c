@@ -159,6 +159,27 @@ int64_t tiered_retention_limit(const struct partition *partition)
     return tier->state.head.end;
 }
 
+int64_t tiered_permit_cut(struct partition *partition, int64_t wanted)
+{
+    struct tiered *tier = partition->tier;
+    int64_t permitted = tier->readable_end > tier->state.start ? tier->readable_end : tier->state.start;
+    permitted = partition->log->start_offset > permitted ? partition->log->start_offset : permitted;
+    if (wanted <= permitted || !tier_covers(&tier->state, wanted - 1))
+        return wanted;
+
+    if (wanted > tier->wanted_local_start)
+        tier->wanted_local_start = wanted;
+    return permitted;
+}
+
+/* Out of sync, those records may be of another history, which the leader can no longer compare. */
+bool tiered_keeps_start(const struct partition *partition, int64_t leader_start)
+{
+    return partition->tier && tier_covers(&partition->tier->state, leader_start - 1) &&
+           leader_start <= partition->isr.high_watermark &&
+           ids_has(&partition->state.isr, partition->replicas->node_id);
+}
+
 int64_t partition_delete_delay_ms(const struct partition *partition)
 {
     const struct settings *settings = partition->replicas->settings;
@@ -196,7 +217,8 @@ void tiered_trim(struct partition *partition)
     if (log->producers.unknown_before <= partition->tier->state.start ||
         (partition->role == PARTITION_LEADER && !partition->tier->behind && !has_remote_part(partition)))
         log->producers.unknown_before = 0; /* Those batches are deleted. */
-    if (damaged > log->start_offset) {
+    partition->tier->wanted_local_start = 0;
+    if (damaged > log->start_offset && tiered_permit_cut(partition, damaged) == damaged) {
         log_event(partition->replicas->logger, LOG_WARN, "tier",
                   "dropped a corrupt local segment; its records are read from the remote store",
                   "topic=%s partition=%d local_start=%lld", partition->topic, partition->index,

@@ -1,7 +1,7 @@
 /*
  * tiered.h - a partition whose older records are in the object store (KIP-405).
  *
- * TWO START OFFSETS. log->start_offset is the local one, which followers hear and follow. Consumers get
+ * TWO START OFFSETS. log->start_offset is the local one, which followers hear. Consumers get
  * partition_start_offset(), which counts both tiers.
  *
  * A local segment is deleted only below the end of the remote ones, as the committed metadata has it. A
@@ -29,6 +29,8 @@ struct tiered {
     int32_t leader_epoch;           /* The leader epoch that resume_at belongs to. */
     bool searching;                 /* ListOffsets waits for a search in the store. */
     struct epoch_start start_epoch; /* At the log start offset. The local log forgets it with its segments. */
+    int64_t wanted_local_start; /* Local segments below it wait to be read back from the store; 0: none do. */
+    int64_t readable_end; /* Up to where they were read back just now; 0 outside of that tiered_trim(). */
     struct remote_segment last_read;
     struct tier_work *work; /* The hooks' own. */
 };
@@ -59,6 +61,8 @@ void tiered_take_state(struct partition *partition); /* The metadata has another
 void tiered_free(struct partition *partition);
 /* Up to where local retention may go. */
 int64_t tiered_retention_limit(const struct partition *partition);
+/* How far the local start may move towards `wanted` now. The rest waits for tier/readback.h. */
+int64_t tiered_permit_cut(struct partition *partition, int64_t wanted);
 int64_t partition_delete_delay_ms(const struct partition *partition); /* file.delete.delay.ms */
 /* Deletes local segments that have expired, or are damaged and in the store. */
 void tiered_trim(struct partition *partition);
@@ -78,6 +82,8 @@ bool tiered_lacks_producers(const struct partition *partition);
 bool tiered_read(struct partition *partition, const struct read_want *want, struct read_result *result);
 /* A follower is told that the leader's log begins at `leader_start`. true: it waits for tiered_resume(). */
 bool tiered_follow(struct partition *partition, int64_t leader_start);
+/* Does this follower keep its records below the leader's local start, for its own retention to delete? */
+bool tiered_keeps_start(const struct partition *partition, int64_t leader_start);
 void tiered_want_start(struct partition *partition, int64_t offset); /* For a leader. */
 
 /* ---- ListOffsets, on the control loop ---- */

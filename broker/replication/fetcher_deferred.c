@@ -6,6 +6,7 @@
  * fetcher until none is left: so they keep their order. A fetcher has two requests in flight at most.
  */
 #include "broker/replica/ownership.h"
+#include "broker/replica/tiered.h"
 #include "broker/replication/fetcher.h"
 
 #include <string.h>
@@ -24,8 +25,10 @@ static bool changes_checkpoint(const struct partition *partition,
     const struct plog *log = partition->log;
     bool may_restart =
         log->start_offset == log->end_offset && log->end_offset > 0 && answer->records.size > 0;
+    bool moves_start = answer->log_start_offset > log->start_offset &&
+                       !tiered_keeps_start(partition, answer->log_start_offset);
     return answer->diverging_epoch.epoch >= 0 || answer->error_code == KE_OFFSET_OUT_OF_RANGE ||
-           (!answer->error_code && (answer->log_start_offset > log->start_offset || may_restart));
+           (!answer->error_code && (moves_start || may_restart));
 }
 
 static bool needs_control(const struct fetcher *fetcher, const struct fetch_response *response)

@@ -167,7 +167,8 @@ enum err checkpoint_writer_write(struct checkpoint_writer *writer, struct checkp
         err = put_state(writer, round);
     if (!err && (renewal.renews[CHECKPOINT_METADATA] || renewal.renews[CHECKPOINT_STATE]))
         err = put_encoded(writer, round, &renewal);
-    if (!err)
+    round->is_written = !err;
+    if (!err && round->prunes)
         err = prune(writer);
     writer->listed = !err; /* A request that failed may have taken effect. */
     return err;

@@ -26,6 +26,8 @@ struct checkpoint_round {
     struct checkpoint_stamp stamp;
     uint64_t id;         /* For the names; not 0. */
     struct buf state;    /* Encoded. */
+    bool prunes;         /* Old objects may be deleted. */
+    bool is_written;     /* The result: its objects are in the store, even if the deletion has failed. */
     bool has_metadata;   /* This broker is the one to write it... */
     struct image *image; /* ...and this is it; NULL: the last one is still current. */
 };

@@ -8,6 +8,7 @@
 /* In one remote.log.upload.interval.ms: */
 enum { ROUNDS = 4, TICKS = 16 };
 enum { TICK_MS_MIN = 25, SAMPLES_MAX = 48, ASK_MS = 10000, APPLIED_MS = 10, COMPLAIN_MS = 30000 };
+enum { EXTRA_MS = 250, RETRY_MS = 2000, FINAL_ASK_MS = 750 };
 
 static int64_t interval_ms(const struct tiers *tiers)
 {
@@ -146,17 +147,40 @@ static void free_round(struct checkpoint_round *round)
 static void complain(struct tiers *tiers)
 {
     struct checkpoints *self = &tiers->checkpoints;
-    const struct buf *why = &self->writer.why;
-    struct str text =
-        why->size ? (struct str){(char *)why->data, (int32_t)why->size} : str_of(err_text(self->err));
-    if (env_now(tiers->runtime->env) < self->complain_ms)
+    struct buf text = {0};
+    tiers_describe_error(self->err, &self->writer.why, &text);
+    buf_printf(&self->problem, "its checkpoints for `cairn restore` fail: %.*s", (int)text.size,
+               (char *)text.data);
+    buf_put_u8(&self->problem, 0);
+
+    if (env_now(tiers->runtime->env) >= self->complain_ms) {
+        self->complain_ms = env_now(tiers->runtime->env) + COMPLAIN_MS;
+        log_event(&tiers->runtime->logger, LOG_WARN, "tier",
+                  "cannot write a checkpoint to the remote store; retrying. Until then `cairn restore` would "
+                  "use an "
+                  "older one",
+                  "error=\"%.*s\"", (int)text.size, (char *)text.data);
+    }
+    buf_free(&text);
+}
+
+static void tick_now(struct tiers *tiers)
+{
+    if (tiers->checkpoints.tick.fire && !tiers->runtime->closing)
+        timer_set(&tiers->runtime->timers, &tiers->checkpoints.tick, env_now(tiers->runtime->env));
+}
+
+static void take_written(struct tiers *tiers)
+{
+    struct checkpoints *self = &tiers->checkpoints;
+    self->has_written = true;
+    if (!self->round.has_metadata)
         return;
-    self->complain_ms = env_now(tiers->runtime->env) + COMPLAIN_MS;
-    log_event(
-        &tiers->runtime->logger, LOG_WARN, "tier",
-        "cannot write a checkpoint to the remote store; retrying. Until then `cairn restore` would use an "
-        "older one",
-        "error=\"%.*s\"", STR_ARG(text));
+
+    self->written_offset = self->round.stamp.metadata_offset;
+    if (self->wants_extra)
+        tiers_pass_now(tiers);
+    self->wants_extra = false;
 }
 
 static void on_job_done(struct job *job)
@@ -164,12 +188,23 @@ static void on_job_done(struct job *job)
     struct tiers *tiers = container_of(job, struct tiers, checkpoints.job);
     struct checkpoints *self = &tiers->checkpoints;
     verify(self->phase == ROUND_OPENING || self->phase == ROUND_WRITING);
-    if (self->err)
+    if (self->phase == ROUND_OPENING && loops_defer_job(tiers->loops, ALL_LOOPS, job))
+        return;
+
+    self->problem.size = 0;
+    if (self->err) {
         complain(tiers);
+        self->extra_ms = env_now(tiers->runtime->env) + RETRY_MS;
+    }
     if (self->phase == ROUND_OPENING && !self->err) {
         self->opened = true;
         take_over_coverage(tiers, &self->writer.last_state);
     }
+    if (self->round.is_written)
+        take_written(tiers);
+    if (self->final == FINAL_WRITING || (self->is_stopping && !self->opened))
+        self->final = FINAL_DONE;
+
     free_round(&self->round);
     self->phase = ROUND_IDLE;
 }
@@ -186,10 +221,17 @@ static void start_opening(struct tiers *tiers)
 {
     const struct image *image = tiers->view->image;
     struct checkpoint_writer *writer = &tiers->checkpoints.writer;
-    writer->store = tiers->store;
+    checkpoint_writer_free(writer);
+    *writer = (struct checkpoint_writer){.store = tiers->store};
+    tiers->checkpoints.generation = image_tier_generations(image).ids[0];
     writer->broker_id = tiers->runtime->id;
     checkpoint_prefix(image->cluster_id, image_tier_generations(image).ids[0], writer->prefix);
     start_job(tiers, ROUND_OPENING);
+}
+
+static bool may_write(const struct tiers *tiers)
+{
+    return fence_may_write(tiers) && tiers->checkpoints.generation == tiers->fence.view.generation;
 }
 
 static void start_writing(struct tiers *tiers)
@@ -199,7 +241,7 @@ static void start_writing(struct tiers *tiers)
     const struct image *image = tiers->view->image;
     struct env *env = tiers->runtime->env;
     round->stamp =
-        (struct checkpoint_stamp){self->asked_ms, image->next_offset, wall_ms(tiers), interval_ms(tiers)};
+        (struct checkpoint_stamp){self->confirmed_ms, image->next_offset, wall_ms(tiers), interval_ms(tiers)};
     env->ops->random(env, &round->id, sizeof round->id);
     round->id |= 1;
 
@@ -210,7 +252,11 @@ static void start_writing(struct tiers *tiers)
     checkpoint_encode(&state, &round->state);
     checkpoint_free(&state);
 
-    round->has_metadata = mirror_sync_broker(image) == tiers->runtime->id;
+    round->prunes = fence_may_delete(tiers);
+    round->has_metadata = mirror_sync_broker(image) == tiers->runtime->id || fence_made_claim(tiers) ||
+                          self->wants_extra || self->is_stopping;
+    if (self->asked_final)
+        self->final = FINAL_WRITING;
     if (round->has_metadata && checkpoint_writer_wants_image(&self->writer, image->next_offset))
         round->image = image_clone(image);
     start_job(tiers, ROUND_WRITING);
@@ -221,11 +267,18 @@ static void start_writing(struct tiers *tiers)
 static void on_applied(struct timer *timer)
 {
     struct tiers *tiers = container_of(timer, struct tiers, checkpoints.applied);
-    verify(tiers->checkpoints.phase == ROUND_CATCHING_UP);
-    if (tiers->view->image->next_offset >= tiers->checkpoints.wanted_offset)
+    struct checkpoints *self = &tiers->checkpoints;
+    verify(self->phase == ROUND_CATCHING_UP);
+    if (!may_write(tiers)) {
+        self->phase = ROUND_IDLE;
+        self->due_ms = 0;
+    } else if (tiers->view->image->next_offset >= self->wanted_offset &&
+               loops_try_pause(tiers->loops, ALL_LOOPS)) {
+        self->confirmed_ms = self->asked_ms;
         start_writing(tiers);
-    else
+    } else {
         timer_set(&tiers->runtime->timers, timer, env_now(tiers->runtime->env) + APPLIED_MS);
+    }
 }
 
 static void on_confirmed(void *context, enum err err, void *body, struct arena *arena)
@@ -234,6 +287,8 @@ static void on_confirmed(void *context, enum err err, void *body, struct arena *
     struct checkpoints *self = &tiers->checkpoints;
     const struct update_tier_response *response = body;
     (void)arena;
+    if (self->final != FINAL_COLLECTING) /* The final round has not waited for this. */
+        return;
     verify(self->phase == ROUND_ASKING);
     if (err || response->error_code || response->metadata_end_offset < 0 || tiers->runtime->closing) {
         self->phase = ROUND_IDLE;
@@ -262,29 +317,122 @@ static int64_t tick_ms(const struct tiers *tiers)
     return ms > TICK_MS_MIN ? ms : TICK_MS_MIN;
 }
 
+/*
+ * A restored cluster first uploads the records that it has only locally: its first checkpoint makes later
+ * restores prefer it to its source.
+ */
+static bool has_restored_tail(const struct tiers *tiers)
+{
+    const struct image *image = tiers->view->image;
+    const struct checkpoints *self = &tiers->checkpoints;
+    if (self->has_written || self->writer.last_state.size ||
+        !image_config(image, RESOURCE_TIER_CLUSTER, STR(""), TIER_KEY_RESTORED))
+        return false;
+
+    list_each(&tiers->all, link) {
+        const struct partition *partition = container_of(link, struct tier_work, in_all)->partition;
+        const struct plog *log = partition->log;
+        if (!log || !partition->tier->copies)
+            continue;
+
+        int64_t next = partition->tier->state.head.end;
+        next = next > log->start_offset ? next : log->start_offset;
+        if (next < log->end_offset && epochs_at(&log->epochs, next) < image->fresh_epoch)
+            return true;
+    }
+    return false;
+}
+
+static bool is_round_due(const struct tiers *tiers)
+{
+    const struct checkpoints *self = &tiers->checkpoints;
+    int64_t now = env_now(tiers->runtime->env);
+    bool is_extra = self->is_stopping || ((self->wants_extra || self->problem.size) && now >= self->extra_ms);
+    return now >= self->due_ms || (is_extra && !has_restored_tail(tiers));
+}
+
 static void on_tick(struct timer *timer)
 {
     struct tiers *tiers = container_of(timer, struct tiers, checkpoints.tick);
     struct checkpoints *self = &tiers->checkpoints;
-    int64_t now = env_now(tiers->runtime->env);
-    bool may_begin = self->phase == ROUND_IDLE && tiers->runtime->state == NODE_RUNNING;
-    bool asks = may_begin && self->opened && now >= self->due_ms;
+    int64_t now = env_now(tiers->runtime->env), count = 0;
+    if (loops_defer_timer(tiers->loops, ALL_LOOPS, timer))
+        return;
+
+    bool may_begin = self->phase == ROUND_IDLE && self->final == FINAL_COLLECTING && fence_may_write(tiers) &&
+                     (tiers->runtime->state == NODE_RUNNING || self->is_stopping);
+    if (may_begin && !may_write(tiers)) { /* The cluster has a new generation. */
+        self->opened = false;
+        self->written_offset = 0;
+    }
+
+    bool asks = may_begin && self->opened && is_round_due(tiers);
     timer_set(&tiers->runtime->timers, timer, now + tick_ms(tiers));
     if (asks)
         self->asked_ms = wall_ms(tiers);
     list_each(&tiers->all, link) {
-        struct tier_work *work = container_of(link, struct tier_work, in_all);
-        partition_pause(work->partition);
-        checkpoints_sample(work);
+        checkpoints_sample(container_of(link, struct tier_work, in_all));
+        count++;
     }
+
     if (may_begin && !self->opened) {
-        /* Not at once: a restored cluster first uploads the records that it has only locally. */
-        self->due_ms = now + interval_ms(tiers) / ROUNDS;
+        self->due_ms = now + interval_ms(tiers) / ROUNDS; /* See has_restored_tail(). */
         start_opening(tiers);
     } else if (asks) {
         self->due_ms = now + interval_ms(tiers) / ROUNDS;
+        self->extra_ms = now + EXTRA_MS + count; /* A round costs more with many partitions. */
+        self->asked_final = self->is_stopping;
         ask_controller(tiers);
     }
+}
+
+bool checkpoints_require(struct tier_work *work)
+{
+    struct tiers *tiers = work->tiers;
+    struct checkpoints *self = &tiers->checkpoints;
+    struct coverage *coverage = &work->coverage;
+    const struct tier_state *state = &work->partition->tier->state;
+    if (tier_segment_count(state) == 0)
+        return false;
+
+    if (!coverage->upload_offset)
+        coverage->upload_offset = tiers->view->image->next_offset;
+    bool is_restorable = self->written_offset >= coverage->upload_offset;
+    self->wants_extra |= !is_restorable && (work->partition->tier->wanted_local_start ||
+                                            work->partition->role == PARTITION_LEADER);
+
+    bool is_wanted = self->wants_extra || self->problem.size;
+    if (is_wanted && self->phase == ROUND_IDLE && env_now(tiers->runtime->env) >= self->extra_ms)
+        tick_now(tiers);
+    return is_restorable;
+}
+
+enum final_checkpoint checkpoints_finish(struct tiers *tiers)
+{
+    struct checkpoints *self = &tiers->checkpoints;
+    int64_t now = env_now(tiers->runtime->env);
+    if (!self->is_stopping)
+        self->stopping_ms = now;
+    self->is_stopping = true;
+    if (self->final != FINAL_COLLECTING)
+        return self->final;
+
+    if (!tiers->fence.tick.fire || (!fence_may_write(tiers) && tiers->fence.problem.size))
+        return FINAL_DONE;
+
+    bool has_job = self->phase == ROUND_OPENING || self->phase == ROUND_WRITING;
+    if (has_job || !self->opened || !may_write(tiers) || now - self->stopping_ms < FINAL_ASK_MS ||
+        !loops_try_pause(tiers->loops, ALL_LOOPS)) {
+        tick_now(tiers);
+        return FINAL_COLLECTING;
+    }
+
+    if (!is_round_due(tiers))
+        return FINAL_DONE;
+    timer_cancel(&tiers->runtime->timers, &self->applied);
+    self->asked_final = true;
+    start_writing(tiers);
+    return self->final;
 }
 
 void checkpoints_refresh(struct tiers *tiers)
@@ -306,6 +454,7 @@ void checkpoints_free(struct tiers *tiers)
     timer_cancel(&tiers->runtime->timers, &self->applied);
     free_round(&self->round);
     checkpoint_writer_free(&self->writer);
+    buf_free(&self->problem);
 }
 
 void checkpoints_check(const struct tiers *tiers)
@@ -313,6 +462,7 @@ void checkpoints_check(const struct tiers *tiers)
     const struct checkpoints *self = &tiers->checkpoints;
     verify(timer_is_set(&self->applied) == (self->phase == ROUND_CATCHING_UP));
     verify((self->round.id != 0) == (self->phase == ROUND_WRITING));
+    verify(implies(self->final == FINAL_WRITING, self->phase == ROUND_WRITING));
     verify(implies(self->phase > ROUND_OPENING, self->opened));
     list_each(&tiers->all, link) {
         const struct coverage *coverage = &container_of(link, struct tier_work, in_all)->coverage;

@@ -9,6 +9,10 @@
  *
  * The first is IDLE --> OPENING --> IDLE: it takes over the coverage that the last process has written.
  *
+ * EXTRA ROUNDS always include the metadata. One follows a partition's first upload, as no local segment is
+ * deleted before it. The final one is part of a controlled shutdown; if the quorum has stopped already, it
+ * goes without the controller, and repeats the last confirmed time.
+ *
  * OWNER: struct tiers. THREAD: the control loop.
  */
 #ifndef BROKER_TIER_CHECKPOINTS_H
@@ -28,17 +32,29 @@ struct end_sample {
 struct coverage {                   /* Of one partition. */
     VEC(struct end_sample) samples; /* Of the present leader epoch, oldest first. */
     int64_t covered_ms;             /* See struct checkpoint_partition. It outlasts the leadership. */
+    int64_t upload_offset; /* The metadata has had a remote segment since this end offset; 0: not known. */
 };
 
 enum round_phase { ROUND_IDLE, ROUND_OPENING, ROUND_ASKING, ROUND_CATCHING_UP, ROUND_WRITING };
+
+enum final_checkpoint { FINAL_COLLECTING, FINAL_WRITING, FINAL_DONE };
 
 struct checkpoints {
     enum round_phase phase;
     bool opened;
     struct timer tick, applied;
-    int64_t due_ms;        /* Of the next round. */
-    int64_t asked_ms;      /* Since 1970. */
-    int64_t wanted_offset; /* Of the metadata. */
+    int64_t due_ms;         /* Of the next round. */
+    int64_t asked_ms;       /* Since 1970. */
+    int64_t wanted_offset;  /* Of the metadata. */
+    int64_t confirmed_ms;   /* The asked_ms of the last round that the controller has confirmed. */
+    uint64_t generation;    /* That the writer is for. */
+    int64_t written_offset; /* The end offset of the last metadata that this process has written. */
+    bool has_written, wants_extra;
+    int64_t extra_ms;    /* No extra round begins before this time. */
+    int64_t stopping_ms; /* When the shutdown began. */
+    bool is_stopping, asked_final;
+    enum final_checkpoint final;
+    struct buf problem; /* Why the last round failed. Ends with a NUL, or is empty. */
     int64_t complain_ms;
     /* The job's, while it is OPENING or WRITING: */
     struct job job;
@@ -49,6 +65,10 @@ struct checkpoints {
 
 void checkpoints_refresh(struct tiers *tiers);   /* The cluster may have a generation, or another interval. */
 void checkpoints_sample(struct tier_work *work); /* Its loop is paused. */
+/* Does the store have a checkpoint that can restore the partition? If not, one follows. Its loop is paused.
+ */
+bool checkpoints_require(struct tier_work *work);
+enum final_checkpoint checkpoints_finish(struct tiers *tiers); /* See tiers_stop(). */
 void checkpoints_free(struct tiers *tiers);
 void checkpoints_check(const struct tiers *tiers);
 

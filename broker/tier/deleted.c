@@ -109,7 +109,7 @@ void deletions_review(struct tiers *tiers)
         }
         deletion->to_report = deletion->swept;
         /* It may exceed the limit by one, or busy uploads would keep it waiting. */
-        if (!deletion->swept && now >= deletion->due_ms && !tiers->is_deleting &&
+        if (!deletion->swept && now >= deletion->due_ms && !tiers->is_deleting && fence_may_delete(tiers) &&
             tiers->slots.count < TIER_THREADS_MAX)
             start_sweep(tiers, id, deletion);
     }

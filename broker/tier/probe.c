@@ -178,7 +178,37 @@ void probe_begin(struct tiers *tiers)
     start_probe(tiers);
 }
 
+bool tiers_lack_store(const struct tiers *tiers)
+{
+    return !tiers->store && !list_empty(&tiers->all);
+}
+
+int64_t tiers_unreadable_count(const struct tiers *tiers)
+{
+    int64_t count = 0;
+    list_each(&tiers->all, link)
+        count += container_of(link, struct tier_work, in_all)->readback.problem.size > 0;
+    return count;
+}
+
 const char *tiers_problem(const struct tiers *tiers)
 {
-    return tiers->probe.problem ? tiers->probe.problem : tiers->problem;
+    if (tiers_lack_store(tiers))
+        return "this broker has tiered partitions and no remote store. Set "
+               "remote.log.storage.system.enable=true "
+               "and the cluster's remote.log.storage.url, then restart it";
+    if (tiers->probe.problem)
+        return tiers->probe.problem;
+    if (tiers->fence.problem.size)
+        return (const char *)tiers->fence.problem.data;
+
+    list_each(&tiers->all, link) {
+        const struct buf *problem = &container_of(link, struct tier_work, in_all)->readback.problem;
+        if (problem->size)
+            return (const char *)problem->data;
+    }
+
+    if (!tiers->problem && tiers->checkpoints.problem.size)
+        return (const char *)tiers->checkpoints.problem.data;
+    return tiers->problem;
 }

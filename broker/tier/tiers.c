@@ -53,11 +53,20 @@ void tiers_note_result(struct tiers *tiers, enum err err, const struct buf *why)
               "error=\"%s\"", tiers->problem);
 }
 
+void tiers_describe_error(enum err err, const struct buf *why, struct buf *out)
+{
+    if (why->size)
+        buf_put(out, why->data, why->size);
+    else
+        buf_printf(out, "%s", err_text(err));
+}
+
 int tiers_sweep_generations(const struct tiers *tiers, struct tier_generations *generations)
 {
     *generations = image_tier_generations(tiers->view->image);
     if (generations->count > 1 &&
-        !broker_setting_bool(&tiers->view->settings, "remote.log.storage.delete.restored.enable"))
+        (!tiers->fence.view.inherited_is_idle ||
+         !broker_setting_bool(&tiers->view->settings, "remote.log.storage.delete.restored.enable")))
         generations->count = 1;
     return generations->count;
 }
@@ -70,6 +79,12 @@ void tiers_go_soon(struct tiers *tiers)
         timer_set(&tiers->runtime->timers, &tiers->soon, env_now(tiers->runtime->env));
 }
 
+void tiers_pass_now(struct tiers *tiers)
+{
+    if (!tiers->runtime->closing)
+        timer_set(&tiers->runtime->timers, &tiers->pass, env_now(tiers->runtime->env));
+}
+
 static void go(struct tiers *tiers)
 {
     while (!list_empty(&tiers->due) && tiers->slots.count < tiers->slot_limit) {
@@ -78,6 +93,7 @@ static void go(struct tiers *tiers)
         partition_pause(work->partition);
         work_start_task(work);
     }
+    readbacks_start(tiers);
     tiers_report(tiers);
 }
 
@@ -112,6 +128,7 @@ static void on_pass(struct timer *timer)
         if (!work->partition->log || partition_dir_failed(work->partition))
             continue;
         tiered_trim(work->partition);
+        readback_review(work);
         work_make_due(work);
     }
     deletions_review(tiers);
@@ -148,6 +165,7 @@ static void on_leave(void *owner, struct partition *partition)
     work_reset(work);
     list_unlink(&work->in_all);
     list_unlink(&work->in_due);
+    readback_free(&work->readback);
     mem_free(work);
 }
 
@@ -201,6 +219,7 @@ void tiers_init(struct tiers *tiers)
     list_init(&tiers->due);
     list_init(&tiers->reporting);
     list_init(&tiers->searches);
+    list_init(&tiers->readbacks);
     tiers_configure(tiers);
 }
 
@@ -255,7 +274,9 @@ void tiers_on_record(struct tiers *tiers, const struct meta_record *record)
     if (record->type == META_CONFIG && record->config.type == RESOURCE_TIER_DELETED)
         arm_pass(tiers);
     if (record->type == META_CONFIG && record->config.type == RESOURCE_TIER_CLUSTER)
-        checkpoints_refresh(tiers);
+        fence_refresh(tiers);
+    if (record->type == META_BROKER || (record->type == META_CONFIG && record->config.type == RESOURCE_TIER))
+        tiers->fence.view.has_changes = true;
     if (record->type != META_CONFIG || record->config.type != RESOURCE_TIER)
         return;
     note_store_use(tiers);
@@ -271,9 +292,17 @@ void tiers_refresh(struct tiers *tiers)
     tiers_configure(tiers);
     note_store_use(tiers);
     probe_begin(tiers);
+    fence_refresh(tiers);
     checkpoints_refresh(tiers);
     if (has_deletions(tiers))
         arm_pass(tiers);
+}
+
+enum final_checkpoint tiers_stop(struct tiers *tiers)
+{
+    tiers->is_stopping = true;
+    enum final_checkpoint progress = checkpoints_finish(tiers);
+    return progress == FINAL_DONE && !fence_release(tiers) ? FINAL_WRITING : progress;
 }
 
 void tiers_free(struct tiers *tiers)
@@ -285,6 +314,7 @@ void tiers_free(struct tiers *tiers)
     searches_review(tiers, true);
     deletions_free(tiers);
     checkpoints_free(tiers);
+    fence_free(tiers);
     timer_cancel(&tiers->runtime->timers, &tiers->pass);
     timer_cancel(&tiers->runtime->timers, &tiers->soon);
     timer_cancel(&tiers->runtime->timers, &tiers->probe.timer);
@@ -297,6 +327,7 @@ void tiers_check(const struct tiers *tiers)
 {
     verify(tiers->slots.count >= 0 && tiers->downloads >= 0 && tiers->memory->bytes >= 0);
     checkpoints_check(tiers);
+    fence_check(tiers);
     list_each(&tiers->all, link) {
         const struct tier_work *work = container_of(link, struct tier_work, in_all);
         const struct partition *partition = work->partition;

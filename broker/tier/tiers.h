@@ -6,12 +6,14 @@
  *     deleted.c   the objects of deleted topics
  *     cache.c     downloads for consumers, on the partition's loop
  *     probe.c     the check of the store for /readyz and `cairn doctor`
+ *     fence.h     whether this is the cluster's store, and no other copy of the cluster has claimed it
+ *     readback.h  the check of remote segments before their local copy is deleted
  *     search.c    ListOffsets by time
  *     checkpoints.h  what `cairn restore` needs besides the segments
  *
- * ORDER. Upload, commit in the metadata, and only then delete locally. Retention commits the new start, and
- * only then deletes objects. Every call to the store is a job on a thread of its own, so a store that hangs
- * holds up no loop and no disk.
+ * ORDER. Upload, commit in the metadata, read back, and only then delete locally. Retention commits the new
+ * start, and only then deletes objects. Every call to the store is a job on a thread of its own, so a store
+ * that hangs holds up no loop and no disk.
  *
  * OWNER: the node, on the control loop. What data loops read changes only while they are paused.
  */
@@ -25,6 +27,7 @@
 #include "broker/replica/tiered.h"
 #include "broker/replica/traffic.h"
 #include "broker/tier/checkpoints.h"
+#include "broker/tier/fence.h"
 #include "storage/tier.h"
 
 enum { TIER_THREADS_MAX = 64 };
@@ -81,6 +84,10 @@ struct tiers {
     int64_t complain_ms;
     bool store_is_used; /* The metadata has had a remote segment. */
     struct tier_probe probe;
+    struct fence fence;
+    bool is_stopping;      /* A controlled shutdown has begun. */
+    struct list readbacks; /* struct tier_work */
+    struct tier_slots readback_slots;
 
     struct list all, due, reporting; /* struct tier_work */
     struct timer pass, soon;
@@ -113,6 +120,10 @@ void tiers_on_record(struct tiers *tiers, const struct meta_record *record);
 void tiers_refresh(struct tiers *tiers); /* Any of the metadata may have changed. */
 void tiers_free(struct tiers *tiers);    /* After the partitions, while the loops are still there. */
 const char *tiers_problem(const struct tiers *tiers); /* What is wrong with the store; NULL: nothing. */
+/* For a controlled shutdown, which calls this until it has got far enough, or gives up. */
+enum final_checkpoint tiers_stop(struct tiers *tiers);
+bool tiers_lack_store(const struct tiers *tiers); /* The broker has tiered partitions, and no store. */
+int64_t tiers_unreadable_count(const struct tiers *tiers); /* Partitions whose read-back has failed. */
 void tiers_check(const struct tiers *tiers);
 
 #endif

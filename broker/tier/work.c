@@ -401,6 +401,23 @@ static bool plan_upload(struct tier_work *work, struct task *task)
     return true;
 }
 
+/* See fence.h. An upload that it holds back counts as failed, so that alerts on upload errors fire. */
+static bool is_permitted(struct tier_work *work, enum tier_task kind)
+{
+    struct tiers *tiers = work->tiers;
+    const struct partition *partition = work->partition;
+    bool has_backlog =
+        partition->tier->copies && partition->log->end_offset > partition->tier->state.head.end;
+    if (kind == TASK_UPLOAD && has_backlog && !fence_may_write(tiers) && tiers->fence.problem.size) {
+        tiers_count_for(tiers, partition, TIER_COPY, ERR_INVALID, 0);
+        back_off(work, kind);
+    }
+
+    if (tiers->is_stopping) /* The final checkpoint would lack the result. */
+        return false;
+    return kind == TASK_EXPIRED || kind == TASK_ORPHANS ? fence_may_delete(tiers) : fence_may_write(tiers);
+}
+
 static bool plan(struct tier_work *work, struct task *task)
 {
     const struct partition *partition = work->partition;
@@ -418,6 +435,8 @@ static bool plan(struct tier_work *work, struct task *task)
     if (resumes)
         return plan_resume(work, task);
     if (partition->role != PARTITION_LEADER || !work->tiers->store)
+        return false;
+    if (!is_permitted(work, task->kind))
         return false;
     if (task->kind == TASK_RETENTION)
         return plan_retention(work, task);

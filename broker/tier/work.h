@@ -11,6 +11,7 @@
 #ifndef BROKER_TIER_WORK_H
 #define BROKER_TIER_WORK_H
 
+#include "broker/tier/readback.h"
 #include "broker/tier/tiers.h"
 #include "messages.h"
 
@@ -33,6 +34,7 @@ struct tier_work {
     int64_t swept_sequence, swept_bytes; /* first_sequence and first_bytes_before as of then. */
     struct remote_segment oldest;        /* Of the list, if its sequence says so. */
     struct coverage coverage;
+    struct readback readback;
     /* Of the last upload, which the next one continues: */
     struct tier_index *index;
     struct buf producers;
@@ -49,7 +51,9 @@ void tiers_count_for(struct tiers *tiers, const struct partition *partition, enu
                      enum err err, int64_t bytes);
 /* On the control loop, after each task that has used the store. */
 void tiers_note_result(struct tiers *tiers, enum err err, const struct buf *why);
+void tiers_describe_error(enum err err, const struct buf *why, struct buf *out); /* Appends. */
 void tiers_go_soon(struct tiers *tiers);
+void tiers_pass_now(struct tiers *tiers); /* Looks at all partitions without waiting for the next pass. */
 int tiers_sweep_generations(const struct tiers *tiers, struct tier_generations *generations); /* How many. */
 
 /* ---- work.c ---- */

@@ -383,7 +383,7 @@ struct garbage_search {
 static bool look_for_garbage(void *context, const struct store_object *object)
 {
     const struct garbage_search *search = context;
-    if (!strstr(object->key, "/checkpoints/") &&
+    if (!strstr(object->key, "/checkpoints/") && !strstr(object->key, "/claims/") &&
         !map_get_str(&search->truth->referenced, str_of(object->key)))
         buf_printf(search->why, "nothing refers to %s, and it is not deleted", object->key);
     return !search->why->size;

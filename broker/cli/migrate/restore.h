@@ -27,7 +27,6 @@
 #include "broker/tier/checkpoint.h"
 #include "storage/tier_cut.h"
 
-#define TIER_KEY_RESTORED "restored.ms" /* Of RESOURCE_TIER_CLUSTER: when its plan was made. */
 #define OFFSETS_TOPIC "__consumer_offsets"
 
 struct loaded_checkpoint {

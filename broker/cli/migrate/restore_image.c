@@ -10,6 +10,7 @@
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/settings.h"
+#include "broker/metadata/tier_claim.h"
 #include "common/siphash.h"
 
 #include <stdio.h>
@@ -227,10 +228,10 @@ static void set_generations(struct restore_draft *draft)
 {
     struct tier_generations old = image_tier_generations(draft->image);
     struct buf inherited = {0};
-    char text[NUMBER_TEXT];
-    for (int i = 0; i < old.count && i < TIER_GENERATIONS_MAX - 1; i++)
-        buf_printf(&inherited, "%s%016llx", i ? "," : "", (unsigned long long)old.ids[i]);
-    buf_put_u8(&inherited, 0);
+    char text[CLAIM_TEXT];
+    restore_image_set(draft->image, RESOURCE_TIER_CLUSTER, "", claim_config_key(draft->image, text), NULL);
+    restore_image_set(draft->image, RESOURCE_TIER_CLUSTER, "", TIER_KEY_FIRST, NULL);
+    tier_generations_print(&old, &inherited);
     restore_image_set(draft->image, RESOURCE_TIER_CLUSTER, "", TIER_KEY_INHERITED,
                       (const char *)inherited.data);
     snprintf(text, sizeof text, "%016llx", (unsigned long long)draft->plan.generation);

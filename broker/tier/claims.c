@@ -1,0 +1,142 @@
+/* claims.c - see claims.h. */
+#include "broker/tier/claims.h"
+
+#include "broker/tier/checkpoint.h"
+
+#include <stdio.h>
+
+#define RELEASED ".released"
+
+enum { LISTED_MAX = 1024 };
+
+struct listing {
+    struct claims_visit *visit;
+    struct arena arena;
+    VEC(const char *) outdated;
+};
+
+void claims_key(const struct claims_visit *visit, uint64_t generation, const struct tier_claim *claim,
+                char key[STORE_KEY_MAX])
+{
+    char text[CLAIM_TEXT];
+    snprintf(key, STORE_KEY_MAX, "%s/%016llx/claims/%s", visit->place.cluster, (unsigned long long)generation,
+             claim ? claim_print(claim, text) : "");
+}
+
+static bool parse_key(const char *key, struct tier_claim *claim)
+{
+    const char *slash = strrchr(key, '/');
+    return slash && strlen(slash + 1) >= CLAIM_DIGITS &&
+           claim_parse((struct str){slash + 1, CLAIM_DIGITS}, claim);
+}
+
+static enum err write_claim(struct claims_visit *visit)
+{
+    char key[STORE_KEY_MAX];
+    struct buf text = {0};
+    claims_key(visit, visit->generations.ids[0], &visit->write, key);
+    size_t size = strlen(key);
+    snprintf(key + size, sizeof key - size, ".%016llx%s", (unsigned long long)visit->nonce,
+             visit->releases ? RELEASED : "");
+
+    buf_printf(&text, "%s\n", key);
+    enum err err = checkpoint_put(visit->store, key, &text, &visit->why);
+    buf_free(&text);
+    return err;
+}
+
+/* The claim before the written one stays, for listings that are under way. */
+static bool note_own(void *context, const struct store_object *object)
+{
+    struct listing *listing = context;
+    struct claims_visit *visit = listing->visit;
+    struct tier_claim claim;
+    if (!parse_key(object->key, &claim))
+        return true;
+
+    if (visit->listed.count == LISTED_MAX)
+        vec_remove(&visit->listed, 0);
+    vec_push(&visit->listed, claim);
+    if (text_ends_with(object->key, RELEASED))
+        visit->released = claim;
+    if (claim.number < visit->write.number - 1 && listing->outdated.count < STORE_REMOVE_MAX)
+        vec_push(&listing->outdated, arena_str(&listing->arena, str_of(object->key)).data);
+    return true;
+}
+
+static enum err list_own(struct claims_visit *visit)
+{
+    struct store *store = visit->store;
+    struct listing listing = {.visit = visit};
+    struct buf ignored = {0};
+    char prefix[STORE_KEY_MAX];
+    claims_key(visit, visit->generations.ids[0], NULL, prefix);
+    enum err err = store->ops->list(store, prefix, "", note_own, &listing, &visit->why);
+
+    /* Outdated claims do no harm, and the probe reports a store that rejects deletions. */
+    if (!err && listing.outdated.count)
+        store->ops->remove(store, listing.outdated.items, listing.outdated.count, &ignored);
+
+    buf_free(&ignored);
+    vec_free(&listing.outdated);
+    arena_free(&listing.arena);
+    return err;
+}
+
+static bool note_inherited(void *context, const struct store_object *object)
+{
+    struct claims_visit *visit = context;
+    struct tier_claim claim;
+    if (!parse_key(object->key, &claim))
+        return true;
+
+    visit->inherited_sum += claim.id;
+    if (claim.period_ms > visit->inherited_period_ms)
+        visit->inherited_period_ms = claim.period_ms;
+    return true;
+}
+
+static bool note_any(void *context, const struct store_object *object)
+{
+    (void)object;
+    *(bool *)context = true;
+    return false;
+}
+
+static enum err look_for_objects(struct claims_visit *visit)
+{
+    struct store *store = visit->store;
+    char prefix[STORE_KEY_MAX];
+    enum err err = store->ops->list(store, visit->newest_key, "", note_any, &visit->has_newest, &visit->why);
+    visit->has_objects = visit->has_newest;
+
+    for (int i = 0; !err && !visit->has_objects && i < visit->generations.count; i++) {
+        snprintf(prefix, sizeof prefix, "%s/%016llx/", visit->place.cluster,
+                 (unsigned long long)visit->generations.ids[i]);
+        err = store->ops->list(store, prefix, "", note_any, &visit->has_objects, &visit->why);
+    }
+    return err;
+}
+
+enum err claims_visit(struct claims_visit *visit)
+{
+    char prefix[STORE_KEY_MAX];
+    visit->released = CLAIM_NONE;
+    enum err err = visit->write.number >= 0 ? write_claim(visit) : OK;
+    if (!err)
+        err = list_own(visit);
+    if (!err && *visit->newest_key)
+        err = look_for_objects(visit);
+
+    for (int i = 1; !err && visit->watches_inherited && i < visit->generations.count; i++) {
+        claims_key(visit, visit->generations.ids[i], NULL, prefix);
+        err = visit->store->ops->list(visit->store, prefix, "", note_inherited, visit, &visit->why);
+    }
+    return err;
+}
+
+void claims_visit_free(struct claims_visit *visit)
+{
+    vec_free(&visit->listed);
+    buf_free(&visit->why);
+}

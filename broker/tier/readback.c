@@ -1,0 +1,170 @@
+/* readback.c - see readback.h. */
+#include "broker/replica/ownership.h"
+#include "broker/tier/work.h"
+
+enum { SEGMENTS_IN_JOB = 64, BACKOFF_MS = 250 };
+
+struct reading {
+    struct job job;
+    struct tiers *tiers;
+    uint64_t serial;
+    int slot;
+    struct tier_access access;
+    int64_t offset, end; /* The range that is left to read. */
+    enum err err;
+};
+
+/* The index has checksums, also of a range that does not begin at 0. The last byte shows the batches' length.
+ */
+static enum err read_segment(struct tier_access *access, const struct remote_segment *segment)
+{
+    const struct tier_index *index;
+    struct buf producers = {0};
+    char key[STORE_KEY_MAX], last;
+    enum err err = access->walk.get(&access->walk, segment, &index);
+    if (!err)
+        err = tier_get_producers(access, index, &producers);
+    buf_free(&producers);
+    if (err)
+        return err;
+
+    tier_key(&access->place, segment, ".log", key);
+    return access->store->ops->get(access->store, key, segment->size - 1, &(struct iovec){&last, 1}, 1,
+                                   &access->why);
+}
+
+static void run_reading(struct job *job)
+{
+    struct reading *self = container_of(job, struct reading, job);
+    struct remote_segment segment;
+    for (int i = 0; !self->err && self->offset < self->end && i < SEGMENTS_IN_JOB; i++) {
+        self->err = tier_find_offset(&self->access.walk, self->offset, &segment);
+        if (!self->err)
+            self->err = read_segment(&self->access, &segment);
+        if (!self->err)
+            self->offset = segment.end;
+    }
+}
+
+static void note_failure(struct tier_work *work, const struct reading *self)
+{
+    struct readback *readback = &work->readback;
+    const struct runtime *runtime = work->tiers->runtime;
+    buf_printf(&readback->problem,
+               "%s-%d keeps its local segments, as offset %lld cannot be read from the store: ",
+               work->partition->topic, work->partition->index, (long long)self->offset);
+    tiers_describe_error(self->err, &self->access.why, &readback->problem);
+    buf_printf(&readback->problem, ". If an object is lost for good, copy the records that you need and move "
+                                   "the log start past it with kafka-delete-records");
+    buf_put_u8(&readback->problem, 0);
+    if (!readback->backoff_ms)
+        log_event(&runtime->logger, LOG_WARN, "tier", "cannot read uploaded segments back", "error=\"%s\"",
+                  (const char *)readback->problem.data);
+
+    int64_t most_ms = span_of(config_int(runtime->config, "remote.log.manager.task.retry.backoff.max.ms"));
+    int64_t ms = 2 * readback->backoff_ms + BACKOFF_MS;
+    readback->backoff_ms = ms < most_ms ? ms : most_ms + 1;
+    readback->due_ms = env_now(runtime->env) + readback->backoff_ms;
+}
+
+static void take_result(struct tier_work *work, const struct reading *self)
+{
+    struct partition *partition = work->partition;
+    struct readback *readback = &work->readback;
+    readback->serial = 0;
+    readback->next_offset = self->offset < self->end ? self->offset : 0;
+    readback->problem.size = 0;
+    if (!partition->log || partition_dir_failed(partition) || !fence_may_write(work->tiers))
+        return;
+
+    /* Retention may have deleted the segment while it was read. */
+    if (self->err && self->offset >= partition->tier->state.start)
+        note_failure(work, self);
+    else
+        readback->backoff_ms = 0;
+
+    bool store_works = !self->err || self->err == ERR_MISSING;
+    partition->tier->readable_end = store_works ? self->offset : 0;
+    tiered_trim(partition);
+    partition->tier->readable_end = 0;
+    if (readback->next_offset)
+        readback_review(work);
+}
+
+static void on_read(struct job *job)
+{
+    struct reading *self = container_of(job, struct reading, job);
+    struct tiers *tiers = self->tiers;
+    const struct tier_place *place = &self->access.place;
+    if (partition_defer_job(replicas_peek(tiers->replicas, place->topic_id, place->index), job))
+        return;
+
+    struct partition *partition = replicas_find(tiers->replicas, place->topic_id, place->index);
+    tier_slot_return(&tiers->readback_slots, self->slot);
+    if (partition && partition->tier && partition->tier->work->readback.serial == self->serial)
+        take_result(partition->tier->work, self);
+
+    tier_access_free(&self->access);
+    mem_free(self);
+    tiers_go_soon(tiers);
+}
+
+static void start_reading(struct tier_work *work)
+{
+    struct tiers *tiers = work->tiers;
+    const struct partition *partition = work->partition;
+    const struct tier_state *state = &partition->tier->state;
+    int64_t end = partition->tier->wanted_local_start;
+    int64_t offset =
+        partition->log->start_offset > state->start ? partition->log->start_offset : state->start;
+    if (work->readback.next_offset > offset && work->readback.next_offset < end)
+        offset = work->readback.next_offset;
+    if (offset >= end || !tier_covers(state, end - 1))
+        return;
+
+    struct reading *self = mem_alloc(sizeof *self);
+    struct tier_place place = tiers_place(tiers, partition->topic_id, partition->index);
+    *self = (struct reading){.job = {.work = run_reading, .done = on_read},
+                             .tiers = tiers,
+                             .serial = ++tiers->next_serial,
+                             .offset = offset,
+                             .end = end};
+    tier_access_init(&self->access, tiers->store, &place, state);
+
+    work->readback.serial = self->serial;
+    self->slot = tier_slot_take(&tiers->readback_slots, &self->job);
+    tiers->runtime->env->ops->submit(tiers->runtime->env, &self->job);
+}
+
+void readbacks_start(struct tiers *tiers)
+{
+    while (!list_empty(&tiers->readbacks) && tiers->readback_slots.count < tiers->slot_limit) {
+        struct tier_work *work = container_of(tiers->readbacks.next, struct tier_work, readback.in_waiting);
+        list_unlink(&work->readback.in_waiting);
+        if (partition_try_pause(work->partition) && work->partition->log)
+            start_reading(work);
+    }
+}
+
+void readback_review(struct tier_work *work)
+{
+    struct tiers *tiers = work->tiers;
+    struct readback *readback = &work->readback;
+    bool is_restorable = checkpoints_require(work);
+    if (!work->partition->tier->wanted_local_start) {
+        readback->problem.size = 0;
+        readback->next_offset = 0;
+        return;
+    }
+
+    bool is_idle = !readback->serial && !readback->in_waiting.next;
+    if (is_idle && is_restorable && fence_may_write(tiers) &&
+        env_now(tiers->runtime->env) >= readback->due_ms)
+        list_push(&tiers->readbacks, &readback->in_waiting);
+}
+
+void readback_free(struct readback *readback)
+{
+    list_unlink(&readback->in_waiting);
+    buf_free(&readback->problem);
+}
