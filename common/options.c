@@ -20,6 +20,8 @@ const struct option broker_options[] = {
      .doc = "Controllers, as host:port, that a node contacts to discover the KRaft quorum. Used when controller.quorum.voters is not set."},
     {.name = "controller.quorum.auto.join.enable", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC, .value = "false",
      .doc = "Whether a controller that is not a voter adds itself to the quorum once it has caught up with the metadata log."},
+    {.name = "controller.quorum.formation.wait.ms", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "250", .min = 0, .max = INT64_MAX,
+     .doc = "How long a voter with an empty metadata log listens for the nodes of an existing cluster before it forms a new one. If one of them contacts it, it forms none. 0 turns this check off."},
     {.name = "controller.listener.names", .type = OPTION_LIST, .scope = OPTION_STATIC, .value = "CONTROLLER",
      .doc = "Names of the listeners that controllers use."},
     {.name = "listeners", .type = OPTION_LIST, .scope = OPTION_STATIC, .value = "PLAINTEXT://:9092",

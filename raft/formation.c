@@ -18,6 +18,15 @@
 
 enum { PROBE_MS = 50, STEP_MS = 30, CONSENT_MS = 5000 };
 
+/* The first in the list stands at once; the rest give it time. */
+static void stand_in_turn(struct raft *raft, int64_t now_ms)
+{
+    size_t rank = 0;
+    while (rank < raft->voters.count && raft->voters.items[rank].id != raft->config.node_id)
+        rank++;
+    raft->deadline_ms = now_ms + (int64_t)rank * STEP_MS;
+}
+
 static void form_if_complete(struct raft *raft, int64_t now_ms)
 {
     size_t ready = 0;
@@ -26,14 +35,19 @@ static void form_if_complete(struct raft *raft, int64_t now_ms)
     bool late = raft->config.consent && now_ms >= raft->forming_ms + CONSENT_MS;
     if (ready < (late ? raft_majority(raft) : raft->voters.count))
         return;
+    if (raft->formation_held && raft->voters.count == 1)
+        return; /* Nothing is written, so that it can start again with a config that names the others. */
     raft->save = true;
     raft_become(raft, RAFT_UNATTACHED, 0, -1, now_ms);
-    /* The others may still wait for a word of this node, and a pre-vote is one. The first in the list
-     * stands at once; the rest give it time. */
-    int64_t rank = 0;
-    while (raft->voters.items[rank].id != raft->config.node_id)
-        rank++;
-    raft->deadline_ms = now_ms + rank * STEP_MS;
+    stand_in_turn(raft,
+                  now_ms); /* The others may still wait for a word of this node, and a pre-vote is one. */
+}
+
+void raft_hold_formation(struct raft *raft, bool held, int64_t now_ms)
+{
+    raft->formation_held = held;
+    if (!held && raft->durable.epoch == 0)
+        stand_in_turn(raft, now_ms);
 }
 
 void raft_forming_heard(struct raft *raft, int64_t now_ms, const struct raft_vote *vote)

@@ -192,6 +192,8 @@ void raft_campaign(struct raft *raft, int64_t now_ms, bool pre_vote)
     verify(raft_is_voter(raft) || raft->leaving);
     if (!pre_vote && raft->durable.epoch == INT32_MAX)
         return; /* No quorum counts so far: a peer has made it up. */
+    if (!pre_vote && raft->durable.epoch == 0 && raft->formation_held)
+        return;
     if (pre_vote) {
         raft_become(raft, RAFT_PROSPECTIVE, raft->durable.epoch, -1, now_ms);
     } else {

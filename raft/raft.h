@@ -128,8 +128,9 @@ struct raft {
     /* The last set of voters is without this node, and may not be committed: the one before may need it yet.
      */
     bool leaving;
-    bool save;  /* `durable` or the voters' directories have changed. */
-    bool slept; /* This follower did nothing for a while, and has not heard its leader since. */
+    bool formation_held; /* See raft_hold_formation(). */
+    bool save;           /* `durable` or the voters' directories have changed. */
+    bool slept;          /* This follower did nothing for a while, and has not heard its leader since. */
     VEC(struct raft_message) outbox;
 };
 
@@ -143,6 +144,9 @@ bool raft_is_voter(const struct raft *raft); /* With this directory, and all tha
 struct raft_voter *raft_voter_of(struct raft *raft, int32_t id);
 int32_t raft_known_leader(const struct raft *raft); /* For others: -1 when it was lost. */
 const char *raft_role_name(enum raft_role role);
+
+/* While it is held, this node is no candidate in the first election. It still votes for others. */
+void raft_hold_formation(struct raft *raft, bool held, int64_t now_ms);
 
 void raft_tick(struct raft *raft, int64_t now_ms);
 /* Another set of voters has come into the log, or the last one was cut off: it counts at once (thesis 4.1).

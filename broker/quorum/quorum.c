@@ -412,6 +412,12 @@ static void arm(struct quorum *quorum)
 
 static const char *why_lost(const struct quorum *quorum)
 {
+    if (founding_is_blocked(quorum))
+        return "the metadata quorum has no known leader, and this empty controller forms no new cluster "
+               "because an existing one has contacted it. To join that cluster, use its cluster id and list "
+               "its controllers in controller.quorum.voters or controller.quorum.bootstrap.servers. If it "
+               "has lost a majority of them, see 'Lost quorum' in the operations manual. To form a new "
+               "cluster all the same, set controller.quorum.formation.wait.ms=0";
     if (quorum->runtime->roles.controller && !quorum->raft.voters.count &&
         !quorum->replicas->partitions.count)
         return "the metadata quorum has no known leader; to form a new quorum, set controller.quorum.voters "
@@ -491,6 +497,7 @@ void quorum_settle(struct quorum *quorum)
     voters_ask(quorum);
     quorum_fetch_next(quorum);
     quorum_seek(quorum);
+    founding_settle(quorum);
     snapshot_make_if_due(quorum);
     tell_if_lost(quorum);
     arm(quorum);

@@ -5,6 +5,7 @@
  * log: voters vote and count, observers (brokers that are no controllers) only follow.
  *
  *   quorum_open.c   the beginning, also with damaged metadata, and the end
+ *   founding.c      an empty controller forms no second cluster
  *   quorum.c        the turn: write down, send, apply what is committed, start and end a controller
  *   quorum_rpc.c    Vote, BeginQuorumEpoch, EndQuorumEpoch and DescribeQuorum, both ways
  *   quorum_fetch.c  the follower's fetches and the leader's answers
@@ -21,6 +22,7 @@
 #include "broker/net/conn.h"
 #include "broker/net/peer.h"
 #include "broker/quorum/channel.h"
+#include "broker/quorum/founding.h"
 #include "broker/quorum/leader_probe.h"
 #include "broker/quorum/quorum_stats.h"
 #include "raft/raft.h"
@@ -144,6 +146,7 @@ struct quorum {
     struct timer controller_timer;
     struct channel channel;
     struct leader_probe leader_probe;
+    struct founding founding;
     struct list knocks; /* In watchman.c. */
     struct {
         int64_t look_ms, ask_ms; /* Not before. */

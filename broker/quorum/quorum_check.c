@@ -34,6 +34,7 @@ void quorum_check(const struct quorum *quorum)
 {
     check_log(quorum);
     check_controller(quorum);
+    founding_check(quorum);
     verify(quorum->seen_epoch <= quorum->raft.durable.epoch);
     verify(!quorum->fetching || !quorum->incoming);
     list_each(&quorum->waits, link)

@@ -161,7 +161,8 @@ void quorum_on_fetch(struct quorum *quorum, struct request *request)
     const struct fetch_request *asked = request->body;
     const struct fetch_request_partition *partition = &asked->topics.items[0].partitions.items[0];
     int32_t id = request->version >= 15 ? asked->replica_state.replica_id : asked->replica_id;
-    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request)) {
+    bool is_same_log = founding_on_fetch(quorum, request);
+    if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) || !is_same_log) {
         struct fetch_response *response = wire_new(&request->arena, fetch_response);
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
         request_reply(request, response);

@@ -164,6 +164,19 @@ static enum err open_log(struct quorum *quorum, int64_t recovery_point)
     return err;
 }
 
+static bool names_only_itself(const struct quorum *quorum, const struct listener *own,
+                              const struct quorum_server *servers, int count)
+{
+    const struct quorum_server *only = &servers[0];
+    if (count != 1)
+        return count == 0;
+
+    bool on_loopback = !*own->host || strcmp(own->host, "0.0.0.0") == 0 || host_is_loopback(own->host);
+    bool here = strcmp(only->host, node_host(quorum->view, own)) == 0 ||
+                (on_loopback && host_is_loopback(only->host));
+    return only->id == quorum->runtime->id || (only->port == own->advertised_port && here);
+}
+
 /*
  * The file that comes with Kafka names the node itself as the only place to ask for the quorum. Nobody else
  * could found one then. A node that belongs to a cluster has had its quorum, and must not get another, in
@@ -172,14 +185,10 @@ static enum err open_log(struct quorum *quorum, int64_t recovery_point)
 static bool is_on_its_own(const struct quorum *quorum, const struct listener *own,
                           const struct quorum_server *servers, int count)
 {
-    const struct quorum_server *only = &servers[0];
     bool belongs = quorum->log_dirs->metadata_dir->cluster_id != NULL;
     for (size_t i = 0; i < quorum->log_dirs->dirs.count; i++)
         belongs |= quorum->log_dirs->dirs.items[i]->cluster_id != NULL;
-    bool on_loopback = !*own->host || strcmp(own->host, "0.0.0.0") == 0 || host_is_loopback(own->host);
-    bool here = strcmp(only->host, node_host(quorum->view, own)) == 0 ||
-                (on_loopback && host_is_loopback(only->host));
-    return count == 0 || (count == 1 && only->port == own->advertised_port && here && !belongs);
+    return count == 0 || (names_only_itself(quorum, own, servers, count) && !belongs);
 }
 
 /* Who the configuration says are the voters, and where to find them. */
@@ -194,6 +203,8 @@ static enum err know_servers(struct quorum *quorum, struct buf *why)
         &quorum->view->listeners
              .list[quorum->runtime->roles.controller ? quorum->view->listeners.controller : 0];
     bool listed = config_given(quorum->runtime->config, "controller.quorum.voters") != NULL;
+    quorum->founding.names_only_itself =
+        quorum->runtime->roles.controller && names_only_itself(quorum, own, servers, count);
     /* A quorum of one. */
     if (quorum->runtime->roles.controller && !listed && is_on_its_own(quorum, own, servers, count)) {
         count = 1;
@@ -466,7 +477,10 @@ enum err quorum_open(struct quorum *quorum, const char *dir, struct buf *why)
     if (!durable.lost_records) /* It may have died before it had removed them. */
         drop_damaged(quorum);
     err = voters_scan(quorum);
-    return err ? explain(quorum, why, err) : OK;
+    /* The voters of `kafka-storage format` do not give a node the vote that a running quorum has denied it.
+     */
+    quorum->raft.durable.lost_disk |= durable.lost_disk && quorum->log->end_offset == 0;
+    return err ? explain(quorum, why, err) : founding_open(quorum, why);
 }
 
 void quorum_close(struct quorum *quorum)
@@ -481,6 +495,7 @@ void quorum_close(struct quorum *quorum)
     quorum_drop_fetches(quorum);
     leader_probe_stop(quorum);
     quorum_scrub_stop(quorum);
+    timer_cancel(&quorum->runtime->timers, &quorum->founding.timer);
     for (size_t i = 0; i < quorum->peers.count; i++) {
         peer_free(&quorum->peers.items[i]->peer);
         mem_free(quorum->peers.items[i]);

@@ -38,6 +38,13 @@ static void look_for_strangers(const struct sent *sent, int16_t error)
         node_turned_away(sent->quorum->log_dirs, &peer->peer);
 }
 
+/* It may lead a second cluster with the same id. If it leads this one, it sends BeginQuorumEpoch itself. */
+static bool leads_with_other_disk(const struct sent *sent, int16_t error, int32_t leader_id)
+{
+    return error == KE_INVALID_VOTER_KEY && leader_id == sent->message.to &&
+           !uuid_is_zero(sent->message.to_directory);
+}
+
 static void on_vote_reply(void *context, enum err err, void *response, struct arena *arena)
 {
     struct sent *sent = context;
@@ -53,7 +60,10 @@ static void on_vote_reply(void *context, enum err err, void *response, struct ar
     if (!err && vote->topics.count == 1 && vote->topics.items[0].partitions.count == 1) {
         const struct vote_response_partition *partition = &vote->topics.items[0].partitions.items[0];
         bool mistaken = has_bug(BUG_MESSENGER_LEADS) && partition->leader_id >= 0;
-        raft_on_epoch(raft, now, partition->leader_epoch, mistaken ? sent->message.to : partition->leader_id);
+        if (!leads_with_other_disk(sent, partition->error_code, partition->leader_id) ||
+            raft->durable.lost_vote || raft_last_offset(raft) == 0)
+            raft_on_epoch(raft, now, partition->leader_epoch,
+                          mistaken ? sent->message.to : partition->leader_id);
         raft_on_recalled(raft, sent->message.to);
         granted = partition->vote_granted;
     }
@@ -72,7 +82,7 @@ static void on_begin_reply(void *context, enum err err, void *response, struct a
             &begin->topics.items[0].partitions.items[0];
         if (partition->error_code == KE_NONE)
             raft_on_begin_reply(&sent->quorum->raft, sent->message.to, sent->message.epoch);
-        else
+        else if (!leads_with_other_disk(sent, partition->error_code, partition->leader_id))
             raft_on_epoch(&sent->quorum->raft, env_now(sent->quorum->runtime->env), partition->leader_epoch,
                           partition->leader_id);
     }
@@ -204,6 +214,7 @@ void quorum_on_vote(struct quorum *quorum, struct request *request)
     const struct vote_request *asked = request->body;
     struct vote_response *response = wire_new(&request->arena, vote_response);
     struct raft *raft = &quorum->raft;
+    founding_on_vote(quorum, request);
     if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request) && !has_bug(BUG_STRANGER_ELECTED)) {
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
     } else if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {
@@ -249,6 +260,7 @@ void quorum_on_begin(struct quorum *quorum, struct request *request)
     const struct begin_quorum_epoch_request *asked = request->body;
     struct begin_quorum_epoch_response *response = wire_new(&request->arena, begin_quorum_epoch_response);
     struct raft *raft = &quorum->raft;
+    founding_on_begin(quorum, request);
     if (node_is_stranger(quorum->log_dirs, asked->cluster_id, request)) {
         response->error_code = KE_INCONSISTENT_CLUSTER_ID;
     } else if (asked->topics.count != 1 || asked->topics.items[0].partitions.count != 1) {

@@ -521,7 +521,7 @@ def test_who_was_removed_while_it_was_down_joins_again_at_its_start(clusters):
 
 
 def test_records_outlive_a_controller_that_begins_anew_under_the_same_name(clusters):
-    cluster = clusters(nodes=1, start=False, cluster_id="q1Sh-9_ISia_zwGINzRvyQ")
+    cluster = clusters(nodes=1, start=False, cluster_id="q1Sh-9_ISia_zwGINzRvyQ", controller_quorum_formation_wait_ms=0)
     controller, broker = cluster.nodes[1], Node(cluster, 2)
     starts = [controller.configure(process_roles="controller", listeners="CONTROLLER://" + home(controller)),
               broker.configure(process_roles="broker", listeners="PLAINTEXT://" + broker.address, controller_listener_names="CONTROLLER")]
