@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
+#include "broker/cli/dev_voters.h"
 #include "broker/cli/local.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
@@ -36,6 +37,11 @@ struct dev {
 
 /* ---- starting ---- */
 
+static struct dev_voters voters_of(const struct dev *dev)
+{
+    return (struct dev_voters){dev->dir, dev->host, dev->port + CONTROLLER_PORT, dev->nodes};
+}
+
 static bool write_properties(const struct dev *dev, int id, const char *path)
 {
     FILE *file = fopen(path, "wex");
@@ -49,12 +55,14 @@ static bool write_properties(const struct dev *dev, int id, const char *path)
             "node.id=%d\n"
             "process.roles=broker,controller\n",
             id, id);
-    fprintf(file, "listeners=PLAINTEXT://%s:%d,CONTROLLER://%s:%d\n", dev->host, dev->port + id - 1,
-            dev->host, dev->port + CONTROLLER_PORT + id - 1);
-    fprintf(file, "controller.quorum.voters=");
-    for (int i = 1; i <= dev->nodes; i++)
-        fprintf(file, "%s%d@%s:%d", i > 1 ? "," : "", i, dev->host, dev->port + CONTROLLER_PORT + i - 1);
-    fprintf(file, "\nadmin.listeners=http://%s:%d\nadmin.access=full\n", dev->host,
+    fprintf(file, "listeners=PLAINTEXT://%s:%d,CONTROLLER://%s:%d", dev->host, dev->port + id - 1, dev->host,
+            dev->port + CONTROLLER_PORT + id - 1);
+    struct dev_voters voters = voters_of(dev);
+    struct buf line = {0};
+    dev_voters_line(&voters, dev->nodes, &line);
+    fputs((char *)line.data, file);
+    buf_free(&line);
+    fprintf(file, "admin.listeners=http://%s:%d\nadmin.access=full\n", dev->host,
             dev->port + ADMIN_PORT + id - 1);
     fprintf(file, "log.dirs=%s\n", data);
     fprintf(file, "default.replication.factor=%d\nmin.insync.replicas=%d\n", replicas, replicas > 2 ? 2 : 1);
@@ -273,12 +281,17 @@ static bool children_live(struct dev *dev)
     return true;
 }
 
-static bool wait_ready(struct dev *dev)
+static struct client *open_client(const struct dev *dev)
 {
     char address[300];
     snprintf(address, sizeof address, "%s:%d", dev->host, dev->port);
     char *words[] = {(char *)(uintptr_t) "--bootstrap-server", address};
-    struct client *client = client_open(&(struct args){"", (int)countof(words), words});
+    return client_open(&(struct args){"", (int)countof(words), words});
+}
+
+static bool wait_ready(struct dev *dev)
+{
+    struct client *client = open_client(dev);
     int64_t until = client_now(client) + START_MS;
     const char *lack = NULL;
     bool live;
@@ -290,6 +303,41 @@ static bool wait_ready(struct dev *dev)
                 dev->dir);
     client_close(client);
     return live && !lack;
+}
+
+/* ---- growing ---- */
+
+/* The first node's file changes last, so a command that was interrupted is completed by the next. */
+static int count_old_voters(const struct dev *dev)
+{
+    struct dev_voters voters = voters_of(dev);
+    int count = dev_voters_listed(&voters, 1);
+    if (count)
+        return count;
+
+    while (count < dev->nodes && !is_new(dev, count + 1))
+        count++;
+    return count ? count : dev->nodes;
+}
+
+static bool add_voters(struct dev *dev, int old_count)
+{
+    struct dev_voters voters = voters_of(dev);
+    struct client *client = open_client(dev);
+    bool good = true;
+    for (int id = old_count + 1; good && id <= dev->nodes; id++)
+        good = dev_voters_add(&voters, client, id);
+    client_close(client);
+
+    for (int id = dev->nodes; good && id >= 1; id--)
+        good = dev_voters_rewrite(&voters, id);
+    if (!good || old_count > 1)
+        return good;
+
+    /* Node 1 still runs with a config that names only itself, which `cairn doctor` would report. */
+    pid_t pids[LOCAL_NODES_MAX + 1] = {[1] = local_pid(dev->dir, 1)};
+    end_processes(pids, SIGTERM);
+    return start_node(dev, 1);
 }
 
 /* ---- the command ---- */
@@ -388,7 +436,7 @@ int cli_dev(const struct args *args)
     sigemptyset(&held);
     sigaddset(&held, SIGINT);
     sigaddset(&held, SIGTERM);
-    int alive = 0;
+    int alive = 0, old_voters = count_old_voters(&dev);
     for (int id = 1; id <= dev.nodes; id++) {
         bool runs = local_pid(dev.dir, id) > 0;
         alive += runs;
@@ -398,6 +446,10 @@ int cli_dev(const struct args *args)
     for (int id = 1; id <= dev.nodes; id++)
         if (!local_pid(dev.dir, id) && !start_node(&dev, id))
             return give_up(&dev);
+    if (old_voters < dev.nodes && !wait_ready(&dev))
+        return give_up(&dev);
+    if (old_voters < dev.nodes && !add_voters(&dev, old_voters))
+        return 1; /* The new nodes keep running, because the quorum may need their votes. */
     if (!arg_flag(args, "--detach"))
         sigprocmask(SIG_BLOCK, &held, NULL);
     if (!wait_ready(&dev))

@@ -103,15 +103,6 @@ int cli_quorum_describe(const struct args *args)
     return 0;
 }
 
-/* Of an observer; zero: none with this number follows the quorum. */
-static struct uuid observer_directory(const struct describe_quorum_response_partition *quorum, int32_t id)
-{
-    for (int32_t i = 0; quorum && i < quorum->observers.count; i++)
-        if (quorum->observers.items[i].replica_id == id)
-            return quorum->observers.items[i].replica_directory_id;
-    return UUID_ZERO;
-}
-
 static void print_voter(const struct args *args, bool changed, int32_t id, struct uuid directory)
 {
     struct table table = table_of(args, "node directory");
@@ -134,7 +125,8 @@ int cli_quorum_add(const struct args *args)
     request->timeout_ms = 30000;
     request->ack_when_committed = true;
     request->voter_id = place.id;
-    request->voter_directory_id = observer_directory(cluster_quorum(client, &arena), request->voter_id);
+    request->voter_directory_id =
+        quorum_observer_directory(cluster_quorum(client, &arena), request->voter_id);
     client_exit_if_no_controller(client);
     if (uuid_is_zero(request->voter_directory_id)) {
         fprintf(stderr,

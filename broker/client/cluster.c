@@ -160,6 +160,14 @@ const struct describe_quorum_response_partition *cluster_quorum(struct client *c
     return err ? NULL : quorum_partition(response);
 }
 
+struct uuid quorum_observer_directory(const struct describe_quorum_response_partition *quorum, int32_t id)
+{
+    for (int32_t i = 0; quorum && i < quorum->observers.count; i++)
+        if (quorum->observers.items[i].replica_id == id)
+            return quorum->observers.items[i].replica_directory_id;
+    return UUID_ZERO;
+}
+
 int32_t cluster_controller(struct client *client)
 {
     struct arena arena = {0};

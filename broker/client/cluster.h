@@ -26,6 +26,8 @@ const struct describe_quorum_response_partition *cluster_quorum(struct client *c
 const struct describe_quorum_request *quorum_request(struct arena *arena);
 const struct describe_quorum_response_partition *
 quorum_partition(const struct describe_quorum_response *response);
+/* Zero: no observer has this id, or `quorum` is NULL. */
+struct uuid quorum_observer_directory(const struct describe_quorum_response_partition *quorum, int32_t id);
 enum coordinator_of { COORDINATOR_OF_GROUP, COORDINATOR_OF_TRANSACTIONS }; /* As in the request. */
 /* Asks once who coordinates a group or a transactional id, and learns that broker. Yields Kafka's error. */
 int16_t cluster_coordinator(struct client *client, enum coordinator_of what, const char *name,

@@ -1,0 +1,108 @@
+/* dev_voters.c - see dev_voters.h. */
+#include "broker/cli/dev_voters.h"
+
+#include "broker/cli/local.h"
+#include "broker/client/cluster.h"
+#include "storage/plog.h"
+
+#include <stdio.h>
+
+void dev_voters_line(const struct dev_voters *voters, int count, struct buf *out)
+{
+    buf_printf(out, "\ncontroller.quorum.voters=");
+    for (int id = 1; id <= count; id++)
+        buf_printf(out, "%s%d@%s:%d", id > 1 ? "," : "", id, voters->host, voters->first_port + id - 1);
+    buf_printf(out, "\n");
+}
+
+/* Reads the file into `text`, and returns what dev_voters_listed() does. `found` is the line in `text`. */
+static int find_line(const struct dev_voters *voters, int id, struct buf *text, struct str *found)
+{
+    char path[LOCAL_PATH];
+    local_path(voters->dir, id, "server.properties", path);
+    if (plog_read_file(&shell_disk, path, text))
+        return 0;
+    buf_put_u8(text, 0);
+
+    for (int count = 1; count <= LOCAL_NODES_MAX; count++) {
+        struct buf line = {0};
+        dev_voters_line(voters, count, &line);
+        *found = (struct str){strstr((char *)text->data, (char *)line.data), (int32_t)line.size};
+        buf_free(&line);
+        if (found->data)
+            return count;
+    }
+    return 0;
+}
+
+int dev_voters_listed(const struct dev_voters *voters, int id)
+{
+    struct buf text = {0};
+    struct str line;
+    int count = find_line(voters, id, &text, &line);
+    buf_free(&text);
+    return count;
+}
+
+bool dev_voters_rewrite(const struct dev_voters *voters, int id)
+{
+    char path[LOCAL_PATH];
+    struct buf text = {0}, changed = {0};
+    struct str line = STR_NULL;
+    enum err err = OK;
+    local_path(voters->dir, id, "server.properties", path);
+
+    int count = find_line(voters, id, &text, &line);
+    if (count > 0 && count < voters->nodes) {
+        buf_printf(&changed, "%.*s", (int)(line.data - (char *)text.data), (char *)text.data);
+        dev_voters_line(voters, voters->nodes, &changed);
+        buf_printf(&changed, "%s", line.data + line.size);
+        err = plog_write_safely(&shell_disk, path, changed.data, changed.size);
+    }
+    if (err)
+        fprintf(stderr, "cairn: cannot update controller.quorum.voters in %s: %s\n", path, err_text(err));
+
+    buf_free(&text);
+    buf_free(&changed);
+    return !err;
+}
+
+/* Returns Kafka's error code; none if the node is a voter already. */
+static int16_t try_to_add(const struct dev_voters *voters, struct client *client, int id, struct arena *arena)
+{
+    const struct describe_quorum_response_partition *quorum = cluster_quorum(client, arena);
+    if (!quorum)
+        return KE_NOT_LEADER_OR_FOLLOWER;
+    for (int32_t i = 0; i < quorum->current_voters.count; i++)
+        if (quorum->current_voters.items[i].replica_id == id)
+            return KE_NONE;
+
+    struct str host = str_of(voters->host);
+    if (host.size > 2 && host.data[0] == '[')
+        host = (struct str){host.data + 1, host.size - 2};
+    struct add_raft_voter_request_listener listener = {STR("CONTROLLER"), host,
+                                                       (uint16_t)(voters->first_port + id - 1)};
+    struct add_raft_voter_request request = {.cluster_id = STR_NULL,
+                                             .timeout_ms = CALL_MS,
+                                             .voter_id = id,
+                                             .voter_directory_id = quorum_observer_directory(quorum, id),
+                                             .listeners = {&listener, 1},
+                                             .ack_when_committed = true};
+    void *response;
+    if (client_ask(client, ANY_BROKER, API_ADD_RAFT_VOTER, 1, &request, arena, &response))
+        return KE_NETWORK_EXCEPTION;
+    return ((const struct add_raft_voter_response *)response)->error_code;
+}
+
+bool dev_voters_add(const struct dev_voters *voters, struct client *client, int id)
+{
+    struct arena arena = {0};
+    int64_t until_ms = client_now(client) + CALL_MS;
+    int16_t error;
+    while ((error = try_to_add(voters, client, id, &arena)) && client_now(client) < until_ms)
+        cluster_pause(client, LOOK_MS);
+
+    client_complain("cannot add the voter", arena_printf(&arena, "%d", id), error, STR_NULL);
+    arena_free(&arena);
+    return !error;
+}
