@@ -4,6 +4,7 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
 #include "broker/cli/table.h"
+#include "broker/metadata/image.h"
 
 #include <stdio.h>
 
@@ -57,6 +58,14 @@ static void print_brokers(struct rebalance *it)
     table_print(&table);
 }
 
+static bool covers_all_brokers(const struct rebalance *it)
+{
+    for (size_t i = 0; i < it->carriers.count; i++)
+        if (it->carriers.items[i].is_excluded || !it->carriers.items[i].has_responded)
+            return false;
+    return true;
+}
+
 /* Yields whether there is anything to do. */
 static bool print_plan(struct rebalance *it)
 {
@@ -79,28 +88,30 @@ static bool print_plan(struct rebalance *it)
         printf("\n%lld replicas to move, %s in total.\n", (long long)sum.replicas,
                size_print(sum.bytes, bytes));
     else
-        printf(arg_text(it->args, "--exclude-broker", NULL)
-                   ? "\nNo replicas to move.\n"
-                   : "\nThe brokers are balanced: no replicas to move.\n");
+        printf(!covers_all_brokers(it) ? "\nNo replicas to move.\n"
+                                       : "\nThe brokers are balanced: no replicas to move.\n");
     return any;
 }
 
-/* What shall leave a broker and cannot. */
-static int complain_stuck(struct rebalance *it)
+/* What shall leave a broker and cannot: one that is excluded, or else one that is down. */
+static int complain_stuck(struct rebalance *it, bool excluded)
 {
     for (int32_t i = 0; i < it->balance.partition_count; i++) {
         const struct balance_partition *partition = &it->balance.partitions[i];
         for (int32_t r = 0; r < partition->after.count; r++) {
             int32_t home = partition->after.ids[r];
             const struct balance_broker *broker = &it->balance.brokers[home];
-            if (broker->role != BALANCE_LEAVES)
+            if (broker->role != BALANCE_LEAVES || it->carriers.items[home].is_excluded != excluded)
                 continue;
             fprintf(stderr, "cairn: %lld replicas cannot be moved off broker %d, for example %.*s-%d: %s\n",
                     (long long)broker->after.replicas, it->carriers.items[home].id,
                     STR_ARG(it->carried.items[i].topic), it->carried.items[i].partition,
                     partition->stuck
-                        ? "the partition has no leader to replicate from"
+                        ? it->carried.items[i].obstacle
                         : "every other eligible broker already has a replica of it or lacks disk space");
+            if (!excluded)
+                fprintf(stderr, "cairn: that broker is down, so these partitions stay under-replicated or "
+                                "offline. Start it, or add a broker\n");
             return 1;
         }
     }
@@ -127,13 +138,20 @@ static int count_unseen(const struct rebalance *it)
     return unseen;
 }
 
+/* With --exclude-broker, the exit status says only whether those brokers may be removed. */
+static bool must_be_empty(const struct rebalance *it, int32_t place)
+{
+    const struct carrier *carrier = &it->carriers.items[place];
+    return arg_text(it->args, "--exclude-broker", NULL) ? carrier->is_excluded : carrier->is_down;
+}
+
 static int count_left(const struct rebalance *it)
 {
     int left = count_unseen(it);
     for (size_t p = 0; p < it->partitions.count; p++) {
         const struct id_list *replicas = &it->partitions.items[p].before;
         for (int32_t i = 0; i < replicas->count; i++)
-            left += it->brokers.items[replicas->ids[i]].role == BALANCE_LEAVES;
+            left += must_be_empty(it, replicas->ids[i]);
     }
     return left;
 }
@@ -148,27 +166,67 @@ static int complain_left(struct rebalance *it)
         rebalance_look(it);
     }
     if (count_left(it))
-        fprintf(stderr, "cairn: %d replicas are still on excluded brokers\n", count_left(it));
+        fprintf(stderr, "cairn: %d replicas are still on %s\n", count_left(it),
+                arg_text(it->args, "--exclude-broker", NULL) ? "excluded brokers" : "brokers that are down");
     if (count_unseen(it))
         fprintf(stderr, "cairn: %d of them belong to topics that you are not authorized to describe\n",
                 count_unseen(it));
     return count_left(it) > 0;
 }
 
+/* A failure is only a warning: the replicas can move all the same, and UnregisterBroker strands none. */
+static void cordon(struct rebalance *it, int32_t id)
+{
+    const struct config_change all = {STR("cordoned.log.dirs"), STR("*")};
+    struct str name = arena_printf(&it->arena, "%d", id);
+    const struct incremental_alter_configs_response_response *result =
+        cluster_alter(it->client, &it->arena, RESOURCE_BROKER, name, &all, 1);
+
+    if (client_complain("cannot cordon broker", name, result->error_code, result->error_message))
+        fprintf(
+            stderr,
+            "cairn: broker %d can still get new partitions; run this command again just before you stop it\n",
+            id);
+    else
+        fprintf(arg_json(it->args) ? stderr : stdout,
+                "Broker %d is cordoned and gets no new partitions. To undo that: cairn config unset "
+                "cordoned.log.dirs --broker %d\n\n",
+                id, id);
+}
+
+/* Nothing changes if the plan cannot empty them. It is made again, for topics that were created meanwhile. */
+static void cordon_excluded(struct rebalance *it)
+{
+    for (size_t i = 0; i < it->carriers.count; i++)
+        if (it->carriers.items[i].is_excluded && it->brokers.items[i].after.replicas)
+            return;
+
+    for (size_t i = 0; i < it->carriers.count; i++)
+        if (it->carriers.items[i].is_excluded && client_peer(it->client, it->carriers.items[i].id))
+            cordon(it, it->carriers.items[i].id);
+    rebalance_look(it);
+}
+
 static int execute(struct rebalance *it, const moving_partitions *moving, int64_t throttle)
 {
+    bool excludes = arg_text(it->args, "--exclude-broker", NULL) != NULL;
     if (moving->topics.count) { /* An earlier command, or somebody else's, is not done. */
-        if (rebalance_throttle(it, moving, throttle))
+        if (rebalance_cancel_futile(it, moving) || rebalance_throttle(it, moving, throttle) ||
+            rebalance_follow(it))
             return 1;
-        rebalance_follow(it);
         rebalance_look(it);
     }
+    if (excludes)
+        cordon_excluded(it);
+
     bool any = print_plan(it);
-    if (complain_stuck(it))
+    if (complain_stuck(it, true))
         return moving->topics.count ? rebalance_finish(it) | 1 : 1; /* Their throttle has to go. */
-    int status = any ? rebalance_start(it, throttle) : 0;
-    if (any)
-        rebalance_follow(it);
+    int status = complain_stuck(it, false) && !excludes;
+
+    status |= any && rebalance_start(it, throttle);
+    if (any && rebalance_follow(it))
+        return 1; /* The moves go on later, so their throttle stays. */
     status |= rebalance_finish(it);
     return status ? status : complain_left(it);
 }
@@ -198,7 +256,8 @@ int cli_rebalance(const struct args *args)
         status = execute(&it, moving, throttle);
     } else {
         bool any = print_plan(&it);
-        status = complain_stuck(&it);
+        status = complain_stuck(&it, true);
+        complain_stuck(&it, false);
         if (moving->topics.count)
             fprintf(stderr, "A reassignment is already in progress; the plan assumes that it completes.\n");
         if (any)

@@ -6,11 +6,13 @@
 
 /* ---- brokers ---- */
 
+/* `state` is NULL unless the broker is down. Then its replicas move to others. */
 static void add_broker(struct rebalance *it, int32_t id, struct str rack, const char *state)
 {
-    vec_push(&it->carriers, ((struct carrier){.id = id, .state = state ? state : "serves"}));
+    vec_push(&it->carriers,
+             ((struct carrier){.id = id, .state = state ? state : "serves", .is_down = state != NULL}));
     vec_push(&it->brokers,
-             ((struct balance_broker){.rack = rack, .role = state ? BALANCE_KEEPS : BALANCE_TAKES}));
+             ((struct balance_broker){.rack = rack, .role = state ? BALANCE_LEAVES : BALANCE_TAKES}));
     map_put_int(&it->ids, id, (void *)it->brokers.count);
 }
 
@@ -37,6 +39,7 @@ static void exclude_brokers(struct rebalance *it)
         }
         it->brokers.items[place - 1].role = BALANCE_LEAVES;
         it->carriers.items[place - 1].state = "leaves";
+        it->carriers.items[place - 1].is_excluded = true;
     }
 }
 
@@ -64,7 +67,8 @@ static void visit_topic(void *context, const struct describe_topic_partitions_re
         vec_push(&it->carried,
                  ((struct carried){name, from->partition_index,
                                    !count || from->leader_id == ids[0] ||
-                                       !has_id(from->isr_nodes.items, from->isr_nodes.count, ids[0])}));
+                                       !has_id(from->isr_nodes.items, from->isr_nodes.count, ids[0]),
+                                   to->stuck ? "the partition has no leader to replicate from" : NULL}));
     }
 }
 
@@ -117,7 +121,11 @@ static void weigh_dir(struct rebalance *it, struct carrier *carrier,
             struct balance_partition *partition =
                 rebalance_find(it, dir->topics.items[t].name, log->partition_index);
             carrier->unseen += !partition;
-            if (partition && !log->is_future_key && log->partition_size > partition->size)
+            if (!partition || log->is_future_key)
+                continue;
+            if (ids_has(&partition->before, (int32_t)(carrier - it->carriers.items)))
+                carrier->stored_bytes += log->partition_size;
+            if (log->partition_size > partition->size)
                 partition->size = log->partition_size;
         }
 }
@@ -126,7 +134,6 @@ static void weigh_broker(struct rebalance *it, struct carrier *carrier, struct b
 {
     struct describe_log_dirs_request *request = wire_new(&it->arena, describe_log_dirs_request);
     void *answer;
-    int32_t open = 0;
     request->topics.count = -1;
     if (client_ask(it->client, carrier->id, API_DESCRIBE_LOG_DIRS, 5, request, &it->arena, &answer)) {
         broker->role = BALANCE_KEEPS;
@@ -136,17 +143,70 @@ static void weigh_broker(struct rebalance *it, struct carrier *carrier, struct b
     const struct describe_log_dirs_response *response = answer;
     if (client_complain("cannot describe", STR("log directories"), response->error_code, STR_NULL))
         exit(1);
+    carrier->has_responded = true;
+    carrier->dirs = arena_alloc(&it->arena, ((size_t)response->results.count + 1) * sizeof *carrier->dirs);
     for (int32_t d = 0; d < response->results.count; d++) {
         const struct describe_log_dirs_response_result *dir = &response->results.items[d];
         weigh_dir(it, carrier, dir);
-        if (dir->error_code || dir->is_cordoned)
-            continue;
-        open++;
-        broker->room += dir->usable_bytes > 0 ? dir->usable_bytes : 0;
+        if (!dir->error_code && !dir->is_cordoned)
+            rebalance_add_dir(carrier, dir);
     }
-    if (!open) {
+    if (!carrier->dir_count) {
         broker->role = BALANCE_KEEPS;
         carrier->state = "cordoned";
+    }
+}
+
+/* Replicas that are still catching up count with their full size. */
+static void set_rooms(struct rebalance *it)
+{
+    int64_t largest = 0;
+    for (size_t p = 0; p < it->partitions.count; p++)
+        largest = it->partitions.items[p].size > largest ? it->partitions.items[p].size : largest;
+
+    for (size_t i = 0; i < it->brokers.count; i++) {
+        const struct carrier *carrier = &it->carriers.items[i];
+        it->brokers.items[i].room =
+            carrier->dir_count ? rebalance_room(carrier, largest) + carrier->stored_bytes : 0;
+    }
+
+    for (size_t p = 0; p < it->partitions.count; p++) {
+        const struct balance_partition *partition = &it->partitions.items[p];
+        for (int32_t r = 0; r < partition->before.count; r++)
+            it->brokers.items[partition->before.ids[r]].room -= partition->size;
+    }
+}
+
+/* ---- the plan ---- */
+
+/* Why a planned move must not start; NULL: it may. */
+static const char *find_obstacle(struct rebalance *it, const struct balance_partition *partition)
+{
+    bool has_size = false;
+    for (int32_t r = 0; r < partition->before.count; r++) {
+        has_size |= it->carriers.items[partition->before.ids[r]].has_responded;
+        if (!client_peer(it->client, it->carriers.items[partition->after.ids[r]].id))
+            return "too few brokers have room to replace all of its replicas on unregistered brokers";
+    }
+    return has_size ? NULL : "its size is not known, because none of its brokers responds";
+}
+
+static void plan(struct rebalance *it)
+{
+    for (bool again = true; again;) {
+        set_rooms(it);
+        balance_plan(&it->balance);
+
+        again = false;
+        for (size_t p = 0; p < it->partitions.count; p++) {
+            struct balance_partition *partition = &it->partitions.items[p];
+            const char *obstacle = partition->stuck ? NULL : find_obstacle(it, partition);
+            if (!obstacle)
+                continue;
+            it->carried.items[p].obstacle = obstacle;
+            partition->stuck = true;
+            again |= !ids_eq(&partition->before, &partition->after);
+        }
     }
 }
 
@@ -183,7 +243,7 @@ void rebalance_look(struct rebalance *it)
     it->balance.broker_count = (int32_t)it->brokers.count;
     it->balance.partitions = it->partitions.items;
     it->balance.partition_count = (int32_t)it->partitions.count;
-    balance_plan(&it->balance);
+    plan(it);
 }
 
 int32_t *rebalance_ids(struct rebalance *it, const struct id_list *places)

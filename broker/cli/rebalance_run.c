@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-enum { PORTION = 1000, PAUSE_MS = 500, TELL_MS = 5000 };
+enum { PORTION = 1000, PAUSE_MS = 500, TELL_MS = 5000, BLOCKED_MS = 15000 };
 
 typedef struct list_partition_reassignments_response_partition moving_partition;
 
@@ -81,7 +81,7 @@ int rebalance_start(struct rebalance *it, int64_t throttle)
     for (int32_t i = 0; throttle >= 0 && i < it->balance.partition_count; i++)
         if (!ids_eq(&it->balance.partitions[i].before, &it->balance.partitions[i].after))
             vec_push(&copies, copy_of(it, i));
-    int status = limit(it, copies.items, copies.count, throttle);
+    int status = rebalance_choose_dirs(it) || limit(it, copies.items, copies.count, throttle);
     vec_free(&copies);
     wire_array(&it->arena, &request->topics, alter_partition_reassignments_request_topic, PORTION);
     request->topics.count = 0;
@@ -100,7 +100,16 @@ int rebalance_start(struct rebalance *it, int64_t throttle)
     return status;
 }
 
-int rebalance_cancel(struct rebalance *it, const moving_partitions *moving, struct table *done)
+static bool is_futile(const struct rebalance *it, const moving_partition *move)
+{
+    for (size_t i = 0; i < it->brokers.count; i++)
+        if (it->brokers.items[i].role == BALANCE_LEAVES &&
+            has_id(move->adding_replicas.items, move->adding_replicas.count, it->carriers.items[i].id))
+            return true;
+    return false;
+}
+
+static int cancel_moves(struct rebalance *it, const moving_partitions *moving, bool all, struct table *done)
 {
     struct alter_partition_reassignments_request *request =
         wire_new(&it->arena, alter_partition_reassignments_request);
@@ -111,9 +120,23 @@ int rebalance_cancel(struct rebalance *it, const moving_partitions *moving, stru
     request->topics.count = 0;
     for (int32_t t = 0; t < moving->topics.count; t++)
         for (int32_t p = 0; p < moving->topics.items[t].partitions.count; p++)
-            reassign_add(&it->arena, request, moving->topics.items[t].name,
-                         moving->topics.items[t].partitions.items[p].partition_index, NULL, -1);
-    return send_moves(it, request, done);
+            if (all || is_futile(it, &moving->topics.items[t].partitions.items[p]))
+                reassign_add(&it->arena, request, moving->topics.items[t].name,
+                             moving->topics.items[t].partitions.items[p].partition_index, NULL, -1);
+    if (!all && request->topics.count)
+        fprintf(stderr, "Cancelling %d reassignments to brokers that are down or excluded.\n",
+                request->topics.count);
+    return request->topics.count ? send_moves(it, request, done) : 0;
+}
+
+int rebalance_cancel(struct rebalance *it, const moving_partitions *moving, struct table *done)
+{
+    return cancel_moves(it, moving, true, done);
+}
+
+int rebalance_cancel_futile(struct rebalance *it, const moving_partitions *moving)
+{
+    return cancel_moves(it, moving, false, NULL);
 }
 
 int rebalance_throttle(struct rebalance *it, const moving_partitions *moving, int64_t rate)
@@ -135,6 +158,7 @@ int rebalance_throttle(struct rebalance *it, const moving_partitions *moving, in
 
 struct progress { /* What is still to come. */
     int64_t partitions, bytes;
+    int64_t blocked; /* Partitions that wait for a broker that is down. */
 };
 
 /* What a broker has of those that come to it. */
@@ -176,31 +200,47 @@ static int64_t copied_to(struct rebalance *it, const moving_partitions *moving, 
     return bytes;
 }
 
+/* A move needs all of its new replicas, and one to copy from. */
+static bool is_blocked(const struct describe_cluster_response *running, const moving_partition *move)
+{
+    bool has_source = false;
+    for (int32_t r = 0; r < move->replicas.count; r++) {
+        int32_t id = move->replicas.items[r];
+        bool is_new = has_id(move->adding_replicas.items, move->adding_replicas.count, id);
+        if (is_new && !cluster_broker(running, id))
+            return true;
+        has_source |= !is_new && cluster_broker(running, id);
+    }
+    return !has_source;
+}
+
 static struct progress look_ahead(struct rebalance *it)
 {
     struct arena arena = {0};
     struct progress left = {0};
     const moving_partitions *moving = rebalance_moving(it->client, &arena);
+    const struct describe_cluster_response *running = cluster_brokers(it->client, false, &arena);
     for (int32_t t = 0; t < moving->topics.count; t++)
         for (int32_t p = 0; p < moving->topics.items[t].partitions.count; p++) {
             const moving_partition *move = &moving->topics.items[t].partitions.items[p];
             const struct balance_partition *partition =
                 rebalance_find(it, moving->topics.items[t].name, move->partition_index);
             left.partitions++;
+            left.blocked += is_blocked(running, move);
             left.bytes += partition ? partition->size * move->adding_replicas.count : 0;
         }
     for (size_t i = 0; i < it->carriers.count && left.partitions; i++)
-        if (client_peer(it->client, it->carriers.items[i].id))
+        if (cluster_broker(running, it->carriers.items[i].id))
             left.bytes -= copied_to(it, moving, it->carriers.items[i].id, &arena);
     arena_free(&arena);
     return left;
 }
 
-void rebalance_follow(struct rebalance *it)
+int rebalance_follow(struct rebalance *it)
 {
     bool typed = isatty(STDERR_FILENO); /* One line that changes; or else one now and then. */
     struct progress left = look_ahead(it), all = left;
-    int64_t next_ms = 0;
+    int64_t next_ms = 0, moved_ms = client_now(it->client);
     if (left.partitions)
         fprintf(
             stderr,
@@ -209,6 +249,10 @@ void rebalance_follow(struct rebalance *it)
             (long long)left.partitions);
     for (; left.partitions; left = look_ahead(it)) {
         char bytes[SIZE_TEXT];
+        if (left.blocked < left.partitions)
+            moved_ms = client_now(it->client);
+        else if (client_now(it->client) - moved_ms >= BLOCKED_MS)
+            break;
         if (typed || client_now(it->client) >= next_ms) {
             if (typed)
                 terminal_erase_line();
@@ -221,6 +265,12 @@ void rebalance_follow(struct rebalance *it)
     }
     if (typed && all.partitions)
         terminal_erase_line();
+    if (left.partitions)
+        fprintf(stderr,
+                "cairn: %lld reassignments wait for brokers that are down, and continue when those are back. "
+                "To use other brokers, run this command again\n",
+                (long long)left.partitions);
+    return left.partitions > 0;
 }
 
 /* ---- afterwards ---- */

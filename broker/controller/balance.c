@@ -430,6 +430,13 @@ static void begin(struct work *work, struct balance *balance)
         balance->brokers[i].before = balance->brokers[i].after;
 }
 
+int64_t balance_disk_room(int64_t total_bytes, int64_t usable_bytes)
+{
+    if (total_bytes <= 0 || usable_bytes < 0)
+        return 0;
+    return usable_bytes - (total_bytes - total_bytes / 100 * BALANCE_DISK_PERCENT);
+}
+
 void balance_plan(struct balance *balance)
 {
     struct work work;

@@ -21,9 +21,12 @@
 /* Brokers differ by less than this, or by few bytes: that is balance. */
 enum { BALANCE_PERCENT = 10, BALANCE_BYTES = 64 << 20 };
 
+/* No plan fills a disk beyond this. It leaves room for new records below the 90 % at which `doctor` warns. */
+enum { BALANCE_DISK_PERCENT = 85 };
+
 enum balance_role {
     BALANCE_TAKES,  /* Gives and takes. */
-    BALANCE_KEEPS,  /* Stays as it is: it is down, or may get nothing new. */
+    BALANCE_KEEPS,  /* Stays as it is: it does not respond, or may get nothing new. */
     BALANCE_LEAVES, /* Gives all that it has. */
 };
 
@@ -52,6 +55,9 @@ struct balance {
     struct balance_partition *partitions;
     int32_t partition_count, topic_count;
 };
+
+/* The bytes that a plan may add to a disk. Negative: it is above the limit. A size of -1 is not known. */
+int64_t balance_disk_room(int64_t total_bytes, int64_t usable_bytes);
 
 /* What leaves and finds no other broker, or no room there, stays: the broker has replicas `after`, too. */
 void balance_plan(struct balance *balance);

@@ -10,6 +10,7 @@
 #include "broker/api/common/access.h"
 #include "broker/api/common/quotas.h"
 #include "broker/controller/controller.h"
+#include "broker/controller/decommission.h"
 #include "broker/controller/mirrors.h"
 #include "broker/controller/tiers.h"
 #include "broker/quorum/quorum.h"
@@ -181,8 +182,7 @@ ADMIN_HANDLER(update_features, update_features_response, true,
 ADMIN_HANDLER(alter_mirror, alter_mirror_response, true,
               controller_alter_mirror(controller, voters_of(api, arena), request->body, arena, response))
 ADMIN_HANDLER(unregister_broker, unregister_broker_response, true,
-              response->error_code = controller_unregister(
-                  controller, ((const struct unregister_broker_request *)request->body)->broker_id))
+              decommission_unregister(controller, request->body, arena, response))
 
 /* ---- by brokers ---- */
 

@@ -3,6 +3,7 @@
 
 #include "broker/api/common/envelope.h"
 #include "broker/api/common/first_topics.h"
+#include "broker/controller/decommission.h"
 #include "broker/lifecycle/internal_topics.h"
 #include "broker/quorum/channel.h"
 
@@ -43,7 +44,7 @@ static int32_t count_open_brokers(const struct image *image)
     struct image_broker *broker;
     int32_t count = 0;
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
-        count += !broker->info.cordoned;
+        count += !decommission_is_cordoned(image, &broker->info);
     return count;
 }
 

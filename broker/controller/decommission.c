@@ -1,0 +1,65 @@
+/* decommission.c - see decommission.h. */
+#include "broker/controller/decommission.h"
+
+#include <stdio.h>
+
+#define CORDON "cordoned.log.dirs"
+
+static bool has_cordon_config(const struct image *image, int32_t id)
+{
+    char name[sizeof "-2147483648"];
+    snprintf(name, sizeof name, "%d", id);
+    const char *dirs = image_config(image, RESOURCE_BROKER, str_of(name), CORDON);
+    return dirs && strcmp(dirs, "*") == 0;
+}
+
+bool decommission_is_cordoned(const struct image *image, const struct meta_broker *broker)
+{
+    return broker->cordoned || has_cordon_config(image, broker->id);
+}
+
+/* A replica that a reassignment is still filling does not count, nor does one on an unregistered broker. */
+static bool is_only_replica(const struct image *image, const struct meta_partition *partition, int32_t id)
+{
+    for (int32_t i = 0; i < partition->replicas.count; i++) {
+        int32_t other = partition->replicas.ids[i];
+        bool is_filling = ids_has(&partition->adding, other) && !meta_counts_on(partition, other);
+        if (other != id && !is_filling && image_broker(image, other))
+            return false;
+    }
+    return ids_has(&partition->replicas, id);
+}
+
+static int64_t count_only_replicas(const struct image *image, int32_t id)
+{
+    const struct topic *topic;
+    int64_t count = 0;
+    for (size_t at = 0; map_next(&image->topics, &at, &topic);)
+        for (int32_t i = 0; i < topic->partition_count; i++)
+            count += is_only_replica(image, &topic->partitions[i], id);
+    return count;
+}
+
+void decommission_unregister(struct controller *controller, const struct unregister_broker_request *request,
+                             struct arena *arena, struct unregister_broker_response *response)
+{
+    int32_t id = request->broker_id;
+    const struct meta_broker *broker = image_broker(controller->image, id);
+    int64_t stranded = broker ? count_only_replicas(controller->image, id) : 0;
+    if (stranded) {
+        response->error_code = KE_INVALID_REQUEST;
+        response->error_message = arena_printf(
+            arena,
+            "Broker %d has the only replica of %lld partitions. Start it and run `cairn rebalance "
+            "--exclude-broker %d --execute`. If its disk is lost, delete those topics, or start it with an "
+            "empty one.",
+            id, (long long)stranded, id);
+        return;
+    }
+
+    /* A later node with this id does not inherit the cordon. A running one registers again, and keeps it. */
+    if (broker && (broker->fenced || broker->in_shutdown) && has_cordon_config(controller->image, id))
+        controller_set_config(controller, RESOURCE_BROKER, arena_printf(arena, "%d", id), STR(CORDON),
+                              STR_NULL);
+    response->error_code = controller_unregister(controller, id);
+}
