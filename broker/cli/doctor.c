@@ -19,6 +19,8 @@
 #include <stdlib.h>
 
 enum { REACH_MS = 3000 };
+/* For how long, and how often, a cluster is examined again if it may just be recovering from a restart. */
+enum { SETTLE_MS = 5000, SETTLE_PAUSE_MS = 500 };
 
 struct patient { /* A broker. */
     struct doctor *doctor;
@@ -26,6 +28,7 @@ struct patient { /* A broker. */
     enum err err;
     int16_t error;
     struct str features; /* That it can have, as text. */
+    bool has_describe_node;
 };
 
 struct doctor {
@@ -34,8 +37,11 @@ struct doctor {
     struct diagnosis diagnosis;
     struct patient *patients;
     int32_t patient_count, waiting;
-    struct map min_insync; /* Topic -> its setting, plus one. */
-    struct map readable;   /* Topics of which all partitions have a leader. */
+    struct map min_insync;  /* Topic -> its setting, plus one. */
+    struct map readable;    /* Topics of which all partitions have a reachable leader. */
+    struct map reachable;   /* The set of brokers that respond at their advertised address. */
+    int32_t unread_configs; /* Topics whose min.insync.replicas is not known. */
+    int16_t config_error;
 };
 
 #define TEXT(doctor, ...) arena_printf(&(doctor)->arena, __VA_ARGS__)
@@ -53,6 +59,11 @@ static void on_versions(void *context, enum err err, void *body, struct arena *a
     if (err)
         return;
     patient->error = response->error_code;
+    if (patient->error != KE_REBOOTSTRAP_REQUIRED)
+        map_put_int(&patient->doctor->reachable, patient->broker->broker_id, patient);
+    for (int32_t i = 0; i < response->supported_features.count; i++)
+        patient->has_describe_node |= str_is(response->supported_features.items[i].name, CAIRN_FEATURE) &&
+                                      response->supported_features.items[i].max_version >= CAIRN_HTTP_API;
     for (int32_t i = 0; i < response->supported_features.count; i++)
         buf_printf(&text, "%s%.*s %d-%d", i ? ", " : "", STR_ARG(response->supported_features.items[i].name),
                    response->supported_features.items[i].min_version,
@@ -115,7 +126,7 @@ static void check_brokers(struct doctor *doctor)
                 TEXT(doctor, "broker %d cannot be reached at %.*s:%d%s", id, STR_ARG(broker->host),
                      broker->port, patient->err == ERR_TIMEOUT ? ": request timed out" : ""),
                 "This is its advertised address. Clients on this machine can bootstrap, but cannot connect "
-                "to this broker.",
+                "to this broker. Its disks and groups were not checked.",
                 TEXT(doctor,
                      "if broker %d is running, set its advertised.listeners to an address that clients can "
                      "reach",
@@ -149,8 +160,13 @@ static void take_min_insync(struct doctor *doctor, struct str topic)
     const struct describe_configs_response *response =
         client_must_ask(doctor->client, ANY_BROKER, API_DESCRIBE_CONFIGS, 4, request, &doctor->arena);
     int64_t value = 0;
-    if (response->results.count == 1 && response->results.items[0].configs.count == 1)
-        value = atoll(arena_str(&doctor->arena, response->results.items[0].configs.items[0].value).data);
+    const struct describe_configs_response_result *result = client_first(response->results);
+    if (result->configs.count == 1) {
+        value = atoll(arena_str(&doctor->arena, result->configs.items[0].value).data);
+    } else {
+        doctor->unread_configs++;
+        doctor->config_error = result->error_code;
+    }
     map_put_str(&doctor->min_insync, topic, (void *)(intptr_t)(value + 1));
 }
 
@@ -163,7 +179,7 @@ static void visit_topic(void *context, const struct describe_topic_partitions_re
     bool readable = topic->partitions.count > 0;
     for (int32_t i = 0; i < topic->partitions.count; i++) {
         const struct describe_topic_partitions_response_partition *p = &topic->partitions.items[i];
-        readable &= p->leader_id >= 0;
+        readable &= map_get_int(&doctor->reachable, p->leader_id) != NULL;
         diagnose_partition(&doctor->diagnosis,
                            &(struct diagnosed_partition){.topic = topic->name,
                                                          .is_internal = topic->is_internal,
@@ -181,18 +197,13 @@ static void visit_topic(void *context, const struct describe_topic_partitions_re
 
 static void check_partitions(struct doctor *doctor)
 {
-    cluster_topics(doctor->client, NULL, 0, visit_topic, doctor);
+    if (cluster_topics(doctor->client, NULL, 0, visit_topic, doctor))
+        diagnose_failed_check(&doctor->diagnosis, STR("some topics"), KE_UNKNOWN_TOPIC_OR_PARTITION);
+    if (doctor->unread_configs)
+        diagnose_failed_check(&doctor->diagnosis,
+                              TEXT(doctor, "min.insync.replicas of %d topics", doctor->unread_configs),
+                              doctor->config_error);
     diagnose_partition_totals(&doctor->diagnosis);
-}
-
-/* ---- readers ---- */
-
-static void check_groups(struct doctor *doctor)
-{
-    struct lag *lags;
-    int32_t count = lag_of_groups(doctor->client, &doctor->readable, &doctor->arena, &lags);
-    for (int32_t i = 0; i < count; i++)
-        diagnose_lag(&doctor->diagnosis, &lags[i]);
 }
 
 /* ---- quorum, clocks, disks ---- */
@@ -223,6 +234,7 @@ static bool check_quorum(struct doctor *doctor)
     int64_t asked;
     const struct describe_quorum_response_partition *quorum = look_at_quorum(doctor, &asked);
     diagnose_quorum(&doctor->diagnosis, quorum, asked, env_wall(&doctor->client->shell.env));
+    diagnose_dedicated_controllers(&doctor->diagnosis, quorum);
     return quorum != NULL;
 }
 
@@ -233,15 +245,49 @@ static void check_disks(struct doctor *doctor, int32_t broker)
     request->topics.count = -1;
     request->check_store = true;
     if (client_ask(doctor->client, broker, API_DESCRIBE_LOG_DIRS, 4, request, &doctor->arena, &body))
-        return; /* It went down a moment ago. */
+        body = NULL;
     diagnose_log_dirs(&doctor->diagnosis, broker, body);
+}
+
+/* NULL: no response. A broker that is too old for the request gets an empty one. */
+static const struct describe_node_response *ask_health(struct doctor *doctor, const struct patient *patient)
+{
+    void *body = wire_new(&doctor->arena, describe_node_response);
+    if (patient->has_describe_node &&
+        client_ask(doctor->client, patient->broker->broker_id, API_DESCRIBE_NODE, 0,
+                   &(struct describe_node_request){.include_health = true}, &doctor->arena, &body))
+        return NULL;
+    return body;
+}
+
+static void check_machines(struct doctor *doctor)
+{
+    int64_t begin_ms = client_now(doctor->client);
+    for (int32_t i = 0; i < doctor->patient_count; i++) {
+        const struct patient *patient = &doctor->patients[i];
+        if (!map_get_int(&doctor->reachable, patient->broker->broker_id))
+            continue;
+        check_certificate(doctor, patient->broker);
+        diagnose_node(&doctor->diagnosis, patient->broker->broker_id, ask_health(doctor, patient));
+        check_disks(doctor, patient->broker->broker_id);
+    }
+
+    for (int32_t i = 0; doctor->diagnosis.txns.any_open && i < doctor->patient_count; i++) {
+        int32_t id = doctor->patients[i].broker->broker_id;
+        if (!map_get_int(&doctor->reachable, id))
+            continue;
+        const struct describe_node_response *node = ask_health(doctor, &doctor->patients[i]);
+        diagnose_txns(&doctor->diagnosis, id, node, client_now(doctor->client) - begin_ms);
+    }
 }
 
 static void check_mirrors(struct doctor *doctor)
 {
     struct mirror_view view = {0};
-    if (mirror_level(doctor->client).finalized >= CAIRN_MIRRORS)
+    if (mirror_level(doctor->client).finalized >= CAIRN_MIRRORS) {
         mirror_view_load(&view, doctor->client, NULL);
+        diagnose_mirror_responses(&doctor->diagnosis, view.responses, view.error);
+    }
     for (size_t i = 0; i < view.mirrors.count; i++)
         diagnose_mirror(&doctor->diagnosis, &view.mirrors.items[i]);
     mirror_view_free(&view);
@@ -258,33 +304,64 @@ static void put_findings(const struct diagnosis *diagnosis, struct table *table)
     }
 }
 
+/* Returns the exit status. */
+static int print_report(const struct doctor *doctor, const struct args *args)
+{
+    const struct diagnosis *diagnosis = &doctor->diagnosis;
+    struct table table = table_of(args, "finding meaning cure");
+    bool json = table.json;
+    table.tall = true;
+
+    put_findings(diagnosis, &table);
+    if (!diagnosis->findings.count && !json)
+        printf("No problems found in %d brokers and %zu topics%s.\n", doctor->patient_count,
+               doctor->min_insync.count,
+               diagnosis->unchecked.count ? ", but not everything was checked" : "");
+    table_print(&table);
+
+    for (size_t i = 0; i < diagnosis->unchecked.count; i++)
+        fprintf(json ? stderr : stdout, "Not checked: %.*s\n", STR_ARG(diagnosis->unchecked.items[i]));
+    return diagnosis->findings.count > 0;
+}
+
+static void examine(struct doctor *doctor)
+{
+    call_brokers(doctor);
+    bool has_controller = check_quorum(doctor);
+    check_brokers(doctor);
+    check_partitions(doctor);
+    check_mirrors(doctor);
+    check_machines(doctor);
+    if (has_controller) /* Otherwise the leaders in the metadata may be down, and would be waited for. */
+        lag_diagnose(doctor->client, &doctor->reachable, &doctor->readable, &doctor->diagnosis);
+}
+
+static void forget(struct doctor *doctor)
+{
+    diagnosis_free(&doctor->diagnosis);
+    map_free(&doctor->min_insync);
+    map_free(&doctor->readable);
+    map_free(&doctor->reachable);
+    arena_free(&doctor->arena);
+    *doctor = (struct doctor){.client = doctor->client};
+}
+
 int cli_doctor(const struct args *args)
 {
     struct doctor doctor = {.client = client_open(args)};
-    struct table table = table_of(args, "finding meaning cure");
-    table.tall = true;
-    call_brokers(&doctor);
-    bool has_controller = check_quorum(&doctor);
-    check_brokers(&doctor);
-    check_partitions(&doctor);
-    if (has_controller) /* Otherwise the leaders in the metadata may be down, and would be waited for. */
-        check_groups(&doctor);
-    check_mirrors(&doctor);
-    for (int32_t i = 0; i < doctor.patient_count; i++)
-        if (!doctor.patients[i].broker->is_fenced && !doctor.patients[i].err) {
-            check_certificate(&doctor, doctor.patients[i].broker);
-            check_disks(&doctor, doctor.patients[i].broker->broker_id);
-        }
-    put_findings(&doctor.diagnosis, &table);
-    bool well = doctor.diagnosis.findings.count == 0;
-    if (well && !table.json)
-        printf("No problems found in %d brokers and %zu topics.\n", doctor.patient_count,
-               doctor.min_insync.count);
-    table_print(&table);
-    diagnosis_free(&doctor.diagnosis);
-    map_free(&doctor.min_insync);
-    map_free(&doctor.readable);
+    const struct diagnosis *diagnosis = &doctor.diagnosis;
+    int64_t until_ms = client_now(doctor.client) + SETTLE_MS;
+
+    examine(&doctor);
+    while (diagnosis->transient && diagnosis->transient == diagnosis->findings.count &&
+           client_now(doctor.client) < until_ms) {
+        forget(&doctor);
+        cluster_pause(doctor.client, SETTLE_PAUSE_MS);
+        examine(&doctor);
+    }
+
+    int status = print_report(&doctor, args);
     client_close(doctor.client);
-    arena_free(&doctor.arena);
-    return !well;
+    forget(&doctor);
+    return status;
 }

@@ -5,9 +5,9 @@
 #include "protocol/list_offsets.h"
 #include "protocol/record_iter.h"
 
-/* The first batch at or after the offset. false: there is none, or nobody can tell. */
-static bool fetch_batch(struct routes *routes, const struct routed_topic *topic, int32_t partition,
-                        int64_t offset, struct arena *arena, struct record_batch *batch)
+/* The first batch at or after the offset. ERR_MISSING: there is none. */
+static enum err fetch_batch(struct routes *routes, const struct routed_topic *topic, int32_t partition,
+                            int64_t offset, struct arena *arena, struct record_batch *batch)
 {
     struct fetch_request *request = wire_new(arena, fetch_request);
     wire_array(arena, &request->topics, fetch_request_topic, 1);
@@ -22,11 +22,12 @@ static bool fetch_batch(struct routes *routes, const struct routed_topic *topic,
     void *body;
     if (topic->partitions[partition].leader < 0 ||
         client_ask(routes->client, topic->partitions[partition].leader, API_FETCH, 13, request, arena, &body))
-        return false;
+        return ERR_CLOSED;
     const struct fetch_response *response = body;
-    const struct records *records =
-        response->topics.count ? &client_first(response->topics.items[0].partitions)->records : NULL;
-    return records && records->size > 0 && !batch_view(records->data, (size_t)records->size, batch);
+    if (!response->topics.count || client_first(response->topics.items[0].partitions)->error_code)
+        return ERR_INVALID;
+    const struct records *records = &response->topics.items[0].partitions.items[0].records;
+    return records->size > 0 ? batch_view(records->data, (size_t)records->size, batch) : ERR_MISSING;
 }
 
 /* Where its log begins; -1: nobody can tell. */
@@ -55,10 +56,12 @@ int64_t lag_time_at(struct routes *routes, const struct routed_topic *topic, int
         struct record_batch batch;
         struct record_iter iter;
         struct record record;
-        bool got = fetch_batch(routes, topic, partition, offset, &arena, &batch);
-        int64_t start = got ? -1 : find_start(routes, topic, partition, &arena);
+        enum err failure = fetch_batch(routes, topic, partition, offset, &arena, &batch);
+        int64_t start = failure ? find_start(routes, topic, partition, &arena) : -1;
         if (start > offset) /* Who is furthest behind has lost records already. */
-            got = fetch_batch(routes, topic, partition, offset = start, &arena, &batch);
+            failure = fetch_batch(routes, topic, partition, offset = start, &arena, &batch);
+        bool got = !failure;
+        time = got || failure == ERR_MISSING ? LAG_NO_RECORD : LAG_UNREADABLE;
         bool control = got && batch.attributes & BATCH_CONTROL;
         if (got && !control) {
             enum err err = record_iter_init(&iter, &batch, BATCH_UNPACKED_MAX);
@@ -82,7 +85,9 @@ struct search {
     struct routes routes;
     struct map ends; /* Topic -> the offsets behind its last records. */
     struct arena *arena;
-    VEC(struct lag) found;
+    struct diagnosis *diagnosis;
+    const struct map *topics;
+    bool is_known; /* The lag of the group in hand, in all of its partitions so far. */
 };
 
 static const int64_t *ends_of(struct search *search, struct routed_topic *topic)
@@ -109,6 +114,7 @@ static void look_at_topic(struct search *search, const struct offset_fetch_respo
         if (offset < 0 || partition < 0 || partition >= topic->count || ends[partition] <= offset)
             continue;
         int64_t written = lag_time_at(&search->routes, topic, partition, offset);
+        search->is_known &= written != LAG_UNREADABLE;
         if (written < 0 || now_ms - written <= worst->age_ms)
             continue;
         worst->topic = arena_str(search->arena, committed->name);
@@ -118,8 +124,8 @@ static void look_at_topic(struct search *search, const struct offset_fetch_respo
     }
 }
 
-static void look_at_group(struct search *search, int32_t coordinator, struct str name,
-                          const struct map *topics)
+/* Returns whether all of its lag is known. */
+static bool look_at_group(struct search *search, int32_t coordinator, struct str name)
 {
     struct offset_fetch_request *request = wire_new(search->arena, offset_fetch_request);
     struct lag worst = {.group = arena_str(search->arena, name)};
@@ -128,41 +134,54 @@ static void look_at_group(struct search *search, int32_t coordinator, struct str
     request->groups.items[0].group_id = name;
     request->groups.items[0].topics.count = -1;
     if (client_ask(search->client, coordinator, API_OFFSET_FETCH, 9, request, search->arena, &body))
-        return;
-    const struct offset_fetch_response *response = body;
-    for (int32_t g = 0; g < response->groups.count; g++)
-        for (int32_t t = 0; t < response->groups.items[g].topics.count; t++)
-            if (map_get_str(topics, response->groups.items[g].topics.items[t].name))
-                look_at_topic(search, &response->groups.items[g].topics.items[t], &worst);
-    if (worst.records)
-        vec_push(&search->found, worst);
+        return false;
+
+    const struct offset_fetch_response_group *group =
+        client_first(((const struct offset_fetch_response *)body)->groups);
+    search->is_known = !group->error_code;
+    for (int32_t t = 0; t < group->topics.count; t++)
+        if (map_get_str(search->topics, group->topics.items[t].name))
+            look_at_topic(search, &group->topics.items[t], &worst);
+        else
+            search->is_known = false;
+
+    diagnose_lag(search->diagnosis, &worst);
+    return search->is_known;
 }
 
-int32_t lag_of_groups(struct client *client, const struct map *topics, struct arena *arena, struct lag **lags)
+/* Returns the number of groups whose lag is not known. */
+static int32_t look_at_broker(struct search *search, int32_t broker)
 {
-    struct search search = {.client = client, .arena = arena};
-    const struct describe_cluster_response *cluster = cluster_brokers(client, false, arena);
-    routes_init(&search.routes, client);
-    for (int32_t i = 0; i < cluster->brokers.count; i++) {
-        int32_t broker = cluster->brokers.items[i].broker_id;
-        void *body;
-        if (client_ask(client, broker, API_LIST_GROUPS, 5, wire_new(arena, list_groups_request), arena,
-                       &body))
-            continue; /* It went down a moment ago. */
-        const struct list_groups_response *response = body;
-        for (int32_t g = 0; g < response->groups.count; g++) {
-            const struct list_groups_response_group *group = &response->groups.items[g];
-            if (!str_is(group->group_state, "Empty") && !str_is(group->group_type, "share"))
-                look_at_group(&search, broker, group->group_id, topics);
-        }
+    struct arena *arena = search->arena;
+    void *body;
+    enum err err = client_ask(search->client, broker, API_LIST_GROUPS, 5,
+                              wire_new(arena, list_groups_request), arena, &body);
+    const struct list_groups_response *response = err ? NULL : body;
+    if (diagnosis_error_of(response))
+        diagnose_failed_check(search->diagnosis, arena_printf(arena, "the groups of broker %d", broker),
+                              diagnosis_error_of(response));
+
+    int32_t unknown = 0;
+    for (int32_t g = 0; response && g < response->groups.count; g++) {
+        const struct list_groups_response_group *group = &response->groups.items[g];
+        if (!str_is(group->group_state, "Empty") && !str_is(group->group_type, "share"))
+            unknown += !look_at_group(search, broker, group->group_id);
     }
-    size_t size = search.found.count * sizeof *search.found.items;
-    *lags = arena_alloc(arena, size + 1);
-    if (size)
-        memcpy(*lags, search.found.items, size);
-    int32_t count = (int32_t)search.found.count;
-    vec_free(&search.found);
+    return unknown;
+}
+
+void lag_diagnose(struct client *client, const struct map *brokers, const struct map *topics,
+                  struct diagnosis *diagnosis)
+{
+    struct search search = {
+        .client = client, .arena = &diagnosis->arena, .diagnosis = diagnosis, .topics = topics};
+    int32_t unknown = 0;
+    routes_init(&search.routes, client);
+    for (size_t i = 0; i < diagnosis->brokers.count; i++)
+        if (map_get_int(brokers, diagnosis->brokers.items[i].id))
+            unknown += look_at_broker(&search, diagnosis->brokers.items[i].id);
+
+    diagnose_unknown_lag(diagnosis, unknown);
     map_free(&search.ends);
     routes_free(&search.routes);
-    return count;
 }

@@ -9,15 +9,16 @@
 #include "broker/client/routes.h"
 #include "broker/diagnosis/findings.h"
 
-/* When the record at this offset was written, or the next one; -1: there is none, or nobody can tell. */
+/* When the record at this offset was written, or the next one; negative if that is not known. */
+enum { LAG_NO_RECORD = -1, LAG_UNREADABLE = -2 };
 int64_t lag_time_at(struct routes *routes, const struct routed_topic *topic, int32_t partition,
                     int64_t offset);
 
 /*
- * Yields those with members, but no share groups, in `lags`, allocated in `arena`. Only `topics` count, by
- * their names: each needs a leader for all of its partitions.
+ * Checks the groups with members that these brokers coordinate, but no share groups. Only `topics` can be
+ * read, by their names: each needs a reachable leader for all of its partitions.
  */
-int32_t lag_of_groups(struct client *client, const struct map *topics, struct arena *arena,
-                      struct lag **lags);
+void lag_diagnose(struct client *client, const struct map *brokers, const struct map *topics,
+                  struct diagnosis *diagnosis);
 
 #endif

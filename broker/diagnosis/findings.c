@@ -10,6 +10,13 @@ void diagnosis_add(struct diagnosis *diagnosis, struct str text, const char *mea
     vec_push(&diagnosis->findings, ((struct finding){text, meaning, cure}));
 }
 
+void diagnosis_add_transient(struct diagnosis *diagnosis, struct str text, const char *meaning,
+                             struct str cure)
+{
+    diagnosis_add(diagnosis, text, meaning, cure);
+    diagnosis->transient++;
+}
+
 void diagnosis_add_broker(struct diagnosis *diagnosis, int32_t id, bool is_fenced)
 {
     vec_push(&diagnosis->brokers, ((struct diagnosed_broker){.id = id, .is_fenced = is_fenced}));
@@ -19,8 +26,71 @@ void diagnosis_free(struct diagnosis *diagnosis)
 {
     vec_free(&diagnosis->findings);
     vec_free(&diagnosis->notes);
+    vec_free(&diagnosis->unchecked);
     vec_free(&diagnosis->brokers);
+    vec_free(&diagnosis->unregistered);
+    map_free(&diagnosis->txns.loaded);
+    map_free(&diagnosis->txns.producers);
     arena_free(&diagnosis->arena);
+}
+
+static struct diagnosed_broker *find_broker(struct diagnosis *diagnosis, int32_t id)
+{
+    for (size_t i = 0; i < diagnosis->brokers.count; i++)
+        if (diagnosis->brokers.items[i].id == id)
+            return &diagnosis->brokers.items[i];
+    return NULL;
+}
+
+/* ---- what was not examined ---- */
+
+void diagnose_failed_check(struct diagnosis *diagnosis, struct str what, int16_t error)
+{
+    const char *meaning = "Problems there would go unnoticed.";
+    struct str text =
+        TEXT(diagnosis, "%.*s could not be checked: %s", STR_ARG(what), kafka_error_name(error));
+    if (error == KE_TOPIC_AUTHORIZATION_FAILED || error == KE_CLUSTER_AUTHORIZATION_FAILED)
+        diagnosis_add(
+            diagnosis, text, meaning,
+            STR("use a principal with Describe and DescribeConfigs on the cluster and on all topics"));
+    else
+        diagnosis_add_transient(diagnosis, text, meaning,
+                                STR("try again; if it persists, check the logs of the brokers"));
+}
+
+void diagnose_unknown_lag(struct diagnosis *diagnosis, int32_t groups)
+{
+    if (groups)
+        vec_push(&diagnosis->unchecked, TEXT(diagnosis,
+                                             "the lag of %d groups: it needs Describe on the group, Read on "
+                                             "its topics, and a response from their leaders",
+                                             groups));
+}
+
+void diagnose_dedicated_controllers(struct diagnosis *diagnosis,
+                                    const struct describe_quorum_response_partition *quorum)
+{
+    for (int32_t i = 0; quorum && i < quorum->current_voters.count; i++) {
+        int32_t id = quorum->current_voters.items[i].replica_id;
+        if (!find_broker(diagnosis, id))
+            vec_push(&diagnosis->unchecked, TEXT(diagnosis,
+                                                 "the disk, certificates and config of controller %d: it is "
+                                                 "not a broker; see its /readyz and /metrics",
+                                                 id));
+    }
+}
+
+void diagnose_mirror_responses(struct diagnosis *diagnosis, int32_t responses, int16_t error)
+{
+    int32_t missing = -responses;
+    for (size_t i = 0; i < diagnosis->brokers.count; i++)
+        missing += !diagnosis->brokers.items[i].is_fenced;
+
+    if (error)
+        diagnose_failed_check(diagnosis, STR("the mirrors"), error);
+    else if (missing > 0)
+        diagnose_failed_check(diagnosis, TEXT(diagnosis, "the mirrors on %d brokers", missing),
+                              KE_NETWORK_EXCEPTION);
 }
 
 /* ---- brokers ---- */
@@ -44,6 +114,12 @@ void diagnose_versions(struct diagnosis *diagnosis, int32_t one, struct str its_
 
 void diagnose_certificate(struct diagnosis *diagnosis, int32_t broker, double days)
 {
+    struct diagnosed_broker *known = find_broker(diagnosis, broker);
+    if (known && known->has_due_certificate)
+        return;
+    if (known)
+        known->has_due_certificate = true;
+
     diagnosis_add(
         diagnosis, TEXT(diagnosis, "a TLS certificate of broker %d expires in %.0f days", broker, days),
         "After it expires, TLS handshakes from clients fail, and those from other brokers may fail too.",
@@ -93,6 +169,19 @@ static void report_no_spare_replica(struct diagnosis *diagnosis, const struct di
             cure);
 }
 
+static struct diagnosed_broker *broker_of_replica(struct diagnosis *diagnosis, int32_t id)
+{
+    struct diagnosed_broker *registered = find_broker(diagnosis, id);
+    if (registered)
+        return registered;
+
+    for (size_t i = 0; i < diagnosis->unregistered.count; i++)
+        if (diagnosis->unregistered.items[i].id == id)
+            return &diagnosis->unregistered.items[i];
+    vec_push(&diagnosis->unregistered, (struct diagnosed_broker){.id = id});
+    return &vec_last(&diagnosis->unregistered);
+}
+
 void diagnose_partition(struct diagnosis *diagnosis, const struct diagnosed_partition *partition)
 {
     int32_t replicas = partition->replica_count;
@@ -100,12 +189,10 @@ void diagnose_partition(struct diagnosis *diagnosis, const struct diagnosed_part
         count_one(diagnosis, &diagnosis->offline, partition);
     else if (partition->isr_count < partition->min_isr && partition->isr_count < replicas)
         count_one(diagnosis, &diagnosis->unwritable, partition);
-    for (size_t i = 0; i < diagnosis->brokers.count; i++) {
-        struct diagnosed_broker *broker = &diagnosis->brokers.items[i];
-        if (includes(partition->replicas, replicas, broker->id) &&
-            !includes(partition->isr, partition->isr_count, broker->id))
-            count_one(diagnosis, &broker->out_of_sync, partition);
-    }
+    for (int32_t i = 0; i < replicas; i++)
+        if (!includes(partition->isr, partition->isr_count, partition->replicas[i]))
+            count_one(diagnosis, &broker_of_replica(diagnosis, partition->replicas[i])->out_of_sync,
+                      partition);
     diagnosis->moved += partition->leader >= 0 && replicas > 0 &&
                         partition->leader != partition->replicas[0] &&
                         includes(partition->isr, partition->isr_count, partition->replicas[0]);
@@ -113,10 +200,40 @@ void diagnose_partition(struct diagnosis *diagnosis, const struct diagnosed_part
         report_no_spare_replica(diagnosis, partition);
 }
 
+static void report_out_of_sync(struct diagnosis *diagnosis, const struct diagnosed_broker *broker)
+{
+    const char *meaning = "These partitions are under-replicated.";
+    struct str text =
+        TEXT(diagnosis, "broker %d is out of the ISR of %lld partitions, for example %.*s", broker->id,
+             (long long)broker->out_of_sync.count, STR_ARG(broker->out_of_sync.example));
+    if (broker->is_fenced)
+        diagnosis_add(
+            diagnosis, text, meaning,
+            TEXT(
+                diagnosis,
+                "restart broker %d; if it is permanently lost: cairn rebalance --exclude-broker %d --execute",
+                broker->id, broker->id));
+    else
+        diagnosis_add_transient(
+            diagnosis, text, meaning,
+            STR("if it started recently, wait for it to catch up; otherwise check its disk and network"));
+}
+
+static void report_unregistered(struct diagnosis *diagnosis, const struct diagnosed_broker *broker)
+{
+    diagnosis_add(
+        diagnosis,
+        TEXT(diagnosis, "broker %d is not registered but has replicas of %lld partitions, for example %.*s",
+             broker->id, (long long)broker->out_of_sync.count, STR_ARG(broker->out_of_sync.example)),
+        "These partitions stay under-replicated until a node with that id starts, or the replicas move to a "
+        "broker that has none of them.",
+        TEXT(diagnosis, "cairn rebalance --exclude-broker %d --execute", broker->id));
+}
+
 void diagnose_partition_totals(struct diagnosis *diagnosis)
 {
     if (diagnosis->offline.count)
-        diagnosis_add(
+        diagnosis_add_transient(
             diagnosis,
             TEXT(diagnosis, "%lld partitions are offline (no leader), for example %.*s",
                  (long long)diagnosis->offline.count, STR_ARG(diagnosis->offline.example)),
@@ -125,30 +242,23 @@ void diagnose_partition_totals(struct diagnosis *diagnosis)
                 "(ELIGIBLE). To accept data loss instead: cairn kafka-leader-election --election-type "
                 "unclean"));
     if (diagnosis->unwritable.count)
-        diagnosis_add(diagnosis,
-                      TEXT(diagnosis, "%lld partitions are under min ISR, for example %.*s",
-                           (long long)diagnosis->unwritable.count, STR_ARG(diagnosis->unwritable.example)),
-                      "The ISR is smaller than min.insync.replicas: produce requests with acks=all fail.",
-                      STR("start the brokers that are down"));
-    for (size_t i = 0; i < diagnosis->brokers.count; i++) {
-        const struct diagnosed_broker *broker = &diagnosis->brokers.items[i];
-        if (broker->out_of_sync.count)
-            diagnosis_add(diagnosis,
-                          TEXT(diagnosis, "broker %d is out of the ISR of %lld partitions, for example %.*s",
-                               broker->id, (long long)broker->out_of_sync.count,
-                               STR_ARG(broker->out_of_sync.example)),
-                          "These partitions are under-replicated.",
-                          broker->is_fenced ? TEXT(diagnosis, "restart broker %d", broker->id)
-                                            : STR("if it started recently, wait for it to catch up; "
-                                                  "otherwise check its disk and network"));
-    }
-    if (diagnosis->moved)
-        diagnosis_add(
+        diagnosis_add_transient(
             diagnosis,
-            TEXT(diagnosis, "%lld partitions are not led by their preferred replica",
-                 (long long)diagnosis->moved),
-            "After a broker restart, other brokers keep its load until the next preferred leader election.",
-            STR("cairn topic elect-leaders"));
+            TEXT(diagnosis, "%lld partitions are under min ISR, for example %.*s",
+                 (long long)diagnosis->unwritable.count, STR_ARG(diagnosis->unwritable.example)),
+            "The ISR is smaller than min.insync.replicas: produce requests with acks=all fail.",
+            STR("start the brokers that are down"));
+    for (size_t i = 0; i < diagnosis->brokers.count; i++)
+        if (diagnosis->brokers.items[i].out_of_sync.count)
+            report_out_of_sync(diagnosis, &diagnosis->brokers.items[i]);
+    for (size_t i = 0; i < diagnosis->unregistered.count; i++)
+        report_unregistered(diagnosis, &diagnosis->unregistered.items[i]);
+    if (diagnosis->moved)
+        vec_push(&diagnosis->notes,
+                 TEXT(diagnosis,
+                      "%lld partitions are not led by their preferred replica, as is normal after a restart. "
+                      "To move the leadership back at once: cairn topic elect-leaders",
+                      (long long)diagnosis->moved));
 }
 
 /* ---- groups ---- */
@@ -195,6 +305,8 @@ void diagnose_quorum(struct diagnosis *diagnosis, const struct describe_quorum_r
             "There is no active controller: metadata cannot be changed, and no partition leaders are "
             "elected.",
             STR("start controllers until more than half of controller.quorum.voters are up"));
+        vec_push(&diagnosis->unchecked,
+                 STR("the voters and the lag of groups: there is no active controller"));
         return;
     }
     for (int32_t i = 0; i < quorum->current_voters.count; i++)
@@ -221,12 +333,12 @@ void diagnose_quorum(struct diagnosis *diagnosis, const struct describe_quorum_r
                 TEXT(diagnosis, "start it; if it is permanently lost: cairn quorum remove %d",
                      voter->replica_id));
         else if (voter->last_caught_up_timestamp < there - BEHIND_MS)
-            diagnosis_add(diagnosis,
-                          TEXT(diagnosis, "controller %d lags the metadata log by %lld records",
-                               voter->replica_id,
-                               (long long)(quorum->high_watermark - voter->log_end_offset)),
-                          "It cannot become the active controller until it has caught up.",
-                          STR("check its disk and network; `cairn quorum describe` shows its lag"));
+            diagnosis_add_transient(diagnosis,
+                                    TEXT(diagnosis, "controller %d lags the metadata log by %lld records",
+                                         voter->replica_id,
+                                         (long long)(quorum->high_watermark - voter->log_end_offset)),
+                                    "It cannot become the active controller until it has caught up.",
+                                    STR("check its disk and network; `cairn quorum describe` shows its lag"));
     }
     /* It read its clock at some time between the two. */
     int64_t differs = there > received_ms ? there - received_ms : sent_ms - there;
@@ -257,6 +369,11 @@ static struct str largest_topic(const struct describe_log_dirs_response_result *
 void diagnose_log_dirs(struct diagnosis *diagnosis, int32_t broker,
                        const struct describe_log_dirs_response *response)
 {
+    if (!response || response->error_code) {
+        diagnose_failed_check(diagnosis, TEXT(diagnosis, "the disks of broker %d", broker),
+                              diagnosis_error_of(response));
+        return;
+    }
     if (!str_empty(response->store_problem))
         diagnosis_add(
             diagnosis, TEXT(diagnosis, "broker %d cannot use the remote store", broker),
@@ -271,6 +388,10 @@ void diagnose_log_dirs(struct diagnosis *diagnosis, int32_t broker,
                 TEXT(diagnosis, "log directory %.*s on broker %d has failed", STR_ARG(dir->log_dir), broker),
                 "The log directory and all replicas in it are offline.",
                 TEXT(diagnosis, "repair or replace the disk, then restart broker %d", broker));
+        else if (dir->total_bytes <= 0)
+            vec_push(&diagnosis->unchecked,
+                     TEXT(diagnosis, "the free space of %.*s on broker %d: the broker does not know it",
+                          STR_ARG(dir->log_dir), broker));
         else if (used >= FULL_PERCENT)
             diagnosis_add(
                 diagnosis,

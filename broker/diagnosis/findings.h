@@ -3,14 +3,19 @@
  *
  * What has one cause is one finding: a broker that is down, not each of its thousand replicas.
  *
+ * What could not be examined is never passed over: a request that failed or was denied is a finding, and
+ * any other gap is listed in `unchecked`.
+ *
  * PURE.
  */
 #ifndef BROKER_DIAGNOSIS_FINDINGS_H
 #define BROKER_DIAGNOSIS_FINDINGS_H
 
 #include "common/arena.h"
+#include "common/map.h"
 #include "common/vec.h"
 #include "messages.h"
+#include "protocol/kafka_error.h"
 
 struct viewed_mirror;
 
@@ -28,16 +33,29 @@ struct partition_tally {
 struct diagnosed_broker {
     int32_t id;
     bool is_fenced;
+    bool has_due_certificate; /* That has been reported. */
     struct partition_tally out_of_sync;
+};
+
+struct diagnosed_txns {   /* What the transaction coordinators have reported. */
+    int32_t partitions;   /* Of __transaction_state. */
+    struct map loaded;    /* The set of those partitions that a broker has loaded. */
+    struct map producers; /* The set of producer ids with an unfinished transaction. */
+    bool any_open;        /* A partition has an open transaction, so diagnose_txns() is needed. */
+    int32_t reported;
 };
 
 struct diagnosis { /* All zero at first. */
     struct arena arena;
     VEC(struct finding) findings;
-    VEC(struct str) notes; /* Worth knowing, but no problem. */
+    VEC(struct str) notes;     /* Worth knowing, but no problem. */
+    VEC(struct str) unchecked; /* "WHAT: WHY" */
+    size_t transient;          /* How many of the findings are normal for a moment after a restart. */
+    bool has_hidden_topics;
+    struct diagnosed_txns txns;
 
     /* For diagnose_partition_totals(). */
-    VEC(struct diagnosed_broker) brokers;
+    VEC(struct diagnosed_broker) brokers, unregistered;
     struct partition_tally offline, unwritable;
     int64_t moved;
 };
@@ -59,11 +77,17 @@ struct lag { /* Of the partition in which a group is furthest behind. */
 
 /* The texts are borrowed. */
 void diagnosis_add(struct diagnosis *diagnosis, struct str text, const char *meaning, struct str cure);
+void diagnosis_add_transient(struct diagnosis *diagnosis, struct str text, const char *meaning,
+                             struct str cure);
 void diagnosis_add_broker(struct diagnosis *diagnosis, int32_t id,
                           bool is_fenced); /* Before any partition. */
 void diagnosis_free(struct diagnosis *diagnosis);
 
+/* The error code of any response; NULL stands for a request that got none. */
+#define diagnosis_error_of(response) ((response) ? (response)->error_code : (int16_t)KE_NETWORK_EXCEPTION)
+
 /* These add a finding. */
+void diagnose_failed_check(struct diagnosis *diagnosis, struct str what, int16_t error);
 void diagnose_fenced(struct diagnosis *diagnosis, int32_t broker);
 void diagnose_versions(struct diagnosis *diagnosis, int32_t one, struct str its_features, int32_t other,
                        struct str other_features);
@@ -76,6 +100,18 @@ void diagnose_lag(struct diagnosis *diagnosis, const struct lag *lag);
 /* `quorum` is NULL if it has no leader. The times are those of the request, by this machine's wall clock. */
 void diagnose_quorum(struct diagnosis *diagnosis, const struct describe_quorum_response_partition *quorum,
                      int64_t sent_ms, int64_t received_ms);
+void diagnose_unknown_lag(struct diagnosis *diagnosis, int32_t groups);
+/* After all brokers were added. */
+void diagnose_dedicated_controllers(struct diagnosis *diagnosis,
+                                    const struct describe_quorum_response_partition *quorum);
+/* `responses` of the unfenced brokers have described the mirrors, or rejected that with `error`. */
+void diagnose_mirror_responses(struct diagnosis *diagnosis, int32_t responses, int16_t error);
+
+/* In these three a response is NULL if the request failed. */
+void diagnose_node(struct diagnosis *diagnosis, int32_t broker, const struct describe_node_response *node);
+/* `node` was requested after all calls of diagnose_node(), and came `elapsed_ms` after the first request. */
+void diagnose_txns(struct diagnosis *diagnosis, int32_t broker, const struct describe_node_response *node,
+                   int64_t elapsed_ms);
 void diagnose_log_dirs(struct diagnosis *diagnosis, int32_t broker,
                        const struct describe_log_dirs_response *response);
 void diagnose_mirror(struct diagnosis *diagnosis, const struct viewed_mirror *mirror);

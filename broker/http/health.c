@@ -5,12 +5,15 @@
  * own has failed, or while it loads the groups of a neighbour that has just died, would make things worse.
  */
 #include "broker/http/admin.h"
+#include "broker/http/node_health.h"
 #include "common/printable.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
 enum { NAMED_MOST = 5 };
+
+static const char not_checked[] = "not checked yet";
 
 struct report {
     struct buf *out;
@@ -47,6 +50,36 @@ static const char *service_problem(const struct admin *admin)
     return "";
 }
 
+static const char *quorum_problem(const struct quorum *quorum)
+{
+    if (founding_is_blocked(quorum))
+        return "no leader of the metadata quorum is known; this empty controller waits for the existing "
+               "cluster that has contacted it";
+    return raft_known_leader(&quorum->raft) < 0 ? "no leader of the metadata quorum is known" : "";
+}
+
+static const char *controller_problem(const struct quorum *quorum)
+{
+    if (founding_has_conflict(quorum))
+        return "nodes of another cluster take this node for one of their controllers";
+    if (founding_config_is_outdated(quorum))
+        return "the config names no other controller; list all in controller.quorum.bootstrap.servers, "
+               "without controller.quorum.voters";
+    return "";
+}
+
+/* Until then a broker does not know its partitions, so the checks of them have nothing to examine. */
+static bool awaits_metadata(const struct admin *admin)
+{
+    return admin->runtime->roles.broker && !admin->runtime->published;
+}
+
+bool health_awaits_store(const struct admin *admin)
+{
+    return admin->tiers->store && admin->runtime->roles.broker && !admin->tiers->probe.has_run &&
+           !tiers_problem(admin->tiers);
+}
+
 static void check_dirs(struct report *report, const struct admin *admin)
 {
     struct buf problem = {0};
@@ -54,9 +87,18 @@ static void check_dirs(struct report *report, const struct admin *admin)
         if (admin->log_dirs->dirs.items[i]->failed)
             buf_printf(&problem, "%s%s", problem.size ? ", " : "log directories offline: ",
                        admin->log_dirs->dirs.items[i]->path);
+    for (size_t i = 0; i < admin->log_dirs->dirs.count; i++)
+        if (admin->log_dirs->dirs.items[i]->full)
+            buf_printf(&problem, "%s%s is full", problem.size ? "; " : "",
+                       admin->log_dirs->dirs.items[i]->path);
     buf_put_u8(&problem, 0);
     check(report, "directories", false, (char *)problem.data);
     buf_free(&problem);
+}
+
+bool health_is_corrupt(const struct partition *partition)
+{
+    return partition->log ? partition->log->rotten.count > 0 : partition->damaged;
 }
 
 static void check_records(struct report *report, const struct admin *admin)
@@ -67,7 +109,7 @@ static void check_records(struct report *report, const struct admin *admin)
     if (count)
         buf_printf(&problem, "corrupt records on disk: %s-0", METADATA_TOPIC);
     for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);)
-        if ((partition->log ? partition->log->rotten.count > 0 : partition->damaged) && count++ < NAMED_MOST)
+        if (health_is_corrupt(partition) && count++ < NAMED_MOST)
             buf_printf(&problem, "%s%s-%d",
                        problem.size ? ", " : "corrupt records on disk: ", partition->topic, partition->index);
     if (count > NAMED_MOST)
@@ -88,7 +130,7 @@ static void check_coordinators(struct report *report, const struct admin *admin)
     if (loading)
         snprintf(problem, sizeof problem, "coordinator partitions still loading groups or transactions: %d",
                  loading);
-    check(report, "coordinators", false, problem);
+    check(report, "coordinators", false, awaits_metadata(admin) ? not_checked : problem);
 }
 
 static void check_certificates(struct report *report, const struct admin *admin)
@@ -135,7 +177,7 @@ static void check_isr(struct report *report, struct admin *admin)
     if (behind)
         snprintf(problem, sizeof problem, "replicas that have not rejoined the ISR since the start: %d",
                  behind);
-    check(report, "isr", true, problem);
+    check(report, "isr", true, awaits_metadata(admin) ? not_checked : problem);
     admin->rejoined_isr |= report->ready;
 }
 
@@ -147,18 +189,19 @@ bool health_report(struct admin *admin, struct health_query query, struct buf *o
     if (json)
         buf_printf(out, "{\"node\":%d,\"state\":\"%s\",\"checks\":[", admin->runtime->id,
                    states[admin->runtime->state]);
-    check(&report, "quorum", true,
-          raft_known_leader(&admin->quorum->raft) < 0 ? "no leader of the metadata quorum is known" : "");
+    check(&report, "quorum", true, quorum_problem(admin->quorum));
     check(&report, "metadata", true,
-          admin->runtime->roles.broker && !admin->runtime->published
-              ? "the broker is still catching up with the cluster metadata"
-              : "");
+          awaits_metadata(admin) ? "the broker is still catching up with the cluster metadata" : "");
     check(&report, "service", true, service_problem(admin));
+    if (admin->runtime->roles.controller)
+        check(&report, "controller", false, controller_problem(admin->quorum));
     check_dirs(&report, admin);
     check_records(&report, admin);
     check_coordinators(&report, admin);
     check_certificates(&report, admin);
-    if (admin->tiers->store || tiers_lack_store(admin->tiers))
+    if (health_awaits_store(admin))
+        check(&report, "store", false, not_checked);
+    else if (admin->tiers->store || tiers_lack_store(admin->tiers))
         check(&report, "store", false, tiers_problem(admin->tiers) ? tiers_problem(admin->tiers) : "");
     if (query.isr)
         check_isr(&report, admin);

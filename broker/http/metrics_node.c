@@ -1,6 +1,7 @@
 /* metrics_node.c - numbers of a node as a whole, and of the cluster; see admin.h. */
 #include "broker/http/admin.h"
 #include "broker/http/metrics_loops.h"
+#include "broker/http/node_health.h"
 #include "broker/telemetry/exposition.h"
 #include "common/version.h"
 #include "messages.h"
@@ -307,6 +308,7 @@ void metrics_of_node(struct admin *admin, struct buf *out)
     tell_raft(admin, out);
     metrics_of_quorum(admin, out);
     metrics_of_dirs(admin, out);
+    node_health_put_metrics(admin, out);
     tell_requests(admin, out);
     tell_connections(admin, out);
     tell_dropped(admin, out);

@@ -5,6 +5,7 @@
 #include "broker/http/consoles.h"
 #include "broker/http/failovers.h"
 #include "broker/http/metrics_loops.h"
+#include "broker/http/node_health.h"
 #include "broker/http/samples.h"
 #include "broker/replica/ownership.h"
 #include "broker/replication/fetcher.h"
@@ -21,12 +22,14 @@ struct node_report {
         contacts;   /* Id of a broker or quorum leader -> int64_t: its last sign of life in the quorum. */
     int32_t leader; /* The last one known; -1: none. */
     bool leader_resigned;
+    int64_t started_ms;
 };
 
 struct node_report *node_report_new(struct admin *admin)
 {
     struct node_report *report = mem_zalloc(sizeof *report);
     report->leader = -1;
+    report->started_ms = env_now(admin->runtime->env);
     if (admin->runtime->roles.broker && admin->full)
         report->samples = samples_start(admin);
     return report;
@@ -47,6 +50,11 @@ void node_report_check(const struct node_report *report)
 {
     verify(!report->samples || timer_is_set(&report->samples->timer));
     failovers_check(&report->failovers);
+}
+
+int64_t node_report_uptime_ms(const struct admin *admin)
+{
+    return env_now(admin->runtime->env) - admin->report->started_ms;
 }
 
 /* ---- signs of life ---- */
@@ -275,6 +283,8 @@ void node_report_describe(struct admin *admin, const struct describe_node_reques
     response->now_ms = env_wall(admin->runtime->env);
     response->has_store = admin->tiers->store != NULL;
     describe_certificate(admin, response);
+    if (request->include_health)
+        node_health_describe(admin, arena, response);
     if (request->include_usage)
         describe_usage(admin, arena, response);
     if (request->include_history && admin->report->samples)

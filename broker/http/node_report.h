@@ -21,6 +21,7 @@ struct node_report;
 struct node_report *node_report_new(struct admin *admin);
 void node_report_free(struct node_report *report);
 void node_report_check(const struct node_report *report);
+int64_t node_report_uptime_ms(const struct admin *admin);
 
 /* It is about to be applied, and the data loops are paused. */
 void node_report_on_record(struct admin *admin, const struct meta_record *record);

@@ -3,13 +3,15 @@
 #include "broker/http/rest_cluster.h"
 #include "broker/http/rest_groups.h"
 
-enum { QUORUM_RETRY_MS = 100, QUORUM_RETRIES = 10, DAY_MS = 86400000 };
+enum { QUORUM_RETRY_MS = 100, QUORUM_RETRIES = 10 };
 
 struct examination {
     struct group_query groups; /* First. */
     struct diagnosis diagnosis;
     struct rest_answer *quorum;
-    struct rest_answers nodes, dirs, mirrors;
+    struct rest_answers nodes, nodes_again, dirs, mirrors;
+    int64_t nodes_asked_ms;
+    size_t unresponsive; /* So many of groups.unreachable have a finding before the groups are listed. */
     int64_t sent_ms, topics;
     int retries;
 };
@@ -39,6 +41,10 @@ static void reply_findings(struct rest_call *call)
     for (size_t i = 0; i < diagnosis->notes.count; i++)
         json_out_str(out, NULL, diagnosis->notes.items[i]);
     json_out_end(out);
+    json_out_array(out, "unchecked");
+    for (size_t i = 0; i < diagnosis->unchecked.count; i++)
+        json_out_str(out, NULL, diagnosis->unchecked.items[i]);
+    json_out_end(out);
     json_out_int(out, "brokers", (int64_t)diagnosis->brokers.count);
     json_out_int(out, "topics", examination->topics);
     json_out_end(out);
@@ -50,11 +56,14 @@ static void reply_findings(struct rest_call *call)
 static void check_groups(struct rest_call *call)
 {
     struct examination *examination = call->state;
+    int32_t unknown = 0;
     for (size_t g = 0; g < examination->groups.list.count; g++) {
         const struct described_group *group = &examination->groups.list.items[g];
         struct lag worst = {0};
+        bool is_known = group->is_described;
         for (size_t p = 0; p < group->partitions.count; p++) {
             const struct group_partition *partition = &group->partitions.items[p];
+            is_known &= partition->committed < 0 || partition->age_ms >= 0;
             if (partition->age_ms > worst.age_ms)
                 worst = (struct lag){.group = group->id,
                                      .topic = partition->id.topic,
@@ -63,7 +72,15 @@ static void check_groups(struct rest_call *call)
                                      .age_ms = partition->age_ms};
         }
         diagnose_lag(&examination->diagnosis, &worst);
+        unknown += !is_known;
     }
+
+    diagnose_unknown_lag(&examination->diagnosis, unknown);
+    for (size_t i = examination->unresponsive; i < examination->groups.unreachable.count; i++)
+        diagnose_failed_check(
+            &examination->diagnosis,
+            arena_printf(&call->arena, "the groups of broker %d", examination->groups.unreachable.items[i]),
+            KE_COORDINATOR_NOT_AVAILABLE);
     reply_findings(call);
 }
 
@@ -79,11 +96,9 @@ static void find_lags(struct rest_call *call)
         group_query_find_lags(call, find_ages);
         return;
     }
-    vec_push(
-        &examination->diagnosis.notes,
-        arena_printf(&call->arena,
-                     "the lag of groups was not checked: they have more than %d offsets. Run cairn doctor",
-                     GROUP_OFFSETS_MAX));
+    vec_push(&examination->diagnosis.unchecked,
+             arena_printf(&call->arena, "the lag of groups: they have more than %d offsets. Run cairn doctor",
+                          GROUP_OFFSETS_MAX));
     reply_findings(call);
 }
 
@@ -137,7 +152,7 @@ static void check_brokers(struct rest_call *call, struct examination *examinatio
             diagnose_fenced(diagnosis, broker->id);
             continue;
         }
-        if (answer->err && answer->err != ERR_MISSING) {
+        if (answer->err) {
             report_unresponsive(call, diagnosis, broker->id);
             vec_push(&examination->groups.unreachable, broker->id);
         }
@@ -182,20 +197,42 @@ static void hide_topics(const struct rest_call *call, struct describe_log_dirs_r
     dir->topics.count = kept;
 }
 
+/* A broker that is fenced or does not respond has its finding already. */
 static void check_machines(struct rest_call *call, struct examination *examination)
 {
     for (size_t i = 0; i < examination->nodes.count; i++) {
-        const struct describe_node_response *node = described_node(examination->nodes.items[i]);
+        const struct rest_answer *node = examination->nodes.items[i];
         struct describe_log_dirs_response *dirs = examination->dirs.items[i]->response;
-        if (node && node->certificate_is_due)
-            diagnose_certificate(&examination->diagnosis, node->node_id,
-                                 ((double)node->certificate_end_ms - (double)node->now_ms) / DAY_MS);
-        if (!dirs)
+        if (node->err)
             continue;
-        for (int32_t d = 0; d < dirs->results.count; d++)
+
+        diagnose_node(&examination->diagnosis, node->broker, node->response);
+        for (int32_t d = 0; dirs && d < dirs->results.count; d++)
             hide_topics(call, &dirs->results.items[d]);
-        diagnose_log_dirs(&examination->diagnosis, examination->dirs.items[i]->broker, dirs);
+        diagnose_log_dirs(&examination->diagnosis, node->broker, dirs);
     }
+}
+
+static struct rest_answers ask_health(struct rest_call *call)
+{
+    return rest_ask_all(call, API_DESCRIBE_NODE, 0, &(struct describe_node_request){.include_health = true});
+}
+
+static void check_txns(struct rest_call *call)
+{
+    struct examination *examination = call->state;
+    int64_t elapsed_ms = env_now(call->admin->runtime->env) - examination->nodes_asked_ms;
+    for (size_t i = 0; i < examination->nodes_again.count; i++) {
+        const struct rest_answer *node = examination->nodes_again.items[i];
+        if (node->err != ERR_MISSING)
+            diagnose_txns(&examination->diagnosis, node->broker, node->response, elapsed_ms);
+    }
+
+    examination->unresponsive = examination->groups.unreachable.count;
+    if (described_quorum(examination->quorum))
+        group_query_list(call, describe_active_groups);
+    else /* The leaders in the metadata may be down, and would be waited for. */
+        reply_findings(call);
 }
 
 static void check_cluster(struct rest_call *call)
@@ -203,16 +240,20 @@ static void check_cluster(struct rest_call *call)
     struct examination *examination = call->state;
     struct mirror_view view = {0};
     check_brokers(call, examination);
+    diagnose_dedicated_controllers(&examination->diagnosis, described_quorum(examination->quorum));
     check_partitions(call, examination);
+
     rest_merge_mirrors(call, examination->mirrors, &view);
+    if (examination->mirrors.count)
+        diagnose_mirror_responses(&examination->diagnosis, view.responses, view.error);
     for (size_t i = 0; i < view.mirrors.count; i++)
         diagnose_mirror(&examination->diagnosis, &view.mirrors.items[i]);
     mirror_view_free(&view);
+
     check_machines(call, examination);
-    if (described_quorum(examination->quorum))
-        group_query_list(call, describe_active_groups);
-    else /* The leaders in the metadata may be down, and would be waited for. */
-        reply_findings(call);
+    if (examination->diagnosis.txns.any_open)
+        examination->nodes_again = ask_health(call);
+    rest_then(call, check_txns);
 }
 
 /* ---- the quorum ---- */
@@ -241,7 +282,8 @@ static void check_quorum(struct rest_call *call)
     }
     diagnose_quorum(&examination->diagnosis, quorum, examination->sent_ms,
                     env_wall(call->admin->runtime->env));
-    examination->nodes = rest_ask_all(call, API_DESCRIBE_NODE, 0, &(struct describe_node_request){0});
+    examination->nodes_asked_ms = env_now(call->admin->runtime->env);
+    examination->nodes = ask_health(call);
     examination->dirs =
         rest_ask_all(call, API_DESCRIBE_LOG_DIRS, 4,
                      &(struct describe_log_dirs_request){.topics.count = -1, .check_store = true});

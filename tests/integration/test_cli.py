@@ -266,9 +266,10 @@ def test_the_doctor_finds_what_is_wrong(cluster):
     victim.stop()
     victim.start()
     cluster.wait_in_sync("t")
-    wait_for(lambda: [cure for cure in findings().values()] == ["cairn topic elect-leaders"], "nothing but leaders that have moved")
-    wait_for(lambda: cluster.run("topic", "elect-leaders").returncode == 0, "the first replicas to lead again")
     wait_for(lambda: findings() == {}, "the doctor to find nothing any more")
+    assert "cairn topic elect-leaders" in cluster.run("doctor").stderr
+    wait_for(lambda: cluster.run("topic", "elect-leaders").returncode == 0, "the first replicas to lead again")
+    wait_for(lambda: cluster.run("doctor").stderr == "", "the note to go")
 
 
 def test_ready_answers_in_json(cluster):

@@ -2,6 +2,21 @@
 #include "broker/api/admin/admin_api.h"
 #include "broker/api/common/access.h"
 
+/* `cairn doctor` learns how many topics it cannot see, so that it does not call them healthy. */
+static void filter_health(const struct admin_api *api, struct request *request,
+                          struct describe_node_response *response)
+{
+    const struct topic *topic;
+    for (size_t at = 0; map_next(&api->view->image->topics, &at, &topic);)
+        response->hidden_topics += !may_quietly(request, ACL_DESCRIBE, ACL_TOPIC, str_of(topic->name));
+
+    int32_t kept = 0;
+    for (int32_t i = 0; i < response->open_txns.count; i++)
+        if (may_quietly(request, ACL_DESCRIBE, ACL_TOPIC, response->open_txns.items[i].topic))
+            response->open_txns.items[kept++] = response->open_txns.items[i];
+    response->open_txns.count = kept;
+}
+
 void handle_describe_node(struct admin_api *api, struct request *request)
 {
     struct describe_node_response *response = wire_new(&request->arena, describe_node_response);
@@ -11,5 +26,7 @@ void handle_describe_node(struct admin_api *api, struct request *request)
         if (may_quietly(request, ACL_DESCRIBE, ACL_TOPIC, response->tiered_topics.items[i].name))
             response->tiered_topics.items[kept++] = response->tiered_topics.items[i];
     response->tiered_topics.count = kept;
+    if (response->has_health)
+        filter_health(api, request, response);
     request_reply(request, response);
 }

@@ -1,0 +1,145 @@
+/*
+ * findings_nodes.c - what brokers report of themselves in DescribeNode; see findings.h.
+ *
+ * HANGING TRANSACTIONS. A coordinator knows a transaction from before its first batch until after its last
+ * marker. So the brokers are asked twice. A transaction hangs if it is open in the second round, was last
+ * written to before the first, and was known to no coordinator in the first.
+ */
+#include "broker/diagnosis/findings.h"
+
+enum { TXN_MARGIN_MS = 1000, TXN_FINDINGS_MAX = 20, DAY_MS = 86400000 };
+
+#define TEXT(...) arena_printf(&diagnosis->arena, __VA_ARGS__)
+
+static void diagnose_controller(struct diagnosis *diagnosis, int32_t id,
+                                const struct describe_node_response *node)
+{
+    if (node->config_is_outdated)
+        diagnosis_add(
+            diagnosis, TEXT("the config of controller %d names no other controller", id),
+            "If it starts with an empty disk while the others cannot reach it, it forms a second cluster.",
+            TEXT("on node %d, remove controller.quorum.voters, list all controllers in "
+                 "controller.quorum.bootstrap.servers, and restart it",
+                 id));
+
+    if (node->has_conflict)
+        diagnosis_add(diagnosis,
+                      TEXT("nodes of another cluster take node %d for one of their controllers", id),
+                      "If it lost its disk, it has formed a second cluster, and the first does not get what "
+                      "clients write here.",
+                      TEXT("the log of node %d names the sender. If that has a wrong address, correct it. "
+                           "Otherwise copy the records that you need, stop node %d and follow 'Replace a "
+                           "node' in the operations manual",
+                           id, id));
+}
+
+static void note_coordinators(struct diagnosis *diagnosis, const struct describe_node_response *node)
+{
+    struct diagnosed_txns *txns = &diagnosis->txns;
+    if (node->txn_partitions > txns->partitions)
+        txns->partitions = node->txn_partitions;
+    for (int32_t i = 0; i < node->txn_loaded.count; i++)
+        map_put_int(&txns->loaded, node->txn_loaded.items[i], txns);
+    for (int32_t i = 0; i < node->txn_producers.count; i++)
+        map_put_int(&txns->producers, node->txn_producers.items[i], txns);
+    txns->any_open |= node->open_txns.count > 0;
+}
+
+void diagnose_node(struct diagnosis *diagnosis, int32_t broker, const struct describe_node_response *node)
+{
+    if (!node || node->error_code) {
+        diagnose_failed_check(diagnosis, TEXT("the logs and transactions of broker %d", broker),
+                              diagnosis_error_of(node));
+        return;
+    }
+    if (node->certificate_is_due)
+        diagnose_certificate(diagnosis, broker,
+                             ((double)node->certificate_end_ms - (double)node->now_ms) / DAY_MS);
+    if (!node->has_health) {
+        vec_push(&diagnosis->unchecked, TEXT("corrupt logs, transactions and the quorum config of broker %d: "
+                                             "its version does not report them",
+                                             broker));
+        return;
+    }
+
+    diagnose_controller(diagnosis, broker, node);
+    note_coordinators(diagnosis, node);
+    if (node->corrupt_logs > 0)
+        diagnosis_add(
+            diagnosis, TEXT("broker %d has corrupt records in %d logs", broker, node->corrupt_logs),
+            "It cannot serve those records until it has fetched them from another replica.",
+            TEXT("/readyz of broker %d names the partitions. Start their other replicas, and check the disk",
+                 broker));
+    if (node->awaits_store)
+        diagnosis_add_transient(
+            diagnosis, TEXT("the remote store has not responded to broker %d yet", broker),
+            "It is not known whether the broker can upload and read remote segments.",
+            STR("if the broker started recently, wait; otherwise check its network path to the store"));
+    if (node->hidden_topics > 0 && !diagnosis->has_hidden_topics) {
+        diagnosis->has_hidden_topics = true;
+        diagnose_failed_check(diagnosis, TEXT("%d topics", node->hidden_topics),
+                              KE_TOPIC_AUTHORIZATION_FAILED);
+    }
+}
+
+static void report_txn(struct diagnosis *diagnosis, const struct describe_node_response_open_txn *txn,
+                       bool hangs)
+{
+    const char *topic = arena_str(&diagnosis->arena, txn->topic).data;
+    long long producer = txn->producer_id, offset = txn->first_offset;
+    if (diagnosis->txns.reported++ == TXN_FINDINGS_MAX)
+        vec_push(&diagnosis->notes,
+                 TEXT("only the first %d stuck transactions are listed", TXN_FINDINGS_MAX));
+    if (diagnosis->txns.reported > TXN_FINDINGS_MAX)
+        return;
+
+    if (hangs)
+        diagnosis_add(
+            diagnosis,
+            TEXT("%s-%d has a hanging transaction of producer %lld at offset %lld", topic, txn->partition,
+                 producer, offset),
+            "No coordinator knows it, so it never ends. read_committed consumers and compaction stop at that "
+            "offset.",
+            TEXT("cairn txn abort %s --partition %d --producer %lld --epoch %d --coordinator-epoch %d", topic,
+                 txn->partition, producer, txn->producer_epoch,
+                 txn->coordinator_epoch > 0 ? txn->coordinator_epoch : 0));
+    else
+        diagnosis_add(diagnosis,
+                      TEXT("%s-%d has a transaction of producer %lld at offset %lld that is open beyond "
+                           "transaction.max.timeout.ms",
+                           topic, txn->partition, producer, offset),
+                      "read_committed consumers and compaction stop at that offset. Its coordinator may "
+                      "still commit it.",
+                      TEXT("start the brokers that are down. If `kafka-transactions find-hanging --topic %s` "
+                           "lists it then, end it with `cairn txn abort`",
+                           topic));
+}
+
+void diagnose_txns(struct diagnosis *diagnosis, int32_t broker, const struct describe_node_response *node,
+                   int64_t elapsed_ms)
+{
+    const struct diagnosed_txns *txns = &diagnosis->txns;
+    if (!node || node->error_code) {
+        diagnose_failed_check(diagnosis, TEXT("the open transactions of broker %d", broker),
+                              diagnosis_error_of(node));
+        return;
+    }
+
+    bool knows_all = txns->loaded.count == (size_t)txns->partitions;
+    int32_t undecided = 0;
+    for (int32_t i = 0; i < node->open_txns.count; i++) {
+        const struct describe_node_response_open_txn *txn = &node->open_txns.items[i];
+        bool is_suspect =
+            txn->idle_ms > elapsed_ms + TXN_MARGIN_MS && !map_get_int(&txns->producers, txn->producer_id);
+        bool hangs = is_suspect && knows_all;
+        if (hangs || txn->is_late)
+            report_txn(diagnosis, txn, hangs);
+        else
+            undecided += is_suspect;
+    }
+
+    if (undecided)
+        vec_push(&diagnosis->unchecked,
+                 TEXT("%d open transactions on broker %d: some transaction coordinators have not reported",
+                      undecided, broker));
+}

@@ -1,0 +1,178 @@
+/* node_health.c - see node_health.h. */
+#include "broker/http/node_health.h"
+
+#include "broker/replica/ownership.h"
+#include "broker/telemetry/exposition.h"
+#include "broker/txn/txn.h"
+
+/* The time that a coordinator gets to abort a transaction that has timed out, as in KIP-664. */
+enum { LATE_MARGIN_MS = 300000 };
+
+/* ---- transactions ---- */
+
+static int64_t late_after_ms(const struct admin *admin)
+{
+    int64_t timeout_ms = broker_setting_int(&admin->view->settings, "transaction.max.timeout.ms");
+    return timeout_ms + (timeout_ms < LATE_MARGIN_MS ? timeout_ms : LATE_MARGIN_MS);
+}
+
+/* The client's timestamp counts only for a batch that this process did not append. */
+static int64_t idle_ms(const struct admin *admin, int64_t heard_ms, int64_t timestamp)
+{
+    struct env *env = admin->runtime->env;
+    if (heard_ms)
+        return env_now(env) - heard_ms;
+
+    int64_t age_ms = timestamp > 0 ? env_wall(env) - timestamp : 0, uptime_ms = node_report_uptime_ms(admin);
+    return age_ms > uptime_ms ? age_ms : uptime_ms;
+}
+
+/* Finds a leader's oldest. The open transactions of a mirrored partition are ended by the source. */
+static bool find_open_txn(const struct admin *admin, const struct partition *partition,
+                          struct describe_node_response_open_txn *txn)
+{
+    if (partition->role != PARTITION_LEADER || partition->mirror.phase != PHASE_LOCAL)
+        return false;
+    if (!partition->log || !partition->log->producers.open.count)
+        return false;
+
+    const struct producers *producers = &partition->log->producers;
+    const struct producer *producer = producers_find(producers, producers->open.items[0].producer_id);
+    *txn = (struct describe_node_response_open_txn){
+        .topic = str_of(partition->topic),
+        .partition = partition->index,
+        .producer_id = producer->id,
+        .producer_epoch = producer->epoch,
+        .coordinator_epoch = producer->coordinator_epoch,
+        .first_offset = producer->txn_first_offset,
+        .idle_ms = idle_ms(admin, producer->heard_ms, producer->last_ms)};
+    txn->is_late = txn->idle_ms > late_after_ms(admin);
+    return true;
+}
+
+static void *copy_items(struct arena *arena, const void *items, size_t size)
+{
+    return size ? memcpy(arena_alloc(arena, size), items, size) : NULL;
+}
+
+static void describe_partitions(const struct admin *admin, struct arena *arena,
+                                struct describe_node_response *response)
+{
+    VEC(struct describe_node_response_open_txn) open = {0};
+    struct describe_node_response_open_txn txn;
+    const struct partition *partition;
+    replicas_pause_all(admin->replicas);
+    for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);) {
+        response->corrupt_logs += health_is_corrupt(partition);
+        if (find_open_txn(admin, partition, &txn))
+            vec_push(&open, txn);
+    }
+
+    response->open_txns.items = copy_items(arena, open.items, open.count * sizeof txn);
+    response->open_txns.count = (int32_t)open.count;
+    vec_free(&open);
+}
+
+/* A broker with stale metadata reports nothing as loaded: another one may be the coordinator by now. */
+static void describe_coordinators(const struct admin *admin, struct arena *arena,
+                                  struct describe_node_response *response)
+{
+    const struct map *shards = &admin->coordinators->shards[COORDINATOR_TXN];
+    const struct topic *topic = image_topic(admin->view->image, str_of(txn_kind.topic));
+    response->txn_partitions = topic ? topic->partition_count : 0;
+    if (!shards->count || !quorum_is_fresh(admin->quorum))
+        return;
+
+    VEC(int64_t) producers = {0};
+    const struct shard *shard;
+    response->txn_loaded.items = arena_alloc(arena, shards->count * sizeof(int32_t));
+    for (size_t at = 0; map_next(shards, &at, &shard);) {
+        const struct txns *txns = shard->state;
+        const struct txn *txn;
+        if (shard->loading || shard->lost || !txns)
+            continue;
+
+        response->txn_loaded.items[response->txn_loaded.count++] = shard->partition->index;
+        for (size_t next = 0; map_next(&txns->by_id, &next, &txn);)
+            if (txn->state == TXN_ONGOING || txn_is_ending(txn))
+                vec_push(&producers, txn->producer_id);
+    }
+
+    response->txn_producers.items = copy_items(arena, producers.items, producers.count * sizeof(int64_t));
+    response->txn_producers.count = (int32_t)producers.count;
+    vec_free(&producers);
+}
+
+void node_health_describe(const struct admin *admin, struct arena *arena,
+                          struct describe_node_response *response)
+{
+    response->has_health = true;
+    response->config_is_outdated = founding_config_is_outdated(admin->quorum);
+    response->has_conflict = founding_has_conflict(admin->quorum);
+    response->awaits_store = health_awaits_store(admin);
+    response->corrupt_logs = admin->quorum->scrubber.damaged > 0;
+
+    describe_partitions(admin, arena, response);
+    describe_coordinators(admin, arena, response);
+}
+
+/* ---- metrics ---- */
+
+static void put_broker_metrics(const struct admin *admin, struct buf *out)
+{
+    struct describe_node_response_open_txn txn;
+    const struct partition *partition;
+    int64_t late = 0, longest_ms = 0;
+    replicas_pause_all(admin->replicas);
+    for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);)
+        if (find_open_txn(admin, partition, &txn)) {
+            late += txn.is_late;
+            longest_ms = txn.idle_ms > longest_ms ? txn.idle_ms : longest_ms;
+        }
+
+    metric_gauge(
+        out, "kafka_server_replicamanager_partitionswithlatetransactionscount",
+        "Partitions that this broker leads with a transaction that is open beyond transaction.max.timeout.ms",
+        late);
+    metric_gauge(out, "cairn_transaction_idle_seconds",
+                 "Longest time without a write of a transaction that holds back the last stable offset of a "
+                 "partition that this broker leads",
+                 longest_ms / 1000);
+}
+
+static void put_controller_metrics(const struct admin *admin, struct buf *out)
+{
+    const struct image *image = admin->view->image;
+    const struct topic *topic;
+    int64_t fenced = 0, unregistered = 0;
+    for (size_t at = 0; admin->quorum->controller && map_next(&image->topics, &at, &topic);)
+        for (int32_t p = 0; p < topic->partition_count; p++) {
+            const struct meta_partition *partition = &topic->partitions[p];
+            for (int32_t r = 0;
+                 partition->isr.count < partition->replicas.count && r < partition->replicas.count; r++) {
+                const struct meta_broker *broker = image_broker(image, partition->replicas.ids[r]);
+                unregistered += !broker;
+                fenced += broker && broker->fenced;
+            }
+        }
+
+    metric_gauge(out, "cairn_replicas_on_fenced_brokers",
+                 "Replicas assigned to fenced brokers; 0 on a standby controller", fenced);
+    metric_gauge(out, "cairn_replicas_on_unregistered_brokers",
+                 "Replicas assigned to brokers that are not registered; 0 on a standby controller",
+                 unregistered);
+    metric_gauge(out, "cairn_quorum_config_outdated",
+                 "1 if the quorum has other voters and this controller's config names none of them",
+                 founding_config_is_outdated(admin->quorum));
+    metric_gauge(out, "cairn_quorum_conflict",
+                 "1 if this controller is contacted by a cluster whose metadata it does not have",
+                 founding_has_conflict(admin->quorum) || founding_is_blocked(admin->quorum));
+}
+
+void node_health_put_metrics(const struct admin *admin, struct buf *out)
+{
+    if (admin->runtime->roles.broker)
+        put_broker_metrics(admin, out);
+    if (admin->runtime->roles.controller)
+        put_controller_metrics(admin, out);
+}

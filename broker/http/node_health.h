@@ -1,0 +1,20 @@
+/*
+ * node_health.h - problems that only this node can see, for DescribeNode and for the metrics.
+ *
+ * THREAD: the control loop.
+ */
+#ifndef BROKER_HTTP_NODE_HEALTH_H
+#define BROKER_HTTP_NODE_HEALTH_H
+
+#include "broker/http/admin.h"
+#include "messages.h"
+
+void node_health_describe(const struct admin *admin, struct arena *arena,
+                          struct describe_node_response *response);
+void node_health_put_metrics(const struct admin *admin, struct buf *out);
+
+/* ---- health.c ---- */
+bool health_is_corrupt(const struct partition *partition);
+bool health_awaits_store(const struct admin *admin); /* The first check of the remote store has not ended. */
+
+#endif
