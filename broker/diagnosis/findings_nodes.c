@@ -70,6 +70,13 @@ void diagnose_node(struct diagnosis *diagnosis, int32_t broker, const struct des
             "It cannot serve those records until it has fetched them from another replica.",
             TEXT("/readyz of broker %d names the partitions. Start their other replicas, and check the disk",
                  broker));
+    if (node->stalled_loop_ms > 0)
+        diagnosis_add(diagnosis,
+                      TEXT("a data loop of broker %d has been stalled for %lld ms", broker,
+                           (long long)node->stalled_loop_ms),
+                      "Produce and fetch requests for its partitions wait. The usual cause is a disk that "
+                      "does not respond.",
+                      TEXT("check the disks of broker %d; stop it to let other replicas lead", broker));
     if (node->awaits_store)
         diagnosis_add_transient(
             diagnosis, TEXT("the remote store has not responded to broker %d yet", broker),

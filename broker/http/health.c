@@ -11,7 +11,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { NAMED_MOST = 5 };
+enum { NAMED_MOST = 5, STALLED_MS = 2000 };
 
 static const char not_checked[] = "not checked yet";
 
@@ -78,6 +78,12 @@ bool health_awaits_store(const struct admin *admin)
 {
     return admin->tiers->store && admin->runtime->roles.broker && !admin->tiers->probe.has_run &&
            !tiers_problem(admin->tiers);
+}
+
+int64_t health_stalled_loop_ms(const struct admin *admin)
+{
+    const struct loop *loop = loops_most_stalled(admin->replicas->loops);
+    return loop && loop->stalled_ms >= STALLED_MS ? loop->stalled_ms : 0;
 }
 
 static void check_dirs(struct report *report, const struct admin *admin)
@@ -195,6 +201,8 @@ bool health_report(struct admin *admin, struct health_query query, struct buf *o
     check(&report, "service", true, service_problem(admin));
     if (admin->runtime->roles.controller)
         check(&report, "controller", false, controller_problem(admin->quorum));
+    check(&report, "loops", false,
+          health_stalled_loop_ms(admin) ? "a data loop is stalled; check the disks" : "");
     check_dirs(&report, admin);
     check_records(&report, admin);
     check_coordinators(&report, admin);

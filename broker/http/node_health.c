@@ -110,6 +110,7 @@ void node_health_describe(const struct admin *admin, struct arena *arena,
     response->config_is_outdated = founding_config_is_outdated(admin->quorum);
     response->has_conflict = founding_has_conflict(admin->quorum);
     response->awaits_store = health_awaits_store(admin);
+    response->stalled_loop_ms = health_stalled_loop_ms(admin);
     response->corrupt_logs = admin->quorum->scrubber.damaged > 0;
 
     describe_partitions(admin, arena, response);

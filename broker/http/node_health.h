@@ -16,5 +16,6 @@ void node_health_put_metrics(const struct admin *admin, struct buf *out);
 /* ---- health.c ---- */
 bool health_is_corrupt(const struct partition *partition);
 bool health_awaits_store(const struct admin *admin); /* The first check of the remote store has not ended. */
+int64_t health_stalled_loop_ms(const struct admin *admin); /* 0: no data loop is stalled. */
 
 #endif
