@@ -1,7 +1,10 @@
 /* quantiles.c - see quantiles.h. */
 #include "common/quantiles.h"
 
-#include <string.h>
+#include <stdbool.h>
+
+#define LOAD(field) __atomic_load_n(&(field), __ATOMIC_RELAXED)
+#define STORE(field, value) __atomic_store_n(&(field), value, __ATOMIC_RELAXED)
 
 /* Eight buckets for each power of two; what is smaller than eight has one of its own. */
 enum { SHARE_BITS = 3, SHARES = 1 << SHARE_BITS };
@@ -28,20 +31,32 @@ static void turn(struct quantiles *quantiles, int64_t now_ms)
 {
     if (now_ms < quantiles->next_ms)
         return;
-    if (now_ms < quantiles->next_ms + QUANTILES_MS)
-        memcpy(quantiles->before, quantiles->now, sizeof quantiles->now);
-    else
-        memset(quantiles->before, 0, sizeof quantiles->before);
-    memset(quantiles->now, 0, sizeof quantiles->now);
-    quantiles->next_ms = now_ms + QUANTILES_MS;
+    bool follows = now_ms < quantiles->next_ms + QUANTILES_MS;
+    for (unsigned i = 0; i < QUANTILES_BUCKETS; i++) {
+        STORE(quantiles->before[i], follows ? quantiles->now[i] : 0);
+        STORE(quantiles->now[i], 0);
+    }
+    STORE(quantiles->next_ms, now_ms + QUANTILES_MS);
 }
 
 void quantiles_note(struct quantiles *quantiles, uint64_t value, int64_t now_ms)
 {
     turn(quantiles, now_ms);
-    quantiles->now[bucket_of(value)]++;
-    quantiles->count++;
-    quantiles->sum += value;
+    uint32_t *bucket = &quantiles->now[bucket_of(value)];
+    STORE(*bucket, *bucket + 1);
+    STORE(quantiles->count, quantiles->count + 1);
+    STORE(quantiles->sum, quantiles->sum + value);
+}
+
+void quantiles_copy(struct quantiles *copy, const struct quantiles *quantiles)
+{
+    for (unsigned i = 0; i < QUANTILES_BUCKETS; i++) {
+        copy->now[i] = LOAD(quantiles->now[i]);
+        copy->before[i] = LOAD(quantiles->before[i]);
+    }
+    copy->next_ms = LOAD(quantiles->next_ms);
+    copy->count = LOAD(quantiles->count);
+    copy->sum = LOAD(quantiles->sum);
 }
 
 void quantiles_add(struct quantiles *sum, struct quantiles *added, int64_t now_ms)

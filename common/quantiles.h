@@ -4,7 +4,7 @@
  * A value costs an addition. What is told is right to an eighth and speaks of the last minute or two, as a
  * figure of the whole life of a process would hide that it has become slow.
  *
- * PURE.
+ * PURE. THREAD: one thread notes values, and any other may take a copy meanwhile.
  */
 #ifndef COMMON_QUANTILES_H
 #define COMMON_QUANTILES_H
@@ -20,6 +20,8 @@ struct quantiles {
 };
 
 void quantiles_note(struct quantiles *quantiles, uint64_t value, int64_t now_ms);
+/* Values that are noted meanwhile may be in some of its numbers and not in others. */
+void quantiles_copy(struct quantiles *copy, const struct quantiles *quantiles);
 /* To a sum that began as zeroes, all at one time. */
 void quantiles_add(struct quantiles *sum, struct quantiles *added, int64_t now_ms);
 /* 0 < part < 1. Yields 0 when there were no values lately. */

@@ -5,6 +5,7 @@
 #include "broker/api/common/access.h"
 #include "broker/api/common/envelope.h"
 #include "broker/api/common/quotas.h"
+#include "broker/api/late_loops.h"
 #include "broker/api/requests.h"
 #include "broker/api/routing.h"
 #include "broker/controller/controller.h"
@@ -111,29 +112,11 @@ static inline void handle(struct apis *all, const struct api *api, struct reques
     charge_time(&all->common, rate, begin_ns);
 }
 
-/* Decodes and authorizes it, and hands it to its handler, to the controller or to another loop. */
-static void admit(struct apis *all, const struct api *api, struct request *request)
+/* Authorizes it, and hands it to its handler, to the controller or to another loop. */
+static inline __attribute__((always_inline)) void dispatch(struct apis *all, const struct api *api,
+                                                           struct request *request, bool forwarded)
 {
-    bool from_controller = request->conn->controller, forwarded = needs_controller(request->key);
-    if (!api || !(api->on & (from_controller ? ON_CONTROLLER : ON_BROKER)) || request->version < api->min ||
-        request->version > api->max || (request->envelope && !forwarded)) {
-        complain(request,
-                 "closing a connection: this listener does not support the API or version of its request");
-        request_abort(request);
-        return;
-    }
-    /* librdkafka puts a byte too many behind AlterUserScramCredentials. Kafka does not look there. */
-    enum err err = wire_decode_part(wire_apis[request->key].request, request->version, &request->body_bytes,
-                                    &request->arena, &request->body);
-    if (err) {
-        complain(request, err == ERR_LIMIT
-                              ? "closing a connection: decoding its request would take too much memory"
-                              : "closing a connection: cannot parse its request");
-        request_turn_down(request, KE_INVALID_REQUEST);
-        return;
-    }
-    if (tokens_refuse(request))
-        return;
+    bool from_controller = request->conn->controller;
     if (!from_controller && forwarded) {
         bool alters = request->key == API_ALTER_CONFIGS || request->key == API_INCREMENTAL_ALTER_CONFIGS;
         if (!alters || !local_configs_take(request))
@@ -163,6 +146,39 @@ static void admit(struct apis *all, const struct api *api, struct request *reque
         handle(all, api, request);
     else
         conn_migrate(request, loop);
+}
+
+static void dispatch_after_wait(struct request *request)
+{
+    struct apis *all = container_of(api_common_of(request), struct apis, common);
+    dispatch(all, find_api(request->key), request, needs_controller(request->key));
+}
+
+/* Decodes it, and dispatches it as soon as the loops that its handler needs are paused. */
+static void admit(struct apis *all, const struct api *api, struct request *request)
+{
+    bool from_controller = request->conn->controller, forwarded = needs_controller(request->key);
+    if (!api || !(api->on & (from_controller ? ON_CONTROLLER : ON_BROKER)) || request->version < api->min ||
+        request->version > api->max || (request->envelope && !forwarded)) {
+        complain(request,
+                 "closing a connection: this listener does not support the API or version of its request");
+        request_abort(request);
+        return;
+    }
+    /* librdkafka puts a byte too many behind AlterUserScramCredentials. Kafka does not look there. */
+    enum err err = wire_decode_part(wire_apis[request->key].request, request->version, &request->body_bytes,
+                                    &request->arena, &request->body);
+    if (err) {
+        complain(request, err == ERR_LIMIT
+                              ? "closing a connection: decoding its request would take too much memory"
+                              : "closing a connection: cannot parse its request");
+        request_turn_down(request, KE_INVALID_REQUEST);
+        return;
+    }
+    if (tokens_refuse(request))
+        return;
+    if (!all->common.loop->loops->started || !request_awaits_pause(request, dispatch_after_wait))
+        dispatch(all, api, request, forwarded);
 }
 
 void api_on_request(struct request *request)

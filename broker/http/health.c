@@ -11,7 +11,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { NAMED_MOST = 5, STALLED_MS = 2000 };
+enum { NAMED_MOST = 5 };
 
 static const char not_checked[] = "not checked yet";
 
@@ -45,6 +45,9 @@ static const char *service_problem(const struct admin *admin)
         return "";
     if (admin->runtime->state == NODE_STARTING)
         return "the broker has not registered with the controller yet";
+    if (admin->replicas->loops->is_stuck)
+        return "a data loop has been stalled for broker.session.timeout.ms, so the broker sends no "
+               "heartbeats";
     if (admin->runtime->state == NODE_FENCED || !image_broker_alive(admin->view->image, admin->runtime->id))
         return "the controller has fenced this broker";
     return "";
@@ -83,7 +86,7 @@ bool health_awaits_store(const struct admin *admin)
 int64_t health_stalled_loop_ms(const struct admin *admin)
 {
     const struct loop *loop = loops_most_stalled(admin->replicas->loops);
-    return loop && loop->stalled_ms >= STALLED_MS ? loop->stalled_ms : 0;
+    return loop && loop->stalled_ms >= LOOP_STALL_REPORTED_MS ? loop->stalled_ms : 0;
 }
 
 static void check_dirs(struct report *report, const struct admin *admin)
@@ -104,7 +107,7 @@ static void check_dirs(struct report *report, const struct admin *admin)
 
 bool health_is_corrupt(const struct partition *partition)
 {
-    return partition->log ? partition->log->rotten.count > 0 : partition->damaged;
+    return partition->log ? partition_figures(partition).corrupt_ranges > 0 : partition->damaged;
 }
 
 static void check_records(struct report *report, const struct admin *admin)

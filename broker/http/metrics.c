@@ -7,7 +7,6 @@
  */
 #include "broker/http/admin.h"
 #include "broker/replica/ownership.h"
-#include "broker/replica/tiered.h"
 #include "broker/telemetry/exposition.h"
 
 #include <stdlib.h>
@@ -16,64 +15,70 @@ enum { AT_ONCE = 250 };
 
 /* ---- what is told of a partition ---- */
 
-static int64_t current_offset(const struct partition *partition)
+struct row {
+    const struct meta_partition *state;
+    struct partition_figures figures;
+    int64_t min_isr;
+};
+
+static int64_t current_offset(const struct row *row)
 {
-    return partition->isr.high_watermark;
+    return row->figures.high_watermark;
 }
 
-static int64_t oldest_offset(const struct partition *partition)
+static int64_t oldest_offset(const struct row *row)
 {
-    return partition_start_offset(partition);
+    return row->figures.start_offset;
 }
 
-static int64_t end_offset(const struct partition *partition)
+static int64_t end_offset(const struct row *row)
 {
-    return partition->log->end_offset;
+    return row->figures.end_offset;
 }
 
-static int64_t log_size(const struct partition *partition)
+static int64_t log_size(const struct row *row)
 {
-    return plog_size(partition->log);
+    return row->figures.size;
 }
 
-static int64_t segments(const struct partition *partition)
+static int64_t segments(const struct row *row)
 {
-    return (int64_t)partition->log->segments.count;
+    return row->figures.segments;
 }
 
-static int64_t leader(const struct partition *partition)
+static int64_t leader(const struct row *row)
 {
-    return partition->state.leader;
+    return row->state->leader;
 }
 
-static int64_t is_preferred(const struct partition *partition)
+static int64_t is_preferred(const struct row *row)
 {
-    return partition->state.leader == partition->state.replicas.ids[0];
+    return row->state->leader == row->state->replicas.ids[0];
 }
 
-static int64_t replicas(const struct partition *partition)
+static int64_t replicas(const struct row *row)
 {
-    return partition->state.replicas.count;
+    return row->state->replicas.count;
 }
 
-static int64_t in_sync(const struct partition *partition)
+static int64_t in_sync(const struct row *row)
 {
-    return partition->state.isr.count;
+    return row->state->isr.count;
 }
 
-static int64_t under_replicated(const struct partition *partition)
+static int64_t under_replicated(const struct row *row)
 {
-    return partition->state.isr.count < partition->state.replicas.count;
+    return row->state->isr.count < row->state->replicas.count;
 }
 
-static int64_t under_min(const struct partition *partition)
+static int64_t under_min(const struct row *row)
 {
-    return partition->state.isr.count < effective_min_isr(partition);
+    return row->state->isr.count < row->min_isr;
 }
 
-static int64_t at_min(const struct partition *partition)
+static int64_t at_min(const struct row *row)
 {
-    return partition->state.isr.count == effective_min_isr(partition);
+    return row->state->isr.count == row->min_isr;
 }
 
 enum scope {
@@ -85,7 +90,7 @@ enum scope {
 static const struct column {
     const char *name, *help;
     enum scope scope;
-    int64_t (*of_partition)(const struct partition *partition);
+    int64_t (*of_partition)(const struct row *row);
     size_t of_traffic; /* Place in struct topic_traffic. */
 } columns[] = {
     {"kafka_topic_partition_current_offset", "High watermark of the partition", LED, current_offset, 0},
@@ -172,7 +177,7 @@ static void on_gone(struct http_conn *conn)
 
 static uint64_t traffic_value(const struct topic_traffic *traffic, const struct column *column)
 {
-    return *(const uint64_t *)(const void *)((const char *)traffic + column->of_traffic);
+    return traffic_read((const void *)((const char *)traffic + column->of_traffic));
 }
 
 static void tell_topic(struct report *report, const struct topic_traffic *traffic)
@@ -199,10 +204,10 @@ static void tell_orphan(struct report *report, const struct told *told)
     const struct meta_partition *state = topic_partition(topic, told->index);
     if (!state || state->leader >= 0)
         return;
-    struct partition orphan = {.state = *state};
+    struct row orphan = {.state = state};
     label_partition(report, topic->name, told->index);
     for (size_t i = 0; i < countof(columns); i++) {
-        int64_t (*value)(const struct partition *) = columns[i].of_partition;
+        int64_t (*value)(const struct row *) = columns[i].of_partition;
         if (value == leader || value == is_preferred || value == replicas || value == in_sync ||
             value == under_replicated)
             metric_put(&report->out[1 + i], columns[i].name, &report->of_partition, value(&orphan));
@@ -211,8 +216,7 @@ static void tell_orphan(struct report *report, const struct told *told)
 
 static void tell(struct report *report, const struct told *told)
 {
-    replicas_pause_all(report->admin->replicas); /* The numbers of its topic are of several loops. */
-    struct partition *partition = replicas_find(report->admin->replicas, told->topic_id, told->index);
+    struct partition *partition = replicas_peek(report->admin->replicas, told->topic_id, told->index);
     if (!partition)
         return;
     label_partition(report, partition->topic, partition->index);
@@ -222,10 +226,11 @@ static void tell(struct report *report, const struct told *told)
     }
     if (!told->whole || !partition->log)
         return;
+    struct row row = {&partition->state, partition_figures(partition), effective_min_isr(partition)};
     for (size_t i = 0; i < countof(columns); i++)
         if (columns[i].scope == HERE || (columns[i].scope == LED && partition->role == PARTITION_LEADER))
             metric_put(&report->out[1 + i], columns[i].name, &report->of_partition,
-                       columns[i].of_partition(partition));
+                       columns[i].of_partition(&row));
 }
 
 /* Of all topics together, under the same name and without a label. */
@@ -235,7 +240,6 @@ static void tell_sums(struct report *report)
     const struct traffics *traffics = &report->admin->replicas->traffics;
     const struct topic_traffic *traffic;
     struct topic_traffic sum = traffics->gone;
-    replicas_pause_all(report->admin->replicas);
     for (size_t at = 0; map_next(&traffics->topics, &at, &traffic);)
         traffic_add(&sum, traffic);
     for (size_t i = 0; i < countof(columns); i++)
@@ -290,12 +294,11 @@ static void choose(struct report *report)
     const struct partition *partition;
     int32_t most = INT32_MAX;
     bool some = item_split(level, &name, &most);
-    replicas_pause_all(admin->replicas);
     report->by_partition = !str_is(level, "false");
     for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);)
         vec_push(&report->partitions,
                  ((struct told){partition->topic_id, partition->index, report->by_partition, false,
-                                some && partition->log ? plog_size(partition->log) : 0}));
+                                some && partition->log ? partition_figures(partition).size : 0}));
     if (some)
         qsort(report->partitions.items, report->partitions.count, sizeof(struct told), larger_first);
     for (size_t i = (size_t)most; some && i < report->partitions.count; i++)

@@ -4,7 +4,7 @@
 
 #include "broker/http/admin.h"
 
-/* All of these pause the data loops. */
+/* For the control loop. None of these pauses a data loop. */
 
 /* false: no request of this kind was answered yet. */
 bool loops_request_times(const struct admin *admin, int kind, struct quantiles *sum);
@@ -13,5 +13,8 @@ uint64_t loops_dropped(const struct admin *admin, enum dropped why);
 /* CPU time of the threads that handle Produce and Fetch, and how many there are. */
 int64_t loops_cpu_ns(const struct admin *admin, int *count);
 void metrics_of_loops(const struct admin *admin, struct buf *out);
+
+/* Of one loop. false: it has had no such request. */
+bool loop_request_times(const struct loop *loop, int kind, struct quantiles *copy);
 
 #endif

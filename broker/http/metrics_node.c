@@ -167,7 +167,7 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
     int64_t rotten = (int64_t)admin->quorum->scrubber.damaged;
     for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);) {
         offline += !partition->log;
-        rotten += partition->log ? (int64_t)partition->log->rotten.count : 0;
+        rotten += partition->log ? partition_figures(partition).corrupt_ranges : 0;
         if (partition->role != PARTITION_LEADER)
             continue;
         leads++;
@@ -208,7 +208,7 @@ static void tell_replicas(const struct admin *admin, struct buf *out)
                    "Records truncated to match a new leader; with acks=1 they may have been acknowledged",
                    replicas->records_cut);
     metric_counter(out, "cairn_log_slow_flushes_total", "Log flushes that took a second or more",
-                   replicas->slow_flushes);
+                   traffic_read(&replicas->slow_flushes));
 }
 
 /* ---- the cluster ---- */

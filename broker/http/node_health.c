@@ -33,19 +33,21 @@ static bool find_open_txn(const struct admin *admin, const struct partition *par
 {
     if (partition->role != PARTITION_LEADER || partition->mirror.phase != PHASE_LOCAL)
         return false;
-    if (!partition->log || !partition->log->producers.open.count)
+    if (!partition->log)
         return false;
 
-    const struct producers *producers = &partition->log->producers;
-    const struct producer *producer = producers_find(producers, producers->open.items[0].producer_id);
-    *txn = (struct describe_node_response_open_txn){
-        .topic = str_of(partition->topic),
-        .partition = partition->index,
-        .producer_id = producer->id,
-        .producer_epoch = producer->epoch,
-        .coordinator_epoch = producer->coordinator_epoch,
-        .first_offset = producer->txn_first_offset,
-        .idle_ms = idle_ms(admin, producer->heard_ms, producer->last_ms)};
+    struct oldest_txn oldest = partition_figures(partition).oldest_txn;
+    if (oldest.producer_id < 0)
+        return false;
+
+    *txn =
+        (struct describe_node_response_open_txn){.topic = str_of(partition->topic),
+                                                 .partition = partition->index,
+                                                 .producer_id = oldest.producer_id,
+                                                 .producer_epoch = (int16_t)oldest.producer_epoch,
+                                                 .coordinator_epoch = oldest.coordinator_epoch,
+                                                 .first_offset = oldest.first_offset,
+                                                 .idle_ms = idle_ms(admin, oldest.heard_ms, oldest.last_ms)};
     txn->is_late = txn->idle_ms > late_after_ms(admin);
     return true;
 }
@@ -61,7 +63,6 @@ static void describe_partitions(const struct admin *admin, struct arena *arena,
     VEC(struct describe_node_response_open_txn) open = {0};
     struct describe_node_response_open_txn txn;
     const struct partition *partition;
-    replicas_pause_all(admin->replicas);
     for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);) {
         response->corrupt_logs += health_is_corrupt(partition);
         if (find_open_txn(admin, partition, &txn))
@@ -124,7 +125,6 @@ static void put_broker_metrics(const struct admin *admin, struct buf *out)
     struct describe_node_response_open_txn txn;
     const struct partition *partition;
     int64_t late = 0, longest_ms = 0;
-    replicas_pause_all(admin->replicas);
     for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);)
         if (find_open_txn(admin, partition, &txn)) {
             late += txn.is_late;

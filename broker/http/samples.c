@@ -2,6 +2,7 @@
 #include "broker/http/samples.h"
 
 #include "broker/http/admin.h"
+#include "broker/http/metrics_loops.h"
 
 #define LOAD(counter) __atomic_load_n(&(counter), __ATOMIC_RELAXED)
 
@@ -38,15 +39,14 @@ static void sample_latency(struct samples *samples, int64_t now_ms,
 {
     struct loops *loops = samples->admin->server->loop->loops;
     struct quantiles added = {.next_ms = INT64_MAX};
-    loops_pause_all(loops);
     while (samples->produce_times.count <= (size_t)loops->started)
         vec_push(&samples->produce_times, (struct quantiles){0});
     for (int number = 0; number <= loops->started; number++) {
-        const struct quantiles *times = loops->at[number]->server->times[API_PRODUCE];
-        if (!times)
+        struct quantiles times;
+        if (!loop_request_times(loops->at[number], API_PRODUCE, &times))
             continue;
-        add_since(&added, times, &samples->produce_times.items[number]);
-        samples->produce_times.items[number] = *times;
+        add_since(&added, &times, &samples->produce_times.items[number]);
+        samples->produce_times.items[number] = times;
     }
     if (!added.count)
         return;

@@ -6,6 +6,7 @@
  */
 #include "broker/http/access.h"
 #include "broker/http/metrics_loops.h"
+#include "broker/replica/ownership.h"
 #include "broker/replica/tiered.h"
 #include "common/printable.h"
 #include "common/version.h"
@@ -238,18 +239,19 @@ bool status_print_topic(const struct admin *admin, struct str name, struct buf *
     buf_printf(out, ",\"partitions\":[");
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct meta_partition *state = &topic->partitions[i];
-        const struct partition *here = replicas_find(admin->replicas, topic->id, i);
+        const struct partition *here = replicas_peek(admin->replicas, topic->id, i);
         buf_printf(out, "%s{\"id\":%d,\"leader\":%d,\"epoch\":%d", i ? "," : "", i, state->leader,
                    state->leader_epoch);
         print_ids(out, "replicas", &state->replicas);
         print_ids(out, "isr", &state->isr);
+        struct partition_figures figures =
+            here && here->log ? partition_figures(here) : (struct partition_figures){0};
         if (here && here->log) /* Of a follower the last it has heard. */
-            buf_printf(out, ",\"start\":%lld,\"end\":%lld,\"bytes\":%lld",
-                       (long long)partition_start_offset(here), (long long)here->isr.high_watermark,
-                       (long long)plog_size(here->log));
+            buf_printf(out, ",\"start\":%lld,\"end\":%lld,\"bytes\":%lld", (long long)figures.start_offset,
+                       (long long)figures.high_watermark, (long long)figures.size);
         if (here && here->log && here->tier)
-            buf_printf(out, ",\"local_start\":%lld,\"remote_bytes\":%lld", (long long)here->log->start_offset,
-                       (long long)tier_size(&here->tier->state));
+            buf_printf(out, ",\"local_start\":%lld,\"remote_bytes\":%lld",
+                       (long long)figures.local_start_offset, (long long)tier_size(&here->tier->state));
         buf_put_u8(out, '}');
     }
     buf_printf(out, "]}\n");

@@ -114,12 +114,11 @@ void dirs_report(struct registration *registration)
 {
     struct replicas *replicas = registration->replicas;
     if (registration->replicas->broker_epoch < 0 || !registration->runtime->published ||
-        registration->telling_dirs)
+        registration->telling_dirs || !loops_try_pause(replicas->loops, ALL_LOOPS))
         return;
     struct arena arena = {0};
     struct assign_replicas_to_dirs_request *request = wire_new(&arena, assign_replicas_to_dirs_request);
     int32_t counts[NEWS_KINDS];
-    replicas_pause_all(replicas);
     replicas->offline_changed = registration->dirs_untold = false;
     request->broker_id = registration->runtime->id;
     request->broker_epoch = registration->replicas->broker_epoch;

@@ -32,6 +32,15 @@ static void again_in(struct registration *registration, int64_t ms)
               env_now(registration->runtime->env) + ms);
 }
 
+/* true: not all loops can be paused. The response counts as lost, and its request is sent again. */
+static bool retries_for_late_loop(struct registration *registration)
+{
+    if (loops_try_pause(registration->replicas->loops, ALL_LOOPS))
+        return false;
+    again_in(registration, SOON_MS);
+    return true;
+}
+
 /* ---- registration ---- */
 
 static void on_registered(void *context, enum err err, void *body, struct arena *arena)
@@ -41,7 +50,8 @@ static void on_registered(void *context, enum err err, void *body, struct arena 
     (void)arena;
     registration->registering = false;
     if (!err && response->error_code == KE_NONE) {
-        replicas_pause_all(registration->replicas);
+        if (retries_for_late_loop(registration))
+            return;
         registration->replicas->broker_epoch = response->broker_epoch;
         registration->runtime->state = NODE_FENCED;
         log_event(&registration->runtime->logger, LOG_INFO, "broker", "Successfully registered broker",
@@ -163,6 +173,8 @@ static void begin_service(struct registration *registration)
     if (registration->runtime->state != NODE_FENCED || !registration->runtime->published || !self ||
         self->fenced || self->epoch != registration->replicas->broker_epoch)
         return;
+    if (!loops_try_pause(registration->replicas->loops, ALL_LOOPS))
+        return; /* The next heartbeat comes here again. */
     registration->runtime->state = NODE_RUNNING;
     log_event(&registration->runtime->logger, LOG_INFO, "broker",
               "The broker has been unfenced. Transitioning from RECOVERY to RUNNING", "epoch=%lld",
@@ -187,6 +199,8 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
             finish(registration);
             return;
         }
+        if (retries_for_late_loop(registration))
+            return;
         log_event(&registration->runtime->logger, LOG_WARN, "broker",
                   "the controller no longer accepts this broker's registration; registering again",
                   "error=%s", kafka_error_name(error));
@@ -194,7 +208,6 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
         registration->runtime->env->ops->random(registration->runtime->env, random, sizeof random);
         registration->runtime->incarnation = uuid_make(random);
         registration->previous_epoch = registration->replicas->broker_epoch; /* It has not lost anything. */
-        replicas_pause_all(registration->replicas);
         registration->replicas->broker_epoch = -1;
         registration->runtime->state = NODE_STARTING;
     } else if (error) {
@@ -223,13 +236,13 @@ static bool is_idle(const struct partition *partition)
 
 static idle_log describe_log(const struct partition *partition)
 {
-    const struct plog *log = partition->log;
-    int64_t watermark = partition->isr.high_watermark, old = partition->old_watermark;
+    struct partition_figures figures = partition_figures(partition);
+    int64_t watermark = figures.high_watermark, old = partition->old_watermark;
     return (idle_log){.topic_id = partition->topic_id,
                       .partition_index = partition->index,
                       .leader_epoch = partition->state.leader_epoch,
-                      .last_epoch = epochs_at(&log->epochs, log->end_offset - 1),
-                      .end_offset = log->end_offset,
+                      .last_epoch = figures.end_epoch,
+                      .end_offset = figures.end_offset,
                       .high_watermark = watermark > old ? watermark : old};
 }
 
@@ -241,8 +254,6 @@ static void tell_logs(struct registration *registration, struct arena *arena,
     size_t count = 0;
     for (size_t at = 0; map_next(&registration->replicas->partitions, &at, &partition);)
         count += is_idle(partition);
-    if (count)
-        replicas_pause_all(registration->replicas);
     request->idle_logs.items = arena_alloc(arena, count * sizeof(idle_log));
     request->idle_logs.count = 0;
     for (size_t at = 0; count && map_next(&registration->replicas->partitions, &at, &partition);)
@@ -334,6 +345,11 @@ static void on_timer(struct timer *timer)
     if (registration->replicas->offline_changed ||
         registration->dirs_untold) /* Before the controller might count on them. */
         dirs_report(registration);
+    /* Without heartbeats the controller fences this broker, and other replicas take over. */
+    if (registration->replicas->loops->is_stuck && registration->runtime->state != NODE_LEAVING) {
+        again_in(registration, SOON_MS);
+        return;
+    }
     amend_registration(registration);
     bool shuts_down = wants_shut_down(registration);
     if (!registration->reporting)
@@ -358,6 +374,8 @@ void lifecycle_start(struct registration *registration, bool trusted)
     registration->internal_growth = (struct internal_growth){
         .runtime = registration->runtime, .view = registration->view, .quorum = registration->quorum};
     registration->heartbeat.fire = on_timer;
+    registration->stalls =
+        (struct stalls){.runtime = registration->runtime, .loops = registration->replicas->loops};
     if (registration->runtime->roles.broker)
         again_in(registration, 0);
     else
@@ -407,4 +425,5 @@ void lifecycle_free(struct registration *registration)
 {
     timer_cancel(&registration->runtime->timers, &registration->heartbeat);
     timer_cancel(&registration->runtime->timers, &registration->internal_growth.timer);
+    timer_cancel(&registration->runtime->timers, &registration->stalls.timer);
 }

@@ -9,6 +9,7 @@
 
 #include "broker/cluster/view.h"
 #include "broker/lifecycle/internal_topics.h"
+#include "broker/lifecycle/stalls.h"
 
 struct registration {
     struct runtime *runtime;
@@ -27,6 +28,7 @@ struct registration {
     bool registering, amending, reporting, telling_dirs;
     bool cordons_untold; /* The heartbeat under way tells what was so before. */
     bool dirs_untold;    /* The next heartbeat tells again which replicas are offline. */
+    struct stalls stalls;
     struct timer heartbeat;
     int64_t refusal_ms; /* A rejected registration is not logged again before this time. */
     int64_t leaving_ms; /* When it began to leave. */

@@ -11,6 +11,7 @@ static void on_call(struct job *job)
 void loop_init(struct loop *loop, struct loops *loops, int number, struct env *env)
 {
     *loop = (struct loop){.loops = loops, .number = number, .env = env, .call = {.done = on_call}};
+    list_init(&loop->partitions);
     list_init(&loop->touched);
     list_init(&loop->reported);
 }
@@ -85,7 +86,7 @@ void loop_post(struct loop *from, int to, struct job *job)
     struct loops *loops = from->loops;
     verify(to >= CONTROL_LOOP && to <= loops->started);
     verify(loops_may_use(loops, from->number));
-    from->messages++;
+    __atomic_store_n(&from->messages, from->messages + 1, __ATOMIC_RELAXED);
     if (!loops->closing) {
         from->env->ops->post(from->env, loops->at[to]->env, job);
         return;

@@ -35,6 +35,7 @@
 #include "common/timers.h"
 
 enum { ALL_LOOPS = -1, CONTROL_LOOP = 0, DATA_LOOPS_MAX = 64 };
+enum { LOOP_STALL_REPORTED_MS = 2000 }; /* A stall this long shows in the log and in health checks. */
 
 struct api_common;
 struct replication;
@@ -68,11 +69,12 @@ struct loop {
     int clients;  /* Connections that were assigned to it. Atomic. */
     bool calling; /* `call` is on its way: see loop_call_control(). */
     struct job call;
-    uint64_t iterations, messages; /* So far; the latter were sent by it. */
+    uint64_t iterations, messages; /* So far; the latter were sent by it. Atomic. */
 
     /* Of its partitions, if it is a data loop: see replica/ownership.h. */
-    struct list touched, reported;
-    bool checkpoint_due;
+    struct list partitions, touched, reported;
+    bool checkpoint_due; /* One of them has changed since the control loop last looked. Atomic. */
+    size_t producers;    /* That they knew at the last regular pass. Atomic. */
 };
 
 struct loops {
@@ -80,6 +82,7 @@ struct loops {
     int started;                         /* Data loops. They start with the first partition, and never end. */
     int wanted;                          /* By the configs; 0: the control loop does their work. */
     int paused_count, late_count;
+    _Atomic bool is_stuck; /* A loop has been stalled for a session timeout: see lifecycle/stalls.h. */
     bool awaits_all;       /* A pause of all loops has failed since a late loop last reported. */
     struct timers *timers; /* The control loop's. */
     struct timer retried;  /* Fires after the deferred timers. */

@@ -139,7 +139,7 @@ static void note_time(const struct request *request, int64_t now_ns)
     int kind = request->key == API_FETCH && request->of_broker ? REQUESTS_OF_FOLLOWERS : request->key;
     struct quantiles **times = &request->server->times[kind];
     if (!*times)
-        *times = mem_zalloc(sizeof **times);
+        __atomic_store_n(times, mem_zalloc(sizeof **times), __ATOMIC_RELEASE); /* For the metrics. */
     quantiles_note(*times, (uint64_t)(now_ns - request->arrived_ns) / 1000, now_ns / NS_PER_MS);
 }
 
@@ -265,6 +265,7 @@ void conn_bury(struct conn *conn)
     if (!conn->migration.released && !loops_on_data_loop(loops)) {
         struct server *control = loops ? loops->control.server : server;
         conn->migration.released = true;
+        control->open_conns[conn->listener]--;
         senders_leave(control, conn);
         if (conn->controller)
             conn_end_visit(conn);
@@ -574,6 +575,7 @@ void server_accept(struct server *server, struct socket *socket, int listener, b
     conn->local = mem_copy_text(local, strlen(local));
     list_init(&conn->requests);
     list_push(&server->conns, &conn->link);
+    server->open_conns[listener]++;
     socket->owner = conn;
     socket->ready = on_ready;
     conn->stream.on_frame = on_frame;

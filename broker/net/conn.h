@@ -79,7 +79,9 @@ struct server {
     struct quantiles *times[REQUEST_KINDS];
     struct turns turns;
     int64_t complain_ms; /* Complaints are paid for until then: see server_may_complain(). */
-    uint64_t dropped[DROPPED_KINDS];
+    _Atomic uint64_t dropped[DROPPED_KINDS];
+    int64_t
+        open_conns[ADMISSION_LISTENERS_MAX]; /* By listener. The control loop counts those of all loops. */
     struct audit audit;
 };
 

@@ -5,6 +5,7 @@
 #include "broker/cluster/limits.h"
 #include "broker/net/migration.h"
 #include "broker/replica/ownership.h"
+#include "broker/replica/visits.h"
 
 #include <stdio.h>
 
@@ -15,6 +16,7 @@ struct data_loop {
     struct server server;
     struct peers peers;
     struct replication replication;
+    struct visits visits;
     struct apis *apis;
 };
 
@@ -39,7 +41,7 @@ static int64_t settle(struct loop_body *body)
     struct data_loop *self = container_of(body, struct data_loop, body);
     struct timers *timers = &self->runtime.timers;
     int64_t now = env_now(self->runtime.env);
-    self->loop.iterations++;
+    __atomic_store_n(&self->loop.iterations, self->loop.iterations + 1, __ATOMIC_RELAXED);
     if (timers_next(timers) <= now)
         timers_fire(timers, now);
     settle_parts(self);
@@ -128,6 +130,8 @@ static struct loop *start(struct loops *loops, int number)
     const struct image_broker *broker;
     for (size_t at = 0; map_next(&node->view.image->brokers, &at, &broker);)
         meet(env, &broker->info);
+    visits_start(&self->visits, &node->replicas, &self->loop, &self->runtime.timers);
+    stalls_start(&node->registration.stalls);
     return &self->loop;
 }
 
@@ -152,6 +156,8 @@ void data_loops_configure(struct node *node)
     for (int number = 0; number <= loops->started; number++) {
         loops->at[number]->server->admission.reserved = node->server.admission.reserved;
         fetchers_configure(loops->at[number]->replication);
+        if (number != CONTROL_LOOP)
+            visits_configure(&data_loop_at(node, number)->visits);
     }
 }
 
@@ -197,6 +203,7 @@ void data_loops_close(struct node *node)
 {
     for (int number = 1; number <= node->loops.started; number++) {
         struct data_loop *self = data_loop_at(node, number);
+        visits_stop(&self->visits);
         api_close_loop(self->apis);
         fetchers_free(&self->replication);
         colleagues_free(&self->peers);

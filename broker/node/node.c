@@ -350,7 +350,14 @@ void node_save(struct node *node)
 {
     /* Who stops containers kills them after 10 s. To hand over what this node led has taken up to 4. */
     enum { END_MS = 9000, LEAST_MS = 1000 };
-    loops_pause_all(&node->loops); /* For good. */
+    enum { PAUSE_MS = 4000 };
+    if (!loops_pause_all_within(&node->loops, PAUSE_MS)) { /* For good. */
+        log_event(&node->runtime.logger, LOG_ERROR, "broker",
+                  "shutting down without waiting for a stalled event loop; the next start recovers the logs "
+                  "as after an unclean shutdown",
+                  "waited_ms=%d", PAUSE_MS);
+        return;
+    }
     quorum_last_look(&node->quorum);
     int64_t left = node->registration.leaving_ms + END_MS - env_now(node->runtime.env);
     replicas_save(&node->replicas, left > LEAST_MS ? left : LEAST_MS);

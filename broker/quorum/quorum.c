@@ -250,11 +250,23 @@ static void begin_epoch(struct quorum *quorum)
     append_leader_change(quorum);
 }
 
+/* Records are applied with all data loops paused. Raft goes on while they wait for a late one. */
+static bool may_apply(struct quorum *quorum)
+{
+    bool paused = loops_try_pause(quorum->replicas->loops, ALL_LOOPS);
+    if (paused)
+        quorum->unapplied_ms = 0;
+    else if (!quorum->unapplied_ms)
+        quorum->unapplied_ms = env_now(quorum->runtime->env) + 1;
+    return paused;
+}
+
 static void apply_committed(struct quorum *quorum)
 {
     struct buf bytes = {0};
     bool any = false;
-    while (quorum->view->image->next_offset < quorum->raft.high_watermark && !quorum->runtime->failed) {
+    while ((!quorum->unapplied_ms || may_apply(quorum)) &&
+           quorum->view->image->next_offset < quorum->raft.high_watermark && !quorum->runtime->failed) {
         struct plog_want want = {quorum->view->image->next_offset, quorum->raft.high_watermark, REPLAY_BYTES,
                                  .whole_batch = true};
         bytes.size = 0;
@@ -268,6 +280,8 @@ static void apply_committed(struct quorum *quorum)
             }
             if (!err && !batch_crc_ok(&batch))
                 err = ERR_CORRUPT;
+            if (!err && !(batch.attributes & BATCH_CONTROL) && !may_apply(quorum))
+                break;
             if (!err) {
                 quorum->view->decided_ms = batch.max_timestamp;
                 err = quorum_replay(quorum->view->image, &batch, quorum->hooks.apply, quorum->hooks.owner);
@@ -284,10 +298,9 @@ static void apply_committed(struct quorum *quorum)
     buf_free(&bytes);
     quorum->hooks.take_settings(quorum->hooks.owner);
     if (!quorum->view->acl_rules.known && quorum->raft.high_watermark >= 0 &&
-        (quorum->raft.role == RAFT_LEADER || quorum->view->image->next_offset >= quorum->told_watermark)) {
-        loops_pause_all(quorum->replicas->loops);
+        (quorum->raft.role == RAFT_LEADER || quorum->view->image->next_offset >= quorum->told_watermark) &&
+        may_apply(quorum))
         quorum->view->acl_rules.known = true;
-    }
     if (any)
         quorum->hooks.on_applied(quorum->hooks.owner);
 }
@@ -319,9 +332,28 @@ static bool has_lost_cluster(struct quorum *quorum)
     return true;
 }
 
+/* A new controller starts from the applied metadata. Until then the cluster would have none. */
+static void resign_if_unapplied(struct quorum *quorum)
+{
+    enum { UNAPPLIED_MS_MAX = 1000 };
+    int64_t now = env_now(quorum->runtime->env);
+    if (quorum->raft.role != RAFT_LEADER || quorum->raft.voters.count < 2 ||
+        now - quorum->unapplied_ms < UNAPPLIED_MS_MAX)
+        return;
+
+    log_event(
+        &quorum->runtime->logger, LOG_WARN, "raft",
+        "cannot become the active controller while an event loop is stalled; resigning as quorum leader",
+        "epoch=%d", quorum->raft.durable.epoch);
+    raft_resign(&quorum->raft, now);
+    note_role(quorum);
+}
+
 static void start_controller(struct quorum *quorum)
 {
     int64_t end;
+    if (quorum->controller_due && quorum->unapplied_ms)
+        resign_if_unapplied(quorum);
     if (!quorum->controller_due || quorum->raft.role != RAFT_LEADER ||
         quorum->raft.high_watermark <= quorum->raft.epoch_start ||
         quorum->view->image->next_offset < quorum->log->end_offset)
@@ -368,7 +400,7 @@ static bool is_spread(struct quorum *quorum, int64_t offset)
         if (serves && id != quorum->runtime->id && (intptr_t)map_get_int(&quorum->known, id) - 1 < offset)
             return false;
     }
-    return true;
+    return !quorum->unapplied_ms || quorum->view->image->next_offset >= offset;
 }
 
 static void complete_waits(struct quorum *quorum)
@@ -381,7 +413,8 @@ static void complete_waits(struct quorum *quorum)
         if (!lost && (!committed || (now < wait->spread_until_ms && !is_spread(quorum, wait->offset))))
             continue;
         /* A client that creates topic after topic must not get ahead of the disk. */
-        if (committed && wait->spread_until_ms && backlog_has_work_below(quorum->replicas, wait->offset))
+        if (committed && wait->spread_until_ms && backlog_has_work_below(quorum->replicas, wait->offset) &&
+            !loops_most_stalled(quorum->replicas->loops))
             continue;
         list_unlink(link);
         wait->done(wait, committed);

@@ -84,6 +84,10 @@ struct quorum_hooks {
     void (*on_resigned)(void *owner, int32_t id); /* The leader itself says that it no longer leads. */
 };
 
+enum {
+    UNAPPLIED_FETCH_DELAY_MS = 100
+}; /* So long a follower does not fetch while it cannot apply records. */
+
 struct quorum {
     struct runtime *runtime;
     struct cluster_view *view;
@@ -108,6 +112,7 @@ struct quorum {
     enum raft_role seen_role;         /* As of the end of the last turn. */
     int32_t seen_epoch;
     int64_t seen_watermark, seen_end;
+    int64_t unapplied_ms; /* Since when committed records wait for a late data loop, plus one; 0: none do. */
     int64_t told_watermark; /* The leader's own, which may be far beyond the end of this log. */
     bool flushing, controller_due;
     bool change_due;           /* It leads, and the first record of its epoch is still to be written. */

@@ -408,6 +408,17 @@ static struct quorum_peer *whom_to_ask(struct quorum *quorum)
     return peer->id == quorum->runtime->id || hangs ? NULL : peer;
 }
 
+/* The leader takes the next fetch to mean that clients see the records here. So it waits for a moment. */
+static bool awaits_applying(struct quorum *quorum)
+{
+    enum { LOOK_MS = 2 };
+    int64_t now = env_now(quorum->runtime->env);
+    if (!quorum->unapplied_ms || now >= quorum->unapplied_ms + UNAPPLIED_FETCH_DELAY_MS)
+        return false;
+    timer_set(&quorum->runtime->timers, &quorum->fetch_timer, now + LOOK_MS);
+    return true;
+}
+
 void quorum_fetch_next(struct quorum *quorum)
 {
     /* The offset that is asked for says what is on disk here: so the flush comes first. */
@@ -420,6 +431,8 @@ void quorum_fetch_next(struct quorum *quorum)
             quorum_pause_fetching(quorum);
         return;
     }
+    if (awaits_applying(quorum))
+        return;
     struct arena arena = {0};
     struct fetch_request *request = wire_new(&arena, fetch_request);
     request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
@@ -473,6 +486,8 @@ int64_t quorum_fresh_until_ms(const struct quorum *quorum)
                        quorum->view->image->next_offset >= quorum->told_watermark;
         return has_all ? quorum->fresh_ms + follower_fresh_ms(quorum) : INT64_MIN;
     }
+    if (quorum->unapplied_ms)
+        return INT64_MIN;
     /* Voters that probe may have elected another leader sooner. */
     int64_t span_ms = leader_probe_is_enabled(quorum) ? LEADER_PROBE_SILENCE_MS : FRESH_MS,
             until_ms = INT64_MIN;

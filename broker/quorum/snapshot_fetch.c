@@ -1,6 +1,7 @@
 /* snapshot_fetch.c - a follower gets the leader's snapshot, piece by piece (FetchSnapshot, KIP-630). */
 #include "broker/cluster/identity.h"
 #include "broker/quorum/quorum.h"
+#include "broker/replica/replicas.h"
 #include "messages.h"
 #include "protocol/kafka_error.h"
 
@@ -78,6 +79,11 @@ static void on_part(void *context, enum err err, void *body, struct arena *arena
     incoming->size += (int64_t)size;
     if (!err && incoming->size < part->size && size > 0) {
         fetch_part(incoming);
+        return;
+    }
+    if (!err && !loops_try_pause(quorum->replicas->loops, ALL_LOOPS)) { /* It is fetched again. */
+        give_up(quorum);
+        quorum_pause_fetching(quorum);
         return;
     }
     if (!err)

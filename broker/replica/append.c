@@ -194,6 +194,13 @@ void partition_written(struct partition *partition, const struct append_result *
     traffic_count(&partition->traffic->bytes_in, result->size);
     traffic_count(&partition->traffic->records_in, (uint64_t)(result->wait_offset - result->base_offset));
     partition_touch(partition);
+    if (partition->loop == CONTROL_LOOP)
+        return;
+
+    /* With acks=1 the response can leave before the iteration ends, and ListOffsets must not be behind it. */
+    if (partition->role == PARTITION_LEADER && isr_size(&partition->isr) == 1)
+        partition_advance(partition);
+    partition_publish(partition);
 }
 
 int16_t partition_append(struct partition *partition, const struct append_how *how, uint8_t *data,

@@ -199,6 +199,8 @@ static void done(struct job *base)
     struct backlog_job *job = container_of(base, struct backlog_job, job);
     struct replicas *replicas = job->replicas;
     verify(replicas->backlog.job == job);
+    if (loops_defer_job(replicas->loops, ALL_LOOPS, base))
+        return;
     replicas->backlog.job = NULL;
     for (size_t i = 0; i < job->count; i++)
         if (job->entries[i]->is_deletion)
@@ -264,6 +266,8 @@ static void fill(struct backlog_job *job)
 static void start_job(struct replicas *replicas)
 {
     if (list_empty(&replicas->backlog.queue) || replicas->backlog.job || replicas->backlog.stopping)
+        return;
+    if (loops_defer_timer(replicas->loops, ALL_LOOPS, &replicas->backlog.timer))
         return;
     struct backlog_job *job = mem_zalloc(sizeof *job);
     job->job = (struct job){.work = work, .done = done, .lane = &replicas->backlog};

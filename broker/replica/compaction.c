@@ -93,12 +93,13 @@ static void finish(struct compaction *compaction)
 static void go_on(struct compaction *compaction)
 {
     struct partition *partition = compaction->partition;
-    if (partition)
-        partition_pause(partition);
+    if (partition_defer_timer(partition, &compaction->timer))
+        return;
     if (!partition || !cleaner_next(compaction->cleaner, partition->log)) {
         finish(compaction);
         return;
     }
+    partition_publish(partition);
     compaction->cleaner->err = log_dir_lend_room(partition->dir, cleaner_needs(compaction->cleaner));
     if (compaction->cleaner->err) {
         finish(compaction);
@@ -174,20 +175,57 @@ static void begin(struct replicas *replicas, struct partition *partition, const 
 
 /* ---- all of them ---- */
 
+/* One that moves is copied: what compaction takes away would be there again, and seem compacted. */
+static bool is_candidate(const struct partition *partition, int64_t now)
+{
+    return partition->log && partition->log->config.compact && !partition->compaction && !partition->move &&
+           partition->compact_ms <= now;
+}
+
+static int64_t next_look_ms(const struct replicas *replicas)
+{
+    int64_t backoff_ms = span_of(broker_setting_int(replicas->settings, "log.cleaner.backoff.ms"));
+    return env_now(replicas->env) + (backoff_ms > BACKOFF_MIN_MS ? backoff_ms : BACKOFF_MIN_MS);
+}
+
+int64_t compaction_look_on_loop(struct replicas *replicas, struct loop *loop)
+{
+    int64_t now = env_now(replicas->env), wall = replicas_wall(replicas);
+    list_each(&loop->partitions, link) {
+        struct partition *partition = container_of(link, struct partition, owned);
+        struct clean_need need;
+        if (!is_candidate(partition, now) || partition_dir_failed(partition) ||
+            partition_dirt_is_cold(partition))
+            continue;
+
+        /* The control loop looks again, and deals with an error. */
+        enum err err = cleaner_look(partition->log, partition_stable_offset(partition), wall, &need);
+        if ((err || need.due) && partition_defers(partition))
+            partition->report.may_compact = true;
+    }
+    return next_look_ms(replicas);
+}
+
+void compaction_consider(struct partition *partition)
+{
+    struct replicas *replicas = partition->replicas;
+    partition->may_compact = true;
+    timer_set(replicas->timers, &replicas->compaction, env_now(replicas->env));
+}
+
 static struct partition *find_dirtiest(struct replicas *replicas, struct clean_need *most)
 {
     struct partition *partition, *dirtiest = NULL;
     int64_t now = env_now(replicas->env), wall = replicas_wall(replicas);
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
         struct clean_need need;
-        /* One that moves is copied: what compaction takes away would be there again, and seem compacted. */
-        if (!partition->log || !partition->log->config.compact || partition->compaction || partition->move ||
-            partition->compact_ms > now)
+        if (!is_candidate(partition, now) || (partition->loop != CONTROL_LOOP && !partition->may_compact))
             continue;
-        partition_pause(partition);
-        if (partition_dirt_is_cold(partition))
+        if (partition_defer_timer(partition, &replicas->compaction_retry) ||
+            partition_dirt_is_cold(partition))
             continue;
         enum err err = cleaner_look(partition->log, partition_stable_offset(partition), wall, &need);
+        partition->may_compact = !err && need.due;
         if (err)
             on_failure(partition, err);
         else if (need.due && (!dirtiest || need.dirty > most->dirty)) {
@@ -211,16 +249,20 @@ static void look_around(struct timer *timer)
         begin(replicas, partition, &need);
         running++;
     }
-    int64_t backoff_ms = span_of(broker_setting_int(replicas->settings, "log.cleaner.backoff.ms"));
     /* Whoever finishes sets it to now. */
-    timer_set(replicas->timers, timer,
-              env_now(replicas->env) + (backoff_ms > BACKOFF_MIN_MS ? backoff_ms : BACKOFF_MIN_MS));
+    timer_set(replicas->timers, timer, next_look_ms(replicas));
+}
+
+static void look_again(struct timer *timer)
+{
+    look_around(&container_of(timer, struct replicas, compaction_retry)->compaction);
 }
 
 void compaction_start(struct replicas *replicas)
 {
     list_init(&replicas->compactions);
     replicas->compaction.fire = look_around;
+    replicas->compaction_retry.fire = look_again;
     if (config_bool(replicas->settings->config, "log.cleaner.enable"))
         timer_set(replicas->timers, &replicas->compaction, env_now(replicas->env));
 }
@@ -237,6 +279,7 @@ void compaction_stop(struct replicas *replicas)
         } /* Otherwise it is on a helper thread, and ends when it comes back. */
     }
     timer_cancel(replicas->timers, &replicas->compaction);
+    timer_cancel(replicas->timers, &replicas->compaction_retry);
 }
 
 void compaction_leave(struct partition *partition)

@@ -39,7 +39,7 @@ void expiry_note_ids(struct replicas *replicas, int64_t now)
 
 void expiry_measure(struct replicas *replicas, size_t producers, int64_t now)
 {
-    replicas->producers = producers;
+    __atomic_store_n(&replicas->producers, producers, __ATOMIC_RELAXED);
     if (producers <= PRODUCERS_MAX / 2)
         replicas->silence_ms = 0;
     if (producers <= PRODUCERS_MAX || now < replicas->silence_since_ms + ROUND_MS || !replicas->settled)
@@ -50,9 +50,8 @@ void expiry_measure(struct replicas *replicas, size_t producers, int64_t now)
                   "too many producer ids on this broker; idle ones will expire sooner than "
                   "producer.id.expiration.ms",
                   "producers=%zu", producers);
-    replicas->silence_ms = (replicas->silence_ms ? replicas->silence_ms : longest) / 2;
-    if (replicas->silence_ms < SILENCE_MS_MIN)
-        replicas->silence_ms = SILENCE_MS_MIN;
+    int64_t half_ms = (replicas->silence_ms ? replicas->silence_ms : longest) / 2;
+    replicas->silence_ms = half_ms > SILENCE_MS_MIN ? half_ms : SILENCE_MS_MIN;
     replicas->silence_since_ms = now;
 }
 
@@ -72,10 +71,10 @@ void expiry_hurry(struct partition *partition, int64_t now)
 {
     const struct replicas *replicas = partition->replicas;
     struct producers *producers = &partition->log->producers;
-    if (!replicas->silence_ms || !replicas->wall_known)
+    int64_t silence_ms = replicas->silence_ms;
+    if (!silence_ms || !replicas->wall_known)
         return;
-    int64_t end = producers_expire(producers, now + replicas->wall_ahead_ms - replicas->silence_ms,
-                                   now - replicas->silence_ms);
+    int64_t end = producers_expire(producers, now + replicas->wall_ahead_ms - silence_ms, now - silence_ms);
     int64_t next = replicas->settings->image->next_producer_id;
     if (end > next) /* An id that nobody was given says nothing of those that are still to come. */
         end = next;

@@ -52,10 +52,30 @@ static void remove_done(struct job *job)
     mem_free(removal);
 }
 
+struct posted_garbage {
+    struct job job;
+    struct replicas *replicas;
+    struct garbage garbage;
+};
+
+static void on_posted(struct job *job)
+{
+    struct posted_garbage *posted = container_of(job, struct posted_garbage, job);
+    vec_push(&posted->replicas->garbage, posted->garbage);
+    mem_free(posted);
+}
+
 void replicas_remove_later(struct replicas *replicas, const char *path, int64_t delay_ms)
 {
-    vec_push(&replicas->garbage, ((struct garbage){mem_copy_text(path, strlen(path)),
-                                                   env_now(replicas->env) + span_of(delay_ms)}));
+    struct garbage garbage = {mem_copy_text(path, strlen(path)), env_now(replicas->env) + span_of(delay_ms)};
+    if (!loops_on_data_loop(replicas->loops)) {
+        vec_push(&replicas->garbage, garbage);
+        return;
+    }
+
+    struct posted_garbage *posted = mem_alloc(sizeof *posted);
+    *posted = (struct posted_garbage){{.done = on_posted}, replicas, garbage};
+    loop_post(replicas->loops->at[env_current_loop(replicas->env)], CONTROL_LOOP, &posted->job);
 }
 
 /* One for each disk, and not that of its flushes. */

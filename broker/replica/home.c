@@ -236,6 +236,7 @@ static struct plog *close_but_log(struct partition *partition)
     partition_fail_waits(partition, KE_NOT_LEADER_OR_FOLLOWER);
     partition_end_watches(partition);
     list_unlink(&partition->report.link);
+    list_unlink(&partition->owned);
     list_unlink(&partition->touched);
     list_unlink(&partition->pending_isr);
     scrubbing_leave(partition);

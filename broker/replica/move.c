@@ -130,8 +130,8 @@ static void done(struct job *job)
 {
     struct move *move = (struct move *)(void *)job;
     struct file *file = move->slice.file;
-    if (move->partition)
-        partition_pause(move->partition);
+    if (partition_defer_job(move->partition, job))
+        return;
     bool stopped = !move->partition, still_good = !stopped && move->cuts == move->partition->log->cuts;
     move->working = false;
     move->slice.file = NULL;
@@ -232,7 +232,8 @@ static void go_on(struct move *move)
 {
     struct plog *from = move->partition->log, *to = move->log;
     enum err err = OK;
-    partition_pause(move->partition);
+    if (partition_defer_timer(move->partition, &move->timer))
+        return;
     if (move->dir->failed) {
         fail(move, move->dir, ERR_IO);
         return;
@@ -257,7 +258,7 @@ static void go_on(struct move *move)
     } else if (!move->level || !move->flushed) {
         plog_flush_begin(to, &move->flush, move->level);
         submit(move);
-    } else {
+    } else if (!loops_defer_timer(move->partition->replicas->loops, ALL_LOOPS, &move->timer)) {
         finish(move);
     }
 }

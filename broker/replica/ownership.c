@@ -1,5 +1,6 @@
 /* ownership.c - see ownership.h. */
 #include "broker/replica/ownership.h"
+#include "broker/replica/visits.h"
 #include "storage/proof.h"
 
 struct partition *replicas_peek(const struct replicas *replicas, struct uuid topic_id, int32_t index)
@@ -86,14 +87,18 @@ struct dir_failure {
 static void on_dir_failure(struct job *job)
 {
     struct dir_failure *failure = container_of(job, struct dir_failure, job);
+    if (loops_defer_job(failure->replicas->loops, ALL_LOOPS, job))
+        return;
     replicas_dir_failed(failure->replicas, failure->dir, failure->err);
     mem_free(failure);
 }
 
 bool replicas_defer_dir_failure(struct replicas *replicas, struct log_dir *dir, enum err err)
 {
-    if (!loops_on_data_loop(replicas->loops))
+    if (!loops_on_data_loop(replicas->loops) && loops_try_pause(replicas->loops, ALL_LOOPS))
         return false;
+    if (dir->failing)
+        return true;
     dir->failing = true;
     struct dir_failure *failure = mem_alloc(sizeof *failure);
     *failure = (struct dir_failure){{.done = on_dir_failure}, replicas, dir, err};
@@ -105,9 +110,9 @@ void partition_fail_dir(struct partition *partition, enum err err)
 {
     if (partition->failed_dir == partition->dir)
         return;
-    if (loops_on_data_loop(partition->replicas->loops))
-        partition->failed_dir = partition->dir;
     replicas_dir_failed(partition->replicas, partition->dir, err);
+    if (!partition->dir->failed)
+        partition->failed_dir = partition->dir;
 }
 
 struct failed_proof {
@@ -121,7 +126,9 @@ struct failed_proof {
 static void on_failed_proof(struct job *job)
 {
     struct failed_proof *failed = container_of(job, struct failed_proof, job);
-    struct partition *partition = replicas_find(failed->replicas, failed->key.id, failed->key.index);
+    struct partition *partition = replicas_peek(failed->replicas, failed->key.id, failed->key.index);
+    if (partition_defer_job(partition, job))
+        return;
     if (partition && partition->number == failed->number && partition->log)
         partition_fail_proof(partition, &failed->proof);
     mem_free(failed);
@@ -153,6 +160,12 @@ static void take_report(struct partition *partition)
         partition_suspect(partition, report.suspect_from, report.suspect_to);
     if (report.reader_waits)
         scrubbing_hurry(partition->replicas);
+    if (report.lags && partition->log)
+        partition_review_lag(partition);
+    if (report.flush_stalls && partition->log)
+        partition_review_flush(partition);
+    if (report.may_compact)
+        compaction_consider(partition);
     if (report.moved)
         partition_wake_control(partition);
     partition_touch(partition);
@@ -197,8 +210,8 @@ void replicas_settle_loop(struct loop *loop)
         struct partition *partition = container_of(loop->touched.next, struct partition, touched);
         list_unlink(&partition->touched);
         partition->is_touched = false;
-        loop->checkpoint_due = true;
         partition_settle(partition);
+        __atomic_store_n(&loop->checkpoint_due, true, __ATOMIC_RELEASE);
     }
 }
 
@@ -212,8 +225,6 @@ void replicas_settle_paused(struct replicas *replicas)
         while (!list_empty(&loop->reported))
             take_report(container_of(loop->reported.next, struct partition, report.link));
         replicas_settle_loop(loop);
-        replicas->checkpoint_due |= loop->checkpoint_due;
-        loop->checkpoint_due = false;
     }
 }
 
@@ -250,9 +261,17 @@ void replicas_return_ranks(struct replicas *replicas, const struct topic *topic)
 
 static bool is_busy(const struct partition *partition)
 {
-    return partition->pins || partition->flushing || partition->warmth[WARMTH_READERS].at_work ||
-           partition->report.link.next || !list_empty(&partition->waits) ||
-           !list_empty(&partition->control_waits);
+    for (int kind = 0; kind < WARMTH_KINDS; kind++)
+        if (partition->warmth[kind].at_work)
+            return true;
+    return partition->pins || partition->flushing || partition->report.link.next ||
+           !list_empty(&partition->waits) || !list_empty(&partition->control_waits);
+}
+
+static int wanted_loop(const struct partition *partition)
+{
+    int used = partition->internal ? 0 : loops_used(partition->replicas->loops);
+    return used ? 1 + (int)(partition->rank % (uint32_t)used) : CONTROL_LOOP;
 }
 
 void partition_place(struct partition *partition)
@@ -260,10 +279,13 @@ void partition_place(struct partition *partition)
     struct loops *loops = partition->replicas->loops;
     if (!loops || !partition->ranked || !(loops->wanted || partition->loop))
         return;
-    if (loops->started < loops->wanted && !partition->internal)
+    bool starts = loops->started < loops->wanted && !partition->internal;
+    if ((!starts && wanted_loop(partition) == partition->loop) || !loops_try_pause(loops, ALL_LOOPS))
+        return;
+
+    if (starts)
         loops_start(loops);
-    int used = partition->internal ? 0 : loops_used(loops);
-    int number = used ? 1 + (int)(partition->rank % (uint32_t)used) : CONTROL_LOOP;
+    int number = wanted_loop(partition);
     if (number == partition->loop || is_busy(partition))
         return;
     verify(loops_may_use(loops, partition->loop) && loops_may_use(loops, number));
@@ -272,6 +294,9 @@ void partition_place(struct partition *partition)
     partition->is_touched = false;
     int from = partition->loop;
     partition->loop = number;
+    list_unlink(&partition->owned);
+    if (number != CONTROL_LOOP)
+        list_push(&loops->at[number]->partitions, &partition->owned);
     partition_touch(partition);
     partition->replicas->on_moved(partition->replicas, partition, from);
 }
@@ -283,6 +308,8 @@ void ownership_check(const struct replicas *replicas)
         bool waits = !list_empty(&partition->control_waits) || !list_empty(&partition->control_watches);
         verify(partition->loop >= CONTROL_LOOP && partition->loop <= replicas->loops->started);
         verify(partition->pins >= 0);
+        verify((partition->owned.next != NULL) == (partition->loop != CONTROL_LOOP));
+        figures_check(partition);
         verify(implies(partition->internal, partition->loop == CONTROL_LOOP));
         verify(implies(waits, partition->observed && partition->loop != CONTROL_LOOP));
     }

@@ -1,8 +1,8 @@
 /*
  * ownership.h - which event loop owns a partition, and what the control loop does for the others.
  *
- * The owner appends, reads, flushes and advances the high watermark. The control loop does the rest (roles,
- * retention, compaction, checkpoints, ISR changes) with the owner paused; replicas_find() pauses it. What an
+ * The owner appends, reads, flushes, advances the high watermark and does the regular work (visits.h). The
+ * control loop does the rest (roles, compaction, truncation, ISR changes) with the owner paused. What an
  * owner cannot do itself it reports, and the control loop sees to it at its next pause.
  *
  * Partitions with the same preferred leader go to the loops in turn. Every broker counts them the same way as
@@ -37,7 +37,8 @@ struct env *partition_env(const struct partition *partition); /* For jobs that e
 void partition_fail_dir(struct partition *partition, enum err err);
 /* true: the caller is a data loop, and the control loop is going to look at partition->report. */
 bool partition_defers(struct partition *partition);
-bool replicas_defer_dir_failure(struct replicas *replicas, struct log_dir *dir, enum err err); /* The same. */
+/* true: the directory is given up later, when the control loop has paused all loops. */
+bool replicas_defer_dir_failure(struct replicas *replicas, struct log_dir *dir, enum err err);
 void partition_wake_control(struct partition *partition); /* Its waits and watches may be satisfied. */
 void replicas_settle_loop(struct loop *loop);             /* At the end of each iteration of a data loop. */
 
@@ -58,7 +59,7 @@ bool replicas_have_work(const struct replicas *replicas); /* replicas_settle() h
 /* The metadata tells of a partition, on this broker or not. Yields its place in the order above. */
 uint32_t replicas_draw_rank(struct replicas *replicas, const struct meta_partition *state);
 void replicas_return_ranks(struct replicas *replicas, const struct topic *topic); /* It is deleted. */
-/* Moves it to the loop that it should be on, unless it is busy. All loops must be paused. */
+/* Moves it to the loop that it should be on, unless it is busy or some loop cannot be paused. */
 void partition_place(struct partition *partition);
 
 void ownership_check(const struct replicas *replicas); /* Its invariants; see node_check(). */

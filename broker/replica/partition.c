@@ -47,9 +47,8 @@ void partition_touch(struct partition *partition)
               &partition->touched);
 }
 
-int16_t partition_check_leader(const struct partition *partition, int32_t leader_epoch)
+static inline int16_t leader_error(const struct partition *partition, int32_t leader_epoch)
 {
-    verify(!partition->loop || loops_may_use(partition->replicas->loops, partition->loop));
     if (!partition->log || (partition->failed_dir && partition->failed_dir == partition->dir))
         return KE_KAFKA_STORAGE_ERROR;
     if (leader_epoch >= 0 && leader_epoch != partition->state.leader_epoch &&
@@ -59,6 +58,17 @@ int16_t partition_check_leader(const struct partition *partition, int32_t leader
     if (partition->tier && partition->tier->behind)
         return KE_NOT_LEADER_OR_FOLLOWER;
     return partition->role == PARTITION_LEADER ? KE_NONE : KE_NOT_LEADER_OR_FOLLOWER;
+}
+
+int16_t partition_check_leader(const struct partition *partition, int32_t leader_epoch)
+{
+    verify(!partition->loop || loops_may_use(partition->replicas->loops, partition->loop));
+    return leader_error(partition, leader_epoch);
+}
+
+int16_t partition_peek_leader(const struct partition *partition, int32_t leader_epoch)
+{
+    return leader_error(partition, leader_epoch);
 }
 
 void partition_wait_in(struct list *waits, struct commit_wait *wait)
@@ -271,6 +281,7 @@ void partition_advance(struct partition *partition)
 void partition_settle(struct partition *partition)
 {
     if (partition_dir_failed(partition) && partition->log) {
+        partition_publish(partition);
         if (!partition->dir->failed || partition_defers(partition))
             return; /* The control loop has yet to hear of it. */
         replicas_pause_all(partition->replicas);
@@ -289,6 +300,8 @@ void partition_settle(struct partition *partition)
         partition_look_for_joiners(partition);
     }
     producers_replicated(&partition->log->producers, partition->isr.high_watermark);
+    if (partition->loop != CONTROL_LOOP)
+        partition_publish(partition);
     int64_t unflushed = partition->log->end_offset - partition->log->recovery_point;
     if (partition->durable
             ? partition->flushed_end < partition->log->end_offset

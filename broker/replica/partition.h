@@ -13,6 +13,7 @@
 
 #include "broker/metadata/mirrors.h"
 #include "broker/metadata/settings.h"
+#include "broker/replica/figures.h"
 #include "broker/replica/isr.h"
 #include "broker/replica/traffic.h"
 #include "common/list.h"
@@ -94,6 +95,8 @@ struct partition_report {             /* What a data loop leaves to the control 
     int64_t suspect_from, suspect_to; /* For partition_suspect(). */
     bool reader_waits;                /* For scrubbing_hurry(). */
     bool moved;                       /* For the control loop's watches. */
+    bool lags, flush_stalls;          /* For partition_review_lag() and partition_review_flush(). */
+    bool may_compact;
 };
 
 struct offered_batch { /* See mirrored_awaits_repeat(). */
@@ -147,8 +150,12 @@ struct partition {
     uint64_t first_number; /* What `number` was at first. */
     uint32_t rank;         /* See replicas_draw_rank()... */
     bool ranked, internal; /* ...once the metadata has told of it. */
-    const struct log_dir *failed_dir; /* Its owner has seen this one fail: see partition_fail_dir(). */
+    const struct log_dir
+        *_Atomic failed_dir; /* Its owner has seen this one fail: see partition_fail_dir(). */
     struct partition_report report;
+    struct published_figures published;
+    struct list owned;   /* In the `partitions` of its data loop. */
+    bool may_compact;    /* Its data loop has reported that compaction may be due. */
     struct list touched; /* In replicas->touched, or its data loop's. */
     bool is_touched;
     int64_t seen_end; /* End of the log when watches were last woken. */
@@ -210,6 +217,8 @@ bool partition_is_worthless(const struct partition *partition);
 
 /* Is this broker its leader, and does the caller know the epoch? -1: he does not say. */
 int16_t partition_check_leader(const struct partition *partition, int32_t leader_epoch);
+/* The same for the control loop, without a pause. */
+int16_t partition_peek_leader(const struct partition *partition, int32_t leader_epoch);
 
 /* ---- review.c ---- */
 

@@ -271,6 +271,8 @@ int16_t partition_find_offset(struct partition *partition, const struct offset_w
         return error;
     if (partition->touched.next && partition->role == PARTITION_LEADER)
         partition_advance(partition); /* Who has no followers has committed what was written in this turn. */
+    if (partition->touched.next)
+        partition_publish(partition);
     int64_t watermark = partition->isr.high_watermark;
     int64_t limit = want->replica_id >= 0  ? log->end_offset
                     : want->committed_only ? partition_stable_offset(partition)

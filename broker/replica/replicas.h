@@ -62,8 +62,8 @@ struct replicas {
     const struct logger *logger;
     struct settings *settings; /* The node's; its image moves on. */
     int32_t node_id;
-    int64_t broker_epoch; /* Of this life; -1: not registered yet. */
-    int64_t answered_ms;  /* When the controller last answered this broker's report. */
+    int64_t broker_epoch;        /* Of this life; -1: not registered yet. */
+    _Atomic int64_t answered_ms; /* When the controller last answered this broker's report. */
     VEC(struct log_dir *) dirs;
     struct log_dir *dir_apart; /* Of the metadata alone; NULL: that is in one of those. */
     struct map partitions;     /* Topic id and index -> struct partition. */
@@ -77,8 +77,9 @@ struct replicas {
     struct map futures; /* Path -> directory: what tells of a move until it has begun anew. */
     struct timer regular, retention;
     struct regular_pass pass;
-    struct timer compaction; /* Looks for logs that should be compacted. */
-    struct list compactions; /* That are under way. */
+    struct timer compaction;       /* Looks for logs that should be compacted. */
+    struct timer compaction_retry; /* The same, when a late loop has stopped. */
+    struct list compactions;       /* That are under way. */
     struct scrubber scrubbers[SCRUB_KINDS];
     uint64_t scrubbed_bytes;        /* So far... */
     uint64_t rot_found, rot_mended; /* ...and how many damaged places there were, or are good again. */
@@ -97,16 +98,18 @@ struct replicas {
     VEC(struct unclaimed) unclaimed; /* Until `settled`. */
     int64_t first_new_offset;        /* Metadata records from here on arrived after this process started. */
     uint64_t next_number;
-    int64_t young_producer_id; /* From this one on all are too young to have been forgotten anywhere. */
+    _Atomic int64_t
+        young_producer_id; /* From this one on all are too young to have been forgotten anywhere. */
     int64_t noted_producer_id, noted_ms; /* The next value of it. */
-    int64_t silence_ms; /* After which producers are forgotten, as there are too many; 0: there are not. */
+    _Atomic int64_t
+        silence_ms; /* After which producers are forgotten, as there are too many; 0: there are not. */
     int64_t silence_since_ms;
-    size_t producers;      /* That partitions know, about. */
-    int64_t newcomer_ms;   /* When the next new one would be welcome. */
-    int64_t wall_ahead_ms; /* How far the wall clock was ahead of the monotonic one when it was believed
-                              last... */
-    int64_t leapt_ms;      /* ...and since when it is not, plus one; 0: it is. */
-    bool wall_known;
+    size_t producers;              /* That partitions know, about. */
+    int64_t newcomer_ms;           /* When the next new one would be welcome. */
+    _Atomic int64_t wall_ahead_ms; /* How far the wall clock was ahead of the monotonic one when it was
+                              believed last... */
+    int64_t leapt_ms;              /* ...and since when it is not, plus one; 0: it is. */
+    _Atomic bool wall_known;
     bool wall_compared;   /* With that of the controller. */
     bool settled;         /* The metadata of the time before this start has been gone through... */
     bool offline_changed; /* ...and says something else about which replicas can be used. */
@@ -134,7 +137,7 @@ NODISCARD enum err replicas_init(struct replicas *replicas, bool *trusted, struc
 void replicas_drop_strays(struct replicas *replicas);
 void replicas_free(struct replicas *replicas);
 
-/* On the control loop these pause the owner of the partition. */
+/* On the control loop these pause the owner of the partition; partition_try_pause() comes first. */
 struct partition *replicas_find(const struct replicas *replicas, struct uuid topic_id, int32_t index);
 struct partition *replicas_find_named(const struct replicas *replicas, struct str topic, int32_t index);
 
@@ -230,7 +233,10 @@ void partition_set_throttles(struct partition *partition);
 /* compaction.c */
 void compaction_start(struct replicas *replicas);
 void compaction_stop(struct replicas *replicas);
-void compaction_leave(struct partition *partition); /* Its log is about to be closed. */
+/* For a data loop: reports those of its partitions that may be due. Yields when to look again. */
+int64_t compaction_look_on_loop(struct replicas *replicas, struct loop *loop);
+void compaction_consider(struct partition *partition); /* The control loop has got such a report. */
+void compaction_leave(struct partition *partition);    /* Its log is about to be closed. */
 /* scrubbing.c */
 void scrubbing_init(struct replicas *replicas); /* Before there are partitions. */
 /* A reader waits for what is suspected: there are no pauses for a while. */

@@ -2,10 +2,11 @@
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
+#include "broker/replica/visits.h"
 
 #include <stdio.h>
 
-enum { REGULAR_MS = 1000, IDLE_TURNS = 64, SLOW_FLUSH_MS = 1000 };
+enum { SLOW_FLUSH_MS = 1000 };
 
 void replicas_complain(struct partition *partition, enum err err)
 {
@@ -45,7 +46,7 @@ static void flush_work(struct job *job)
 static void flush_done(struct job *job)
 {
     struct flush_job *done = (struct flush_job *)(void *)job;
-    struct partition *partition = replicas_find(done->replicas, done->topic_id, done->index);
+    struct partition *partition = replicas_peek(done->replicas, done->topic_id, done->index);
     if (partition && partition->number != done->number)
         partition = NULL;
     enum err err = done->flush.err;
@@ -92,18 +93,33 @@ void replicas_flush(struct replicas *replicas, struct partition *partition, bool
 
 /* ---- checkpoints ---- */
 
+static int64_t published_value(const struct partition *partition, enum checkpoint which)
+{
+    struct partition_figures figures = partition_figures(partition);
+    switch (which) {
+    case CHECKPOINT_RECOVERY: return figures.recovery_point;
+    case CHECKPOINT_START: return figures.local_start_offset;
+    case CHECKPOINT_CLEANER: return figures.clean_offset;
+    default: return figures.high_watermark;
+    }
+}
+
 /*
  * -1: there is none. A log that could not be opened is what it was, and so is what the last process knew of
  * it. Without its recovery point the next start would take old damage for a torn end, and cut away all behind
  * it.
  */
-static int64_t checkpoint_value(const struct partition *partition, enum checkpoint which)
+static int64_t checkpoint_value(struct partition *partition, enum checkpoint which)
 {
     char name[PARTITION_NAME];
     if (!partition->log) {
         snprintf(name, sizeof name, "%s-%d", partition->topic, partition->index);
         return log_dir_offset(partition->dir, which, name, -1);
     }
+    if (!loops_may_use(partition->replicas->loops, partition->loop))
+        return published_value(partition, which);
+    if (which == CHECKPOINT_RECOVERY) /* It may have been lowered, and no later checkpoint may undo that. */
+        partition_publish(partition);
     switch (which) {
     case CHECKPOINT_RECOVERY: return partition->log->recovery_point;
     case CHECKPOINT_START: return partition->log->start_offset;
@@ -119,7 +135,6 @@ static void take_entries(const struct replicas *replicas, const struct log_dir *
 {
     struct partition *partition;
     entries->count = 0;
-    replicas_pause_all(replicas);
     for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
         int64_t value = partition->dir == dir ? checkpoint_value(partition, which) : -1;
         if (which == CHECKPOINT_RECOVERY && value >= 0 && value > partition->noted_point)
@@ -262,112 +277,37 @@ static void prepare_recovery_points(struct replicas *replicas)
 
 /* ---- the clock ---- */
 
-static void look_for_laggards(struct replicas *replicas, struct partition *partition, int64_t now)
-{
-    struct isr *isr = &partition->isr;
-    if (partition->role != PARTITION_LEADER || partition->isr_queued || isr->proposing ||
-        now < partition->retry_ms)
-        return;
-    if (isr_size(isr) <= isr->count) /* The controller may have refused somebody who was too early. */
-        partition_look_for_joiners(partition);
-    for (int32_t i = 0; i < isr->count && !partition->isr_queued; i++)
-        if ((isr->followers[i].member || isr->followers[i].proposed) &&
-            isr->followers[i].end_offset < partition->log->end_offset &&
-            now - isr->followers[i].caught_up_ms > replicas->lag_ms) {
-            partition->isr_queued = true;
-            list_push(&replicas->isr_queue, &partition->pending_isr);
-        }
-    if (isr_size(isr) <= isr->count) /* The controller may have refused somebody whom it would take now. */
-        partition_touch(partition);
-}
-
-/*
- * The controller fences a broker of which it has not heard for a session. When this one has had no answer for
- * so long, others lead by now, unless there is no controller at all: then what can be committed still is.
- * Clients that wait for the rest are told to look around, or they would wait for as long as they have
- * patience.
- */
-static void look_for_stuck(struct partition *partition, bool cut_off)
-{
-    bool moves = partition->isr.high_watermark != partition->noted_watermark ||
-                 partition->isr.high_watermark == partition->log->end_offset;
-    partition->noted_watermark = partition->isr.high_watermark;
-    partition->stuck = cut_off && !moves && partition->role == PARTITION_LEADER;
-    if (!partition->stuck)
-        return;
-    for (struct list *link = partition->waits.next; link != &partition->waits;) {
-        struct commit_wait *wait = (struct commit_wait *)(void *)link;
-        link = link->next;
-        if (!wait->elsewhere)
-            continue;
-        list_unlink(&wait->link);
-        wait->done(wait, KE_NOT_LEADER_OR_FOLLOWER);
-        link = partition->waits.next; /* Whoever was told may have changed the list. */
-    }
-}
-
-/* Otherwise those who write would see that it takes them too long, and nobody why. */
-static void look_for_slow_disk(const struct partition *partition, int64_t now)
-{
-    enum { SLOW_MS = 5000, AGAIN_MS = 60000 };
-    struct replicas *replicas = partition->replicas;
-    replicas->offline_changed |= partition_waits_in_vain(partition);
-    if (!partition->flushing || !partition->durable || now - partition->flushed_ms < SLOW_MS ||
-        now < replicas->slow_ms)
-        return;
-    replicas->slow_ms = now + AGAIN_MS;
-    log_event(replicas->logger, LOG_WARN, "replica",
-              "a log flush is stalled, and records are waiting for it; check the disk",
-              "dir=%s topic=%s partition=%d ms=%lld", partition->dir->path, partition->topic,
-              partition->index, (long long)(now - partition->flushed_ms));
-}
-
-/* An empty log has nothing to lose, and syncing thousands of new ones would hold up every other flush. */
-static bool has_files_to_sync(const struct partition *partition)
-{
-    const struct plog *log = partition->log;
-    bool unused = partition->created && log->end_offset == 0 && log->cuts == 0;
-    return (log->dirty.count && !unused) || log->behind;
-}
-
+/* What needs a pause is rare, and waits for the next pass if the owner is late. */
 static void visit(struct partition *partition, struct regular_pass *pass, int64_t now)
 {
     struct replicas *replicas = partition->replicas;
-    int64_t second = pass->start_ms / REGULAR_MS;
     partition_place(partition);
-    if (partition->waiting)
+    if (partition->waiting && loops_try_pause(replicas->loops, ALL_LOOPS))
         partition_reopen(partition);
     replicas->offline_changed |= partition->damaged && partition_damage_is_news(partition);
     if (!partition->log)
         return;
-    if (!list_empty(&partition->start_waits))
+
+    if (!list_empty(&partition->start_waits) && partition_try_pause(partition))
         partition_touch(partition); /* A broker that is gone is not waited for. */
-    if (!pass->slept) {
-        look_for_slow_disk(partition, now);
-        look_for_laggards(replicas, partition, now);
-    }
-    look_for_stuck(partition, pass->cut_off);
-    lookout_if_written(partition, second);
-    replicas_take_garbage(replicas, partition);
-    if (partition->former)
+    if (partition->former && partition_try_pause(partition))
         partition_judge_former(partition);
-    bool late = partition->log->recovery_point < partition->log->end_offset &&
-                now - partition->flushed_ms >= partition->flush_after_ms;
-    if (late || has_files_to_sync(partition))
-        replicas_flush(replicas, partition, partition->durable || late);
-    else if (partition->durable && partition->flushed_end < partition->log->end_offset)
-        partition_touch(partition);
-    pass->producers += partition->log->producers.by_id.count;
-    if (((uint64_t)second + partition->number) % IDLE_TURNS == 0) {
-        plog_close_idle(partition->log);
-        expiry_hurry(partition, now);
+    if (partition->loop == CONTROL_LOOP)
+        partition_visit(partition, pass, now);
+}
+
+static void collect_from_loops(struct replicas *replicas)
+{
+    for (int number = 1; replicas->loops && number <= replicas->loops->started; number++) {
+        struct loop *loop = replicas->loops->at[number];
+        replicas->pass.producers += __atomic_load_n(&loop->producers, __ATOMIC_RELAXED);
+        replicas->checkpoint_due |= __atomic_exchange_n(&loop->checkpoint_due, false, __ATOMIC_ACQUIRE);
     }
 }
 
 /* false: the pass is complete. If the map is compacted between two slices, some wait for the next pass. */
 static bool visit_slice(struct replicas *replicas, int64_t now)
 {
-    enum { VISITS_PER_STEP = 4 }; /* A visit costs far less than creating a replica. */
     struct partition *partition;
     struct slice slice = {0};
     while (slice_take(&slice, replicas))
@@ -393,18 +333,15 @@ static bool is_checkpoint_due(const struct replicas *replicas, int64_t now)
 static bool continue_pass(struct replicas *replicas, int64_t due_ms, int64_t now)
 {
     struct regular_pass *pass = &replicas->pass;
-    replicas_pause_all(replicas);
     if (pass->at == 0) {
         *pass = (struct regular_pass){.start_ms = now};
         lookout_dirs(replicas);
     }
-    /* Who was halted himself waits until the next time: whom he misses may have spoken long ago. */
-    pass->slept |= now - due_ms > REGULAR_MS;
-    pass->cut_off = !pass->slept && now - replicas->answered_ms >
-                                        config_int(replicas->settings->config, "broker.session.timeout.ms");
+    pass_note_time(pass, replicas, now - due_ms);
     if (visit_slice(replicas, now))
         return false;
     pass->at = 0;
+    collect_from_loops(replicas);
     expiry_measure(replicas, pass->producers, now);
     replicas_remove_garbage(replicas, now);
     if (is_checkpoint_due(replicas, now)) {
@@ -498,6 +435,10 @@ void replicas_compare_wall(struct replicas *replicas, int64_t wall_ms)
 
 bool replicas_are_informed(const struct replicas *replicas)
 {
+    if (loops_on_data_loop(replicas->loops))
+        return replicas->settled &&
+               env_now(replicas->env) <
+                   __atomic_load_n(&replicas->loops->informed_until_ms, __ATOMIC_RELAXED);
     return !replicas->is_informed || (replicas->settled && replicas->is_informed(replicas));
 }
 
@@ -522,22 +463,14 @@ static void apply_retention(struct timer *timer)
 {
     struct replicas *replicas = container_of(timer, struct replicas, retention);
     int64_t now = env_now(replicas->env);
-    replicas_pause_all(replicas);
     look_at_clock(replicas, now);
-    int64_t wall = replicas_wall(replicas);
     expiry_note_ids(replicas, now);
-    bool informed = replicas_are_informed(replicas);
     int64_t forget = broker_setting_int(replicas->settings, "producer.id.expiration.ms");
     struct partition *partition;
-    for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);) {
-        if (!partition->log)
-            continue;
-        producers_expire(&partition->log->producers, wall - forget, now - forget);
-        partition_retain(partition);
-    }
-    int64_t pause_ms = span_of(config_int(replicas->settings->config, "log.retention.check.interval.ms"));
-    timer_set(replicas->timers, timer,
-              now + (informed || pause_ms < 10 * REGULAR_MS ? pause_ms : 10 * REGULAR_MS));
+    for (size_t at = 0; map_next(&replicas->partitions, &at, &partition);)
+        if (partition->log && partition->loop == CONTROL_LOOP)
+            partition_expire(partition, forget);
+    timer_set(replicas->timers, timer, retention_next_ms(replicas));
 }
 
 void replicas_start_jobs(struct replicas *replicas)

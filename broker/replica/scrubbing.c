@@ -68,8 +68,8 @@ static bool go_on(struct scrubbing *scrubbing)
 {
     struct partition *partition = scrubbing->turn ? scrubbing->turn->partition : NULL;
     struct env *env = scrubbing->scrubber->replicas->env;
-    if (partition)
-        partition_pause(partition);
+    if (partition_defer_timer(partition, &scrubbing->scrubber->timer))
+        return true;
     if (partition && scrub_seeks_start(&scrubbing->scrub, partition->log)) {
         int64_t wait_ms = partition_cold_wait_ms(partition, partition->log->start_offset, 0);
         if (wait_ms) {
@@ -79,6 +79,8 @@ static bool go_on(struct scrubbing *scrubbing)
     }
     const struct rot *found = NULL;
     bool more = partition && scrub_next(&scrubbing->scrub, partition->log, &found);
+    if (partition)
+        partition_publish(partition);
     if (found)
         tell(partition, found);
     if (!more) {
@@ -149,7 +151,6 @@ static bool begin(struct scrubber *scrubber, struct scrub_turn *turn)
     }
     if (!partition->log)
         return false;
-    partition_pause(partition);
     struct scrubbing *scrubbing = mem_zalloc(sizeof *scrubbing);
     scrubbing->job = (struct job){.work = work, .done = done};
     scrubbing->scrubber = scrubber;
@@ -171,7 +172,7 @@ static void on_timer(struct timer *timer)
         next = due_ms(scrubber, turn->partition);
         if (next > now)
             break;
-        if (begin(scrubber, turn))
+        if (partition_defer_timer(turn->partition, timer) || begin(scrubber, turn))
             return;
     }
     /* The interval may change, and new partitions come. */

@@ -27,16 +27,16 @@ void traffic_leave(struct traffics *traffics, struct str topic)
 void traffic_add(struct topic_traffic *sum, const struct topic_traffic *traffic)
 {
     sum->partitions += traffic->partitions;
-    sum->records_in += traffic->records_in;
-    sum->bytes_in += traffic->bytes_in;
-    sum->bytes_out += traffic->bytes_out;
-    sum->produces += traffic->produces;
-    sum->fetches += traffic->fetches;
-    sum->failed_produces += traffic->failed_produces;
-    sum->failed_fetches += traffic->failed_fetches;
-    sum->replica_records_in += traffic->replica_records_in;
-    sum->replica_bytes_in += traffic->replica_bytes_in;
-    sum->replica_bytes_out += traffic->replica_bytes_out;
+    sum->records_in += traffic_read(&traffic->records_in);
+    sum->bytes_in += traffic_read(&traffic->bytes_in);
+    sum->bytes_out += traffic_read(&traffic->bytes_out);
+    sum->produces += traffic_read(&traffic->produces);
+    sum->fetches += traffic_read(&traffic->fetches);
+    sum->failed_produces += traffic_read(&traffic->failed_produces);
+    sum->failed_fetches += traffic_read(&traffic->failed_fetches);
+    sum->replica_records_in += traffic_read(&traffic->replica_records_in);
+    sum->replica_bytes_in += traffic_read(&traffic->replica_bytes_in);
+    sum->replica_bytes_out += traffic_read(&traffic->replica_bytes_out);
 }
 
 bool traffic_is_failure(int16_t error)

@@ -31,10 +31,21 @@ struct traffics {
     struct topic_traffic gone;
 };
 
-/* The partitions of a topic are on several loops. Its numbers are read with all of them paused. */
+/* The partitions of a topic are on several loops. So its numbers are atomic. */
 static inline void traffic_count(uint64_t *number, uint64_t amount)
 {
     __atomic_add_fetch(number, amount, __ATOMIC_RELAXED);
+}
+
+static inline uint64_t traffic_read(const uint64_t *number)
+{
+    return __atomic_load_n(number, __ATOMIC_RELAXED);
+}
+
+static inline struct tier_counts tier_counts_read(const struct tier_counts *counts)
+{
+    return (struct tier_counts){traffic_read(&counts->requests), traffic_read(&counts->errors),
+                                traffic_read(&counts->bytes)};
 }
 
 struct topic_traffic *traffic_join(struct traffics *traffics, struct str topic);

@@ -36,7 +36,8 @@ static void wake(struct partition *partition, struct warming *warming)
         warmth->read = warming->cold.ranges[0];
         warmth->until_ms = env_now(partition->replicas->env) + WARM_MS;
     }
-    if (warming->kind == WARMTH_RETENTION && partition->log)
+    if (warming->kind == WARMTH_RETENTION && partition->log &&
+        (!partition->tier || warming->loop == CONTROL_LOOP))
         partition_retain(partition);
     if (warming->kind == WARMTH_COMPACTION && partition->log && !warming->cold.err)
         partition_dirt_is_cold(partition); /* The next round. */
@@ -52,7 +53,9 @@ static void done(struct job *job)
     struct warming *warming = (struct warming *)(void *)job;
     if (warming->cold.err == ERR_IO)
         replicas_dir_failed(warming->replicas, warming->dir, ERR_IO);
-    struct partition *partition = replicas_find(warming->replicas, warming->topic_id, warming->index);
+    struct partition *partition = replicas_peek(warming->replicas, warming->topic_id, warming->index);
+    if (partition_defer_job(partition, job))
+        return;
     if (partition && (warming->loop == CONTROL_LOOP || warming->loop == partition->loop))
         wake(partition, warming);
     cold_free(&warming->cold);
@@ -71,6 +74,7 @@ static void send_for(struct partition *partition, enum warmth_kind kind, int64_t
     struct warming *warming = mem_alloc(sizeof *warming);
     /* These come for all partitions at once, and are in no hurry. */
     bool idle = kind == WARMTH_RETENTION || kind == WARMTH_COMPACTION;
+    bool ends_on_owner = kind == WARMTH_READERS || loops_on_data_loop(replicas->loops);
     const void *lane = idle ? (const void *)&partition->dir->id : partition->dir->path;
     *warming = (struct warming){.job = {.work = work, .done = done, .lane = lane},
                                 .replicas = replicas,
@@ -78,7 +82,7 @@ static void send_for(struct partition *partition, enum warmth_kind kind, int64_t
                                 .topic_id = partition->topic_id,
                                 .index = partition->index,
                                 .kind = kind,
-                                .loop = kind == WARMTH_READERS ? partition->loop : CONTROL_LOOP,
+                                .loop = ends_on_owner ? partition->loop : CONTROL_LOOP,
                                 .sought = sought,
                                 .cold = *cold};
     warmth->at_work = true;

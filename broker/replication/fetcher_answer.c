@@ -188,6 +188,7 @@ static void lower_checkpoints(struct fetcher *fetcher, const struct fetch_respon
                    fetched->partition->dir->points_unsaved;
             if (end < log->recovery_point)
                 log->recovery_point = end;
+            partition_publish(fetched->partition);
         }
     if (any)
         replicas_checkpoint(fetcher->replication->replicas, true);

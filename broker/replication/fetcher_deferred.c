@@ -2,7 +2,7 @@
  * fetcher_deferred.c - responses that a data loop leaves to the control loop.
  *
  * To truncate a log or to move its start takes a checkpoint of all partitions, which only the control loop
- * can write. It handles such a response as a whole, with the data loops paused, and every later one of that
+ * can write. It handles such a response as a whole, with that data loop paused, and every later one of that
  * fetcher until none is left: so they keep their order. A fetcher has two requests in flight at most.
  */
 #include "broker/replica/ownership.h"
@@ -81,7 +81,9 @@ static void on_control(struct job *job)
 {
     struct deferred *deferred = container_of(job, struct deferred, job);
     struct fetcher *fetcher = deferred->fetcher;
-    replicas_pause_all(fetcher->replication->replicas);
+    const struct loop *loop = fetcher->replication->loop;
+    if (loops_defer_job(loop->loops, loop->number, job))
+        return;
     verify(fetcher->deferred_count > 0);
     fetcher->deferred_count--;
     fetcher_on_response(fetcher, deferred->err, deferred->response);

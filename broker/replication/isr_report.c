@@ -23,21 +23,41 @@ struct report {
     struct reported list[];
 };
 
-static void settle(struct replication *replication, const struct reported *reported, int16_t error,
+struct outcome { /* The controller's response for one partition. */
+    struct job job;
+    struct replication *replication;
+    struct reported reported;
+    int16_t error;
+    int32_t partition_epoch;
+};
+
+static void settle(struct partition *partition, const struct reported *reported, int16_t error,
                    int32_t partition_epoch)
 {
-    struct partition *partition = replicas_find(replication->replicas, reported->topic_id, reported->index);
     if (!partition || partition->role != PARTITION_LEADER ||
         partition->state.leader_epoch != reported->leader_epoch || !partition->isr.proposing ||
         partition->isr.proposals != reported->proposal)
         return;
-    partition->retry_ms = env_now(replication->runtime->env) + RETRY_MS;
+    partition->retry_ms = env_now(partition->replicas->env) + RETRY_MS;
     if (error == KE_INELIGIBLE_REPLICA || error == KE_INVALID_REQUEST)
         isr_refused(&partition->isr);
     else if (error || partition_epoch == partition->state.partition_epoch)
         isr_uncertain(&partition->isr);
     /* Otherwise the record of the change is on its way here. */
     partition_touch(partition);
+}
+
+static void take_outcome(struct job *job)
+{
+    struct outcome *outcome = container_of(job, struct outcome, job);
+    const struct reported *reported = &outcome->reported;
+    struct partition *partition =
+        replicas_peek(outcome->replication->replicas, reported->topic_id, reported->index);
+    if (partition_defer_job(partition, job))
+        return;
+
+    settle(partition, reported, outcome->error, outcome->partition_epoch);
+    mem_free(outcome);
 }
 
 static void on_reply(void *context, enum err err, void *body, struct arena *arena)
@@ -58,7 +78,10 @@ static void on_reply(void *context, enum err err, void *body, struct arena *aren
                 error = result->error_code;
                 epoch = result->partition_epoch;
             }
-        settle(report->replication, &report->list[i], error, epoch);
+        struct outcome *outcome = mem_alloc(sizeof *outcome);
+        *outcome =
+            (struct outcome){{.done = take_outcome}, report->replication, report->list[i], error, epoch};
+        take_outcome(&outcome->job);
     }
     mem_free(report);
 }
@@ -86,9 +109,21 @@ static const char *describe_change(int32_t size_before, int32_t size_after)
     return size_after < size_before ? "Shrinking ISR" : "Expanding ISR";
 }
 
+/* Partitions of a late loop stay in the queue. */
+static bool can_report_any(const struct replicas *replicas)
+{
+    list_each(&replicas->isr_queue, link)
+        if (partition_try_pause(container_of(link, struct partition, pending_isr)))
+            return true;
+    return false;
+}
+
 void isr_report(struct replication *replication)
 {
     struct replicas *replicas = replication->replicas;
+    if (!can_report_any(replicas))
+        return;
+
     int64_t now = env_now(replication->runtime->env);
     struct arena arena = {0};
     struct report *report = mem_alloc(sizeof *report + PARTITIONS_MAX * sizeof report->list[0]);
@@ -97,11 +132,13 @@ void isr_report(struct replication *replication)
     request->broker_id = replication->runtime->id;
     request->broker_epoch = replication->replicas->broker_epoch;
     *report = (struct report){.replication = replication};
-    while (!list_empty(&replicas->isr_queue) && report->count < PARTITIONS_MAX) {
-        struct list *link = replicas->isr_queue.next;
+    list_each_safe(&replicas->isr_queue, link) {
         struct partition *partition = container_of(link, struct partition, pending_isr);
         struct isr_proposal proposal;
-        partition_pause(partition);
+        if (report->count == PARTITIONS_MAX)
+            break;
+        if (!partition_try_pause(partition))
+            continue;
         list_unlink(link);
         partition->isr_queued = false;
         if (partition->role != PARTITION_LEADER || !partition->log)

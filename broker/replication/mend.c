@@ -28,12 +28,15 @@ static void look_around_in(struct replication *replication, int64_t ms)
               env_now(replication->runtime->env) + ms);
 }
 
-/* The partition in hand; NULL: it is gone, or its log is another one by now. */
+/* The partition in hand; NULL: it is gone, its log is another one by now, or its loop is late. */
 static struct partition *in_hand(const struct replication *replication)
 {
     const struct mender *mender = &replication->mender;
-    struct partition *partition = replicas_find(replication->replicas, mender->topic_id, mender->index);
-    return partition && partition->number == mender->number && partition->log ? partition : NULL;
+    struct partition *partition = replicas_peek(replication->replicas, mender->topic_id, mender->index);
+    return partition && partition->number == mender->number && partition->log &&
+                   partition_try_pause(partition)
+               ? partition
+               : NULL;
 }
 
 /* What a follower has that is not committed yet can still be replaced by the leader. */
@@ -142,6 +145,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
               "topic=%s partition=%d offset=%lld from=%d", partition->topic, partition->index,
               (long long)mender->rot.offset, mender->source);
     replication->replicas->rot_mended += all;
+    partition_publish(partition);
     /* A power failure may not bring the old bytes back: these records count as flushed. */
     replicas_flush(replication->replicas, partition, partition->durable);
     partition->compact_ms = 0; /* It may have failed for this. */
@@ -202,10 +206,13 @@ static void look_around(struct timer *timer)
     bool any = false;
     if (mender->busy)
         return;
-    replicas_pause_all(replication->replicas);
     for (size_t at = 0; map_next(&replication->replicas->partitions, &at, &partition);) {
+        if (!partition->log || !partition_figures(partition).corrupt_ranges)
+            continue;
+        if (partition_defer_timer(partition, timer))
+            return;
         const struct rot *rot = find_rot(partition, now);
-        any |= partition->log && partition->log->rotten.count;
+        any = true;
         if (!rot || partition->role == PARTITION_IDLE)
             continue;
         mender->busy = true;

@@ -318,7 +318,7 @@ static void on_timer(evutil_socket_t fd, short what, void *context)
     (void)fd;
     (void)what;
     keys->seen = now;
-    if (now != keys->read && now == before)
+    if (now != keys->read && now == before && loops_try_pause(&keys->node->loops, ALL_LOOPS))
         renew(keys);
     if (env_now(keys->node->runtime.env) - keys->reminded_ms >= REMIND_MS)
         remind(keys);
@@ -426,6 +426,8 @@ void keys_discard(struct listener_keys *unused)
 void keys_settle(struct keys *keys)
 {
     struct node *node = keys->node;
+    if (node->auth.keys_changed && !loops_try_pause(&node->loops, ALL_LOOPS))
+        return;
     if (node->auth.keys_changed && node->auth.keys)
         renew(keys);
     node->auth.keys_changed = false;

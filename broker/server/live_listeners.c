@@ -400,7 +400,7 @@ bool live_listeners_settle(struct live_listeners *live)
         return false;
     struct listeners wanted;
     bool changes = make_plan(live, &wanted);
-    if (changes && !find_addresses(live, &wanted))
+    if (changes && (!find_addresses(live, &wanted) || !loops_try_pause(&node->loops, ALL_LOOPS)))
         return false;
     node->auth.listeners_changed = changes && !apply(live, &wanted);
     live->ready = true;

@@ -296,9 +296,9 @@ static void on_built(struct job *job)
         return;
     struct share_leader *leader = detach(write);
     struct partition *source =
-        leader ? replicas_find(coordinators_of(leader)->replicas, leader->id.topic_id, leader->id.partition)
+        leader ? replicas_peek(coordinators_of(leader)->replicas, leader->id.topic_id, leader->id.partition)
                : NULL;
-    if (source && source->log && write->proof.err)
+    if (source && source->log && write->proof.err && partition_try_pause(source))
         partition_fail_proof(source, &write->proof); /* Starts the repair. */
     if (leader && write->batch.count == 0)
         fail(leader, "the original record is corrupt or unreadable");
@@ -363,7 +363,10 @@ static void start_write(struct share_leader *leader, struct str name)
 {
     struct coordinators *coordinators = coordinators_of(leader);
     struct partition *source =
-        replicas_find(coordinators->replicas, leader->id.topic_id, leader->id.partition);
+        replicas_peek(coordinators->replicas, leader->id.topic_id, leader->id.partition);
+    leader->dlq.backoff.fire = on_backoff;
+    if (partition_defer_timer(source, &leader->dlq.backoff))
+        return;
     const char *copy =
         group_setting(coordinators->settings, leader->id.group, "errors.deadletterqueue.copy.record.enable");
     struct dlq_write *write = new_write(leader);

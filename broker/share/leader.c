@@ -1,6 +1,7 @@
 /* leader.c - see leader.h. */
 #include "broker/share/leader.h"
 
+#include "broker/replica/ownership.h"
 #include "common/bugs.h"
 #include "messages.h"
 
@@ -18,7 +19,7 @@ static int64_t now_ms(const struct share_leader *leader)
 
 static struct partition *partition_of(const struct share_leader *leader)
 {
-    return replicas_find(leader->leaders->coordinators->replicas, leader->id.topic_id, leader->id.partition);
+    return replicas_peek(leader->leaders->coordinators->replicas, leader->id.topic_id, leader->id.partition);
 }
 
 /* ---- the end ---- */
@@ -213,6 +214,8 @@ static void resolve(struct share_leader *leader)
     struct partition *partition = partition_of(leader);
     struct plog_time found;
     int64_t back_ms;
+    if (partition_defer_timer(partition, &leader->timer))
+        return;
     if (!share_reset_parse(reset, &back_ms))
         back_ms = OFFSET_LATEST;
     if (!leader->reset_wall_ms)
@@ -281,7 +284,7 @@ static void on_loaded(void *context, int16_t error, const void *result)
     const struct partition *here = partition_of(leader);
     leader->state_epoch = state->state_epoch;
     leader->phase = LEADER_BEGINNING;
-    if (!here || partition_check_leader(here, leader->leader_epoch)) {
+    if (!here || partition_peek_leader(here, leader->leader_epoch)) {
         fail(leader, KE_NOT_LEADER_OR_FOLLOWER);
         return;
     }
@@ -289,8 +292,8 @@ static void on_loaded(void *context, int16_t error, const void *result)
         resolve(leader);
         return;
     }
-    if (is_of_another_log(state, here->log->end_offset)) {
-        int64_t end = here->log->end_offset;
+    int64_t end = partition_figures(here).end_offset;
+    if (is_of_another_log(state, end)) {
         begin_anew(leader, state->start_offset < end ? state->start_offset : end);
         return;
     }
@@ -337,10 +340,10 @@ struct share_leader *share_leader_find(struct share_leaders *leaders, struct sha
     struct partition *partition = leader ? partition_of(leader) : NULL;
     /* In the very next epoch nobody else has led between, as when a follower was moved: the locks hold. */
     if (partition && leader->phase == LEADER_ACTIVE &&
-        partition->state.leader_epoch - 1 == leader->leader_epoch && !partition_check_leader(partition, -1))
+        partition->state.leader_epoch - 1 == leader->leader_epoch && !partition_peek_leader(partition, -1))
         leader->leader_epoch++;
     if (leader && leader->phase != LEADER_FAILED &&
-        (!partition || partition_check_leader(partition, leader->leader_epoch)))
+        (!partition || partition_peek_leader(partition, leader->leader_epoch)))
         fail(leader, KE_NOT_LEADER_OR_FOLLOWER);
     if (leader)
         set_limits(leader);
@@ -359,9 +362,9 @@ static bool may_be_stale(const struct share_leader *leader)
 
 int16_t share_lead(struct share_leaders *leaders, struct share_id id, struct share_leader **found)
 {
-    struct partition *partition = replicas_find(leaders->coordinators->replicas, id.topic_id, id.partition);
+    struct partition *partition = replicas_peek(leaders->coordinators->replicas, id.topic_id, id.partition);
     struct share_leader *leader = *found = share_leader_find(leaders, id);
-    int16_t error = partition ? partition_check_leader(partition, -1) : KE_NOT_LEADER_OR_FOLLOWER;
+    int16_t error = partition ? partition_peek_leader(partition, -1) : KE_NOT_LEADER_OR_FOLLOWER;
     if (error)
         return error;
     if (leader && leader->phase == LEADER_FAILED && leader->leader_epoch == partition->state.leader_epoch)

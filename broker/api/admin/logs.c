@@ -16,7 +16,7 @@ static void find_wanted(struct admin_api *api, const struct describe_log_dirs_re
 {
     for (int32_t t = 0; t < asked->topics.count; t++)
         for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++) {
-            struct partition *partition = replicas_find_named(api->replicas, asked->topics.items[t].topic,
+            struct partition *partition = replicas_peek_named(api->replicas, asked->topics.items[t].topic,
                                                               asked->topics.items[t].partitions.items[p]);
             if (partition)
                 map_put_int(wanted, (intptr_t)partition, partition);
@@ -40,10 +40,12 @@ static struct describe_log_dirs_response_partition describe_log(const struct fou
 {
     const struct partition *partition = found->partition;
     bool future = found->log != partition->log;
+    struct partition_figures figures = partition_figures(partition);
     int64_t lag =
-        (future ? partition->log->end_offset : partition->isr.high_watermark) - found->log->end_offset;
+        future ? figures.end_offset - found->log->end_offset : figures.high_watermark - figures.end_offset;
     return (struct describe_log_dirs_response_partition){.partition_index = partition->index,
-                                                         .partition_size = plog_size(found->log),
+                                                         .partition_size =
+                                                             future ? plog_size(found->log) : figures.size,
                                                          .offset_lag = lag > 0 ? lag : 0,
                                                          .is_future_key = future};
 }
@@ -60,7 +62,6 @@ static void describe_dir(struct admin_api *api, const struct log_dir *dir, const
         result->error_code = KE_KAFKA_STORAGE_ERROR;
         return;
     }
-    replicas_pause_all(api->replicas);
     for (size_t at = 0; map_next(&api->replicas->partitions, &at, &partition);) {
         const struct plog *log = partition->dir == dir ? partition->log : partition_moving_to(partition, dir);
         if (log && (!wanted || map_get_int(wanted, (intptr_t)partition)))
@@ -203,7 +204,7 @@ void handle_describe_producers(struct admin_api *api, struct request *request)
                 return;
             struct describe_producers_response_partition *result = &out->partitions.items[p];
             struct partition *partition =
-                replicas_find_named(api->replicas, topic->name, topic->partition_indexes.items[p]);
+                replicas_peek_named(api->replicas, topic->name, topic->partition_indexes.items[p]);
             result->partition_index = topic->partition_indexes.items[p];
             /* Any replica knows them, and a tool may want to compare. */
             result->error_code = topic_name_fault(topic->name) ? KE_INVALID_TOPIC_EXCEPTION
@@ -212,6 +213,8 @@ void handle_describe_producers(struct admin_api *api, struct request *request)
                                                                  result->partition_index)
                                  : partition->log ? KE_NONE
                                                   : KE_KAFKA_STORAGE_ERROR;
+            if (!result->error_code && !partition_try_pause(partition))
+                result->error_code = KE_REQUEST_TIMED_OUT;
             if (!result->error_code)
                 describe_producers(partition, &request->arena, result);
         }

@@ -3,6 +3,8 @@
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/common/seekers.h"
 #include "broker/api/data/fetch_api.h"
+#include "broker/replica/offset_lookup.h"
+#include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
 
@@ -13,22 +15,14 @@ static bool is_known_timestamp(int64_t timestamp, int16_t version)
     return timestamp >= 0 || (timestamp >= OFFSET_PENDING && version >= since[-timestamp]);
 }
 
-static int16_t find_offset(struct fetch_api *api, const struct request *request, struct str topic,
-                           const struct list_offsets_request_partition *asked, struct plog_time *found)
+static struct offset_want want_of(const struct request *request,
+                                  const struct list_offsets_request_partition *asked)
 {
     const struct list_offsets_request *body = request->body;
-    struct partition *partition = replicas_find_named(api->replicas, topic, asked->partition_index);
-    *found = (struct plog_time){-1, -1, -1};
-    if (!is_known_timestamp(asked->timestamp, request->version))
-        return KE_UNSUPPORTED_VERSION;
-    if (!partition)
-        return absent_error(image_topic(api->view->image, topic), asked->partition_index);
-    struct offset_want want = {.timestamp = asked->timestamp,
-                               .leader_epoch = asked->current_leader_epoch,
-                               .replica_id = body->replica_id,
-                               .committed_only = body->isolation_level == 1};
-    int16_t error = partition_find_offset(partition, &want, found);
-    return error == KE_OFFSET_NOT_AVAILABLE && request->version < 5 ? KE_LEADER_NOT_AVAILABLE : error;
+    return (struct offset_want){.timestamp = asked->timestamp,
+                                .leader_epoch = asked->current_leader_epoch,
+                                .replica_id = body->replica_id,
+                                .committed_only = body->isolation_level == 1};
 }
 
 /* How often each partition is named. To look for a time in a log can mean to unpack a lot: that is done once.
@@ -78,19 +72,30 @@ struct finding {      /* In the request's arena. */
     struct list link; /* First: in api->findings. */
     struct request *request;
     struct list_offsets_response *response;
-    int32_t topic, partition;   /* It goes on there. */
-    bool unsure;                /* A new leader does not know yet how much was committed. */
-    bool again;                 /* It has waited for that. */
-    const struct log_dir *hung; /* It has waited for this one in vain. */
+    int32_t topic, partition;     /* It goes on there. */
+    bool unsure;                  /* A new leader does not know yet how much was committed. */
+    bool again;                   /* It has waited for that. */
+    const struct log_dir *hung;   /* It has waited for this one in vain. */
+    struct posted_lookup *posted; /* For partitions of data loops; NULL: none was needed yet. */
+    int64_t waiting_ms; /* Since when it waits for the data loop of the partition in hand, plus one; 0: it
+                           does not. */
 };
 
-enum progress { FOUND_ALL, FOUND_SOME, FOUND_COLD };
+struct posted_lookup {
+    struct offset_lookup lookup;
+    struct finding *finding;
+};
+
+enum progress { FOUND_ALL, FOUND_SOME, FOUND_COLD, FOUND_LATE, FOUND_POSTED };
+
+static void go_on(struct fetch_api *api, struct finding *finding);
+static void await_turn(struct request *request);
 
 static struct partition *in_hand(const struct fetch_api *api, const struct finding *finding)
 {
     const struct list_offsets_request *asked = finding->request->body;
     const struct list_offsets_request_topic *topic = &asked->topics.items[finding->topic];
-    return replicas_find_named(api->replicas, topic->name,
+    return replicas_peek_named(api->replicas, topic->name,
                                topic->partitions.items[finding->partition].partition_index);
 }
 
@@ -100,8 +105,8 @@ static void search_ahead(struct fetch_api *api, const struct list_offsets_reques
     enum { AHEAD = 16 };
     for (int32_t p = first; p < topic->partitions.count && p < first + AHEAD; p++) {
         const struct list_offsets_request_partition *want = &topic->partitions.items[p];
-        struct partition *partition = replicas_find_named(api->replicas, topic->name, want->partition_index);
-        if (partition && partition->tier)
+        struct partition *partition = replicas_peek_named(api->replicas, topic->name, want->partition_index);
+        if (partition && partition->tier && partition_try_pause(partition))
             tiered_search_waits(partition, want->timestamp);
     }
 }
@@ -111,6 +116,133 @@ static bool is_overdue(const struct fetch_api *api, const struct request *reques
 {
     const struct list_offsets_request *asked = request->body;
     return asked->timeout_ms > 0 && env_now(api->runtime->env) - request->arrived_ms >= asked->timeout_ms;
+}
+
+/* For the partition in hand. */
+static inline enum progress put_result(struct finding *finding, int16_t error, const struct plog_time *found)
+{
+    struct list_offsets_response_partition *result =
+        &finding->response->topics.items[finding->topic].partitions.items[finding->partition];
+    bool unsure = error == KE_OFFSET_NOT_AVAILABLE;
+    finding->unsure |= unsure;
+    finding->waiting_ms = 0;
+
+    result->error_code = unsure && finding->request->version < 5 ? KE_LEADER_NOT_AVAILABLE : error;
+    if (!error) {
+        result->offset = found->offset;
+        result->timestamp = found->timestamp;
+        result->leader_epoch = found->epoch;
+    }
+    return FOUND_ALL;
+}
+
+static enum progress give_up_disk(struct finding *finding, const struct partition *partition)
+{
+    finding->hung = partition->dir;
+    return put_result(finding, KE_KAFKA_STORAGE_ERROR, NULL);
+}
+
+/* The data loop of the partition in hand is late, or waits for the disk. */
+static enum progress wait_for_owner(struct finding *finding, const struct partition *partition)
+{
+    int64_t now = env_now(partition->replicas->env);
+    if (!finding->waiting_ms)
+        finding->waiting_ms = now + 1;
+    if (now - finding->waiting_ms >= DISK_MS || partition->dir == finding->hung)
+        return give_up_disk(finding, partition);
+    return FOUND_LATE;
+}
+
+static bool is_never_settled(const struct request *request)
+{
+    (void)request;
+    return false;
+}
+
+static void retry_soon(struct fetch_api *api, struct finding *finding)
+{
+    enum { RETRY_MS = 5 };
+    static const struct seeking delay = {is_never_settled, await_turn, RETRY_MS, true};
+    seek(api->common, finding->request, &delay);
+}
+
+static void on_looked_up(struct job *job)
+{
+    struct posted_lookup *posted = container_of(job, struct posted_lookup, lookup.job);
+    struct finding *finding = posted->finding;
+    struct fetch_api *api = fetch_api_of(finding->request);
+    if (!finding->request->conn || api->runtime->closing) {
+        request_abort(finding->request);
+        return;
+    }
+
+    const struct partition *partition = in_hand(api, finding);
+    if (posted->lookup.is_found) {
+        put_result(finding, posted->lookup.error, &posted->lookup.found);
+    } else if (!partition || wait_for_owner(finding, partition) == FOUND_LATE) {
+        retry_soon(api, finding);
+        return;
+    }
+    finding->partition++;
+    go_on(api, finding);
+}
+
+static enum progress ask_owner(struct finding *finding, const struct partition *partition,
+                               struct offset_want want)
+{
+    if (loop_is_stalled(partition->replicas->loops->at[partition->loop]))
+        return wait_for_owner(finding, partition);
+
+    if (!finding->posted)
+        finding->posted = arena_alloc(&finding->request->arena, sizeof *finding->posted);
+    *finding->posted = (struct posted_lookup){{.want = want, .done = on_looked_up}, finding};
+    offset_lookup_post(&finding->posted->lookup, partition);
+    return FOUND_POSTED;
+}
+
+static bool is_by_time(int64_t timestamp)
+{
+    return timestamp >= 0 || timestamp == OFFSET_MAX_TIMESTAMP;
+}
+
+/* FOUND_ALL: the partition in hand has its result. */
+static enum progress find_one(struct fetch_api *api, struct finding *finding,
+                              const struct list_offsets_request_topic *topic)
+{
+    const struct list_offsets_request_partition *asked = &topic->partitions.items[finding->partition];
+    struct partition *partition = replicas_peek_named(api->replicas, topic->name, asked->partition_index);
+    struct offset_want want = want_of(finding->request, asked);
+    struct plog_time found = {-1, -1, -1};
+    if (!is_known_timestamp(want.timestamp, finding->request->version))
+        return put_result(finding, KE_UNSUPPORTED_VERSION, &found);
+    if (!partition)
+        return put_result(finding,
+                          absent_error(image_topic(api->view->image, topic->name), asked->partition_index),
+                          &found);
+
+    if (partition->loop != CONTROL_LOOP) {
+        if (offset_is_published(want.timestamp))
+            return put_result(finding, partition_peek_offset(partition, &want, &found), &found);
+        if (!partition->tier)
+            return ask_owner(finding, partition, want);
+        if (!partition_try_pause(partition)) /* Only the control loop can search in the remote store. */
+            return wait_for_owner(finding, partition);
+    }
+
+    if (is_by_time(want.timestamp)) {
+        int64_t now = env_now(api->runtime->env);
+        if (partition->tier && !is_overdue(api, finding->request) &&
+            tiered_search_waits(partition, want.timestamp)) {
+            search_ahead(api, topic, finding->partition + 1);
+            return FOUND_COLD;
+        }
+        if (partition_time_is_cold(partition, want.timestamp, now)) {
+            bool waits = now - partition->warmth[WARMTH_SEARCHES].begun_ms < DISK_MS &&
+                         partition->dir != finding->hung;
+            return waits ? FOUND_COLD : give_up_disk(finding, partition);
+        }
+    }
+    return put_result(finding, partition_find_offset(partition, &want, &found), &found);
 }
 
 static enum progress find_some(struct fetch_api *api, struct finding *finding)
@@ -124,34 +256,16 @@ static enum progress find_some(struct fetch_api *api, struct finding *finding)
             const struct list_offsets_request_partition *want = &topic->partitions.items[finding->partition];
             struct list_offsets_response_partition *result =
                 &finding->response->topics.items[finding->topic].partitions.items[finding->partition];
-            struct plog_time found;
             if (result->error_code)
                 continue;
-            bool by_time = want->timestamp >= 0 || want->timestamp == OFFSET_MAX_TIMESTAMP;
+            bool by_time = is_by_time(want->timestamp);
             if (by_time && times > 0 &&
                 (times == TIMES_AT_ONCE || env_now_ns(api->runtime->env) - begun_ns > LONG_NS))
                 return FOUND_SOME;
             times += by_time;
-            struct partition *searched = by_time ? in_hand(api, finding) : NULL;
-            if (searched && searched->tier && !is_overdue(api, finding->request) &&
-                tiered_search_waits(searched, want->timestamp)) {
-                search_ahead(api, topic, finding->partition + 1);
-                return FOUND_COLD;
-            }
-            if (searched && partition_time_is_cold(searched, want->timestamp, env_now(api->runtime->env))) {
-                int64_t waited_ms = env_now(api->runtime->env) - searched->warmth[WARMTH_SEARCHES].begun_ms;
-                if (waited_ms < DISK_MS && searched->dir != finding->hung)
-                    return FOUND_COLD;
-                finding->hung = searched->dir;
-                result->error_code = KE_KAFKA_STORAGE_ERROR;
-                continue;
-            }
-            result->error_code = find_offset(api, finding->request, topic->name, want, &found);
-            finding->unsure |= result->error_code == KE_OFFSET_NOT_AVAILABLE ||
-                               result->error_code == KE_LEADER_NOT_AVAILABLE;
-            result->offset = found.offset;
-            result->timestamp = found.timestamp;
-            result->leader_epoch = found.epoch;
+            enum progress progress = find_one(api, finding, topic);
+            if (progress != FOUND_ALL)
+                return progress;
         }
     }
     return FOUND_ALL;
@@ -164,9 +278,9 @@ static bool are_sure(const struct request *request)
     for (int32_t t = 0; t < asked->topics.count; t++)
         for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++) {
             const struct partition *partition =
-                replicas_find_named(api->replicas, asked->topics.items[t].name,
+                replicas_peek_named(api->replicas, asked->topics.items[t].name,
                                     asked->topics.items[t].partitions.items[p].partition_index);
-            if (partition && partition_is_unsure(partition))
+            if (partition && partition_peek_unsure(partition))
                 return false;
         }
     return true;
@@ -176,7 +290,7 @@ static bool is_warm(const struct request *request)
 {
     const struct fetch_api *api = fetch_api_of(request);
     const struct partition *partition = in_hand(api, request->context);
-    return !partition ||
+    return !partition || !partition_try_pause(partition) ||
            !(partition->warmth[WARMTH_SEARCHES].at_work || (partition->tier && partition->tier->searching));
 }
 
@@ -198,7 +312,11 @@ static void go_on(struct fetch_api *api, struct finding *finding)
     static const struct seeking ends = {are_sure, list_offsets_again, SURE_MS, true};
     static const struct seeking disk = {is_warm, await_turn, DISK_MS / 20, true};
     enum progress progress = find_some(api, finding);
-    if (progress == FOUND_SOME)
+    if (progress == FOUND_POSTED)
+        return;
+    if (progress == FOUND_LATE)
+        retry_soon(api, finding);
+    else if (progress == FOUND_SOME)
         await_turn(finding->request);
     else if (progress == FOUND_COLD)
         seek(api->common, finding->request, &disk);

@@ -4,6 +4,7 @@
 #include "broker/api/common/access.h"
 #include "broker/api/common/quotas.h"
 #include "broker/api/data/fetch_api.h"
+#include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
 #include "common/bugs.h"
@@ -272,6 +273,8 @@ static void on_step_done(struct job *job)
 {
     struct search *search = container_of(job, struct search, job);
     struct fetch_api *api = search->api;
+    if (api && partition_defer_job(replicas_peek(api->replicas, search->topic_id, search->index), job))
+        return;
     verify(search->state == SEARCH_RUNNING);
     search->state = SEARCH_QUEUED;
     if (!api) {
@@ -380,6 +383,11 @@ static void begin_step(struct search *search)
     struct slice_search *step = &search->step;
     struct read_result read;
     int16_t error;
+    if (partition_defer_timer(replicas_peek(search->api->replicas, search->topic_id, search->index),
+                              &search->retry)) {
+        search->state = SEARCH_WAITING;
+        return;
+    }
     struct partition *partition = find_partition(search, &error);
     if (!partition || (error = update_range(search, partition)) || is_over(search)) {
         respond(search, error);

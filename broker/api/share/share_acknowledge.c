@@ -2,6 +2,7 @@
 #include "broker/api/common/access.h"
 #include "broker/api/common/leader_hint.h"
 #include "broker/api/share/share_sessions.h"
+#include "broker/replica/ownership.h"
 
 /*
  * So long an acknowledgement may take to be written down: coordinators that hang are replaced in less, and
@@ -80,7 +81,7 @@ static int16_t acknowledge(struct share_part *part, const struct share_acker *wh
     struct share_api *api = part->task->api;
     struct share_id id = {who->group, part->topic_id, part->index};
     struct share_leader *leader = share_leader_find(&api->sharing->leaders, id);
-    const struct partition *partition = replicas_find(api->replicas, part->topic_id, part->index);
+    const struct partition *partition = replicas_peek(api->replicas, part->topic_id, part->index);
     const struct topic *topic = image_topic_by_id(api->view->image, part->topic_id);
     if (!topic)
         return KE_UNKNOWN_TOPIC_ID;
@@ -90,7 +91,7 @@ static int16_t acknowledge(struct share_part *part, const struct share_acker *wh
         return KE_UNKNOWN_TOPIC_OR_PARTITION;
     if (!is_sound(acks, who->renews))
         return KE_INVALID_REQUEST;
-    if (!partition || partition_check_leader(partition, -1))
+    if (!partition || partition_peek_leader(partition, -1))
         return KE_NOT_LEADER_OR_FOLLOWER;
     if (!leader || leader->phase != LEADER_ACTIVE)
         return KE_INVALID_RECORD_STATE;

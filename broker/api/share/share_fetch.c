@@ -78,22 +78,30 @@ static const void *answer(struct share_task *task)
 
 /* ---- looking for records ---- */
 
+static void on_retry(struct timer *timer)
+{
+    share_session_wake(container_of(timer, struct share_session, retry));
+}
+
 static struct share_leader *lead(const struct request *request, struct share_slot *slot, int16_t *error)
 {
     struct share_api *api = slot->session->api;
     struct share_id id = {slot->session->group, slot->topic_id, slot->index};
     struct share_leader *leader = NULL;
-    struct partition *partition = replicas_find(api->replicas, slot->topic_id, slot->index);
+    struct partition *partition = replicas_peek(api->replicas, slot->topic_id, slot->index);
     const struct topic *topic = image_topic_by_id(api->view->image, slot->topic_id);
     *error = !topic                                                    ? KE_UNKNOWN_TOPIC_ID
              : !may(request, ACL_READ, ACL_TOPIC, str_of(topic->name)) ? KE_TOPIC_AUTHORIZATION_FAILED
              : partition ? share_lead(&api->sharing->leaders, id, &leader)
                          : absent_error(topic, slot->index);
-    if (partition && !slot->log.link.next)
+    slot->session->retry.fire = on_retry;
+    bool is_late = partition && partition->loop != CONTROL_LOOP &&
+                   partition_defer_timer(partition, &slot->session->retry);
+    if (partition && !is_late && !slot->log.link.next)
         partition_watch_on_control(partition, &slot->log);
     if (leader)
         share_leader_watch(leader, &slot->share);
-    return *error || leader->phase != LEADER_ACTIVE ? NULL : leader;
+    return *error || is_late || leader->phase != LEADER_ACTIVE ? NULL : leader;
 }
 
 /* fetch.min.bytes: a member may rather wait than get little. */

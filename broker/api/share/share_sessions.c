@@ -186,6 +186,7 @@ static void forget(struct share_session *session)
     list_unlink(&session->woken);
     list_unlink(&session->orphan);
     mem_free((char *)(uintptr_t)session->group.data);
+    timer_cancel(&session->api->runtime->timers, &session->retry);
     mem_free(session);
 }
 

@@ -39,6 +39,7 @@ struct share_session {
         slots; /* Who had something goes to the end, so that a busy partition does not starve others. */
     struct share_task *fetch; /* That waits for records; NULL: none. */
     struct list woken;        /* In sharing->woken. */
+    struct timer retry;       /* Set while the loop of one of its partitions is late. */
 };
 
 /* A request until everything it asked for is there. In its arena. */

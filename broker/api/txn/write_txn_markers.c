@@ -35,6 +35,7 @@ static void on_committed(struct commit_wait *wait, int16_t error)
     finish_one(marked->marking);
 }
 
+/* On the loop that owns the partition. */
 static int16_t write_marker(struct txn_api *api, struct partition *partition,
                             const struct write_txn_markers_request_marker *marker, int64_t *end)
 {
@@ -66,10 +67,81 @@ static int16_t write_marker(struct txn_api *api, struct partition *partition,
         return error;
     *end = result.wait_offset;
     txn_guard_on_marker(api->common, partition, marker->producer_id);
-    coordinators_on_marker(api->coordinators, partition, marker->producer_id, marker->producer_epoch,
-                           marker->transaction_result);
+    if (partition->loop == CONTROL_LOOP)
+        coordinators_on_marker(api->coordinators, partition, marker->producer_id, marker->producer_epoch,
+                               marker->transaction_result);
     return KE_NONE;
 }
+
+/* ---- a data loop writes its own markers, so that a slow disk does not stop the control loop ---- */
+
+struct posted_marker { /* In the request's arena. */
+    struct marked marked;
+    struct job job;
+    struct txn_api *api;
+    const struct write_txn_markers_request_marker *marker;
+    struct loop *owner;
+    struct partition_key key;
+    uint64_t pin;
+    int32_t leader_epoch; /* Under a later one the marker might end the producer's next transaction. */
+};
+
+static void on_posted_result(struct job *job)
+{
+    struct posted_marker *posted = container_of(job, struct posted_marker, job);
+    partition_unpin(replicas_peek(posted->api->replicas, posted->key.id, posted->key.index), posted->pin);
+    finish_one(posted->marked.marking);
+}
+
+static void post_result(struct commit_wait *wait, int16_t error)
+{
+    struct posted_marker *posted = container_of(wait, struct posted_marker, marked.wait);
+    *posted->marked.error = error;
+    posted->job.done = on_posted_result;
+    loop_post(posted->owner, CONTROL_LOOP, &posted->job);
+}
+
+static void on_posted_marker(struct job *job)
+{
+    struct posted_marker *posted = container_of(job, struct posted_marker, job);
+    struct commit_wait *wait = &posted->marked.wait;
+    struct partition *partition = replicas_peek(posted->api->replicas, posted->key.id, posted->key.index);
+    int16_t error = KE_NOT_LEADER_OR_FOLLOWER;
+    if (partition && partition->first_number == posted->pin &&
+        partition->state.leader_epoch == posted->leader_epoch)
+        error = write_marker(posted->api, partition, posted->marker, &wait->offset);
+
+    if (error)
+        post_result(wait, error);
+    else
+        partition_wait(partition, wait);
+}
+
+static void post_marker(struct txn_api *api, struct partition *partition,
+                        const struct write_txn_markers_request_marker *marker, struct marked marked)
+{
+    /* The coordinator sends it again. Waiting would hold up all other responses on its connection. */
+    struct loop *owner = api->replicas->loops->at[partition->loop];
+    if (owner->stalled_ms && loop_is_stalled(owner)) {
+        *marked.error = KE_REQUEST_TIMED_OUT;
+        return;
+    }
+
+    struct posted_marker *posted = arena_alloc(&marked.marking->request->arena, sizeof *posted);
+    *posted = (struct posted_marker){.marked = marked,
+                                     .job.done = on_posted_marker,
+                                     .api = api,
+                                     .marker = marker,
+                                     .owner = owner,
+                                     .key = {partition->topic_id, partition->index},
+                                     .pin = partition_pin(partition),
+                                     .leader_epoch = partition->state.leader_epoch};
+    posted->marked.wait.done = post_result;
+    marked.marking->waiting++;
+    loop_post(api->common->loop, owner->number, &posted->job);
+}
+
+/* ---- the request ---- */
 
 void handle_write_txn_markers(struct txn_api *api, struct request *request)
 {
@@ -94,9 +166,15 @@ void handle_write_txn_markers(struct txn_api *api, struct request *request)
                 struct write_txn_markers_response_partition *result =
                     &out->topics.items[t].partitions.items[p];
                 struct partition *partition =
-                    replicas_find_named(api->replicas, topic->name, topic->partition_indexes.items[p]);
+                    replicas_peek_named(api->replicas, topic->name, topic->partition_indexes.items[p]);
                 int64_t end;
                 result->partition_index = topic->partition_indexes.items[p];
+                if (partition && partition->loop != CONTROL_LOOP && !refused &&
+                    marking->waiting <= MARKERS_MOST) {
+                    post_marker(api, partition, marker,
+                                (struct marked){.marking = marking, .error = &result->error_code});
+                    continue;
+                }
                 result->error_code = refused                           ? KE_CLUSTER_AUTHORIZATION_FAILED
                                      : marking->waiting > MARKERS_MOST ? KE_REQUEST_TIMED_OUT
                                      : partition ? write_marker(api, partition, marker, &end)
