@@ -12,7 +12,9 @@ enum { TIMEOUT_SECONDS = 300, TIMEOUT_SECONDS_MAX = 7 * 86400, REPORT_FIRST_MS =
 struct promotion {
     struct client *client;
     struct alter_mirror_request request;
-    struct map topics; /* Those that it promotes, as keys. */
+    struct map topics;   /* Those that it promotes, as keys. */
+    struct map problems; /* As keys: the mirror's, when the promotion last had to wait. */
+    struct map warned;   /* Those that were printed. */
     struct mirror_view view;
     struct arena arena;
     int64_t timeout_ms;
@@ -22,6 +24,31 @@ struct promotion {
 static bool covers(const struct promotion *self, const struct describe_mirrors_response_topic *topic)
 {
     return map_get_str(&self->topics, topic->name) != NULL;
+}
+
+/* A mirror that is promoted lists none any more, so they are kept for the report. */
+static void note_problems(struct promotion *self)
+{
+    if (!self->view.mirrors.count || !self->view.mirrors.items[0].from_sync_broker)
+        return;
+
+    const struct describe_mirrors_response_mirror *about = self->view.mirrors.items[0].about;
+    /* During a forced promotion, a source that does not respond hides what the mirror knew before. */
+    if (!self->request.force)
+        map_free(&self->problems);
+    for (int32_t i = 0; i < about->problems.count; i++)
+        map_put_str(&self->problems, about->problems.items[i], self);
+}
+
+/* Such as a topic or a share group that stays behind. */
+static void warn_of_problems(struct promotion *self, bool with_waits)
+{
+    struct str text;
+    void *unused;
+
+    for (size_t at = 0; map_next_key(&self->problems, &at, &text, &unused);)
+        if ((with_waits || !mirror_problem_is_promotion(text)) && !map_put_str(&self->warned, text, self))
+            fprintf(stderr, "cairn: warning: %.*s\n", TERMINAL_ARG(text));
 }
 
 static struct str describe_wait(const struct viewed_partition *partition, struct arena *arena)
@@ -60,6 +87,9 @@ static struct str find_wait(struct promotion *self)
             reason = arena_printf(arena, "%.*s-%d: %.*s", STR_ARG(partition->topic->name), partition->index,
                                   STR_ARG(own));
     }
+    for (int32_t i = 0; reason.size < 0 && i < mirror->about->problems.count; i++)
+        if (mirror_problem_is_promotion(mirror->about->problems.items[i]))
+            reason = mirror->about->problems.items[i];
     if (reason.size < 0 && mirror->about->problems.count > 0)
         reason = mirror->about->problems.items[0];
     if (reason.size < 0)
@@ -82,6 +112,7 @@ static bool await_promotion(struct promotion *self)
         int64_t now = client_now(self->client);
         if (wait.size < 0)
             return true;
+        note_problems(self);
         if (now - begin >= self->timeout_ms) {
             fprintf(stderr,
                     "cairn: timed out waiting for %.*s\ncairn: the promotion goes on in the brokers. `cairn "
@@ -152,12 +183,16 @@ static bool sync_topics(struct promotion *self)
     for (; response; cluster_pause(self->client, MIRROR_POLL_MS)) {
         mirror_view_load(&self->view, self->client, request.name.data);
         struct str wait = find_sync_wait(self, response->metadata_offset);
+        note_problems(self);
         if (wait.size < 0)
             break;
         if (client_now(self->client) >= end) {
+            map_remove_str(&self->problems, wait);
+            warn_of_problems(self, true);
             fprintf(stderr,
                     "cairn: nothing was promoted, because the mirror cannot sync with its source: %.*s\n"
-                    "cairn: --force promotes what is here without it\n",
+                    "cairn: `cairn mirror alter` changes its settings. If the source is lost, --force "
+                    "promotes what is here without it\n",
                     TERMINAL_ARG(wait));
             return false;
         }
@@ -166,10 +201,7 @@ static bool sync_topics(struct promotion *self)
             report_ms += REPORT_MS;
         }
     }
-    const struct describe_mirrors_response_mirror *about =
-        response ? self->view.mirrors.items[0].about : NULL;
-    for (int32_t i = 0; about && i < about->problems.count; i++) /* Such as a topic that stays behind. */
-        fprintf(stderr, "cairn: warning: %.*s\n", TERMINAL_ARG(about->problems.items[i]));
+    warn_of_problems(self, false);
     return response != NULL;
 }
 
@@ -184,6 +216,7 @@ static bool promote(struct promotion *self, struct table *table)
         map_put_str(&self->topics, response->topics.items[i], self);
     self->metadata_offset = response->metadata_offset;
     bool done = await_promotion(self);
+    warn_of_problems(self, !done);
     report(self, table);
     if (done && self->request.force)
         fprintf(stderr, "cairn: warning: a forced promotion does not wait for the source, so records and "
@@ -205,6 +238,8 @@ static struct promotion promotion_open(const struct args *args)
 static void promotion_close(struct promotion *self)
 {
     map_free(&self->topics);
+    map_free(&self->problems);
+    map_free(&self->warned);
     mirror_view_free(&self->view);
     arena_free(&self->arena);
     client_close(self->client);

@@ -98,7 +98,8 @@ void peer_to_broker(struct peers *peers, struct peer *peer, int32_t id)
 /*
  * Markers have a connection of their own. Answers come in order, and AddPartitionsToTxn waits until the last
  * transaction has its markers: behind that question theirs would never come. Requests for dead-letter
- * topics have one too, since they wait for replication or for the controller.
+ * topics have one too, since they wait for replication or for the controller. So has CommitMirrorOffsets,
+ * which waits for requests to share coordinators.
  */
 void ask_broker(void *context, int32_t id, const struct call *call, const void *request)
 {
@@ -106,6 +107,8 @@ void ask_broker(void *context, int32_t id, const struct call *call, const void *
     int64_t line = 2 * (int64_t)id + (call->key == API_WRITE_TXN_MARKERS);
     if (call->key == API_PRODUCE || call->key == API_CREATE_TOPICS)
         line += INT64_C(1) << 40;
+    if (call->key == API_COMMIT_MIRROR_OFFSETS)
+        line += INT64_C(1) << 41;
     struct peer *peer = map_get_int(&peers->colleagues, line);
     if (!peer) {
         peer = mem_zalloc(sizeof *peer);

@@ -157,6 +157,52 @@ static void take_acl(const struct update *self, const struct update_mirror_reque
     buf_free(&text);
 }
 
+/* ---- the configs of share groups ---- */
+
+/* A value that was set here stays until the source's changes. */
+static struct str take_group_config(const struct update *self,
+                                    const struct update_mirror_request_group_config *asked, const char *name)
+{
+    const struct image *image = self->controller->image;
+    struct str key = mirror_group_config_key(asked->group_id, name, self->arena);
+    const char *copied = image_config(image, RESOURCE_MIRROR, self->request->name, key.data);
+    bool stays = copied ? str_is(asked->value, copied)
+                        : image_config(image, RESOURCE_GROUP, asked->group_id, name) != NULL;
+
+    struct incremental_alter_configs_request_config config = {
+        .name = asked->name, .config_operation = OP_SET, .value = asked->value};
+    struct incremental_alter_configs_request_resource resource = {
+        .resource_type = RESOURCE_GROUP, .resource_name = asked->group_id, .configs = {&config, 1}};
+    struct incremental_alter_configs_response response = {0};
+    controller_change_configs(
+        self->controller,
+        &(struct incremental_alter_configs_request){.resources = {&resource, 1}, .validate_only = stays},
+        self->arena, &response);
+
+    if (!response.responses.items[0].error_code)
+        controller_set_mirror_key(self->controller, RESOURCE_MIRROR, self->request->name, key, asked->value);
+    return refusal(response.responses.items[0].error_code, response.responses.items[0].error_message);
+}
+
+static void take_group_configs(const struct update *self, struct update_mirror_response *response)
+{
+    int32_t count = self->request->group_configs.count;
+
+    response->group_refusals.items = arena_alloc(self->arena, (size_t)count * sizeof(struct str));
+    for (int32_t i = 0; i < count && !controller_is_full(self->controller); i++) {
+        const struct update_mirror_request_group_config *asked = &self->request->group_configs.items[i];
+        struct str why = STR_NULL;
+        for (int c = 0; c < MIRROR_GROUP_CONFIGS; c++)
+            if (str_is(asked->name, mirror_group_configs[c]))
+                why = take_group_config(self, asked, mirror_group_configs[c]);
+
+        if (why.size >= 0)
+            response->group_refusals.items[response->group_refusals.count++] = arena_printf(
+                self->arena, "the source's %.*s of share group %.*s is not copied; change it there: %.*s",
+                STR_ARG(asked->name), STR_ARG(asked->group_id), STR_ARG(why));
+    }
+}
+
 void controller_sync_mirror(struct controller *controller, const struct update_mirror_request *request,
                             struct arena *arena, struct update_mirror_response *response)
 {
@@ -176,4 +222,5 @@ void controller_sync_mirror(struct controller *controller, const struct update_m
     for (int32_t i = 0; i < request->forget_acls.count && !controller_is_full(controller); i++)
         controller_set_mirror_key(controller, RESOURCE_MIRROR_ACL, request->name,
                                   request->forget_acls.items[i], STR_NULL);
+    take_group_configs(&self, response);
 }

@@ -1,6 +1,7 @@
 /* mirrors.c - AlterMirror: create, alter, pause, resume, promote and delete; see mirrors.h. */
 #include "broker/controller/mirrors.h"
 
+#include "broker/metadata/levels.h"
 #include "broker/metadata/mirror_settings.h"
 #include "protocol/kafka_error.h"
 
@@ -88,6 +89,9 @@ static const char *find_conflict(const struct alteration *self)
     if ((setting_after(self, "ssl.keystore.key").size < 0) !=
         (setting_after(self, "ssl.keystore.certificate.chain").size < 0))
         return "ssl.keystore.key and ssl.keystore.certificate.chain must be set together";
+    if (setting_after(self, "topic.config.sync.enable").size >= 0 &&
+        !brokers_support_level(self->controller->image, CAIRN_SAFEGUARDS))
+        return "some brokers do not know topic.config.sync.enable; finish the rolling upgrade first";
     return NULL;
 }
 
@@ -223,9 +227,9 @@ static void promote_topic(const struct alteration *self, struct str name)
         return;
     controller_set_mirror_key(self->controller, RESOURCE_MIRROR_TOPIC, name, STR(MIRRORED_KEY_PROMOTE),
                               self->request->force || topic.forced ? STR("forced") : STR("planned"));
-    if (self->request->deny_writes)
-        controller_set_mirror_key(self->controller, RESOURCE_MIRROR_TOPIC, name, STR(MIRRORED_KEY_DENY),
-                                  STR("true"));
+    /* The last request counts, so that a promotion can go on where the source refuses the ACL. */
+    controller_set_mirror_key(self->controller, RESOURCE_MIRROR_TOPIC, name, STR(MIRRORED_KEY_DENY),
+                              self->request->deny_writes ? STR("true") : STR_NULL);
 }
 
 /* Without topics it promotes all, and the mirror takes no new ones. */

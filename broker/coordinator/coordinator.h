@@ -82,6 +82,9 @@ struct coordinators {
     struct map dlq_counts; /* For metrics; see share/dlq.h. */
     /* Asks another broker, or this one. */
     void (*ask_broker)(void *node, int32_t id, const struct call *call, const void *request);
+    /* Why a mirror keeps a topic from being auto-created; NULL: none does. */
+    struct mirrors *mirrors;
+    const char *(*creation_refusal)(struct mirrors *mirrors, struct str topic);
     const struct coordinator_kind *kinds[COORDINATOR_TYPES]; /* NULL: not built. */
     struct map shards[COORDINATOR_TYPES];                    /* Partition -> struct shard. */
 };

@@ -29,6 +29,25 @@ static struct examples find_examples(const struct viewed_mirror *mirror)
     return found;
 }
 
+static void diagnose_problem(struct diagnosis *diagnosis, const char *name, struct str problem)
+{
+    struct arena *arena = &diagnosis->arena;
+    struct str what = arena_printf(arena, "mirror %s: %.*s", name, STR_ARG(problem));
+
+    if (mirror_problem_is_promotion(problem))
+        diagnosis_add(diagnosis, what, "The topic rejects producers until its promotion ends.",
+                      arena_printf(arena,
+                                   "remove the cause, and the promotion goes on. A setting is changed by "
+                                   "cairn mirror alter %s --config KEY=VALUE, and --deny-writes is dropped "
+                                   "by running cairn mirror promote %s again with the same topics",
+                                   name, name));
+    else
+        diagnosis_add(
+            diagnosis, what, "Some topics, configs, ACLs or group offsets of the source are not copied.",
+            arena_printf(arena, "fix the cause at the source, or change the settings: cairn mirror alter %s",
+                         name));
+}
+
 void diagnose_mirror(struct diagnosis *diagnosis, const struct viewed_mirror *mirror)
 {
     struct arena *arena = &diagnosis->arena;
@@ -38,11 +57,7 @@ void diagnose_mirror(struct diagnosis *diagnosis, const struct viewed_mirror *mi
     struct examples found = find_examples(mirror);
     bool paused = str_is(about->state, mirror_state_name(MIRROR_PAUSED));
     for (int32_t i = 0; i < about->problems.count; i++)
-        diagnosis_add(
-            diagnosis, arena_printf(arena, "mirror %s: %.*s", name, STR_ARG(about->problems.items[i])),
-            "Some topics, configs, ACLs or group offsets of the source are not copied.",
-            arena_printf(arena, "fix the cause at the source, or change the settings: cairn mirror alter %s",
-                         name));
+        diagnose_problem(diagnosis, name, about->problems.items[i]);
     if (found.failed)
         diagnosis_add(
             diagnosis,

@@ -29,8 +29,9 @@
 struct groups {
     struct shard *shard;
     struct map by_id;
-    struct map txns;   /* Producer id -> struct txn_offsets: its open transaction. */
-    int64_t replay_ms; /* When the record that is being replayed was written, since 1970. */
+    struct map txns;         /* Producer id -> struct txn_offsets: its open transaction. */
+    struct map mirror_marks; /* See mirror_marks.h. */
+    int64_t replay_ms;       /* When the record that is being replayed was written, since 1970. */
     struct timer regular;
 };
 
@@ -136,6 +137,7 @@ struct commit {
     struct str metadata;
     int64_t expire_ms;
     int64_t producer_id; /* -1: none. */
+    bool by_mirror;
 };
 void group_commit(struct group *group, const struct commit *commit);
 const struct group_offset *group_committed(const struct group *group, struct str topic, int32_t partition);

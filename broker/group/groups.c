@@ -4,6 +4,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "broker/group/mirror_marks.h"
+
 struct group *group_find(const struct groups *groups, struct str id)
 {
     return map_get_str(&groups->by_id, id);
@@ -196,8 +198,10 @@ int16_t group_delete(struct groups *groups, struct str id)
         return KE_NON_EMPTY_GROUP;
     if (group->share && share_group_is_used(group)) /* Its ledgers have to go first. */
         return KE_COORDINATOR_NOT_AVAILABLE;
-    for (size_t at = 0; map_next(&group->offsets, &at, &offset);)
+    for (size_t at = 0; map_next(&group->offsets, &at, &offset);) {
+        mirror_mark_own(group, str_of(offset->topic), offset->partition);
         group_forget_offset(group, str_of(offset->topic), offset->partition);
+    }
     group_put_end(group);
     free_group(group);
     return KE_NONE;
@@ -224,6 +228,7 @@ static void look_after(struct timer *timer)
             group_expire_offsets(group, wall);
             group_drop_if_unused(group);
         }
+        mirror_marks_expire(groups);
         coordinator_write(groups->shard);
     }
     set_regular(groups);
@@ -269,6 +274,7 @@ static void destroy(struct shard *shard, void *state)
         free_group(group);
     map_free(&groups->by_id);
     offsets_free_txns(groups);
+    mirror_marks_free(groups);
     mem_free(groups);
 }
 
@@ -307,6 +313,8 @@ static void replay_one(struct groups *groups, const struct record *record, const
             classic_init(group);
             group->recorded = false;
         }
+    } else if (kind == mirror_mark_key_message.max_version) {
+        mirror_marks_replay(groups, record, arena);
     } else if (kind >= 10 && kind <= 15) {
         share_group_replay(groups, kind, key_in, version, value_in, removed, arena);
     } else if (kind >= 17 && kind <= 23) {

@@ -1,6 +1,7 @@
 /* offsets.c - committed offsets, for good or until a transaction ends; see group.h. */
 #include "broker/coordinator/partition_key.h"
 #include "broker/group/group.h"
+#include "broker/group/mirror_marks.h"
 #include "common/bugs.h"
 
 /* What a transaction will commit: group id -> struct map: partition and topic -> struct group_offset. */
@@ -213,6 +214,8 @@ void group_commit(struct group *group, const struct commit *commit)
                                         .commit_timestamp = offset.commit_ms,
                                         .expire_timestamp = offset.expire_ms,
                                         .topic_id = offset.topic_id};
+    if (!commit->by_mirror)
+        mirror_mark_own(group, commit->topic, commit->partition);
     /* Only version 1 has a time of its own at which the offset goes; the topic's id came with version 4. */
     offset.record = coordinator_put(groups->shard, &offset_commit_key_message, &key,
                                     &offset_commit_value_message, commit->expire_ms >= 0 ? 1 : 4, &value);

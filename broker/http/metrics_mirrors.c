@@ -8,12 +8,24 @@
 #include "broker/mirror/mirrors.h"
 #include "broker/telemetry/exposition.h"
 
-enum figure { STATE, PROBLEMS, PARTITIONS, FAILED, UNKNOWN, LAG_RECORDS, LAG_SECONDS, BYTES, FIGURES };
+enum figure {
+    STATE,
+    PROBLEMS,
+    PROMOTING,
+    PARTITIONS,
+    FAILED,
+    UNKNOWN,
+    LAG_RECORDS,
+    LAG_SECONDS,
+    BYTES,
+    FIGURES
+};
 
 static const char *const names[FIGURES][2] = {
     {"cairn_mirror_state", "1 for the state that the mirror is in"},
     {"cairn_mirror_problems",
      "Problems with copying topics, configs, ACLs and group offsets from the source"},
+    {"cairn_mirror_promoting_topics", "Topics whose promotion has begun and not ended"},
     {"cairn_mirror_partitions", "Partitions that this broker leads and that are not promoted"},
     {"cairn_mirror_failed_partitions", "Partitions that are not copied until the mirror is resumed"},
     {"cairn_mirror_unknown_lag_partitions", "Partitions whose end offset at the source is not known"},
@@ -72,6 +84,10 @@ static void put_mirror(struct series *series, const struct admin *admin,
     if (about->sync_broker_id != admin->runtime->id)
         return;
     put(series, PROBLEMS, about->problems.count);
+    int64_t promoting = 0;
+    for (int32_t i = 0; i < about->topics.count; i++)
+        promoting += str_is(about->topics.items[i].state, mirror_state_name(MIRROR_STOPPING));
+    put(series, PROMOTING, promoting);
     size_t size = series->labels.size;
     for (enum mirror_state state = MIRROR_MIRRORING; state <= MIRROR_STOPPED; state++) {
         label_put(&series->labels, "state", str_of(mirror_state_name(state)));

@@ -43,6 +43,8 @@ const struct mirror_option mirror_options[] = {
     {"fetch.max.bytes", "16777216", "Bytes that each broker asks of all source brokers together at a time.",
      .type = MIRROR_NUMBER, .min = 1024, .max = 1 << 30},
     {"metadata.max.age.ms", "2000", "How often the source is asked for new topics and partitions.", INTERVAL},
+    {"topic.config.sync.enable", "true",
+     "Copy topic configs. Without them a new topic gets unlimited retention.", .type = MIRROR_BOOL},
     {"topic.config.sync.ms", "5000", "How often topic configs are copied.", INTERVAL},
     {"consumer.offset.sync.enable", "true", "Copy the offsets of groups.", .type = MIRROR_BOOL},
     {"consumer.offset.sync.ms", "5000", "How often they are copied.", INTERVAL},

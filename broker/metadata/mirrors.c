@@ -88,6 +88,21 @@ void mirror_acl_key(const struct acl *acl, struct buf *key)
                STR_ARG(acl->principal), STR_ARG(acl->host));
 }
 
+const char *const mirror_group_configs[MIRROR_GROUP_CONFIGS] = {"share.auto.offset.reset",
+                                                                "share.isolation.level"};
+
+struct str mirror_group_config_key(struct str group, const char *name, struct arena *arena)
+{
+    return arena_printf(arena, "@%s %.*s", name, STR_ARG(group));
+}
+
+bool mirror_problem_is_promotion(struct str problem)
+{
+    struct str prefix = STR(MIRROR_PROMOTION_WAITS);
+
+    return problem.size > prefix.size && str_eq((struct str){problem.data, prefix.size}, prefix);
+}
+
 /* ---- topics ---- */
 
 struct mirrored_topic image_mirrored_topic(const struct image *image, struct str topic)

@@ -18,6 +18,7 @@
 #define BROKER_METADATA_MIRRORS_H
 
 #include "broker/metadata/image.h"
+#include "common/arena.h"
 
 #define CAIRN_FEATURE "cairn.version"
 enum { CAIRN_HTTP_API = 3 }; /* Its level that has ActAs, SearchRecords and DescribeNode. */
@@ -39,6 +40,10 @@ enum { MIRROR_EPOCH_MAX = 1 << 30 };
 #define MIRRORED_KEY_DETACHED "detached.epoch"
 #define MIRRORED_KEY_PROMOTED "promoted.epoch"
 #define MIRRORED_KEY_PARTITIONS "promoted.partitions" /* Those that were added later were never mirrored. */
+
+/* In DescribeMirrors, the problem of a promotion that does not advance begins with this and the topic. */
+#define MIRROR_PROMOTION_WAITS "the promotion of topic "
+bool mirror_problem_is_promotion(struct str problem);
 
 /* The states of KIP-1279. A mirror is one of the first three; a topic or partition any. */
 enum mirror_state { MIRROR_MIRRORING, MIRROR_PAUSED, MIRROR_STOPPED, MIRROR_STOPPING, MIRROR_FAILED };
@@ -87,6 +92,12 @@ int32_t mirror_sync_broker(const struct image *image);
 
 /* Appends the key under which RESOURCE_MIRROR_ACL lists an ACL that the mirror has made. */
 void mirror_acl_key(const struct acl *acl, struct buf *key);
+
+/* The configs of a share group that are copied: they decide which records it gets. */
+enum { MIRROR_GROUP_CONFIGS = 2 };
+extern const char *const mirror_group_configs[MIRROR_GROUP_CONFIGS];
+/* The key under which RESOURCE_MIRROR has the source's last value of one. Absent: the default. */
+struct str mirror_group_config_key(struct str group, const char *name, struct arena *arena);
 
 /* ---- topics ---- */
 

@@ -2,6 +2,7 @@
 #include "broker/mirror/mirrors.h"
 
 #include "broker/mirror/copy.h"
+#include "broker/mirror/names.h"
 #include "broker/mirror/sync.h"
 #include "broker/mirror/verify.h"
 #include "broker/replica/ownership.h"
@@ -55,6 +56,7 @@ static void disconnect(struct mirror *mirror)
         if (mirror->copiers[number])
             copier_free(mirror->copiers[number]);
     verifier_close(mirror);
+    mirror_names_close(mirror);
     if (mirror->access)
         source_access_free(mirror->mirrors->runtime->env, mirror->access);
     mirror->access = NULL;
@@ -219,8 +221,10 @@ void mirrors_check(const struct mirrors *mirrors)
 {
     struct mirror *mirror;
     verify(mirrors->reports >= 0);
-    for (size_t at = 0; map_next(&mirrors->by_name, &at, &mirror);)
+    for (size_t at = 0; map_next(&mirrors->by_name, &at, &mirror);) {
         sync_check(mirror);
+        mirror_names_check(mirror);
+    }
     for (size_t at = 0; map_next(&mirrors->by_name, &at, &mirror);)
         list_each(&mirror->copies, link) {
             const struct mirror_copy *copy = copy_of(link);

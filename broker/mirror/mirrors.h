@@ -29,8 +29,9 @@ struct mirror {
     struct uuid id;
     struct buf connection; /* The settings that `access` was made from. */
     struct source_access *access;
-    struct sync *sync;       /* NULL: this is not the sync broker. Only the control loop uses it. */
-    struct source *verifier; /* See verify.h. NULL: nothing was verified yet. */
+    struct sync *sync;          /* NULL: this is not the sync broker. Only the control loop uses it. */
+    struct source *verifier;    /* See verify.h. NULL: nothing was verified yet. */
+    struct mirror_names *names; /* See names.h. NULL: none was asked for. Only the control loop uses it. */
     bool paused, may_truncate;
     int64_t rate_limit, fetch_bytes; /* The first is -1 without a limit. */
     struct shared_rate rate;

@@ -39,13 +39,6 @@ bool sync_is_enabled(const struct sync_task *task)
     return !task->kind->enable || mirror_setting_bool(sync_settings(task), task->kind->enable);
 }
 
-bool sync_selects(const struct sync *sync, struct str topic)
-{
-    return !topic_is_internal(topic) && !str_is(topic, "__remote_log_metadata") &&
-           !str_is(topic, METADATA_TOPIC) && sync->include && pattern_matches(sync->include, topic) &&
-           !(sync->exclude && pattern_matches(sync->exclude, topic));
-}
-
 const struct topic *sync_topic(const struct sync_task *task, struct str name, struct mirrored_topic *mirrored)
 {
     const struct topic *topic = image_topic(sync_image(task), name);
@@ -209,7 +202,8 @@ static bool is_wanted(const struct sync_task *task)
     if (sync_now(task) < task->forced_ms)
         return true;
     /* The others would miss the topics that the first round creates. */
-    return !sync->paused && (task->job == SYNC_TOPICS || sync->tasks[SYNC_TOPICS].good_round);
+    return !sync->paused &&
+           (task->job == SYNC_TOPICS || task->job == SYNC_ACLS || sync->tasks[SYNC_TOPICS].good_round);
 }
 
 static void note_synced(struct sync *sync)
@@ -309,6 +303,7 @@ static struct sync *sync_new(struct mirror *mirror)
 
 static void restart(struct sync *sync)
 {
+    map_free(&sync->guarded);
     for (int job = 0; job < SYNC_JOBS; job++) {
         clear_round(&sync->tasks[job]);
         map_free(&sync->tasks[job].problems);
@@ -327,15 +322,6 @@ void sync_disconnect(struct mirror *mirror)
     sync->source = NULL;
 }
 
-static void set_pattern(struct pattern **pattern, const char *text)
-{
-    struct buf why = {0}; /* The controller has checked the text. */
-    if (*pattern)
-        pattern_free(*pattern);
-    *pattern = *text ? pattern_new(str_of(text), &why) : NULL;
-    buf_free(&why);
-}
-
 void sync_free(struct mirror *mirror)
 {
     struct sync *sync = mirror->sync;
@@ -349,9 +335,8 @@ void sync_free(struct mirror *mirror)
         if (task->kind->free_state)
             task->kind->free_state(task);
     }
-    set_pattern(&sync->include, "");
-    set_pattern(&sync->exclude, "");
-    set_pattern(&sync->groups, "");
+    selection_free(&sync->selection);
+    map_free(&sync->guarded);
     buf_free(&sync->settings);
     map_free(&sync->logged);
     mem_free(sync);
@@ -374,9 +359,7 @@ static bool take_settings(struct sync *sync, const struct config_set *set)
     sync->settings = text;
     if (same)
         return false;
-    set_pattern(&sync->include, mirror_setting(set, "mirror.topics.include"));
-    set_pattern(&sync->exclude, mirror_setting(set, "mirror.topics.exclude"));
-    set_pattern(&sync->groups, mirror_setting(set, "mirror.groups.include"));
+    selection_set(&sync->selection, set);
     sync->synced = false;
     for (int job = 0; job < SYNC_JOBS; job++)
         sync->tasks[job].good_round = 0;

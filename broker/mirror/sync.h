@@ -21,7 +21,7 @@
 #define BROKER_MIRROR_SYNC_H
 
 #include "broker/mirror/mirrors.h"
-#include "common/pattern.h"
+#include "broker/mirror/selection.h"
 
 enum sync_job { SYNC_TOPICS, SYNC_CONFIGS, SYNC_OFFSETS, SYNC_ACLS, SYNC_PLANNED, SYNC_FORCED, SYNC_JOBS };
 
@@ -85,9 +85,10 @@ struct sync_task {
 
 struct sync {
     struct mirror *mirror;
-    struct source *source;                      /* NULL: it has no connections. */
-    struct buf settings;                        /* That the patterns were made from. */
-    struct pattern *include, *exclude, *groups; /* NULL: it matches nothing. */
+    struct source *source; /* NULL: it has no connections. */
+    struct buf settings;   /* That the selection was made from. */
+    struct selection selection;
+    struct map guarded; /* Names of topics that are not created yet and have their ACLs here. */
     bool paused, finished, synced;
     struct map logged; /* Text of a problem -> when it was last found. */
     struct sync_task tasks[SYNC_JOBS];
@@ -104,8 +105,6 @@ const struct image *sync_image(const struct sync_task *task);
 const struct config_set *sync_settings(const struct sync_task *task); /* Not NULL during a step. */
 int64_t sync_now(const struct sync_task *task);
 bool sync_is_enabled(const struct sync_task *task);
-/* Do the settings ask for a topic of this name? */
-bool sync_selects(const struct sync *sync, struct str topic);
 /* A topic of this mirror that is not promoted; NULL: there is none of this name. */
 const struct topic *sync_topic(const struct sync_task *task, struct str name,
                                struct mirrored_topic *mirrored);
@@ -120,6 +119,11 @@ void sync_fail(struct sync_task *task, const char *format, ...) PRINTF(2, 3);
 /* ...or not, for a reason that usually passes: it is listed only after some seconds of failures. */
 void sync_retry(struct sync_task *task, const char *format, ...) PRINTF(2, 3);
 
+/* ---- sync_acls.c ---- */
+
+/* Would a new topic of this name be open to users before the source's ACLs for it are here? */
+bool sync_awaits_acls(const struct sync *sync, struct str topic);
+
 /* ---- sync_calls.c. Requests are in task->arena. A call that fails makes the round fail. ---- */
 
 struct sync_call {
@@ -132,6 +136,11 @@ struct sync_call {
 /* It takes `arena`, which holds the request and all that it points to. */
 void sync_call_source(struct sync_task *task, const struct sync_call *call, struct arena *arena,
                       const void *request);
+/* The same for an API that a source may lack. Then `on_unsupported` is called, and the round does not fail.
+ */
+typedef void sync_unsupported(struct sync_task *task, void *item);
+void sync_call_optional(struct sync_task *task, const struct sync_call *call,
+                        sync_unsupported *on_unsupported, struct arena *arena, const void *request);
 void sync_call_broker(struct sync_task *task, const struct sync_call *call, const void *request);
 struct update_mirror_request *sync_new_update(struct sync_task *task);
 void sync_send_update(struct sync_task *task, const struct update_mirror_request *request);

@@ -1,172 +1,59 @@
 /*
- * sync_acls.c - the task SYNC_ACLS:  Metadata --> DescribeAcls --> UpdateMirror
+ * sync_acls.c - the task SYNC_ACLS:  Metadata --> DescribeAcls --> UpdateMirror --> are the changes here?
  *
- * The source's ACLs must not reach beyond what is mirrored:
- *
- *   - A literal one on a topic is copied if the mirror covers the name. A prefixed or wildcard one is copied
- *     if the mirror covers all of it and no local topic falls under it. Otherwise each mirrored topic under
- *     it gets a literal one.
- *   - One on a group is copied if mirror.groups.include covers all of it, and a prefixed or wildcard DENY or
- *     one on a transactional id always. Beside local topics a wildcard is copied only if it is a DENY that
- *     locks nobody else out.
- *   - Others never are: the source's admins would be admins here, and with allow.everyone.if.no.acl.found
- *     the first of them would lock out our brokers.
- *
- * A pattern that was copied stays when a local topic appears under it: a client that has moved may have
- * created it. The literal ACLs of a promoted topic are left alone. Only ACLs that the mirror has made are
- * removed.
+ * acl_plan.h has the rules. The plan includes the source's topics that are not created here yet, and
+ * SYNC_TOPICS waits for it wherever such a topic would be open to a user whom the source denies.
  */
 #include "broker/mirror/sync.h"
 
-#include <stdlib.h>
-
+#include "broker/mirror/acl_plan.h"
 #include "protocol/kafka_error.h"
 
 enum { DESCRIBE_ACLS_MIN = 1, DESCRIBE_ACLS_MAX = 3 };
-enum { ACLS_MAX = 200000, CHANGES_MAX = 2000 }; /* The latter: of one round; the next one follows soon. */
+enum { CHANGES_MAX = 2000 }; /* Of one round; the next one follows soon. */
 
-#define EVERYTHING STR("*")
-
-struct comparison {
-    struct sync_task *task;
-    const struct image *image;
-    const struct config_set *made; /* NULL: none. */
-    /* Sorted. Topics that this mirror copies, and all others but internal ones and those that it promoted. */
-    VEC(const char *) mirrored, local;
-    bool open_ended_topics, open_ended_groups, all_groups, open;
-    struct map wanted, present; /* Keys: of the ACLs that we are to have, and of those made that we have. */
-    struct buf key;
+struct acls_work {
     struct update_mirror_request *request;
-    int removing; /* The permission that review_own() looks at. */
-    bool more;    /* The request is full. */
+    struct str *coming; /* The topics that the mirror is about to create. */
+    size_t coming_count;
 };
 
-static struct str key_of(struct comparison *self, const struct acl *acl)
+static const struct acl_rules *rules_of(const struct sync_task *task)
 {
-    self->key.size = 0;
-    mirror_acl_key(acl, &self->key);
-    return (struct str){(char *)self->key.data, (int32_t)self->key.size};
+    return &task->sync->mirror->mirrors->view->acl_rules;
 }
 
-static bool was_made(struct comparison *self, const struct acl *acl)
+static const struct config_set *made_by(const struct sync_task *task)
 {
-    return self->made && map_get_str(&self->made->values, key_of(self, acl));
+    return image_config_set(sync_image(task), RESOURCE_MIRROR_ACL, str_of(task->sync->mirror->name));
 }
 
-static void put_change(struct comparison *self, const struct acl *acl, bool remove)
+bool sync_awaits_acls(const struct sync *sync, struct str topic)
 {
-    self->more |= self->request->acls.count == CHANGES_MAX;
-    if (!self->more)
-        self->request->acls.items[self->request->acls.count++] =
-            (struct update_mirror_request_acl){remove,          acl->resource, acl->pattern,   acl->operation,
-                                               acl->permission, acl->name,     acl->principal, acl->host};
+    const struct sync_task *task = &sync->tasks[SYNC_ACLS];
+    bool exposed = rules_of(task)->on && (rules_of(task)->open || made_by(task));
+
+    return exposed && sync_is_enabled(task) && !map_get_str(&sync->guarded, topic);
 }
 
-static void want(struct comparison *self, const struct acl *acl)
-{
-    if (self->wanted.count < ACLS_MAX && !map_put_str(&self->wanted, key_of(self, acl), self) &&
-        !acls_has(&self->image->acls, acl))
-        put_change(self, acl, false);
-}
-
-/* ---- which ACLs ---- */
-
-static bool is_wildcard(const struct acl *acl)
-{
-    return acl->pattern == ACL_LITERAL && str_eq(acl->name, EVERYTHING);
-}
-
-/* Does the expression certainly match whatever begins with a name that it matches? */
-static bool is_open_ended(const char *expression)
-{
-    size_t size = strlen(expression);
-    return text_ends_with(expression, ".*") && (size == 2 || expression[size - 3] != '\\') &&
-           !strchr(expression, '|') && !strstr(expression, "(?") && !strstr(expression, "\\Q") &&
-           !strchr(expression, '$');
-}
-
-static bool is_under(const char *name, struct str prefix)
-{
-    return strncmp(name, prefix.data, (size_t)prefix.size) == 0;
-}
-
-/* Of sorted names: the first that is not below the prefix. */
-static size_t first_from(const char *const *names, size_t count, struct str prefix)
-{
-    size_t low = 0;
-    while (low < count) {
-        size_t middle = low + (count - low) / 2;
-        if (str_cmp(str_of(names[middle]), prefix) < 0)
-            low = middle + 1;
-        else
-            count = middle;
-    }
-    return low;
-}
-
-static void take_topic_pattern(struct comparison *self, const struct acl *acl)
-{
-    struct str prefix = is_wildcard(acl) ? STR("") : acl->name;
-    size_t at = first_from(self->local.items, self->local.count, prefix);
-    bool has_local = at < self->local.count && is_under(self->local.items[at], prefix);
-    bool covered = self->open_ended_topics && sync_selects(self->task->sync, prefix);
-    if (covered && (!has_local || was_made(self, acl))) {
-        want(self, acl);
-        return;
-    }
-    struct acl literal = *acl;
-    literal.pattern = ACL_LITERAL;
-    at = first_from(self->mirrored.items, self->mirrored.count, prefix);
-    for (; at < self->mirrored.count && is_under(self->mirrored.items[at], prefix); at++) {
-        literal.name = str_of(self->mirrored.items[at]);
-        want(self, &literal);
-    }
-}
+/* ---- the facts ---- */
 
 /* What `promote --deny-writes` adds. Copied, it would keep producers from the promoted topic. */
 static bool is_promotion_deny(const struct acl *acl)
 {
-    return acl->permission == ACL_DENY && acl->operation == ACL_WRITE && str_is(acl->principal, "User:*") &&
-           str_eq(acl->host, EVERYTHING);
+    return acl->resource == ACL_TOPIC && acl->pattern == ACL_LITERAL && !str_is(acl->name, "*") &&
+           acl->permission == ACL_DENY && acl->operation == ACL_WRITE && str_is(acl->principal, "User:*") &&
+           str_is(acl->host, "*");
 }
 
-static void take_topic_acl(struct comparison *self, const struct acl *acl)
-{
-    struct mirrored_topic mirrored;
-    if (acl->pattern == ACL_PREFIXED || is_wildcard(acl))
-        take_topic_pattern(self, acl);
-    else if (!is_promotion_deny(acl) &&
-             (image_topic(self->image, acl->name) ? sync_topic(self->task, acl->name, &mirrored) != NULL
-                                                  : sync_selects(self->task->sync, acl->name)))
-        want(self, acl);
-}
-
-static void take_client_acl(struct comparison *self, const struct acl *acl)
-{
-    const struct pattern *groups = self->task->sync->groups;
-    bool pattern = acl->pattern == ACL_PREFIXED || is_wildcard(acl), deny = acl->permission == ACL_DENY;
-    bool covered = acl->resource == ACL_TXN_ID || self->all_groups ||
-                   (!is_wildcard(acl) && (!pattern || self->open_ended_groups) && groups &&
-                    pattern_matches(groups, acl->name));
-    if (is_wildcard(acl) && self->local.count && (self->open || !deny) && !was_made(self, acl))
-        covered = false;
-    else if (pattern && deny)
-        covered = true;
-    if (covered)
-        want(self, acl);
-    else if (is_wildcard(acl) && !acls_has(&self->image->acls, acl))
-        sync_problem(
-            self->task,
-            "the source's ACL %s %s for %.*s on %s * is not copied, because it would also apply to clients "
-            "that are not mirrored; add it here if that is intended",
-            acl_permission_name(acl->permission), acl_operation_name(acl->operation), STR_ARG(acl->principal),
-            acl_resource_name(acl->resource));
-}
-
-static void take_resource(struct comparison *self, const struct describe_acls_response_resource *resource,
-                          int permission)
+static void list_acls(struct sync_task *task, const struct describe_acls_response_resource *resource,
+                      acl_list *acls)
 {
     int8_t type = resource->resource_type;
+
+    if (type != ACL_TOPIC && type != ACL_GROUP && type != ACL_TXN_ID)
+        return;
+
     for (int32_t i = 0; i < resource->acls.count; i++) {
         const struct describe_acls_response_acl *told = &resource->acls.items[i];
         struct acl acl = {.resource = type,
@@ -176,119 +63,176 @@ static void take_resource(struct comparison *self, const struct describe_acls_re
                           .name = resource->resource_name,
                           .principal = told->principal,
                           .host = told->host};
-        if (acl.permission != permission || (type != ACL_TOPIC && type != ACL_GROUP && type != ACL_TXN_ID))
+        if (acl_fault(&acl)) {
+            sync_problem(task, "an ACL of the source on %s %.*s is not copied: %s", acl_resource_name(type),
+                         STR_ARG(acl.name), acl_fault(&acl));
             continue;
-        if (acl_fault(&acl))
-            sync_problem(self->task, "an ACL of the source on %s %.*s is not copied: %s",
-                         acl_resource_name(type), STR_ARG(acl.name), acl_fault(&acl));
-        else if (type == ACL_TOPIC)
-            take_topic_acl(self, &acl);
-        else
-            take_client_acl(self, &acl);
+        }
+
+        bool of_user = acl.principal.size >= 5 && memcmp(acl.principal.data, "User:", 5) == 0;
+        if (acl.permission == ACL_DENY && !of_user)
+            sync_problem(
+                task,
+                "the source's DENY ACLs for %.*s have no effect here, where every principal is a User; "
+                "replace them at the source with ACLs for its members",
+                STR_ARG(acl.principal));
+        if (!is_promotion_deny(&acl))
+            vec_push(acls, acl);
     }
 }
 
-/* ---- comparing ---- */
-
-static void review_own(void *context, const struct acl *acl)
+static void list_topics(const struct sync_task *task, struct acl_facts *facts)
 {
-    struct comparison *self = context;
-    if (acl->permission != self->removing || !was_made(self, acl))
-        return;
-    struct str key = key_of(self, acl);
-    bool promoted = acl->resource == ACL_TOPIC && acl->pattern == ACL_LITERAL &&
-                    image_topic(self->image, acl->name) &&
-                    image_mirrored_topic(self->image, acl->name).promoted_epoch;
-    map_put_str(&self->present, key, self);
-    if (!promoted && !map_get_str(&self->wanted, key))
-        put_change(self, acl, true);
-}
-
-/* If somebody deleted one here and adds it again later, it is not the mirror's. */
-static void forget_deleted(struct comparison *self)
-{
-    struct update_mirror_request *request = self->request;
-    struct str key;
-    void *unused;
-    request->forget_acls.items = arena_alloc(&self->task->arena, CHANGES_MAX * sizeof(struct str));
-    for (size_t at = 0; self->made && map_next_key(&self->made->values, &at, &key, &unused);)
-        if (request->forget_acls.count < CHANGES_MAX && !map_get_str(&self->present, key) &&
-            !map_get_str(&self->wanted, key))
-            request->forget_acls.items[request->forget_acls.count++] = key;
-}
-
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
-static void list_topics(struct comparison *self)
-{
+    const struct acls_work *work = task->work;
+    const struct image *image = sync_image(task);
     const struct topic *topic;
-    for (size_t at = 0; map_next(&self->image->topics, &at, &topic);) {
+
+    for (size_t at = 0; map_next(&image->topics, &at, &topic);) {
+        struct plan_topic listed = {str_of(topic->name), PLAN_LOCAL};
         struct mirrored_topic mirrored;
-        if (sync_topic(self->task, str_of(topic->name), &mirrored))
-            vec_push(&self->mirrored, topic->name);
-        else if (!topic_is_internal(str_of(topic->name)) &&
-                 !str_is(str_of(mirrored.mirror), self->task->sync->mirror->name))
-            vec_push(&self->local, topic->name);
+        if (topic_is_internal(listed.name))
+            continue;
+
+        if (sync_topic(task, listed.name, &mirrored))
+            listed.kind = PLAN_MIRRORED;
+        else if (mirrored.promoted_epoch)
+            listed.kind = PLAN_PROMOTED;
+        facts->shared |= !str_is(str_of(mirrored.mirror), task->sync->mirror->name);
+        vec_push(&facts->topics, listed);
     }
-    if (self->mirrored.count)
-        qsort((void *)self->mirrored.items, self->mirrored.count, sizeof(char *), by_name);
-    if (self->local.count)
-        qsort((void *)self->local.items, self->local.count, sizeof(char *), by_name);
+
+    for (size_t i = 0; i < work->coming_count; i++)
+        if (!image_topic(image, work->coming[i]))
+            vec_push(&facts->topics, ((struct plan_topic){work->coming[i], PLAN_MIRRORED}));
+}
+
+/* ---- the changes ---- */
+
+static void put_changes(struct sync_task *task, const acl_list *acls, bool remove)
+{
+    struct update_mirror_request *request = ((struct acls_work *)task->work)->request;
+    struct arena *arena = &task->arena;
+
+    for (size_t i = 0; i < acls->count && request->acls.count < CHANGES_MAX; i++) {
+        const struct acl *acl = &acls->items[i];
+        request->acls.items[request->acls.count++] =
+            (struct update_mirror_request_acl){.remove = remove,
+                                               .resource_type = acl->resource,
+                                               .pattern_type = acl->pattern,
+                                               .operation = acl->operation,
+                                               .permission = acl->permission,
+                                               .name = arena_str(arena, acl->name),
+                                               .principal = arena_str(arena, acl->principal),
+                                               .host = arena_str(arena, acl->host)};
+    }
+}
+
+static void send_plan(struct sync_task *task, const struct acl_plan *plan)
+{
+    struct update_mirror_request *request = ((struct acls_work *)task->work)->request;
+
+    for (size_t i = 0; i < plan->left_out.count; i++) {
+        const struct acl *acl = &plan->left_out.items[i];
+        sync_problem(
+            task,
+            "the source's ACL %s %s for %.*s on %s * is not copied, because it would also apply to clients "
+            "that are not mirrored; add it here if that is intended",
+            acl_permission_name(acl->permission), acl_operation_name(acl->operation), STR_ARG(acl->principal),
+            acl_resource_name(acl->resource));
+    }
+
+    wire_array(&task->arena, &request->acls, update_mirror_request_acl, CHANGES_MAX);
+    request->acls.count = 0;
+    put_changes(task, &plan->add, false);
+    put_changes(task, &plan->remove, true);
+    request->forget_acls.items = arena_alloc(&task->arena, CHANGES_MAX * sizeof(struct str));
+    for (size_t i = 0; i < plan->forget.count && i < CHANGES_MAX; i++)
+        request->forget_acls.items[request->forget_acls.count++] = plan->forget.items[i];
+
+    if (request->acls.count || request->forget_acls.count)
+        sync_send_update(task, request);
+    task->incomplete |= plan->add.count + plan->remove.count > CHANGES_MAX;
 }
 
 static void compare(struct sync_task *task, const struct describe_acls_response *response)
 {
-    const struct config_set *set = sync_settings(task);
-    struct comparison self = {
-        .task = task,
-        .image = sync_image(task),
-        .made = image_config_set(sync_image(task), RESOURCE_MIRROR_ACL, str_of(set->name)),
-        .open_ended_topics =
-            is_open_ended(mirror_setting(set, "mirror.topics.include")) && !task->sync->exclude,
-        .open_ended_groups = is_open_ended(mirror_setting(set, "mirror.groups.include")),
-        .all_groups = strcmp(mirror_setting(set, "mirror.groups.include"), ".*") == 0,
-        .open = task->sync->mirror->mirrors->view->acl_rules.open,
-        .request = sync_new_update(task)};
-    wire_array(&task->arena, &self.request->acls, update_mirror_request_acl, CHANGES_MAX);
-    self.request->acls.count = 0;
-    list_topics(&self);
-    /* Should they take several requests, no ALLOW is in force before the DENY that limits it. */
-    for (int permission = ACL_DENY; permission <= ACL_ALLOW; permission++)
-        for (int32_t i = 0; i < response->resources.count; i++)
-            take_resource(&self, &response->resources.items[i], permission);
-    if (self.wanted.count < ACLS_MAX) {
-        for (self.removing = ACL_ALLOW; self.made && self.removing >= ACL_DENY; self.removing--)
-            acls_each(&self.image->acls, review_own, &self);
-        forget_deleted(&self);
+    const struct map none = {0};
+    const struct config_set *made = made_by(task);
+    struct acl_facts facts = {.here = &sync_image(task)->acls,
+                              .made = made ? &made->values : &none,
+                              .selection = &task->sync->selection,
+                              .open = rules_of(task)->open};
+    struct acl_plan plan;
+
+    for (int32_t i = 0; i < response->resources.count; i++)
+        list_acls(task, &response->resources.items[i], &facts.source);
+    list_topics(task, &facts);
+
+    if (acl_plan_make(&facts, &plan))
+        send_plan(task, &plan);
+    else
+        sync_fail(task,
+                  "ACLs are not copied: there would be %d or more, or thousands on one resource; set "
+                  "acl.sync.enable=false",
+                  PLAN_ACLS_MAX);
+
+    acl_plan_free(&plan);
+    vec_free(&facts.source);
+    vec_free(&facts.topics);
+}
+
+/* The controller leaves out what does not fit into its batch. */
+static void confirm(struct sync_task *task)
+{
+    const struct acls_work *work = task->work;
+
+    for (int32_t i = 0; i < work->request->acls.count; i++) {
+        const struct update_mirror_request_acl *sent = &work->request->acls.items[i];
+        struct acl acl = {sent->resource_type, sent->pattern_type, sent->operation, sent->permission,
+                          sent->name,          sent->principal,    sent->host};
+        if (acls_has(&sync_image(task)->acls, &acl) == sent->remove)
+            sync_retry(task, "the controller has not stored all ACLs of the source yet");
     }
-    if (self.wanted.count >= ACLS_MAX)
-        sync_fail(task, "ACLs are not copied: there are %d or more; set acl.sync.enable=false", ACLS_MAX);
-    else if (self.request->acls.count || self.request->forget_acls.count)
-        sync_send_update(task, self.request);
-    task->incomplete |= self.more;
-    vec_free(&self.mirrored);
-    vec_free(&self.local);
-    map_free(&self.wanted);
-    map_free(&self.present);
-    buf_free(&self.key);
+
+    map_free(&task->sync->guarded);
+    for (size_t i = 0; !task->source_failed && !task->incomplete && i < work->coming_count; i++)
+        map_put_str(&task->sync->guarded, work->coming[i], task);
+}
+
+/* ---- DescribeAcls ---- */
+
+/* Such a source keeps its rights elsewhere. That holds up a promotion only if its topics would be open. */
+static void on_unsupported(struct sync_task *task, void *item)
+{
+    (void)item;
+    if (!rules_of(task)->on)
+        return;
+
+    sync_problem(task, "ACLs are not copied: the source does not support DescribeAcls; add ACLs for its "
+                       "clients here, then set acl.sync.enable=false");
+    task->source_failed |= rules_of(task)->open;
 }
 
 static void on_acls(struct sync_task *task, void *item, const void *body)
 {
     const struct describe_acls_response *response = body;
-    bool authorizer = task->sync->mirror->mirrors->view->acl_rules.on;
-    (void)item;
+    bool authorizer = rules_of(task)->on;
+
     if (response->error_code == KE_SECURITY_DISABLED || !sync_settings(task))
         return;
+    if (response->error_code == KE_UNSUPPORTED_VERSION) {
+        on_unsupported(task, item);
+        return;
+    }
+
     if (response->error_code == KE_CLUSTER_AUTHORIZATION_FAILED)
         sync_problem(task,
                      "ACLs are not copied: the mirror's user needs the Describe right on the source cluster; "
                      "or set acl.sync.enable=false");
     else if (response->error_code)
-        sync_problem(task, "ACLs are not copied: the source answers DescribeAcls with %s",
+        sync_problem(task,
+                     "ACLs are not copied: the source answers DescribeAcls with %s; if that lasts, set "
+                     "acl.sync.enable=false",
                      kafka_error_name(response->error_code));
     else if (authorizer)
         compare(task, response);
@@ -298,24 +242,45 @@ static void on_acls(struct sync_task *task, void *item, const void *body)
     task->source_failed |= response->error_code && authorizer;
 }
 
+static void list_coming(struct sync_task *task, struct acls_work *work)
+{
+    const struct source_topic *source;
+
+    if (mirror_state(sync_settings(task)) != MIRROR_MIRRORING)
+        return;
+
+    work->coming = arena_alloc(&task->arena, task->source_topics.count * sizeof *work->coming);
+    for (size_t at = 0; map_next(&task->source_topics, &at, &source);)
+        if (!source->internal && !topic_name_fault(source->name) &&
+            !image_topic(sync_image(task), source->name) &&
+            selection_has_topic(&task->sync->selection, source->name))
+            work->coming[work->coming_count++] = source->name;
+}
+
 static void describe(struct sync_task *task)
 {
     if (task->cluster_id.size < 0)
         return;
+
+    struct acls_work *work = task->work = arena_zalloc(&task->arena, sizeof *work);
+    work->request = sync_new_update(task);
+    list_coming(task, work);
+
     struct arena arena = {0};
     struct describe_acls_request *request = wire_new(&arena, describe_acls_request);
     request->resource_type_filter = request->pattern_type_filter = ACL_ANY;
     request->operation = request->permission_type = ACL_ANY;
     request->resource_name_filter = request->principal_filter = request->host_filter = STR_NULL;
-    sync_call_source(task,
-                     &(struct sync_call){SOURCE_ANY, API_DESCRIBE_ACLS, DESCRIBE_ACLS_MIN, DESCRIBE_ACLS_MAX,
-                                         on_acls, NULL},
-                     &arena, request);
+    sync_call_optional(task,
+                       &(struct sync_call){SOURCE_ANY, API_DESCRIBE_ACLS, DESCRIBE_ACLS_MIN,
+                                           DESCRIBE_ACLS_MAX, on_acls, NULL},
+                       on_unsupported, &arena, request);
+    task->next = confirm;
 }
 
 static void begin(struct sync_task *task)
 {
-    sync_ask_metadata(task, NULL, 0);
+    sync_ask_metadata(task, NULL, rules_of(task)->on ? -1 : 0);
     task->next = describe;
 }
 

@@ -15,7 +15,24 @@ struct open_call {
     struct sync_task *task; /* NULL: it was dropped. */
     struct sync_call call;
     enum callee callee;
+    sync_unsupported *on_unsupported; /* May be NULL. */
 };
+
+static void fail_source_call(struct sync_task *task, const struct open_call *open, enum err err)
+{
+    const char *problem = source_problem(task->sync->source), *setting = task->kind->enable;
+    const char *api = wire_apis[open->call.key].name;
+
+    if (err == ERR_UNSUPPORTED && open->on_unsupported)
+        open->on_unsupported(task, open->call.item);
+    else if (!setting || open->call.key == API_METADATA)
+        sync_fail(task, "%s", problem);
+    else if (err == ERR_UNSUPPORTED)
+        sync_fail(task, "the source does not support %s; set %s=false to mirror and promote without it", api,
+                  setting);
+    else
+        sync_fail(task, "%s failed: %s. If only this request fails, set %s=false", api, problem, setting);
+}
 
 static void on_reply(void *context, enum err err, void *response, struct arena *arena)
 {
@@ -27,7 +44,7 @@ static void on_reply(void *context, enum err err, void *response, struct arena *
         if (!err)
             open->call.on_reply(task, open->call.item, response);
         else if (open->callee == TO_SOURCE)
-            sync_fail(task, "%s", source_problem(task->sync->source));
+            fail_source_call(task, open, err);
         else if (open->callee == TO_BROKER)
             sync_retry(task, "broker %d of this cluster does not respond", open->call.broker_id);
         else
@@ -73,6 +90,12 @@ void sync_check_calls(const struct sync_task *task)
 void sync_call_source(struct sync_task *task, const struct sync_call *call, struct arena *arena,
                       const void *request)
 {
+    sync_call_optional(task, call, NULL, arena, request);
+}
+
+void sync_call_optional(struct sync_task *task, const struct sync_call *call,
+                        sync_unsupported *on_unsupported, struct arena *arena, const void *request)
+{
     struct sync *sync = task->sync;
     if (sync_now(task) >= task->source_deadline_ms) {
         sync_fail(task, "the source did not respond in time for a forced promotion");
@@ -82,6 +105,7 @@ void sync_call_source(struct sync_task *task, const struct sync_call *call, stru
     if (!sync->source)
         sync->source = source_new(sync->mirror->mirrors->peers->server, sync->mirror->access);
     struct call made = open_call(task, call, TO_SOURCE);
+    ((struct open_call *)made.context)->on_unsupported = on_unsupported;
     source_call(sync->source, call->broker_id, &made, call->min_version, arena, request);
 }
 
@@ -118,6 +142,8 @@ static void on_updated(struct sync_task *task, void *item, const void *body)
         sync_problem(task, "topic %.*s cannot be made like the source's: %.*s",
                      STR_ARG(response->refusals.items[i].topic),
                      STR_ARG(response->refusals.items[i].message));
+    for (int32_t i = 0; i < response->group_refusals.count; i++)
+        sync_problem(task, "%.*s", STR_ARG(response->group_refusals.items[i]));
 }
 
 void sync_send_update(struct sync_task *task, const struct update_mirror_request *request)

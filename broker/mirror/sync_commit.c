@@ -48,6 +48,13 @@ static void on_committed(struct sync_task *task, void *item, const void *body)
     }
     for (int32_t i = 0; i < delivery->count; i++) {
         int16_t error = response->group_errors.items[i];
+        if (delivery->groups[i]->share && (error == KE_NON_EMPTY_GROUP || error == KE_GROUP_ID_NOT_FOUND)) {
+            sync_problem(task, "start offsets of share group %s are not copied: %s", delivery->groups[i]->id,
+                         error == KE_NON_EMPTY_GROUP
+                             ? "it has members here; stop them until this problem is gone"
+                             : "a group of another type has that id here; delete it");
+            continue;
+        }
         if (error && error != KE_NON_EMPTY_GROUP) {
             sync_retry(task, "the coordinator here refuses the offsets of group %s with %s",
                        delivery->groups[i]->id, kafka_error_name(error));
@@ -126,7 +133,8 @@ static bool put_offset(struct sync_task *task, const struct source_offset *offse
                                                       .offset = offset->offset < end ? offset->offset : end,
                                                       .leader_epoch = exact ? offset->leader_epoch : -1,
                                                       .metadata = str_of(offset->metadata),
-                                                      .change = (int8_t)offset->change};
+                                                      .change = (int8_t)offset->change,
+                                                      .source_offset = offset->offset};
     return true;
 }
 
@@ -137,6 +145,7 @@ static int64_t put_offsets(struct sync_task *task, const struct source_group *gr
     struct source_offset *offset;
     int64_t bytes = 0;
     out->group_id = str_of(group->id);
+    out->share = group->share;
     wire_array(arena, &out->offsets, commit_mirror_offsets_request_offset, (int32_t)group->offsets.count);
     out->offsets.count = 0;
     for (size_t at = 0; map_next(&group->offsets, &at, &offset);) {
@@ -161,7 +170,7 @@ static void commit_wave(struct sync_task *task)
         struct commit_mirror_offsets_request_group out = {0};
         task->next = commit_wave;
         bytes += put_offsets(task, group, &arena, &out);
-        if (out.offsets.count == 0)
+        if (out.offsets.count == 0 || (group->share && !sync_carries_shares(task)))
             continue;
         /* Any broker creates the topic when it is asked. */
         int32_t leader =

@@ -87,12 +87,15 @@ static void note_error(struct sync_task *task, const struct source_group *group,
             "the source",
             group->id);
     else
-        sync_retry(task, "the source answers OffsetFetch for group %s with %s", group->id,
+        sync_retry(task,
+                   "the source answers %s for group %s with %s; if that lasts, leave the group out of "
+                   "mirror.groups.include",
+                   group->share ? "DescribeShareGroupOffsets" : "OffsetFetch", group->id,
                    kafka_error_name(error));
 }
 
-static void take_offset(struct sync_task *task, struct source_group *group, const struct topic *topic,
-                        const struct offset_fetch_response_partition *told)
+void sync_take_offset(struct sync_task *task, struct source_group *group, const struct topic *topic,
+                      const struct offset_fetch_response_partition *told)
 {
     struct offset_key key = {topic->id, told->partition_index};
     struct source_offset *before = map_get(&group->offsets, &key, sizeof key);
@@ -123,15 +126,14 @@ static void take_offset(struct sync_task *task, struct source_group *group, cons
     map_put(&group->offsets, &key, sizeof key, offset);
 }
 
-/* Our topic, if the source's of this name is the one that it copies. */
-static const struct topic *copied_topic(const struct sync_task *task, struct str name)
+const struct topic *sync_copied_topic(const struct sync_task *task, struct str name)
 {
     struct mirrored_topic mirrored;
     const struct topic *topic = sync_topic(task, name, &mirrored);
     return topic && sync_source_of(task, name, &mirrored) ? topic : NULL;
 }
 
-static void end_group(struct sync_task *task, struct source_group *group, int16_t error)
+void sync_end_group(struct sync_task *task, struct source_group *group, int16_t error)
 {
     struct source_offset *offset;
     if (error && error != KE_GROUP_ID_NOT_FOUND) { /* Deleted since it was listed, or a share group. */
@@ -147,28 +149,28 @@ static void take_single(struct sync_task *task, struct source_group *group,
                         const struct offset_fetch_response *response)
 {
     for (int32_t t = 0; !response->error_code && t < response->topics.count; t++) {
-        const struct topic *topic = copied_topic(task, response->topics.items[t].name);
+        const struct topic *topic = sync_copied_topic(task, response->topics.items[t].name);
         for (int32_t p = 0; topic && p < response->topics.items[t].partitions.count; p++)
-            take_offset(task, group, topic, &response->topics.items[t].partitions.items[p]);
+            sync_take_offset(task, group, topic, &response->topics.items[t].partitions.items[p]);
     }
-    end_group(task, group, response->error_code);
+    sync_end_group(task, group, response->error_code);
 }
 
 static void take_batched(struct sync_task *task, struct source_group *group,
                          const struct offset_fetch_response_group *told)
 {
     for (int32_t t = 0; !told->error_code && t < told->topics.count; t++) {
-        const struct topic *topic = copied_topic(task, told->topics.items[t].name);
+        const struct topic *topic = sync_copied_topic(task, told->topics.items[t].name);
         for (int32_t p = 0; topic && p < told->topics.items[t].partitions.count; p++) {
             const struct offset_fetch_response_group_topic_partition *one =
                 &told->topics.items[t].partitions.items[p];
-            take_offset(task, group, topic,
-                        &(struct offset_fetch_response_partition){one->partition_index, one->committed_offset,
-                                                                  one->committed_leader_epoch, one->metadata,
-                                                                  one->error_code});
+            sync_take_offset(task, group, topic,
+                             &(struct offset_fetch_response_partition){
+                                 one->partition_index, one->committed_offset, one->committed_leader_epoch,
+                                 one->metadata, one->error_code});
         }
     }
-    end_group(task, group, told->error_code);
+    sync_end_group(task, group, told->error_code);
 }
 
 static void on_offsets(struct sync_task *task, void *item, const void *body)
@@ -221,7 +223,7 @@ static void fetch_batch(struct sync_task *task, struct listing *listing, int32_t
 static void fetch_wave(struct sync_task *task)
 {
     struct fetch_work *work = task->work;
-    task->next = sync_commit_offsets;
+    task->next = sync_read_shares;
     for (int32_t i = 0; i < work->count; i++) {
         struct listing *listing = &work->listings[i];
         if (listing->open_calls) /* Each further wave might wait for a timeout. */
@@ -257,28 +259,47 @@ static struct source_group *take_group(struct sync_task *task, struct str id)
 
 static bool is_selected(const struct sync_task *task, struct str id)
 {
-    return task->sync->groups && pattern_matches(task->sync->groups, id);
+    return selection_has_group(&task->sync->selection, id);
+}
+
+/* The source may have deleted a group and made one of the other type with its id. */
+static void set_type(struct sync_task *task, struct source_group *group, bool share)
+{
+    struct source_offset *offset;
+
+    for (size_t at = 0; group->share != share && map_next(&group->offsets, &at, &offset);)
+        remove_offset(task->state, group, offset);
+    group->share = share;
 }
 
 static void on_groups(struct sync_task *task, void *item, const void *body)
 {
     const struct list_groups_response *response = body;
     struct listing *listing = item;
-    if (response->error_code == KE_CLUSTER_AUTHORIZATION_FAILED)
+    if (response->error_code == KE_CLUSTER_AUTHORIZATION_FAILED ||
+        response->error_code == KE_GROUP_AUTHORIZATION_FAILED)
         sync_fail(task,
                   "group offsets are not copied: the mirror's user needs the Describe right on the source "
                   "cluster; or set consumer.offset.sync.enable=false");
     else if (response->error_code)
-        sync_retry(task, "the source broker %d answers ListGroups with %s", listing->broker_id,
-                   kafka_error_name(response->error_code));
+        sync_retry(task,
+                   "the source broker %d answers ListGroups with %s; if that lasts, set "
+                   "consumer.offset.sync.enable=false",
+                   listing->broker_id, kafka_error_name(response->error_code));
     listing->groups =
         arena_alloc(&task->arena, (size_t)response->groups.count * sizeof(struct source_group *));
     for (int32_t i = 0; i < response->groups.count; i++) {
         const struct list_groups_response_group *told = &response->groups.items[i];
-        if (str_is(told->protocol_type, "share") || !is_selected(task, told->group_id))
+        if (!is_selected(task, told->group_id))
             continue;
         struct source_group *group = take_group(task, told->group_id);
-        if (group)
+        if (!group)
+            continue;
+
+        set_type(task, group,
+                 str_is(told->protocol_type, "share") || str_is_any_case(told->group_type, "share"));
+        group->broker_id = listing->broker_id;
+        if (!group->share)
             listing->groups[listing->count++] = group;
     }
 }

@@ -108,7 +108,8 @@ static const char *source_obstacle(struct sync_task *task, const struct subject 
     if (!subject->source)
         return "the source, which no longer has this topic; --force promotes without it";
     if (subject->mirrored.deny_writes && !subject->promotion->denied)
-        return "the DENY ACL at the source";
+        return "the DENY ACL at the source; to go on without it, stop the producers and promote again "
+               "without --deny-writes";
     return subject->source->partition_count > subject->topic->partition_count
                ? "the source's new partitions to be created here"
                : NULL;
@@ -156,7 +157,7 @@ static const char *partitions_obstacle(struct sync_task *task, const struct subj
 }
 
 static const char *const copied[SYNC_PLANNED] = {
-    [SYNC_CONFIGS] = "its configs to be copied",
+    [SYNC_CONFIGS] = "its configs to be copied; topic.config.sync.enable=false promotes without them",
     [SYNC_OFFSETS] = "group offsets to be copied; consumer.offset.sync.enable=false promotes without them",
     [SYNC_ACLS] = "ACLs to be copied; acl.sync.enable=false promotes without them"};
 
@@ -262,7 +263,7 @@ static void decide(struct sync_task *task)
             continue;
         const char *what = detached ? open_obstacle(task, &subject, rounds) : detach_obstacle(task, &subject);
         if (what && sync_now(task) - subject.promotion->began_ms >= PATIENCE_MS)
-            sync_problem(task, "the promotion of topic %s waits for %s", subject.topic->name, what);
+            sync_problem(task, MIRROR_PROMOTION_WAITS "%s waits for %s", subject.topic->name, what);
         if (what)
             continue;
         if (detached) {
@@ -387,12 +388,21 @@ static void on_denied(struct sync_task *task, void *item, const void *body)
         promotion->denied = !error;
         promotion->still_ms = sync_now(task); /* The source's brokers need a moment to hear of it. */
         if (error)
-            sync_problem(
-                task, "cannot add the DENY ACL for topic %s at the source (%s): %s; or promote with --force",
-                promotion->name, kafka_error_name(error),
-                error == KE_SECURITY_DISABLED ? "it needs an authorizer"
-                                              : "the mirror's user needs the Alter right on the cluster");
+            sync_problem(task,
+                         "cannot add the DENY ACL for topic %s at the source (%s): %s; or stop the producers "
+                         "and promote again without --deny-writes",
+                         promotion->name, kafka_error_name(error),
+                         error == KE_SECURITY_DISABLED
+                             ? "it needs an authorizer"
+                             : "the mirror's user needs the Alter right on the cluster");
     }
+}
+
+static void on_no_acls(struct sync_task *task, void *item)
+{
+    (void)item;
+    sync_problem(task, "cannot add the DENY ACL at the source, which does not support CreateAcls; stop the "
+                       "producers and promote again without --deny-writes");
 }
 
 static void deny_writes(struct sync_task *task)
@@ -417,10 +427,10 @@ static void deny_writes(struct sync_task *task)
             .host = STR("*"),
             .operation = ACL_WRITE,
             .permission_type = ACL_DENY};
-    sync_call_source(task,
-                     &(struct sync_call){SOURCE_ANY, API_CREATE_ACLS, CREATE_ACLS_MIN, CREATE_ACLS_MAX,
-                                         on_denied, denials},
-                     &arena, request);
+    sync_call_optional(task,
+                       &(struct sync_call){SOURCE_ANY, API_CREATE_ACLS, CREATE_ACLS_MIN, CREATE_ACLS_MAX,
+                                           on_denied, denials},
+                       on_no_acls, &arena, request);
 }
 
 /* ---- the beginning of a round ---- */

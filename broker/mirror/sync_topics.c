@@ -4,16 +4,19 @@
  *     Metadata --> choose the topics --> for each slice of them: DescribeConfigs --> UpdateMirror
  *
  * A topic is created only together with its configs: with this cluster's retention it could lose records.
+ * Where configs are not copied at all, it gets those that delete nothing.
  */
 #include "broker/mirror/sync.h"
 
 #include <stdlib.h>
 
 #include "broker/controller/controller.h"
+#include "broker/mirror/foreign_configs.h"
 #include "protocol/kafka_error.h"
 
 enum { CONFIGS_MIN = 1, CONFIGS_MAX = 4 };
 enum { SLICE_TOPICS = 200, SLICE_PARTITIONS = 2000 }; /* The latter: new ones. The rest follows. */
+enum { ACLS_MS = 2000 }; /* When ACLs have failed for so long, the round no longer waits for them. */
 
 struct item {
     struct update_mirror_request_topic update; /* Without a topic id it is a new one. */
@@ -26,6 +29,7 @@ struct topics_work {
     int32_t count;
     int32_t first, end; /* The slice in hand. */
     bool bound;         /* The metadata has the source's cluster id, or it was sent. */
+    bool awaits_acls;   /* A new topic is left for a round after SYNC_ACLS. */
 };
 
 static void describe_slice(struct sync_task *task);
@@ -68,7 +72,10 @@ static bool wanted_value(struct sync_task *task, const struct describe_configs_r
             config = &result->configs.items[i];
     *value =
         config ? controller_plain_value(RESOURCE_TOPIC, config->name, config->value, &task->arena) : STR_NULL;
-    if (!config || (config->config_source != SETTING_TOPIC && is_default_here(task, option, *value))) {
+    if (config)
+        *value = foreign_config_value(&option->option, *value, &task->arena);
+    if (!config || value->size < 0 ||
+        (config->config_source != SETTING_TOPIC && is_default_here(task, option, *value))) {
         *value = STR_NULL;
         return true;
     }
@@ -109,13 +116,42 @@ static void note_no_configs(struct sync_task *task, const struct item *item, int
     const char *effect = uuid_is_zero(item->update.topic_id) ? "is not mirrored" : "keeps its old configs";
     if (error == KE_TOPIC_AUTHORIZATION_FAILED)
         sync_problem(task,
-                     "topic %.*s %s: the mirror's user needs the DescribeConfigs right on it at the source",
+                     "topic %.*s %s: the mirror's user needs the DescribeConfigs right on it at the source; "
+                     "or set topic.config.sync.enable=false",
                      STR_ARG(item->update.name), effect);
     else
-        sync_problem(task, "topic %.*s %s: the source answers DescribeConfigs with %s",
+        sync_problem(task,
+                     "topic %.*s %s: the source answers DescribeConfigs with %s; if that lasts, set "
+                     "topic.config.sync.enable=false",
                      STR_ARG(item->update.name), effect, kafka_error_name(error));
     if (sync_topic(task, item->update.name, &mirrored) && mirrored.promoting)
         task->source_failed = true; /* A planned promotion waits for them. */
+}
+
+static void keep_everything(struct sync_task *task, struct item *item)
+{
+    struct update_mirror_request_topic *update = &item->update;
+
+    if (!uuid_is_zero(update->topic_id))
+        return;
+
+    wire_array(&task->arena, &update->configs, update_mirror_request_config, 3);
+    update->configs.items[0] = (struct update_mirror_request_config){STR("cleanup.policy"), STR("delete")};
+    update->configs.items[1] = (struct update_mirror_request_config){STR("retention.ms"), STR("-1")};
+    update->configs.items[2] = (struct update_mirror_request_config){STR("retention.bytes"), STR("-1")};
+    item->described = true;
+}
+
+static void on_unsupported(struct sync_task *task, void *unused)
+{
+    struct topics_work *work = task->work;
+
+    (void)unused;
+    for (int32_t i = work->first; i < work->end; i++)
+        keep_everything(task, &work->items[i]);
+    sync_problem(task,
+                 "topic configs are not copied, and new topics get unlimited retention: the source does not "
+                 "support DescribeConfigs; set the configs here, then set topic.config.sync.enable=false");
 }
 
 static void on_configs(struct sync_task *task, void *unused, const void *body)
@@ -160,6 +196,8 @@ static void send_slice(struct sync_task *task)
     work->bound = true;
     if (work->end < work->count && !task->incomplete)
         task->next = describe_slice;
+    else if (work->awaits_acls)
+        sync_retry(task, "new topics wait until their ACLs are copied");
 }
 
 static void describe_slice(struct sync_task *task)
@@ -173,18 +211,20 @@ static void describe_slice(struct sync_task *task)
     work->first = work->end;
     while (work->end < work->count && work->end - work->first < SLICE_TOPICS &&
            partitions < SLICE_PARTITIONS) {
-        const struct item *item = &work->items[work->end++];
+        struct item *item = &work->items[work->end++];
         partitions += item->new_partitions;
-        if (item->needs_configs)
+        if (!sync_is_enabled(&task->sync->tasks[SYNC_CONFIGS]))
+            keep_everything(task, item);
+        else if (item->needs_configs)
             request->resources.items[request->resources.count++] = (struct describe_configs_request_resource){
                 RESOURCE_TOPIC, arena_str(&arena, item->update.name), {NULL, -1}};
     }
     task->next = send_slice;
     if (request->resources.count)
-        sync_call_source(
+        sync_call_optional(
             task,
             &(struct sync_call){SOURCE_ANY, API_DESCRIBE_CONFIGS, CONFIGS_MIN, CONFIGS_MAX, on_configs, NULL},
-            &arena, request);
+            on_unsupported, &arena, request);
     else
         arena_free(&arena);
 }
@@ -207,13 +247,32 @@ static void add_item(struct sync_task *task, const struct source_topic *source, 
                                                .needs_configs = !own || task->job == SYNC_CONFIGS};
 }
 
+static void add_new(struct sync_task *task, const struct source_topic *source)
+{
+    struct sync_task *acls = &task->sync->tasks[SYNC_ACLS];
+    struct topics_work *work = task->work;
+
+    if (!sync_awaits_acls(task->sync, source->name)) {
+        add_item(task, source, NULL);
+    } else if (acls->failing_ms >= 0 && acls->problems.count &&
+               sync_now(task) - acls->failing_ms >= ACLS_MS) {
+        sync_problem(task,
+                     "topic %.*s is not mirrored while its ACLs cannot be copied; acl.sync.enable=false "
+                     "mirrors it without them",
+                     STR_ARG(source->name));
+    } else {
+        work->awaits_acls = true;
+        sync_hurry(acls, false);
+    }
+}
+
 static void consider_new(struct sync_task *task, const struct source_topic *source)
 {
     const struct image *image = sync_image(task);
     const struct topic *own = image_topic(image, source->name);
     const char *owner = own ? image_mirrored_topic(image, source->name).mirror : NULL;
     if (str_is(str_of(owner), task->sync->mirror->name) || source->internal ||
-        !sync_selects(task->sync, source->name))
+        !selection_has_topic(&task->sync->selection, source->name))
         return;
     if (own)
         sync_problem(
@@ -224,7 +283,7 @@ static void consider_new(struct sync_task *task, const struct source_topic *sour
     else if (topic_name_fault(source->name))
         sync_problem(task, "a topic of the source is not mirrored: %s", topic_name_fault(source->name));
     else if (!source->error && source->partition_count > 0)
-        add_item(task, source, NULL);
+        add_new(task, source);
     else if (source->error != KE_LEADER_NOT_AVAILABLE) /* It is being created. */
         sync_problem(task, "topic %.*s is not mirrored: the source lists no partitions of it (%s)",
                      STR_ARG(source->name), kafka_error_name(source->error));
@@ -294,4 +353,4 @@ static void check(const struct sync_task *task)
 
 const struct sync_kind sync_topics_kind = {.interval = "metadata.max.age.ms", .begin = begin, .check = check};
 const struct sync_kind sync_configs_kind = {
-    .interval = "topic.config.sync.ms", .begin = begin, .check = check};
+    .enable = "topic.config.sync.enable", .interval = "topic.config.sync.ms", .begin = begin, .check = check};

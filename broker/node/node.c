@@ -10,6 +10,7 @@
 #include "broker/cluster/scram_fallback.h"
 #include "broker/group/group.h"
 #include "broker/http/admin.h"
+#include "broker/mirror/names.h"
 #include "broker/net/migration.h"
 #include "broker/node/data_loop.h"
 #include "broker/node/node_metadata.h"
@@ -221,6 +222,8 @@ static void init_coordinators(struct node *node)
     node->coordinators.node = &node->peers;
     node->coordinators.last_epoch = INT16_MAX - 1;
     node->coordinators.ask_broker = ask_broker;
+    node->coordinators.mirrors = &node->mirrors;
+    node->coordinators.creation_refusal = mirror_names_refusal;
     node->coordinators.kinds[COORDINATOR_GROUP] = &group_kind;
     node->coordinators.kinds[COORDINATOR_TXN] = &txn_kind;
     node->coordinators.kinds[COORDINATOR_SHARE] = &share_kind;

@@ -406,6 +406,13 @@ static void on_created(void *context, enum err err, void *body, struct arena *ar
 static void create_topic(struct share_leader *leader, struct str name)
 {
     struct coordinators *coordinators = coordinators_of(leader);
+    const char *refusal =
+        coordinators->mirrors ? coordinators->creation_refusal(coordinators->mirrors, name) : NULL;
+    if (refusal) {
+        fail(leader, refusal);
+        return;
+    }
+
     struct create_topics_request_config configs[] = {{STR(TOPIC_ENABLE), STR("true")},
                                                      {STR("message.timestamp.type"), STR("CreateTime")}};
     struct create_topics_request_topic topic = {

@@ -39,6 +39,7 @@ struct api_common {
     struct replicas *replicas;
     struct replication *replication;
     struct coordinators *coordinators;
+    struct mirrors *mirrors;
     struct api_families families;
     const void *(*join_configs)(struct request *request, const void *others); /* local_configs_join() */
 

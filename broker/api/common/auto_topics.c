@@ -5,6 +5,7 @@
 #include "broker/api/common/first_topics.h"
 #include "broker/controller/decommission.h"
 #include "broker/lifecycle/internal_topics.h"
+#include "broker/mirror/names.h"
 #include "broker/quorum/channel.h"
 
 enum { CREATE_MS = 30000 };
@@ -17,9 +18,22 @@ void unmade_free(struct api_common *common)
     map_free(&common->unmade);
 }
 
-static void on_created(void *context, enum err err, void *body, struct arena *arena)
+static void note_unmade(struct api_common *common, struct str topic, int16_t error, struct str why)
 {
     enum { UNMADE_MAX = 1000 };
+
+    if (common->unmade.count >= UNMADE_MAX)
+        unmade_free(common);
+    mem_free(map_put_str(&common->unmade, topic, mem_copy_str(why)));
+
+    if (server_may_complain(common->server))
+        log_event(&common->runtime->logger, LOG_WARN, "api", "automatic topic creation failed",
+                  "topic=%.*s error=%s reason=\"%.*s\"", STR_ARG(topic), kafka_error_name(error),
+                  STR_ARG(why));
+}
+
+static void on_created(void *context, enum err err, void *body, struct arena *arena)
+{
     struct api_common *common = context;
     const struct create_topics_response *response = body;
     (void)arena;
@@ -27,16 +41,28 @@ static void on_created(void *context, enum err err, void *body, struct arena *ar
     for (int32_t i = 0; !err && i < response->topics.count; i++) {
         const struct create_topics_response_topic *topic = &response->topics.items[i];
         mem_free(map_remove_str(&common->unmade, topic->name));
-        if (!topic->error_code || topic->error_code == KE_TOPIC_ALREADY_EXISTS)
-            continue;
-        if (common->unmade.count >= UNMADE_MAX)
-            unmade_free(common);
-        map_put_str(&common->unmade, topic->name, mem_copy_str(topic->error_message));
-        if (server_may_complain(common->server))
-            log_event(&common->runtime->logger, LOG_WARN, "api", "automatic topic creation failed",
-                      "topic=%.*s error=%s reason=\"%.*s\"", STR_ARG(topic->name),
-                      kafka_error_name(topic->error_code), STR_ARG(topic->error_message));
+        if (topic->error_code && topic->error_code != KE_TOPIC_ALREADY_EXISTS)
+            note_unmade(common, topic->name, topic->error_code, topic->error_message);
     }
+}
+
+bool auto_topic_is_decided(struct api_common *common, struct str name)
+{
+    return !common->view->image->mirror_count || mirror_names_know(common->mirrors, name);
+}
+
+static void leave_out_mirrored(struct api_common *common, struct create_topics_request *request)
+{
+    int32_t count = 0;
+
+    for (int32_t i = 0; i < request->topics.count; i++) {
+        const char *why = mirror_names_refusal(common->mirrors, request->topics.items[i].name);
+        if (why)
+            note_unmade(common, request->topics.items[i].name, KE_POLICY_VIOLATION, str_of(why));
+        else
+            request->topics.items[count++] = request->topics.items[i];
+    }
+    request->topics.count = count;
 }
 
 static int32_t count_open_brokers(const struct image *image)
@@ -82,6 +108,8 @@ void create_topics_for(struct api_common *common, const struct request *client,
 {
     const struct call call = {on_created, common, API_CREATE_TOPICS, 7, CREATE_MS};
     request->timeout_ms = CREATE_MS;
+    if (common->view->image->mirror_count)
+        leave_out_mirrored(common, request);
     if (request->topics.count > 0 && client)
         call_controller_for(client, &call, request);
     else if (request->topics.count > 0)

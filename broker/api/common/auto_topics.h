@@ -10,6 +10,8 @@ void create_topics_for(struct api_common *common, const struct request *client,
                        struct create_topics_request *request);
 void create_missing_topics(struct api_common *common, const struct request *client, const struct str *names,
                            int32_t count);
+/* Is it known whether a mirror will copy a topic of this name? Until then it is not created. */
+bool auto_topic_is_decided(struct api_common *common, struct str name);
 void unmade_free(struct api_common *common);
 
 #endif

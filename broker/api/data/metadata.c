@@ -153,6 +153,7 @@ static bool asks_for_all(const struct request *request)
 struct making { /* Topics that come into being because somebody asked for them. In the request's arena. */
     struct str *names;
     int32_t count;
+    int32_t decided; /* For the first so many it is known whether a mirror will copy them. */
     uint64_t unheard;
 };
 
@@ -169,15 +170,42 @@ static bool are_made(const struct request *request)
 
 static void answer(struct request *request);
 
+static bool are_decided(const struct request *request)
+{
+    struct making *making = request->context;
+
+    while (making->decided < making->count &&
+           auto_topic_is_decided(api_common_of(request), making->names[making->decided]))
+        making->decided++;
+    return making->decided == making->count;
+}
+
+static void make_decided(struct request *request)
+{
+    static const struct seeking made = {are_made, answer, TOPIC_MS, true};
+    const struct making *making = request->context;
+
+    create_missing_topics(api_common_of(request), request, making->names, making->count);
+    seek(api_common_of(request), request, &made);
+}
+
 /* Some clients hand it to their user that a topic is not there yet, and with it what he wanted to write. */
 static void make_first(struct metadata_api *api, struct request *request, struct str *names, int32_t count)
 {
-    static const struct seeking made = {are_made, answer, TOPIC_MS, true};
+    enum { SOURCE_MS = 2000 };
+    static const struct seeking decided = {are_decided, make_decided, SOURCE_MS, true};
     struct making *making = arena_alloc(&request->arena, sizeof *making);
-    *making = (struct making){names, count, api->common->unheard};
+    bool all = true;
+
+    *making = (struct making){.names = names, .count = count, .unheard = api->common->unheard};
     request->context = making;
-    create_missing_topics(api->common, request, names, count);
-    seek(api->common, request, &made);
+    for (int32_t i = 0; i < count; i++) /* A mirror's source is asked for all of them at once. */
+        all &= auto_topic_is_decided(api->common, names[i]);
+
+    if (all)
+        make_decided(request);
+    else
+        seek(api->common, request, &decided);
 }
 
 /* While a listener is added, one broker after the other: a leader that lacks it is none for this client. */

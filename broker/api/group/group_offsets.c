@@ -5,6 +5,7 @@
 #include "broker/api/common/txn_guard.h"
 #include "broker/api/group/group_api.h"
 #include "broker/group/group.h"
+#include "broker/group/mirror_marks.h"
 
 static int16_t check_partition(const struct topic *topic, int32_t partition)
 {
@@ -493,8 +494,10 @@ void handle_offset_delete(struct group_api *api, struct request *request)
                 error = KE_GROUP_SUBSCRIBED_TO_TOPIC;
             out->partitions.items[p] = (struct offset_delete_response_partition){partition, error};
             if (!error && (group_committed(group, asked->name, partition) ||
-                           group_is_unstable(group, asked->name, partition)))
+                           group_is_unstable(group, asked->name, partition))) {
+                mirror_mark_own(group, asked->name, partition);
                 group_forget_offset(group, asked->name, partition);
+            }
         }
     }
     map_free(&topics.names);

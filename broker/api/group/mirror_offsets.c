@@ -3,18 +3,31 @@
  *
  * The sender may be outdated, so the coordinator decides. It writes only for topics that are not promoted and
  * for groups without members. A group may have moved here before the promotion and be empty for a moment, so
- * an offset is lowered only if the group has moved at the source, or has never had members here.
+ * an offset is lowered only if the group has moved at the source, or has never had members here. What
+ * clients have committed or deleted here is kept by group/mirror_marks.h.
  */
 #include "broker/api/common/auto_topics.h"
 #include "broker/api/common/group_lookup.h"
 #include "broker/api/group/group_api.h"
-#include "broker/group/group.h"
+#include "broker/group/mirror_marks.h"
+#include "broker/group/share_mirror.h"
 #include "broker/metadata/mirrors.h"
+#include "broker/share/ledger.h"
 
-struct delivery {
+struct delivery { /* In the request's arena. */
     struct group_api *api;
     const struct commit_mirror_offsets_request *body;
-    struct map shards; /* That the response waits for, by partition. */
+    struct request *request;
+    struct commit_mirror_offsets_response *response;
+    struct map shards;      /* Partition -> leader epoch, of those that the response waits for. */
+    struct shard **written; /* Room for them. */
+    int32_t waits;          /* The handler, and share groups whose start offsets are being stored. */
+};
+
+struct share_delivery {
+    struct share_mirror mirror;
+    struct delivery *delivery;
+    int32_t index; /* Among the request's groups. */
 };
 
 /* NULL: the mirror does not copy this partition. */
@@ -28,6 +41,27 @@ static const struct topic *mirrored_partition(const struct delivery *self, struc
     return mirrored_is_read_only(&mirrored) && str_is(self->body->name, mirrored.mirror) ? topic : NULL;
 }
 
+/* true: it was used before. */
+static bool use_shard(struct delivery *self, const struct shard *shard)
+{
+    if (map_get_int(&self->shards, shard->partition->index))
+        return true;
+
+    int32_t *epoch = arena_alloc(&self->request->arena, sizeof *epoch);
+    *epoch = shard->leader_epoch;
+    map_put_int(&self->shards, shard->partition->index, epoch);
+    return false;
+}
+
+/* It is written again in good time, so that it does not expire while the source has the group. */
+static bool is_aging(const struct delivery *self, const struct group_offset *offset)
+{
+    const struct runtime *runtime = self->api->runtime;
+
+    return env_wall(runtime->env) - offset->commit_ms >=
+           config_int(runtime->config, "offsets.retention.minutes") * 60000 / 2;
+}
+
 static bool takes_offsets(const struct group *group)
 {
     return !group->share && group_is_empty(group);
@@ -37,17 +71,13 @@ static bool needs_write(const struct delivery *self, const struct group *group,
                         const struct group_offset *before,
                         const struct commit_mirror_offsets_request_offset *sent)
 {
-    const struct runtime *runtime = self->api->runtime;
     bool moved = sent->change == OFFSET_MOVED, unused = group_epoch(group) == 0;
     if (!before || sent->offset > before->offset)
         return true;
     if (sent->offset < before->offset)
         return moved || (unused && sent->change == OFFSET_FIRST_SEEN);
     bool differs = sent->leader_epoch != before->leader_epoch || !str_is(sent->metadata, before->metadata);
-    /* Written again in good time, so that it does not expire while the source has it. */
-    return (differs && (moved || unused)) ||
-           env_wall(runtime->env) - before->commit_ms >=
-               config_int(runtime->config, "offsets.retention.minutes") * 60000 / 2;
+    return (differs && (moved || unused)) || is_aging(self, before);
 }
 
 static void commit(struct group *group, const struct topic *topic,
@@ -60,7 +90,8 @@ static void commit(struct group *group, const struct topic *topic,
                                          .leader_epoch = sent->leader_epoch,
                                          .metadata = sent->metadata,
                                          .expire_ms = -1,
-                                         .producer_id = -1});
+                                         .producer_id = -1,
+                                         .by_mirror = true});
 }
 
 static int16_t take_offset(const struct delivery *self, struct group *group,
@@ -85,6 +116,47 @@ static int16_t take_offset(const struct delivery *self, struct group *group,
     return KE_NONE;
 }
 
+static void renew(const struct delivery *self, struct group *group, const struct topic *topic, int32_t index)
+{
+    const struct group_offset *own = group_committed(group, str_of(topic->name), index);
+
+    if (own && takes_offsets(group) && is_aging(self, own) &&
+        !group_is_unstable(group, str_of(topic->name), index))
+        commit(group, topic,
+               &(struct commit_mirror_offsets_request_offset){.index = index,
+                                                              .offset = own->offset,
+                                                              .leader_epoch = own->leader_epoch,
+                                                              .metadata = str_of(own->metadata)});
+}
+
+static int16_t take_unless_own(const struct delivery *self, struct group *group,
+                               struct commit_mirror_offsets_request_offset sent)
+{
+    struct mirror_mark_key key = {str_of(group->id), sent.topic_id, sent.index};
+    const struct topic *topic = mirrored_partition(self, sent.topic_id, sent.index);
+    const mirror_mark *mark = topic ? mirror_mark_find(group->groups, key) : NULL;
+
+    if (!mark)
+        return takes_offsets(group) ? take_offset(self, group, &sent) : KE_NONE;
+    if (coordinator_batch_is_full(group->groups->shard))
+        return KE_INVALID_COMMIT_OFFSET_SIZE;
+
+    /* A sender of an older version does not tell the source's offset. */
+    bool comparable = mark->source_offset >= 0 && sent.source_offset >= 0;
+    bool moved = comparable ? sent.source_offset != mark->source_offset : sent.change == OFFSET_MOVED;
+    if (!moved || !takes_offsets(group)) {
+        mirror_mark_set(group->groups, key, (mirror_mark){.source_offset = sent.source_offset});
+        renew(self, group, topic, sent.index);
+        return KE_NONE;
+    }
+
+    sent.change = OFFSET_MOVED;
+    int16_t error = take_offset(self, group, &sent);
+    if (!error)
+        mirror_mark_remove(group->groups, key);
+    return error;
+}
+
 static int16_t take_group(struct delivery *self, const struct commit_mirror_offsets_request_group *sent)
 {
     struct groups *groups;
@@ -93,16 +165,113 @@ static int16_t take_group(struct delivery *self, const struct commit_mirror_offs
     if (error)
         return error;
     struct group *group = group_find(groups, sent->group_id);
-    if (group && !takes_offsets(group))
+    if (group && group->share)
         return KE_NON_EMPTY_GROUP;
     if (!coordinator_writable(groups->shard) || (!group && !group_has_room(groups, sent->group_id)))
         return KE_COORDINATOR_NOT_AVAILABLE;
-    map_put_int(&self->shards, groups->shard->partition->index, groups->shard);
+    use_shard(self, groups->shard);
     group = group_make(groups, sent->group_id);
     for (int32_t i = 0; i < sent->offsets.count && !error; i++)
-        error = take_offset(self, group, &sent->offsets.items[i]);
+        error = take_unless_own(self, group, sent->offsets.items[i]);
+    if (!error && !takes_offsets(group))
+        error = KE_NON_EMPTY_GROUP;
     group_drop_if_new(group);
     return error;
+}
+
+/* ---- the response ---- */
+
+/* Writes and lists the shards that were used. One that has lost its state since makes the request fail. */
+static int32_t write_shards(struct delivery *self)
+{
+    struct shard *shard;
+    int32_t count = 0;
+
+    for (size_t at = 0; map_next(&self->api->coordinators->shards[COORDINATOR_GROUP], &at, &shard);) {
+        const int32_t *epoch = map_get_int(&self->shards, shard->partition->index);
+        if (!epoch || *epoch != shard->leader_epoch || shard->loading)
+            continue;
+
+        coordinator_write(shard);
+        if (!shard->lost)
+            self->written[count++] = shard;
+    }
+
+    if ((size_t)count != self->shards.count)
+        self->response->error_code = KE_NOT_COORDINATOR;
+    return count;
+}
+
+static void end_wait(struct delivery *self)
+{
+    int32_t count = 0;
+
+    if (--self->waits > 0)
+        return;
+
+    if (self->response->error_code != KE_NOT_COORDINATOR)
+        count = write_shards(self);
+    map_free(&self->shards);
+    coordinator_reply_all(self->written, count, self->request, self->response);
+}
+
+/* ---- share groups ---- */
+
+static void on_share_taken(struct share_mirror *mirror, int16_t error)
+{
+    struct share_delivery *share = container_of(mirror, struct share_delivery, mirror);
+
+    share->delivery->response->group_errors.items[share->index] = error;
+    if (error == KE_NOT_COORDINATOR)
+        share->delivery->response->error_code = error;
+    end_wait(share->delivery);
+}
+
+/* Leaves out the partitions of topics that are promoted. */
+static int16_t choose_starts(const struct delivery *self, struct commit_mirror_offsets_request_group *sent)
+{
+    const struct image *image = self->api->view->image;
+    int32_t count = 0;
+
+    if (str_has_nul(sent->group_id) || sent->offsets.count > image->partition_count)
+        return KE_INVALID_REQUEST;
+
+    for (int32_t i = 0; i < sent->offsets.count; i++) {
+        struct commit_mirror_offsets_request_offset start = sent->offsets.items[i];
+        if (!topic_partition(image_topic_by_id(image, start.topic_id), start.index))
+            return KE_UNKNOWN_TOPIC_ID;
+        if (start.offset < 0 || start.source_offset < start.offset)
+            return KE_INVALID_REQUEST;
+        if (mirrored_partition(self, start.topic_id, start.index))
+            sent->offsets.items[count++] = start;
+    }
+    sent->offsets.count = count;
+    return KE_NONE;
+}
+
+static void take_share_group(struct delivery *self, int32_t index)
+{
+    struct commit_mirror_offsets_request_group *sent = &self->body->groups.items[index];
+    struct str states = str_of(share_kind.topic);
+    struct groups *groups = NULL;
+    int16_t error = choose_starts(self, sent);
+
+    if (!error)
+        error = find_groups_of(self->api->common, "share", sent->group_id, &groups);
+    if (!error && !coordinator_writable(groups->shard))
+        error = KE_COORDINATOR_NOT_AVAILABLE;
+    self->response->group_errors.items[index] = error;
+    if (error)
+        return;
+
+    if (self->waits == 1 && !image_topic(self->api->view->image, states))
+        create_missing_topics(self->api->common, NULL, &states, 1);
+
+    struct share_delivery *share = arena_alloc(&self->request->arena, sizeof *share);
+    *share = (struct share_delivery){{groups, sent, on_share_taken}, self, index};
+    use_shard(self, groups->shard);
+    self->waits++;
+    share_mirror_take(&share->mirror);
 }
 
 /* ---- after a partition was truncated: all groups, whether the source has them or not ---- */
@@ -143,7 +312,7 @@ static int16_t lower_shard(struct delivery *self, int32_t index, const struct ma
     int16_t error = KE_NONE;
     if (!shard || shard->loading || shard->lost || !coordinator_writable(shard))
         return KE_COORDINATOR_NOT_AVAILABLE;
-    if (map_put_int(&self->shards, index, shard))
+    if (use_shard(self, shard))
         return KE_NONE;
     const struct groups *groups = shard->state;
     for (size_t at = 0; !error && map_next(&groups->by_id, &at, &group);)
@@ -190,21 +359,23 @@ void handle_commit_mirror_offsets(struct group_api *api, struct request *request
     const struct commit_mirror_offsets_request *body = request->body;
     struct commit_mirror_offsets_response *response =
         wire_new(&request->arena, commit_mirror_offsets_response);
-    struct delivery self = {.api = api, .body = body};
+    struct delivery *self = arena_alloc(&request->arena, sizeof *self);
+    *self = (struct delivery){.api = api, .body = body, .request = request, .response = response, .waits = 1};
     response->error_code = check_sender(api, body);
     if (!response->error_code)
-        response->error_code = lower_all(&self);
+        response->error_code = lower_all(self);
     if (!response->error_code) {
         response->group_errors.count = body->groups.count;
         response->group_errors.items =
             arena_alloc(&request->arena, (size_t)body->groups.count * sizeof(int16_t));
         for (int32_t i = 0; i < body->groups.count; i++)
-            response->group_errors.items[i] = take_group(&self, &body->groups.items[i]);
+            if (body->groups.items[i].share)
+                take_share_group(self, i);
+            else
+                response->group_errors.items[i] = take_group(self, &body->groups.items[i]);
     }
-    struct shard **shards = arena_alloc(&request->arena, (self.shards.count + 1) * sizeof(struct shard *));
-    int32_t count = 0;
-    for (size_t at = 0; map_next(&self.shards, &at, &shards[count]);)
-        count++;
-    map_free(&self.shards);
-    coordinator_reply_all(shards, count, request, response);
+
+    self->written = arena_alloc(&request->arena, (self->shards.count + 1) * sizeof(struct shard *));
+    write_shards(self);
+    end_wait(self);
 }
