@@ -2,6 +2,7 @@
 #include "storage/plog.h"
 
 #include "common/bugs.h"
+#include "storage/plog_tiered.h"
 
 enum err plog_set_aside(struct plog *log, const char *path)
 {
@@ -238,22 +239,21 @@ void plog_cut_start(struct plog *log, int64_t offset)
         plog_save_epochs(log);
 }
 
-static bool is_old(const struct plog *log, struct segment *segment, int64_t wall_ms)
+static bool is_old(struct segment *segment, int64_t wall_ms, int64_t retention_ms)
 {
     struct file *file;
     if (segment->max_timestamp >= 0) /* Records need not have a time of their own. */
-        return wall_ms - segment->max_timestamp > log->config.retention_ms;
-    return !segment_file(segment, false, &file) &&
-           wall_ms - file->ops->changed_ms(file) > log->config.retention_ms;
+        return wall_ms - segment->max_timestamp > retention_ms;
+    return !segment_file(segment, false, &file) && wall_ms - file->ops->changed_ms(file) > retention_ms;
 }
 
-static bool expired(struct plog *log, struct segment *segment, int64_t wall_ms)
+static bool expired(struct plog *log, struct segment *segment, int64_t wall_ms, int64_t retention_ms)
 {
     struct file *file;
     int64_t interval = log->config.index_interval_bytes;
-    return log->config.retention_ms >= 0 && !segment_load_dates(segment, interval) &&
-           is_old(log, segment, wall_ms) && !segment_file(segment, false, &file) &&
-           !segment_check_age(segment, interval) && is_old(log, segment, wall_ms);
+    return retention_ms >= 0 && !segment_load_dates(segment, interval) &&
+           is_old(segment, wall_ms, retention_ms) && !segment_file(segment, false, &file) &&
+           !segment_check_age(segment, interval) && is_old(segment, wall_ms, retention_ms);
 }
 
 /* Of an empty one. Other replicas still have its records, and would follow. */
@@ -273,7 +273,8 @@ static int64_t pass_expired(struct plog *log, int64_t wall_ms, int64_t limit, bo
         int64_t end = last ? log->end_offset : log->segments.items[i + 1]->base;
         bool too_large =
             log->config.retention_bytes >= 0 && size - segment->size >= log->config.retention_bytes;
-        if (end > limit || !(end <= before || too_large || expired(log, segment, wall_ms)))
+        if (end > limit ||
+            !(end <= before || too_large || expired(log, segment, wall_ms, log->config.retention_ms)))
             break;
         if (last && rolls && plog_roll(log))
             break;
@@ -294,4 +295,45 @@ bool plog_retain(struct plog *log, int64_t wall_ms, int64_t limit)
     /* In any case: what was deleted up to here could not go while its segment was written to. */
     plog_cut_start(log, start);
     return log->start_offset != before;
+}
+
+/* ---- tiered logs: see plog_tiered.h ---- */
+
+static int64_t end_of_segment(const struct plog *log, size_t number)
+{
+    return number + 1 < log->segments.count ? log->segments.items[number + 1]->base : log->end_offset;
+}
+
+int64_t plog_future_end(struct plog *log, int64_t wall_ms, int64_t limit)
+{
+    int64_t end = -1;
+    if (log->config.retention_ms < 0 || log->segments.items[0]->max_timestamp <= wall_ms)
+        return end;
+
+    for (size_t i = 0; i < log->segments.count && end_of_segment(log, i) <= limit; i++) {
+        struct file *file;
+        if (log->segments.items[i]->size == 0 || segment_file(log->segments.items[i], false, &file) ||
+            wall_ms - file->ops->changed_ms(file) <= log->config.retention_ms)
+            break;
+        end = end_of_segment(log, i);
+    }
+    return end;
+}
+
+int64_t plog_total_expired_end(struct plog *log, const struct plog_expiry *expiry)
+{
+    int64_t expired_end = -1, size = plog_size(log);
+    for (size_t i = 0; i < log->segments.count && end_of_segment(log, i) <= expiry->limit; i++) {
+        struct segment *segment = log->segments.items[i];
+        if (segment->size == 0)
+            continue;
+
+        size -= segment->size;
+        bool too_large = expiry->retention_bytes >= 0 && size >= expiry->retention_bytes;
+        bool is_oldest = expiry->remote_has_expired || expired_end >= 0;
+        if (!too_large && !(is_oldest && expired(log, segment, expiry->wall_ms, expiry->retention_ms)))
+            break;
+        expired_end = end_of_segment(log, i);
+    }
+    return expired_end;
 }

@@ -41,7 +41,13 @@ struct tier_walk {
     /* The index stays valid until the next call. Any error ends the walk with that error. */
     enum err (*get)(struct tier_walk *walk, const struct remote_segment *segment,
                     const struct tier_index **index);
+    /* Used instead where only the list is needed: see tier_get_list(). NULL: a lost index is an error. */
+    enum err (*get_list)(struct tier_walk *walk, const struct remote_segment *segment,
+                         const struct tier_index **index);
 };
+
+NODISCARD enum err tier_walk_list(struct tier_walk *walk, const struct remote_segment *segment,
+                                  const struct tier_index **index);
 
 /* The segment with this offset, which is at least first_base and below the head's end. */
 NODISCARD enum err tier_find_offset(struct tier_walk *walk, int64_t offset, struct remote_segment *found);
@@ -49,6 +55,15 @@ NODISCARD enum err tier_find_offset(struct tier_walk *walk, int64_t offset, stru
 typedef VEC(struct remote_page) page_list;
 /* The pages that have a segment of the list, oldest first. The first may have older segments too. */
 NODISCARD enum err tier_list_pages(struct tier_walk *walk, page_list *pages);
+
+typedef VEC(struct remote_segment) remote_segment_list;
+/*
+ * Sets `segments` to those of one of these pages that are in the list, oldest first. Neighbours that only
+ * lost indexes describe are one entry, with id 0, the sequence of the last of them and the page's
+ * max_timestamp.
+ */
+NODISCARD enum err tier_list_segments(struct tier_walk *walk, const page_list *pages, size_t number,
+                                      remote_segment_list *segments);
 
 /* ---- with the store ---- */
 
@@ -59,6 +74,9 @@ struct tier_access {
     struct tier_state state;
     struct tier_index *recent[TIER_RECENT]; /* The latest first. */
     struct buf why;                         /* Of the first error. */
+    struct remote_segment suspect; /* The newest segment with an error of tier_is_loss(); all zero: none. */
+    int64_t suspect_chunk;         /* The chunk of it that failed; -1: its index did. */
+    struct tier_index *substitute; /* The last one that tier_get_list() has made. */
 };
 
 void tier_access_init(struct tier_access *access, struct store *store, const struct tier_place *place,
@@ -74,6 +92,28 @@ NODISCARD enum err tier_get_producers(struct tier_access *access, const struct t
                                       struct buf *out);
 /* As plog_find_time(), or as plog_find_latest() with OFFSET_MAX_TIMESTAMP. */
 NODISCARD enum err tier_find_time(struct tier_access *access, int64_t timestamp, struct plog_time *found);
+
+/* ---- tier_lost.c ---- */
+
+/* The store has responded, and the object is missing, too short or damaged. It may still come back. */
+static inline bool tier_is_loss(enum err err)
+{
+    return err == ERR_MISSING || err == ERR_RANGE || err == ERR_CORRUPT;
+}
+
+/* Lists the store for the nearest earlier index of that generation. *found: a reference, or NULL for none. */
+NODISCARD enum err tier_find_before(struct tier_access *access, const struct remote_segment *lost,
+                                    struct tier_index **found);
+/*
+ * For the walk.get_list of a struct tier_access, with which its uploads, retention and sweeps pass lost
+ * objects. For a lost index it yields a substitute, which lists that segment and names the nearest earlier
+ * index.
+ */
+NODISCARD enum err tier_get_list(struct tier_walk *walk, const struct remote_segment *segment,
+                                 const struct tier_index **index);
+/* Downloads a segment's index, its producer snapshot, and this chunk unless that is -1. */
+NODISCARD enum err tier_check_segment(struct tier_access *access, const struct remote_segment *segment,
+                                      int64_t chunk);
 
 /* ---- tier_upload.c ---- */
 
@@ -108,8 +148,10 @@ struct tier_retention {
     /* The result: */
     struct tier_state next;
     struct remote_segment oldest; /* Of those that stay; all zero: none. */
+    int64_t newest_ms;            /* No segment that stays has a later tier_age_ms(). */
 };
 
+int64_t tier_age_ms(const struct remote_segment *segment); /* The time from which retention.ms counts. */
 bool tier_is_expired(const struct tier_state *state, const struct remote_segment *oldest,
                      const struct tier_retention *retention);
 /* Only reads. The objects are deleted by a sweep, once the metadata has the new state. */

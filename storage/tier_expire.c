@@ -15,10 +15,15 @@
 
 /* ---- retention ---- */
 
+int64_t tier_age_ms(const struct remote_segment *segment)
+{
+    return segment->max_timestamp >= 0 ? segment->max_timestamp : segment->uploaded_ms;
+}
+
 bool tier_is_expired(const struct tier_state *state, const struct remote_segment *oldest,
                      const struct tier_retention *retention)
 {
-    int64_t age_ms = oldest->max_timestamp >= 0 ? oldest->max_timestamp : oldest->uploaded_ms;
+    int64_t age_ms = tier_age_ms(oldest);
     int64_t bytes = oldest->bytes_before + oldest->size - state->first_bytes_before;
     return oldest->end <= state->start || age_ms < retention->before_ms || bytes <= retention->excess_bytes;
 }
@@ -31,28 +36,54 @@ static void drop_segment(struct tier_state *next, const struct remote_segment *s
     next->start = segment->end > next->start ? segment->end : next->start;
 }
 
+static int64_t newest_age_ms(const page_list *pages, int64_t first_sequence)
+{
+    int64_t newest_ms = -1;
+    for (size_t i = pages->count; i-- > 0 && pages->items[i].last.sequence >= first_sequence;) {
+        const struct remote_page *page = &pages->items[i];
+        newest_ms = page->max_timestamp > newest_ms ? page->max_timestamp : newest_ms;
+        newest_ms = tier_age_ms(&page->last) > newest_ms ? tier_age_ms(&page->last) : newest_ms;
+    }
+    return newest_ms;
+}
+
+static enum err expire_page(struct tier_access *access, const page_list *pages, size_t number,
+                            struct tier_retention *retention)
+{
+    remote_segment_list segments = {0};
+    if (pages->items[number].last.end <= access->state.start) {
+        drop_segment(&retention->next, &pages->items[number].last);
+        return OK;
+    }
+
+    enum err err = tier_list_segments(&access->walk, pages, number, &segments);
+    for (size_t i = 0; !err && i < segments.count && !retention->oldest.sequence; i++)
+        if (tier_is_expired(&access->state, &segments.items[i], retention))
+            drop_segment(&retention->next, &segments.items[i]);
+        else
+            retention->oldest = segments.items[i];
+    vec_free(&segments);
+    return err;
+}
+
 enum err tier_plan_retention(struct tier_access *access, struct tier_retention *retention)
 {
     const struct tier_state *state = &access->state;
-    const struct tier_index *index;
     page_list pages = {0};
+    enum err err = OK;
     retention->next = *state;
     retention->oldest = (struct remote_segment){0};
-    enum err err = tier_list_pages(&access->walk, &pages);
-    for (size_t p = 0; !err && p < pages.count && !retention->oldest.sequence; p++) {
-        err = access->walk.get(&access->walk, &pages.items[p].last, &index);
-        for (size_t i = 0; !err && i < index->segments.count && !retention->oldest.sequence; i++) {
-            const struct remote_segment *segment = &index->segments.items[i];
-            if (segment->sequence < state->first_sequence)
-                continue;
-            if (tier_is_expired(state, segment, retention))
-                drop_segment(&retention->next, segment);
-            else
-                retention->oldest = *segment;
-        }
-    }
-    vec_free(&pages);
+
+    if (tier_segment_count(state) > 0 && state->head.end <= state->start)
+        drop_segment(&retention->next, &state->head);
+    else
+        err = tier_list_pages(&access->walk, &pages);
+    for (size_t i = 0; !err && i < pages.count && !retention->oldest.sequence; i++)
+        err = expire_page(access, &pages, i, retention);
+
+    retention->newest_ms = newest_age_ms(&pages, retention->next.first_sequence);
     retention->next.version += retention->next.first_sequence != state->first_sequence;
+    vec_free(&pages);
     return err;
 }
 
@@ -63,6 +94,8 @@ struct sweeping {
     struct tier_sweep *sweep;
     size_t prefix_size;
     VEC(char *) keys;
+    bool passes_lost;
+    int64_t unknown_end; /* An index that lists segments below this offset is lost, so their objects stay. */
     enum err err;
 };
 
@@ -103,8 +136,15 @@ static bool is_garbage(struct sweeping *sweeping, const struct remote_segment *o
         return !sweep->is_own || object->leader_epoch != sweep->leader_epoch;
     if (object->base < state->first_base)
         return true;
-    sweeping->err = tier_find_offset(&sweeping->access->walk, object->base, &listed);
-    return !sweeping->err && listed.id != object->id;
+    if (object->base < sweeping->unknown_end)
+        return false;
+
+    enum err err = tier_find_offset(&sweeping->access->walk, object->base, &listed);
+    if (tier_is_loss(err) && sweeping->passes_lost)
+        sweeping->unknown_end = listed.end;
+    else
+        sweeping->err = err;
+    return !err && listed.id != object->id;
 }
 
 static bool look_at_object(void *context, const struct store_object *object)
@@ -123,7 +163,14 @@ enum err tier_sweep(struct tier_access *access, struct tier_sweep *sweep)
     char prefix[STORE_KEY_MAX], after[STORE_KEY_MAX + NUMBER_TEXT];
     tier_prefix(&access->place, sweep->generation, prefix);
     snprintf(after, sizeof after, "%s%020lld", prefix, (long long)sweep->from);
-    return remove_listed(&(struct sweeping){.access = access, .sweep = sweep}, prefix, after, look_at_object);
+
+    /* A substitute for a lost index does not prove that an object is an orphan. */
+    const struct tier_walk walk = access->walk;
+    struct sweeping sweeping = {.access = access, .sweep = sweep, .passes_lost = walk.get_list != NULL};
+    access->walk.get_list = NULL;
+    enum err err = remove_listed(&sweeping, prefix, after, look_at_object);
+    access->walk = walk;
+    return err;
 }
 
 static bool look_at_topic_object(void *context, const struct store_object *object)

@@ -124,6 +124,31 @@ void tier_index_encode(struct tier_index *index, struct buf *out)
     own->index_crc = crc32c(0, out->data + start, out->size - start);
 }
 
+static uint64_t id_with_checksum(struct tier_index *index)
+{
+    struct remote_segment *own = &vec_last(&index->segments);
+    const struct remote_segment saved = *own;
+    struct buf bytes = {0};
+
+    own->id &= ~(uint64_t)UINT32_MAX;
+    tier_index_encode(index, &bytes);
+    uint64_t id = own->id | own->index_crc;
+
+    *own = saved;
+    buf_free(&bytes);
+    return id;
+}
+
+void tier_index_set_id(struct tier_index *index)
+{
+    vec_last(&index->segments).id = id_with_checksum(index);
+}
+
+bool tier_index_matches_id(struct tier_index *index)
+{
+    return id_with_checksum(index) == tier_index_segment(index)->id;
+}
+
 /* ---- reading ---- */
 
 static int64_t take_i64(struct cursor *in)
@@ -225,6 +250,31 @@ enum err tier_index_decode(const struct remote_segment *segment, const uint8_t *
         return ERR_CORRUPT;
     }
     *own = *segment;
+    *out = index;
+    return OK;
+}
+
+enum err tier_index_decode_object(const uint8_t *data, size_t size, struct tier_index **out)
+{
+    struct cursor in = cursor_of(data, size);
+    if (size > INT32_MAX || cursor_u32(&in) != INDEX_MAGIC || cursor_u16(&in) != INDEX_VERSION)
+        return ERR_CORRUPT;
+
+    struct tier_index *index = tier_index_new();
+    index->seals = cursor_u8(&in) != 0;
+    take_list(&in, index);
+    if (!in.bad) {
+        take_chunks(&in, tier_index_segment(index), index);
+        take_rest(&in, tier_index_segment(index), index);
+    }
+    if (in.bad) {
+        tier_index_unref(index);
+        return ERR_CORRUPT;
+    }
+
+    struct remote_segment *own = &vec_last(&index->segments);
+    own->index_size = (int32_t)(size - cursor_left(&in));
+    own->index_crc = crc32c(0, data, (size_t)own->index_size);
     *out = index;
     return OK;
 }

@@ -6,7 +6,8 @@
  * earlier pages; any other names only the one before. So an upload adds two objects and changes none, any
  * segment is three steps from the newest, and retention deletes from the front without a write.
  *
- * Whatever names an index has its size and CRC, beginning with the metadata.
+ * Whatever names an index has its size and CRC, beginning with the metadata. The low half of a segment's id
+ * is a checksum of its index too, so an index can be verified when the one that named it is lost.
  *
  * An index does not change once it is made, and threads may share it.
  */
@@ -33,6 +34,7 @@ struct remote_page {
 struct tier_index {
     int refs; /* Atomic. */
     bool seals;
+    bool is_substitute;                  /* See tier_get_list(). It has no chunks. */
     VEC(struct remote_segment) segments; /* The last one is its own. */
     VEC(struct remote_page) pages;
     VEC(struct remote_chunk) chunks;
@@ -60,5 +62,11 @@ void tier_index_encode(struct tier_index *index, struct buf *out);
 /* ERR_CORRUPT: these are not the bytes of that segment's index. ERR_UNSUPPORTED: a later format. */
 NODISCARD enum err tier_index_decode(const struct remote_segment *segment, const uint8_t *data, size_t size,
                                      struct tier_index **index);
+
+/* Replaces the low half of its own segment's id with a checksum of all else in the index. */
+void tier_index_set_id(struct tier_index *index);
+bool tier_index_matches_id(struct tier_index *index); /* No other thread uses it. */
+/* Decodes a whole object that nothing names. The caller has to verify the result by a checksum. */
+NODISCARD enum err tier_index_decode_object(const uint8_t *data, size_t size, struct tier_index **index);
 
 #endif

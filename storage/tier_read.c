@@ -81,12 +81,18 @@ static size_t page_at(const struct tier_index *index, int64_t offset)
     return low;
 }
 
+enum err tier_walk_list(struct tier_walk *walk, const struct remote_segment *segment,
+                        const struct tier_index **index)
+{
+    return walk->get_list ? walk->get_list(walk, segment, index) : walk->get(walk, segment, index);
+}
+
 enum err tier_find_offset(struct tier_walk *walk, int64_t offset, struct remote_segment *found)
 {
     const struct tier_index *index;
     verify(offset >= walk->state->first_base && offset < walk->state->head.end);
     for (*found = walk->state->head; offset < found->base;) {
-        enum err err = walk->get(walk, found, &index);
+        enum err err = tier_walk_list(walk, found, &index);
         if (err)
             return err;
         size_t i = index->segments.count - 1;
@@ -102,27 +108,89 @@ enum err tier_find_offset(struct tier_walk *walk, int64_t offset, struct remote_
     return offset < found->end ? OK : ERR_CORRUPT;
 }
 
-enum err tier_list_pages(struct tier_walk *walk, page_list *pages)
+static void widen_page(struct remote_page *page, struct remote_page part)
+{
+    page->base = part.base < page->base ? part.base : page->base;
+    page->max_timestamp = part.max_timestamp > page->max_timestamp ? part.max_timestamp : page->max_timestamp;
+}
+
+/* Goes back to the first index that seals its page. What a substitute names is part of the substitute's page.
+ */
+static enum err list_pages_backwards(struct tier_walk *walk, page_list *pages)
 {
     const struct tier_state *state = walk->state;
     const struct tier_index *index;
-    if (tier_segment_count(state) == 0)
-        return OK;
-    enum err err = walk->get(walk, &state->head, &index);
-    if (err)
-        return err;
-    struct remote_page own = tier_index_page(index), before = {0};
-    if (!index->seals && index->pages.count &&
-        vec_last(&index->pages).last.sequence >= state->first_sequence) {
-        before = vec_last(&index->pages);
-        err = walk->get(walk, &before.last, &index);
+    vec_push(pages, ((struct remote_page){state->head, state->head.base, -1}));
+    for (struct remote_segment next = state->head;; next = vec_last(&index->pages).last) {
+        enum err err = tier_walk_list(walk, &next, &index);
+        if (err)
+            return err;
+        widen_page(&vec_last(pages), tier_index_page(index));
+
+        for (size_t i = index->pages.count; !index->is_substitute && i-- > 0;)
+            if (index->pages.items[i].last.sequence >= state->first_sequence)
+                vec_push(pages, index->pages.items[i]);
+        if (index->seals || !index->pages.count ||
+            vec_last(&index->pages).last.sequence < state->first_sequence)
+            return OK;
     }
-    for (size_t i = 0; !err && i < index->pages.count; i++)
-        if (index->pages.items[i].last.sequence >= state->first_sequence)
-            vec_push(pages, index->pages.items[i]);
-    if (before.last.sequence)
-        vec_push(pages, before);
-    vec_push(pages, own);
+}
+
+enum err tier_list_pages(struct tier_walk *walk, page_list *pages)
+{
+    page_list backwards = {0};
+    enum err err = tier_segment_count(walk->state) ? list_pages_backwards(walk, &backwards) : OK;
+    for (size_t i = backwards.count; !err && i-- > 0;)
+        vec_push(pages, backwards.items[i]);
+    vec_free(&backwards);
+    return err;
+}
+
+static enum err list_segments_backwards(struct tier_walk *walk, struct remote_segment next,
+                                        int64_t after_sequence, remote_segment_list *segments)
+{
+    for (const struct tier_index *index; next.sequence > after_sequence;
+         next = vec_last(&index->pages).last) {
+        enum err err = tier_walk_list(walk, &next, &index);
+        if (err)
+            return err;
+
+        for (size_t i = index->segments.count; i-- > 0 && index->segments.items[i].sequence > after_sequence;)
+            vec_push(segments, index->segments.items[i]);
+        if (!index->pages.count)
+            break;
+    }
+    return OK;
+}
+
+enum err tier_list_segments(struct tier_walk *walk, const page_list *pages, size_t number,
+                            remote_segment_list *segments)
+{
+    const struct tier_state *state = walk->state;
+    const struct remote_page *page = &pages->items[number];
+    struct remote_segment before = {.sequence = state->first_sequence - 1,
+                                    .end = state->first_base,
+                                    .bytes_before = state->first_bytes_before};
+    remote_segment_list backwards = {0};
+    if (number > 0)
+        before = page[-1].last;
+    enum err err = list_segments_backwards(walk, page->last, before.sequence, &backwards);
+
+    segments->count = 0;
+    for (size_t i = backwards.count; !err && i-- > 0; before = backwards.items[i]) {
+        const struct remote_segment *segment = &backwards.items[i];
+        struct remote_segment unknown = {.sequence = segment->sequence - 1,
+                                         .base = before.end,
+                                         .end = segment->base,
+                                         .bytes_before = before.bytes_before + before.size,
+                                         .max_timestamp = page->max_timestamp,
+                                         .uploaded_ms = segment->uploaded_ms};
+        unknown.size = segment->bytes_before - unknown.bytes_before;
+        if (unknown.sequence > before.sequence)
+            vec_push(segments, unknown);
+        vec_push(segments, *segment);
+    }
+    vec_free(&backwards);
     return err;
 }
 
@@ -132,6 +200,16 @@ static enum err wrong_bytes(struct tier_access *access, const char *key)
 {
     buf_printf(&access->why, "%s returned bytes for %s that fail their checksum", access->store->url, key);
     return ERR_CORRUPT;
+}
+
+static enum err note_loss(struct tier_access *access, enum err err, const struct remote_segment *segment,
+                          int64_t chunk)
+{
+    if (tier_is_loss(err) && segment->sequence >= access->suspect.sequence) {
+        access->suspect = *segment;
+        access->suspect_chunk = chunk;
+    }
+    return err;
 }
 
 void tier_access_keep(struct tier_access *access, struct tier_index *index)
@@ -153,6 +231,8 @@ static enum err download_index(struct tier_walk *walk, const struct remote_segme
             *out = access->recent[0] = index;
             return OK;
         }
+    if (segment->index_size == 0) /* See tier_list_segments(). */
+        return ERR_MISSING;
     struct iovec part = {mem_alloc((size_t)segment->index_size + 1), (size_t)segment->index_size};
     tier_key(&access->place, segment, ".index", key);
     enum err err = access->store->ops->get(access->store, key, 0, &part, 1, &access->why);
@@ -162,7 +242,7 @@ static enum err download_index(struct tier_walk *walk, const struct remote_segme
         buf_printf(&access->why, "%s was written by a later version of Cairn", key);
     mem_free(part.iov_base);
     if (err)
-        return err;
+        return note_loss(access, err, segment, -1);
     tier_access_keep(access, index);
     *out = index;
     return OK;
@@ -172,13 +252,14 @@ void tier_access_init(struct tier_access *access, struct store *store, const str
                       const struct tier_state *state)
 {
     *access = (struct tier_access){
-        .walk = {&access->state, download_index}, .store = store, .place = *place, .state = *state};
+        .walk = {&access->state, download_index, NULL}, .store = store, .place = *place, .state = *state};
 }
 
 void tier_access_free(struct tier_access *access)
 {
     for (size_t i = 0; i < TIER_RECENT; i++)
         tier_index_unref(access->recent[i]);
+    tier_index_unref(access->substitute);
     buf_free(&access->why);
 }
 
@@ -193,9 +274,9 @@ enum err tier_get_chunks(struct tier_access *access, const struct tier_index *in
     for (int i = 0; !err && i < count; i++) {
         verify(parts[i].iov_len == (size_t)chunks[i].size);
         if (crc32c(0, parts[i].iov_base, parts[i].iov_len) != chunks[i].crc && !has_bug(BUG_STORE_TRUSTED))
-            err = wrong_bytes(access, key);
+            return note_loss(access, wrong_bytes(access, key), tier_index_segment(index), (int64_t)first + i);
     }
-    return err;
+    return note_loss(access, err, tier_index_segment(index), (int64_t)first + count - 1);
 }
 
 enum err tier_get_producers(struct tier_access *access, const struct tier_index *index, struct buf *out)
@@ -210,7 +291,7 @@ enum err tier_get_producers(struct tier_access *access, const struct tier_index 
     if (!err && crc32c(0, part.iov_base, part.iov_len) != index->producers_crc)
         err = wrong_bytes(access, key);
     out->size = err ? 0 : part.iov_len;
-    return err;
+    return note_loss(access, err, segment, -1);
 }
 
 /* ---- by time ---- */
@@ -260,20 +341,17 @@ static bool is_listed(const struct tier_state *state, const struct remote_segmen
     return segment->sequence >= state->first_sequence && segment->end > state->start;
 }
 
-static enum err search_page(struct tier_access *access, const struct remote_page *page, int64_t timestamp,
-                            struct plog_time *found)
+static enum err search_page(struct tier_access *access, const page_list *pages, size_t number,
+                            int64_t timestamp, struct plog_time *found)
 {
-    const struct tier_index *borrowed;
-    enum err err = download_index(&access->walk, &page->last, &borrowed);
-    if (err)
-        return err;
-    struct tier_index *index = tier_index_ref(access->recent[0]);
-    for (size_t i = 0; !err && i < index->segments.count && found->offset < 0; i++) {
-        const struct remote_segment *segment = &index->segments.items[i];
+    remote_segment_list segments = {0};
+    enum err err = tier_list_segments(&access->walk, pages, number, &segments);
+    for (size_t i = 0; !err && i < segments.count && found->offset < 0; i++) {
+        const struct remote_segment *segment = &segments.items[i];
         if (segment->max_timestamp >= timestamp && is_listed(&access->state, segment))
             err = search_segment(access, segment, timestamp, found);
     }
-    tier_index_unref(index);
+    vec_free(&segments);
     return err;
 }
 
@@ -322,17 +400,17 @@ static enum err largest_after_start(struct tier_access *access, const struct rem
 /* The first page that is left may have segments that are gone. */
 static enum err largest_timestamp(struct tier_access *access, const page_list *pages, int64_t *largest)
 {
-    const struct tier_index *index;
+    remote_segment_list segments = {0};
     size_t first = 0;
     *largest = -1;
     while (first < pages->count && !is_listed(&access->state, &pages->items[first].last))
         first++;
     if (first == pages->count)
         return OK;
-    enum err err = download_index(&access->walk, &pages->items[first].last, &index);
+    enum err err = tier_list_segments(&access->walk, pages, first, &segments);
     struct remote_segment cut = {.max_timestamp = -1};
-    for (size_t i = 0; !err && i < index->segments.count; i++) {
-        const struct remote_segment *segment = &index->segments.items[i];
+    for (size_t i = 0; !err && i < segments.count; i++) {
+        const struct remote_segment *segment = &segments.items[i];
         if (!is_listed(&access->state, segment))
             continue;
         if (segment->base <= access->state.start) /* Its first batch may begin before its base. */
@@ -340,6 +418,7 @@ static enum err largest_timestamp(struct tier_access *access, const page_list *p
         else if (segment->max_timestamp > *largest)
             *largest = segment->max_timestamp;
     }
+    vec_free(&segments);
     for (size_t i = first + 1; i < pages->count; i++)
         if (pages->items[i].max_timestamp > *largest)
             *largest = pages->items[i].max_timestamp;
@@ -355,7 +434,7 @@ enum err tier_find_time(struct tier_access *access, int64_t timestamp, struct pl
         err = largest_timestamp(access, &pages, &timestamp);
     for (size_t i = 0; !err && timestamp >= 0 && i < pages.count && found->offset < 0; i++)
         if (pages.items[i].max_timestamp >= timestamp && is_listed(&access->state, &pages.items[i].last))
-            err = search_page(access, &pages.items[i], timestamp, found);
+            err = search_page(access, &pages, i, timestamp, found);
     vec_free(&pages);
     return err;
 }

@@ -44,6 +44,10 @@ static enum err load_producers(struct tier_access *access, struct tier_upload *u
         return replay_segment(upload, producers);
     if (!upload->producers.size && !(err = access->walk.get(&access->walk, &access->state.head, &head)))
         err = tier_get_producers(access, head, &upload->producers);
+    if (tier_is_loss(err) && access->walk.get_list) {
+        access->why.size = 0;
+        return replay_segment(upload, producers);
+    }
     return err ? err : producers_load(producers, upload->producers.data, upload->producers.size);
 }
 
@@ -129,13 +133,13 @@ static enum err add_list(struct tier_access *access, struct tier_upload *upload)
     struct tier_index *index = upload->index;
     const struct tier_index *head;
     page_list pages = {0};
-    enum err err = access->walk.get(&access->walk, &state->head, &head);
+    enum err err = tier_walk_list(&access->walk, &state->head, &head);
     if (err)
         return err;
-    for (size_t i = 0; !head->seals && i < head->segments.count; i++)
+    bool is_new_page = head->seals || head->is_substitute;
+    for (size_t i = 0; !is_new_page && i < head->segments.count; i++)
         if (head->segments.items[i].sequence >= state->first_sequence)
             vec_push(&index->segments, head->segments.items[i]);
-    bool is_new_page = head->seals;
     index->seals = index->segments.count + 1 >= (size_t)upload->page_segments;
     if (index->seals)
         err = tier_list_pages(&access->walk, &pages);
@@ -168,6 +172,7 @@ static void finish_index(struct survey *survey)
     index->producers_size = (int32_t)upload->producers.size;
     index->producers_crc = crc32c(0, upload->producers.data, upload->producers.size);
     vec_push(&index->segments, *segment);
+    tier_index_set_id(index);
 }
 
 static enum err put_objects(struct tier_access *access, struct tier_upload *upload, uint32_t crc)

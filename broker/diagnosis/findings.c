@@ -379,6 +379,7 @@ void diagnose_log_dirs(struct diagnosis *diagnosis, int32_t broker,
             diagnosis, TEXT(diagnosis, "broker %d cannot use the remote store", broker),
             "Tiered topics keep their local segments, so its disks fill up. Consumers of older records wait.",
             arena_str(&diagnosis->arena, response->store_problem));
+    diagnose_stuck_tiers(diagnosis, broker, response);
     for (int32_t i = 0; i < response->results.count; i++) {
         const struct describe_log_dirs_response_result *dir = &response->results.items[i];
         int64_t used = dir->total_bytes > 0 ? 100 - dir->usable_bytes / (dir->total_bytes / 100 + 1) : 0;

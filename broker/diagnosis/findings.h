@@ -100,6 +100,8 @@ void diagnose_lag(struct diagnosis *diagnosis, const struct lag *lag);
 /* `quorum` is NULL if it has no leader. The times are those of the request, by this machine's wall clock. */
 void diagnose_quorum(struct diagnosis *diagnosis, const struct describe_quorum_response_partition *quorum,
                      int64_t sent_ms, int64_t received_ms);
+void diagnose_stuck_tiers(struct diagnosis *diagnosis, int32_t broker,
+                          const struct describe_log_dirs_response *response);
 void diagnose_unknown_lag(struct diagnosis *diagnosis, int32_t groups);
 /* After all brokers were added. */
 void diagnose_dedicated_controllers(struct diagnosis *diagnosis,

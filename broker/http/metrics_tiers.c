@@ -15,6 +15,8 @@ struct values {
 #define NAME(name) "kafka_server_brokertopicmetrics_" name
 #define COUNTER(name, field) NAME(name "_total"), "counter", offsetof(struct values, counts field)
 #define GAUGE(name, field) NAME(name), "gauge", offsetof(struct values, figures.field)
+#define STUCK(name, what) \
+    "cairn_remote_" name "_partitions", "gauge", offsetof(struct values, figures.stuck[what])
 
 static const struct metric {
     const char *name, *type;
@@ -44,6 +46,10 @@ static const struct metric {
     {GAUGE("remotelogsizebytes", bytes),
      "Size of the remote segments of the partitions that this broker leads"},
     {GAUGE("remotelogmetadatacount", segments), "Remote segments of the partitions that this broker leads"},
+    {STUCK("upload_stuck", STUCK_UPLOAD), "Partitions whose uploads keep failing or do not end"},
+    {STUCK("retention_stuck", STUCK_RETENTION), "Partitions whose expired remote segments cannot be deleted"},
+    {STUCK("resume_stuck", STUCK_RESUME), "Replicas that cannot load their state from the remote store"},
+    {STUCK("lost_segment", STUCK_LOST), "Partitions with a remote segment that is missing or damaged"},
 };
 
 static void put(const struct metric *metric, const struct values *values, const struct buf *labels,

@@ -7,6 +7,7 @@
 #include "common/bugs.h"
 #include "protocol/kafka_error.h"
 #include "protocol/list_offsets.h"
+#include "storage/plog_tiered.h"
 
 enum { AS_TOTAL = -2, DELETE_DELAY_MS = 1000, SEGMENTS_IN_LOCAL = 4, SEGMENT_BYTES_MIN = 1 << 20 };
 
@@ -97,7 +98,7 @@ void tiered_configure(struct partition *partition)
     tiered_take_state(partition);
 }
 
-static bool continues_remote(const struct partition *partition)
+bool tiered_continues_remote(const struct partition *partition)
 {
     const struct tier_state *state = &partition->tier->state;
     const struct plog *log = partition->log;
@@ -106,6 +107,14 @@ static bool continues_remote(const struct partition *partition)
         return has_bug(BUG_REMOTE_IGNORED);
     return state->head.end <= state->start || log->start_offset > state->head.end || epoch < 0 ||
            epoch == state->head.last_epoch;
+}
+
+/* Only records of decided transactions are uploaded. A mirror gets the markers from its source again. */
+static bool lacks_marker(const struct partition *partition)
+{
+    const struct producers *producers = &partition->log->producers;
+    return partition->mirror.phase == PHASE_LOCAL && producers->open.count > 0 &&
+           producers->open.items[0].first_offset < partition->tier->state.head.end;
 }
 
 /* KIP-1023 */
@@ -134,7 +143,8 @@ void tiered_take_state(struct partition *partition)
         return;
     tier->state =
         image_tier_state(partition->replicas->settings->image, str_of(partition->topic), partition->index);
-    tier->behind = partition->log && partition->role == PARTITION_LEADER && !continues_remote(partition);
+    tier->behind = partition->log && partition->role == PARTITION_LEADER &&
+                   (!tiered_continues_remote(partition) || lacks_marker(partition));
     if (partition->role != PARTITION_LEADER)
         tier->wanted_start = 0;
     if (partition->role != PARTITION_FOLLOWER || !tier_covers(&tier->state, tier->resume_at - 1) ||
@@ -156,7 +166,7 @@ int64_t tiered_retention_limit(const struct partition *partition)
     const struct tiered *tier = partition->tier;
     if (!tier || (!tier->copies && tier_segment_count(&tier->state) == 0) || has_bug(BUG_LOCAL_GOES_EARLY))
         return INT64_MAX;
-    return tier->state.head.end;
+    return tier->state.head.end > tier->state.start ? tier->state.head.end : tier->state.start;
 }
 
 int64_t tiered_permit_cut(struct partition *partition, int64_t wanted)
@@ -208,6 +218,18 @@ static int64_t end_of_damage(const struct partition *partition)
     return found;
 }
 
+static void retain_future(struct partition *partition)
+{
+    int64_t limit = partition->tier->state.head.end, watermark = partition->isr.high_watermark;
+    if (!replicas_are_informed(partition->replicas))
+        return;
+
+    int64_t end = plog_future_end(partition->log, replicas_wall(partition->replicas),
+                                  limit < watermark ? limit : watermark);
+    if (end > partition->log->start_offset && tiered_permit_cut(partition, end) == end)
+        plog_cut_start(partition->log, end);
+}
+
 void tiered_trim(struct partition *partition)
 {
     struct plog *log = partition->log;
@@ -226,6 +248,7 @@ void tiered_trim(struct partition *partition)
         plog_cut_start(log, damaged);
         partition->replicas->rot_mended += rotten - log->rotten.count;
     }
+    retain_future(partition);
     if (log->start_offset != start)
         partition_touch(partition);
     partition_retain(partition);
@@ -278,6 +301,61 @@ bool tiered_resume(struct partition *partition, int64_t offset, const struct epo
     return true;
 }
 
+/* The last remote segment lists each aborted transaction that is open at its end. */
+static bool was_committed(const struct remote_segment *head, const struct producer *producer,
+                          const aborted_list *aborted)
+{
+    if (!aborted || producer->txn_first_offset < head->stable_end)
+        return false;
+    for (size_t i = 0; i < aborted->count; i++)
+        if (aborted->items[i].producer_id == producer->id && aborted->items[i].last_offset >= head->end)
+            return false;
+    return true;
+}
+
+static bool end_oldest_transaction(struct partition *partition, const aborted_list *aborted)
+{
+    const struct remote_segment *head = &partition->tier->state.head;
+    const struct producers *producers = &partition->log->producers;
+    const struct producer producer = *producers_find(producers, producers->open.items[0].producer_id);
+    struct txn_marker marker = {was_committed(head, &producer, aborted),
+                                producer.coordinator_epoch > 0 ? producer.coordinator_epoch : 0};
+
+    /* `cairn restore` goes by a marker's timestamp, and the decision was made before the upload. */
+    struct append_how how = {
+        .internal = true, .now_ms = env_now(partition->replicas->env), .wall_ms = head->uploaded_ms};
+    struct append_result result;
+    struct buf batch = {0};
+    txn_marker_write(producer.id, producer.epoch, marker, how.wall_ms, &batch);
+    int16_t error = partition_append(partition, &how, batch.data, batch.size, &result);
+    buf_free(&batch);
+    if (error)
+        return false;
+
+    log_event(partition->replicas->logger, LOG_WARN, "tier",
+              aborted ? "wrote the lost marker of an uploaded transaction again"
+                      : "aborted an uploaded transaction, as its marker and its remote index are gone",
+              "topic=%s partition=%d producer_id=%lld first_offset=%lld marker=%s", partition->topic,
+              partition->index, (long long)producer.id, (long long)producer.txn_first_offset,
+              marker.commit ? "COMMIT" : "ABORT");
+    return true;
+}
+
+bool tiered_end_transactions(struct partition *partition, const aborted_list *aborted)
+{
+    verify(partition->role == PARTITION_LEADER);
+    verify(tiered_continues_remote(partition));
+
+    bool written = true;
+    partition->tier->behind = false;
+    while (written && lacks_marker(partition))
+        written = end_oldest_transaction(partition, aborted);
+
+    tiered_take_state(partition);
+    partition_tell_role(partition);
+    return written;
+}
+
 bool tiered_lacks_producers(const struct partition *partition)
 {
     return partition->tier && partition->log &&
@@ -302,7 +380,7 @@ bool tiered_learn_producers(struct partition *partition, const struct remote_seg
     log_event(partition->replicas->logger, LOG_INFO, "tier",
               "loaded the producer state from the remote store", "topic=%s partition=%d offset=%lld",
               partition->topic, partition->index, (long long)segment->end);
-    partition_touch(partition);
+    tiered_take_state(partition);
     return true;
 }
 

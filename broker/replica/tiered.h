@@ -6,7 +6,8 @@
  *
  * A local segment is deleted only below the end of the remote ones, as the committed metadata has it. A
  * leader whose log does not continue them, as after an unclean election or a restore, serves nothing until
- * its log begins anew at their end: the store's history wins.
+ * its log begins anew at their end: the store's history wins. Nor does a leader serve that has lost the
+ * marker of an uploaded transaction, until it has written that again.
  *
  * The work with the store is done above, behind struct tier_hooks.
  * THREAD: the partition's loop, unless said otherwise.
@@ -69,6 +70,11 @@ void tiered_trim(struct partition *partition);
 /* The log begins anew at `offset`, with these epochs and producers unless they are NULL. false: not yet. */
 bool tiered_resume(struct partition *partition, int64_t offset, const struct epochs *epochs,
                    const struct buf *producers);
+
+bool tiered_continues_remote(const struct partition *partition);
+/* Writes a leader's lost markers. `aborted` is of the last remote segment; NULL: it is gone. false: not yet.
+ */
+bool tiered_end_transactions(struct partition *partition, const aborted_list *aborted);
 
 /* With the snapshot at the end of this remote segment. false: not yet. */
 bool tiered_learn_producers(struct partition *partition, const struct remote_segment *segment,

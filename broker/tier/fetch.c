@@ -38,7 +38,7 @@ static enum err get_index(struct tier_walk *walk, const struct remote_segment *s
 static struct reader reader_of(struct tiers *tiers, struct partition *partition)
 {
     return (struct reader){
-        {&partition->tier->state, get_index}, cache_of(tiers, partition), partition, false, NULL};
+        {&partition->tier->state, get_index, NULL}, cache_of(tiers, partition), partition, false, NULL};
 }
 
 /* Sets reader->index to that of the segment with this offset. */

@@ -38,6 +38,8 @@ static void add_copy_lag(struct tier_figures *sum, const struct partition *parti
 void tier_figures_add(struct tier_figures *sum, const struct partition *partition)
 {
     const struct tiered *tier = partition->tier;
+    for (enum tier_stuck what = 0; what < STUCK_KINDS; what++)
+        sum->stuck[what] += work_why_stuck(tier->work, what) != NULL;
     if (partition->role != PARTITION_LEADER || !partition->log)
         return;
     if (tier->copies)

@@ -130,6 +130,7 @@ static void start_reading(struct tier_work *work)
                              .offset = offset,
                              .end = end};
     tier_access_init(&self->access, tiers->store, &place, state);
+    self->access.walk.get_list = tier_get_list;
 
     work->readback.serial = self->serial;
     self->slot = tier_slot_take(&tiers->readback_slots, &self->job);

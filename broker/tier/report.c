@@ -52,8 +52,7 @@ void tiers_report(struct tiers *tiers)
     for (request->partitions.count = 0; count > 0; count--) {
         struct tier_work *work = container_of(tiers->reporting.next, struct tier_work, in_reporting);
         list_unlink(&work->in_reporting);
-        partition_pause(work->partition);
-        if (work_has_report(work))
+        if (partition_try_pause(work->partition) && work_has_report(work))
             put_partition(work, &arena, &request->partitions.items[request->partitions.count++]);
     }
     deletions_put_swept(tiers, &arena, request);

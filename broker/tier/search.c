@@ -8,6 +8,7 @@
  */
 #include "broker/tier/work.h"
 
+#include "broker/replica/ownership.h"
 #include "protocol/kafka_error.h"
 #include "protocol/list_offsets.h"
 
@@ -61,14 +62,19 @@ static void on_searched(struct job *job)
 {
     struct search *search = container_of(job, struct search, job);
     struct tiers *tiers = search->tiers;
+    if (partition_defer_job(replicas_peek(tiers->replicas, search->key.id, search->key.index), job))
+        return;
     struct partition *partition = replicas_find(tiers->replicas, search->key.id, search->key.index);
     tier_slot_return(&tiers->search_slots, search->slot);
     tiers_count_for(tiers, partition, TIER_FETCH, search->err, 0);
-    tiers_note_result(tiers, search->err, &search->access.why);
+    if (!tier_is_loss(search->err))
+        tiers_note_result(tiers, search->err, &search->access.why);
     search->step = SEARCH_DONE;
     search->until_ms = env_now(tiers->runtime->env) + (search->err ? ERROR_MS : RESULT_MS);
     if (partition && partition->tier)
         partition->tier->searching = false;
+    if (partition && partition->tier && partition->tier->work->serial == search->serial)
+        work_suspect(partition->tier->work, &search->access.suspect, search->access.suspect_chunk);
     if (!tiers->runtime->closing)
         start_queued(tiers);
 }
@@ -117,6 +123,7 @@ static struct search *find_or_add(struct tiers *tiers, const struct partition *p
                               .timestamp = timestamp,
                               .begun_ms = env_now(tiers->runtime->env)};
     tier_access_init(&search->access, tiers->store, &place, &partition->tier->state);
+    search->access.walk.get_list = tier_get_list;
     list_push(&tiers->searches, &search->link);
     start_queued(tiers);
     return search;

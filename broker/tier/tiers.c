@@ -90,10 +90,11 @@ static void go(struct tiers *tiers)
     while (!list_empty(&tiers->due) && tiers->slots.count < tiers->slot_limit) {
         struct tier_work *work = container_of(tiers->due.next, struct tier_work, in_due);
         list_unlink(&work->in_due);
-        partition_pause(work->partition);
-        work_start_task(work);
+        if (partition_try_pause(work->partition)) /* Otherwise the next pass makes it due again. */
+            work_start_task(work);
     }
     readbacks_start(tiers);
+    work_share_quota(tiers);
     tiers_report(tiers);
 }
 
@@ -124,11 +125,12 @@ static void on_pass(struct timer *timer)
     struct tiers *tiers = container_of(timer, struct tiers, pass);
     list_each(&tiers->all, link) {
         struct tier_work *work = container_of(link, struct tier_work, in_all);
-        partition_pause(work->partition);
-        if (!work->partition->log || partition_dir_failed(work->partition))
+        if (!partition_try_pause(work->partition) || !work->partition->log ||
+            partition_dir_failed(work->partition))
             continue;
         tiered_trim(work->partition);
         readback_review(work);
+        retention_without_store(work);
         work_make_due(work);
     }
     deletions_review(tiers);
@@ -186,6 +188,9 @@ static void take_wish(struct tiers *tiers, struct partition *partition)
 static void on_posted_wish(struct job *job)
 {
     struct wish *wish = container_of(job, struct wish, job);
+    if (!wish->tiers->runtime->closing &&
+        partition_defer_job(replicas_peek(wish->tiers->replicas, wish->key.id, wish->key.index), job))
+        return;
     if (!wish->tiers->runtime->closing)
         take_wish(wish->tiers, replicas_find(wish->tiers->replicas, wish->key.id, wish->key.index));
     mem_free(wish);
@@ -217,6 +222,7 @@ void tiers_init(struct tiers *tiers)
     tiers->memory->refs = 1;
     list_init(&tiers->all);
     list_init(&tiers->due);
+    list_init(&tiers->awaiting_quota);
     list_init(&tiers->reporting);
     list_init(&tiers->searches);
     list_init(&tiers->readbacks);
@@ -337,5 +343,6 @@ void tiers_check(const struct tiers *tiers)
         verify(implies(work->busy, work->proposed.version <= tier->state.version));
         verify(implies(tier->behind, partition->role == PARTITION_LEADER));
         verify(implies(tier->resume_at, partition->role == PARTITION_FOLLOWER));
+        verify(!tier->resume_at || !partition->log || tier->resume_at > partition->log->end_offset);
     }
 }

@@ -2,6 +2,8 @@
  * tiers.h - tiered storage on this broker: all that it does with the object store.
  *
  *     work.c      a partition's next task: upload, retention, sweep, or beginning its log anew
+ *     resume.c, retention.c   two of those tasks
+ *     failures.c  retries, lost objects, and what is stuck
  *     report.c    new states go to the controller
  *     deleted.c   the objects of deleted topics
  *     cache.c     downloads for consumers, on the partition's loop
@@ -28,6 +30,7 @@
 #include "broker/replica/traffic.h"
 #include "broker/tier/checkpoints.h"
 #include "broker/tier/fence.h"
+#include "protocol/tier_stuck.h"
 #include "storage/tier.h"
 
 enum { TIER_THREADS_MAX = 64 };
@@ -36,6 +39,7 @@ struct tier_figures {
     int64_t bytes, segments;                       /* In the store. */
     int64_t copy_lag_bytes, copy_lag_segments;     /* Closed local segments that are not uploaded yet. */
     int64_t delete_lag_bytes, delete_lag_segments; /* Expired, and not deleted yet. */
+    int64_t stuck[STUCK_KINDS];                    /* Partitions. Those that it follows count too. */
 };
 
 /* Adds those of a tiered partition, if this broker leads it. Its loop is paused. */
@@ -65,6 +69,7 @@ struct tier_probe {
 };
 
 struct coordinators;
+struct describe_log_dirs_response;
 struct quorum;
 struct tier_cache;
 
@@ -94,6 +99,7 @@ struct tiers {
     struct tier_slots slots;
     int slot_limit;
     struct shared_rate copy_rate;
+    struct list awaiting_quota; /* struct tier_work, the next to upload first. */
     uint64_t next_serial;
     bool is_reporting; /* An UpdateTier is in flight. */
     int64_t report_ms; /* The next is not sent before. */
@@ -124,6 +130,8 @@ const char *tiers_problem(const struct tiers *tiers); /* What is wrong with the 
 enum final_checkpoint tiers_stop(struct tiers *tiers);
 bool tiers_lack_store(const struct tiers *tiers); /* The broker has tiered partitions, and no store. */
 int64_t tiers_unreadable_count(const struct tiers *tiers); /* Partitions whose read-back has failed. */
+void tiers_describe_stuck(const struct tiers *tiers, struct arena *arena,
+                          struct describe_log_dirs_response *response);
 void tiers_check(const struct tiers *tiers);
 
 #endif

@@ -1,30 +1,11 @@
 /* work.c - a partition's tasks: which is due, its job, and what comes of it; see work.h. */
-#include "broker/tier/work.h"
+#include "broker/tier/task.h"
 
 #include "broker/replica/ownership.h"
 #include "common/bugs.h"
 
 enum { ORPHANS_MS = 5000, DAY_MS = 86400000, SMALL_LIST = 2048, UPLOAD_MS_MIN = 1000 };
-
-struct task {
-    struct job job;
-    struct tiers *tiers;
-    struct partition_key key;
-    uint64_t serial, number;
-    enum tier_task kind;
-    int slot;
-    int64_t begun_ms;
-    struct tier_access access;
-    enum err err;
-    struct tier_upload upload;
-    struct tier_retention retention;
-    struct epoch_start start_epoch; /* Found along with that. */
-    struct tier_sweep sweep;
-    struct tier_generations generations;
-    int64_t resume_at;
-    struct tier_index *resume_index;
-    struct buf resume_producers;
-};
+enum { TURN_SECONDS = 2, TURN_BYTES_MIN = 1 << 20 };
 
 static int64_t now_of(const struct tier_work *work)
 {
@@ -55,7 +36,12 @@ void work_reset(struct tier_work *work)
     work->proposed = (struct tier_state){0};
     work->oldest = work->partition->tier->last_read = (struct remote_segment){0};
     memset(work->due_ms, 0, sizeof work->due_ms);
-    memset(work->backoff_ms, 0, sizeof work->backoff_ms);
+    for (enum tier_task kind = 0; kind < TIER_TASKS; kind++)
+        work_forget_failure(work, kind);
+    work->suspect.is_lost = false;
+    work->newest_ms = INT64_MAX;
+    work->has_turn = false;
+    list_unlink(&work->in_quota);
     work->due_ms[TASK_EXPIRED] = INT64_MAX;
     work->due_ms[TASK_ORPHANS] = now_of(work) + ORPHANS_MS;
     work->orphans_from = tier_segment_count(state) <= SMALL_LIST ? 0 : state->head.base;
@@ -85,35 +71,6 @@ void work_make_due(struct tier_work *work)
 
 /* ---- on a thread of its own ---- */
 
-static enum err load_resume_point(struct task *task)
-{
-    struct tier_access *access = &task->access;
-    struct remote_segment segment;
-    const struct tier_index *index;
-    enum err err = tier_find_offset(&access->walk, task->resume_at - 1, &segment);
-    if (!err)
-        err = access->walk.get(&access->walk, &segment, &index);
-    if (err)
-        return err;
-    task->resume_index = tier_index_ref(access->recent[0]);
-    return tier_get_producers(access, index, &task->resume_producers);
-}
-
-/* Retention must be able to pass a damaged index, so a failure to read it only leaves the epoch unknown. */
-static enum err load_retention(struct task *task)
-{
-    struct tier_access *access = &task->access;
-    const struct tier_retention *retention = &task->retention;
-    const struct tier_index *index;
-    enum err err = tier_plan_retention(access, &task->retention);
-    if (err || task->start_epoch.offset == retention->next.start)
-        return err;
-    task->start_epoch = (struct epoch_start){-1, retention->next.start};
-    if (retention->oldest.sequence && !access->walk.get(&access->walk, &retention->oldest, &index))
-        task->start_epoch.epoch = epochs_at(&index->epochs, retention->next.start);
-    return OK;
-}
-
 static enum err sweep_generations(struct task *task)
 {
     enum err err = OK;
@@ -129,26 +86,17 @@ static void run_task(struct job *job)
 {
     struct task *task = container_of(job, struct task, job);
     switch (task->kind) {
-    case TASK_RESUME: task->err = load_resume_point(task); break;
-    case TASK_RETENTION: task->err = load_retention(task); break;
+    case TASK_RESUME: task->err = resume_load(task); break;
+    case TASK_RETENTION: task->err = retention_load(task); break;
+    case TASK_SUSPECT:
+        task->err = tier_check_segment(&task->access, &task->suspect.segment, task->suspect.chunk);
+        break;
     case TASK_UPLOAD: task->err = tier_upload(&task->access, &task->upload); break;
     default: task->err = sweep_generations(task); break;
     }
 }
 
 /* ---- results ---- */
-
-static void back_off(struct tier_work *work, enum tier_task kind)
-{
-    const struct config *config = work->tiers->runtime->config;
-    int64_t most = span_of(config_int(config, "remote.log.manager.task.retry.backoff.max.ms"));
-    int64_t ms = work->backoff_ms[kind]
-                     ? 2 * work->backoff_ms[kind]
-                     : span_of(config_int(config, "remote.log.manager.task.retry.backoff.ms"));
-    ms = ms < most ? ms : most;
-    work->backoff_ms[kind] = ms > 1 ? ms : 1;
-    work->due_ms[kind] = now_of(work) + work->backoff_ms[kind];
-}
 
 static void on_local_fault(struct tier_work *work, enum err err, int64_t offset)
 {
@@ -176,6 +124,8 @@ static void take_upload(struct tier_work *work, struct task *task)
     if (work->backoff_ms[TASK_UPLOAD] && work->due_ms[TASK_ORPHANS] > now_of(work) + ORPHANS_MS)
         work->due_ms[TASK_ORPHANS] = now_of(work) + ORPHANS_MS;
     work->proposed = upload->next;
+    if (tier_segment_count(&upload->next) == 1 || tier_age_ms(&upload->next.head) > work->newest_ms)
+        work->newest_ms = tier_age_ms(&upload->next.head);
     if (upload->next.head.end == upload->limit)
         work->waiting_ms = task->begun_ms;
     forget_last_upload(work);
@@ -198,40 +148,18 @@ static void take_sweep(struct tier_work *work, const struct task *task)
         work->orphans_from = INT64_MAX;
 }
 
-static void take_resume_point(struct tier_work *work, const struct task *task)
-{
-    struct partition *partition = work->partition;
-    const struct tiered *tier = partition->tier;
-    const struct remote_segment *segment = tier_index_segment(task->resume_index);
-    bool wanted = tier->behind ? segment->end == tier->state.head.end
-                               : tier->resume_at && tier->resume_at <= segment->end;
-    replicas_pause_all(partition->replicas);
-    bool done = true;
-    if (wanted)
-        done = tiered_resume(partition, segment->end, &task->resume_index->epochs, &task->resume_producers);
-    else if (!tier->behind && !tier->resume_at && tiered_lacks_producers(partition))
-        done = tiered_learn_producers(partition, segment, &task->resume_producers);
-    if (!done)
-        back_off(work, TASK_RESUME);
-}
-
 static void take_result(struct tier_work *work, struct task *task)
 {
     if (task->kind == TASK_UPLOAD) {
         take_upload(work, task);
     } else if (task->kind == TASK_RETENTION && !task->err) {
-        work->oldest = task->retention.oldest;
-        work->partition->tier->start_epoch = task->start_epoch;
-        work->proposed = task->retention.next;
+        retention_take(work, task);
     } else if (task->kind == TASK_EXPIRED || task->kind == TASK_ORPHANS) {
         take_sweep(work, task);
     }
-    if (task->err)
-        back_off(work, task->kind);
-    else
-        work->backoff_ms[task->kind] = 0;
+    work_note_result(work, task);
     if (task->kind == TASK_RESUME && !task->err)
-        take_resume_point(work, task);
+        resume_take(work, task);
 }
 
 static void task_free(struct task *task)
@@ -245,16 +173,25 @@ static void task_free(struct task *task)
 
 static void on_task_done(struct job *job)
 {
-    static const enum tier_operation operations[TIER_TASKS] = {TIER_RESUME, TIER_DELETE, TIER_DELETE,
-                                                               TIER_DELETE, TIER_COPY};
+    static const enum tier_operation operations[TIER_TASKS] = {[TASK_RESUME] = TIER_RESUME,
+                                                               [TASK_RETENTION] = TIER_DELETE,
+                                                               [TASK_EXPIRED] = TIER_DELETE,
+                                                               [TASK_ORPHANS] = TIER_DELETE,
+                                                               [TASK_UPLOAD] = TIER_COPY};
     struct task *task = container_of(job, struct task, job);
     struct tiers *tiers = task->tiers;
+    if (task->kind == TASK_RESUME
+            ? loops_defer_job(tiers->loops, ALL_LOOPS, job)
+            : partition_defer_job(replicas_peek(tiers->replicas, task->key.id, task->key.index), job))
+        return;
     struct partition *partition = replicas_find(tiers->replicas, task->key.id, task->key.index);
     struct tier_work *work = partition && partition->tier ? partition->tier->work : NULL;
     tier_slot_return(&tiers->slots, task->slot);
-    if (task->err || task->kind == TASK_UPLOAD || task->kind == TASK_RESUME || task->sweep.removed)
+    bool counts = task->err || task->kind == TASK_UPLOAD || task->kind == TASK_RESUME || task->sweep.removed;
+    bool is_of_one_object = tier_is_loss(task->err) && task->access.suspect.sequence;
+    if (counts && task->kind != TASK_SUSPECT)
         tiers_count_for(tiers, partition, operations[task->kind], task->err, task->upload.next.head.size);
-    if (!task->upload.local_fault)
+    if (!task->upload.local_fault && !is_of_one_object)
         tiers_note_result(tiers, task->err, &task->access.why);
     if (work && work->serial == task->serial) {
         work->busy = false;
@@ -267,60 +204,6 @@ static void on_task_done(struct job *job)
 }
 
 /* ---- which task is due. Each yields false, or has filled in the task. ---- */
-
-static bool plan_resume(struct tier_work *work, struct task *task)
-{
-    struct partition *partition = work->partition;
-    const struct tiered *tier = partition->tier;
-    const struct tier_state *state = &tier->state;
-    bool skips =
-        broker_setting_bool(&work->tiers->view->settings, "follower.fetch.last.tiered.offset.enable");
-    task->resume_at = tier->behind || skips ? state->head.end : tier->resume_at;
-    if (tier_covers(state, task->resume_at - 1))
-        return work->tiers->store != NULL;
-    replicas_pause_all(partition->replicas); /* All remote segments have expired. */
-    if (!tiered_resume(partition, state->start > state->head.end ? state->start : state->head.end, NULL,
-                       NULL))
-        back_off(work, TASK_RESUME);
-    return false;
-}
-
-/* Without the segment that the remote ones end in, so that no byte counts twice. */
-static int64_t bytes_not_uploaded(const struct partition *partition)
-{
-    const struct plog *log = partition->log;
-    int64_t bytes = 0;
-    for (size_t i = log->segments.count;
-         i-- > 0 && log->segments.items[i]->base >= partition->tier->state.head.end;)
-        bytes += log->segments.items[i]->size;
-    return bytes;
-}
-
-static bool plan_retention(struct tier_work *work, struct task *task)
-{
-    const struct partition *partition = work->partition;
-    struct tiered *tier = partition->tier;
-    const struct tier_state *state = &tier->state;
-    struct tier_retention *retention = &task->retention;
-    int64_t start = partition_start_offset(partition);
-    if (start < partition->isr.high_watermark && epochs_at(&partition->log->epochs, start) >= 0)
-        tier->start_epoch = (struct epoch_start){epochs_at(&partition->log->epochs, start), start};
-    task->start_epoch = tier->start_epoch;
-    if (tier_segment_count(state) == 0 || !replicas_are_informed(partition->replicas))
-        return false;
-    retention->before_ms =
-        tier->retention_ms < 0 ? INT64_MIN : replicas_wall(partition->replicas) - span_of(tier->retention_ms);
-    retention->excess_bytes = tier->retention_bytes < 0
-                                  ? 0
-                                  : tier_size(state) + bytes_not_uploaded(partition) - tier->retention_bytes;
-    if (start == state->start && start < partition->log->start_offset && tier->start_epoch.offset != start)
-        return true;
-    if (state->head.sequence == state->first_sequence)
-        work->oldest = state->head;
-    if (work->oldest.sequence == state->first_sequence)
-        return tier_is_expired(state, &work->oldest, retention);
-    return tier->retention_ms >= 0 || retention->excess_bytes > 0 || state->start > state->first_base;
-}
 
 static bool plan_sweep(struct tier_work *work, struct task *task)
 {
@@ -370,6 +253,28 @@ static void describe_upload(struct tier_work *work, struct tier_upload *upload)
     env->ops->random(env, &upload->name.id, sizeof upload->name.id);
 }
 
+/* Under the copy quota, partitions upload in the order in which they began to wait. */
+static bool may_use_quota(struct tier_work *work)
+{
+    struct tiers *tiers = work->tiers;
+    bool is_next = work->has_turn || list_empty(&tiers->awaiting_quota);
+    if (is_next && shared_rate_wait_ms(&tiers->copy_rate, now_of(work)) == 0)
+        return true;
+
+    if (!work->in_quota.next)
+        list_push(work->has_turn ? tiers->awaiting_quota.next : &tiers->awaiting_quota, &work->in_quota);
+    return false;
+}
+
+/* A segment that took a minute of the quota would make all other partitions wait for that long. */
+static int32_t upload_bytes_max(const struct tier_work *work)
+{
+    int64_t most = setting(work, "remote.log.segment.bytes");
+    int64_t quota = setting(work, "remote.log.manager.copy.max.bytes.per.second");
+    quota = quota > TURN_BYTES_MIN / TURN_SECONDS ? quota : TURN_BYTES_MIN / TURN_SECONDS;
+    return (int32_t)(quota < most / TURN_SECONDS ? quota * TURN_SECONDS : most);
+}
+
 static bool plan_upload(struct tier_work *work, struct task *task)
 {
     struct partition *partition = work->partition;
@@ -379,12 +284,18 @@ static bool plan_upload(struct tier_work *work, struct task *task)
     int64_t start = partition_start_offset(partition);
     upload->base = state->head.end > start ? state->head.end : start;
     upload->limit = has_bug(BUG_UPLOAD_UNDECIDED) ? log->end_offset : partition_stable_offset(partition);
+    if (work->backoff_ms[TASK_UPLOAD] && (upload->limit <= upload->base || !partition->tier->copies)) {
+        work_forget_failure(work, TASK_UPLOAD);
+        work->due_ms[TASK_ORPHANS] = now_of(work) + ORPHANS_MS;
+    }
+    /* Without its producers the log does not know which transactions are open. */
     if (!partition->tier->copies || !is_upload_due(work, upload->base, upload->limit) ||
-        shared_rate_wait_ms(&work->tiers->copy_rate, now_of(work)) > 0 ||
+        tiered_lacks_producers(partition) || !may_use_quota(work) ||
         partition_cold_wait_ms(partition, upload->base, 0))
         return false;
-    struct plog_want want = {upload->base, upload->limit, (int32_t)setting(work, "remote.log.segment.bytes"),
-                             true, false};
+    work->has_turn = false;
+    list_unlink(&work->in_quota);
+    struct plog_want want = {upload->base, upload->limit, upload_bytes_max(work), true, false};
     enum err err = plog_read(log, &want, &upload->slice);
     if (!err && upload->slice.size)
         err =
@@ -392,7 +303,7 @@ static bool plan_upload(struct tier_work *work, struct task *task)
                          &upload->aborted);
     if (err) {
         on_local_fault(work, err, upload->base);
-        back_off(work, TASK_UPLOAD);
+        work_fail(work, TASK_UPLOAD, STR(TIER_LOCAL_FAULT));
     }
     if (err || !upload->slice.size)
         return false;
@@ -410,7 +321,7 @@ static bool is_permitted(struct tier_work *work, enum tier_task kind)
         partition->tier->copies && partition->log->end_offset > partition->tier->state.head.end;
     if (kind == TASK_UPLOAD && has_backlog && !fence_may_write(tiers) && tiers->fence.problem.size) {
         tiers_count_for(tiers, partition, TIER_COPY, ERR_INVALID, 0);
-        back_off(work, kind);
+        work_fail(work, kind, str_of(tiers_problem(tiers)));
     }
 
     if (tiers->is_stopping) /* The final checkpoint would lack the result. */
@@ -433,13 +344,15 @@ static bool plan(struct tier_work *work, struct task *task)
     if (resumes && task->kind != TASK_RESUME)
         return false;
     if (resumes)
-        return plan_resume(work, task);
+        return resume_plan(work, task);
     if (partition->role != PARTITION_LEADER || !work->tiers->store)
         return false;
     if (!is_permitted(work, task->kind))
         return false;
     if (task->kind == TASK_RETENTION)
-        return plan_retention(work, task);
+        return retention_plan(work, task);
+    if (task->kind == TASK_SUSPECT)
+        return suspect_plan(work, task);
     return task->kind == TASK_UPLOAD ? plan_upload(work, task) : plan_sweep(work, task);
 }
 
@@ -461,15 +374,30 @@ void work_start_task(struct tier_work *work)
     }
     struct tier_place place = tiers_place(tiers, partition->topic_id, partition->index);
     tier_access_init(&task->access, tiers->store, &place, state);
-    if (work->index)
+    if (work_passes_lost(work, task->kind))
+        task->access.walk.get_list = tier_get_list;
+    if (work->index && task->kind != TASK_SUSPECT)
         tier_access_keep(&task->access, tier_index_ref(work->index));
     task->job = (struct job){.work = run_task, .done = on_task_done};
     task->tiers = tiers;
     task->key = (struct partition_key){partition->topic_id, partition->index};
     task->serial = work->serial;
     task->number = partition->number;
-    task->begun_ms = now_of(work);
+    task->begun_ms = work->begun_ms = now_of(work);
+    work->last_task = task->kind;
     task->slot = tier_slot_take(&tiers->slots, &task->job);
     work->busy = true;
     tiers->runtime->env->ops->submit(tiers->runtime->env, &task->job);
+}
+
+void work_share_quota(struct tiers *tiers)
+{
+    while (!list_empty(&tiers->awaiting_quota) && tiers->slots.count < tiers->slot_limit &&
+           shared_rate_wait_ms(&tiers->copy_rate, env_now(tiers->runtime->env)) == 0) {
+        struct tier_work *work = container_of(tiers->awaiting_quota.next, struct tier_work, in_quota);
+        list_unlink(&work->in_quota);
+        work->has_turn = true;
+        if (partition_try_pause(work->partition))
+            work_start_task(work);
+    }
 }

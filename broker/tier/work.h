@@ -16,12 +16,37 @@
 #include "messages.h"
 
 enum { TIER_PASSES = 8 }; /* At least, in one remote.log.upload.interval.ms. */
-enum tier_task { TASK_RESUME, TASK_RETENTION, TASK_EXPIRED, TASK_ORPHANS, TASK_UPLOAD, TIER_TASKS };
+enum tier_task {
+    TASK_RESUME,
+    TASK_RETENTION,
+    TASK_EXPIRED,
+    TASK_ORPHANS,
+    TASK_SUSPECT,
+    TASK_UPLOAD,
+    TIER_TASKS
+};
+
+#define TIER_LOCAL_FAULT                                                                                     \
+    "a local segment cannot be read; move the leadership to another replica, or delete the damaged records " \
+    "with kafka-delete-records"
+
+struct tier_failure { /* Of the attempts at one kind of task since the last that succeeded. */
+    char *why;        /* The error of the last attempt; NULL: none has failed. */
+    int64_t first_ms, last_ms;
+    int64_t losses;  /* The latest attempts in a row that found an object missing or damaged. */
+    int64_t loss_ms; /* When the first of those ended. */
+};
+
+struct tier_suspect { /* The newest segment that a download has found missing or damaged. */
+    struct remote_segment segment;
+    int64_t chunk; /* The chunk that failed; -1: the index did. */
+    bool is_lost;
+};
 
 struct tier_work {
     struct tiers *tiers;
     struct partition *partition;
-    struct list in_all, in_due, in_reporting;
+    struct list in_all, in_due, in_reporting, in_quota;
     uint64_t serial;      /* Changes with the leader epoch. */
     int32_t leader_epoch; /* That all below belongs to. */
     bool busy;
@@ -33,8 +58,15 @@ struct tier_work {
     int64_t swept_base;                  /* Below it all objects are deleted. */
     int64_t swept_sequence, swept_bytes; /* first_sequence and first_bytes_before as of then. */
     struct remote_segment oldest;        /* Of the list, if its sequence says so. */
+    int64_t newest_ms;                   /* No remote segment is younger than this; INT64_MAX: not known. */
     struct coverage coverage;
     struct readback readback;
+    bool has_turn; /* It has waited for the copy quota, and goes before those that still do. */
+    enum tier_task last_task;
+    int64_t begun_ms; /* When last_task began. */
+    struct tier_failure failures[TIER_TASKS];
+    struct tier_suspect suspect;
+    struct tier_suspect reported; /* The next suspect. It belongs to the partition's loop. */
     /* Of the last upload, which the next one continues: */
     struct tier_index *index;
     struct buf producers;
@@ -62,6 +94,16 @@ void work_reset(struct tier_work *work); /* For the partition's leader epoch. */
 void work_make_due(struct tier_work *work);
 void work_start_task(struct tier_work *work); /* If one is due. A slot is free, and its loop paused. */
 bool work_has_report(const struct tier_work *work);
+void work_share_quota(struct tiers *tiers); /* Starts the uploads that have waited for the copy quota. */
+
+/* ---- retention.c and failures.c, with the partition's loop paused ---- */
+
+/* While uploads fail, moves the log start offset past local segments that have expired in both tiers. */
+void retention_without_store(struct tier_work *work);
+/* Has the leader check this segment, unless it is all zero. The partition's loop may call it. */
+void work_suspect(struct tier_work *work, const struct remote_segment *segment, int64_t chunk);
+const char *work_why_stuck(const struct tier_work *work,
+                           enum tier_stuck what); /* NULL: it is not. No pause. */
 
 /* ---- report.c, deleted.c ---- */
 

@@ -39,7 +39,7 @@ static void use_index(const struct tier_index *index)
 {
     const struct remote_segment *own = tier_index_segment(index);
     struct tier_state state = {.first_sequence = 1, .head = *own};
-    struct one_index one = {{&state, get_index}, index};
+    struct one_index one = {{&state, get_index, NULL}, index};
     struct remote_segment found;
     page_list pages = {0};
     for (size_t i = 0; i < index->segments.count; i++) {
@@ -58,6 +58,12 @@ void fuzz_tier_index(const uint8_t *data, size_t size)
     struct remote_segment own;
     struct tier_index *index, *again;
     struct buf bytes = {0};
+    if (!tier_index_decode_object(data, size, &index)) {
+        use_index(index);
+        tier_index_set_id(index);
+        verify(tier_index_matches_id(index));
+        tier_index_unref(index);
+    }
     if (!find_own(data, size, &own) || tier_index_decode(&own, data, size, &index))
         return;
     use_index(index);

@@ -14,6 +14,8 @@ struct model {
     struct store store; /* First. */
     struct map objects; /* Key -> struct buf */
     bool loses_reply;   /* A put takes effect, and fails. */
+    bool passes_lost;
+    struct map away; /* Key -> struct buf, of the objects that are lost for now. */
     struct world world;
     struct tier_place place;
     struct tier_state state;
@@ -71,9 +73,10 @@ static enum err list(struct store *store, const char *prefix, const char *after,
     if (keys.count)
         qsort(keys.items, keys.count, sizeof *keys.items, compare_keys);
     for (size_t i = 0; i < keys.count; i++) {
+        bytes = map_get_str(&container_of(store, struct model, store)->objects, str_of(keys.items[i]));
         if (goes_on && strncmp(keys.items[i], prefix, strlen(prefix)) == 0 &&
             strcmp(keys.items[i], after) > 0)
-            goes_on = each(context, &(struct store_object){keys.items[i], 1});
+            goes_on = each(context, &(struct store_object){keys.items[i], (int64_t)bytes->size});
         mem_free(keys.items[i]);
     }
     vec_free(&keys);
@@ -117,6 +120,7 @@ static void end(struct model *model)
 static void open_access(struct model *model, struct tier_access *access)
 {
     tier_access_init(access, &model->store, &model->place, &model->state);
+    access->walk.get_list = model->passes_lost ? tier_get_list : NULL;
 }
 
 /* As the metadata would: by its text. */
@@ -399,4 +403,108 @@ Test(tier, the_sweep_after_disabling_spares_later_epochs_and_later_partitions)
     cr_expect(task.removed == 4 && model.objects.count == 4);
     tier_access_free(&access);
     end(&model);
+}
+
+/* ---- lost indexes ---- */
+
+static bool is_lost(const struct model *model, const struct remote_segment *segment)
+{
+    char key[STORE_KEY_MAX];
+    tier_key(&model->place, segment, ".index", key);
+    return map_get_str(&model->away, str_of(key)) != NULL;
+}
+
+/* It is removed, cut short, or has one wrong bit. */
+static void lose_index(struct model *model, const struct remote_segment *segment)
+{
+    char key[STORE_KEY_MAX];
+    int how = draw(&model->world, 3), at = draw(&model->world, segment->index_size);
+    tier_key(&model->place, segment, ".index", key);
+    struct buf *good = map_remove_str(&model->objects, str_of(key));
+    map_put_str(&model->away, str_of(key), good);
+    if (how == 0)
+        return;
+
+    struct buf *bad = mem_zalloc(sizeof *bad);
+    buf_put(bad, good->data, good->size);
+    bad->data[at] ^= (uint8_t)(1 << draw(&model->world, 8));
+    bad->size = how == 1 ? (size_t)at : bad->size;
+    map_put_str(&model->objects, str_of(key), bad);
+}
+
+static void put_back(struct model *model)
+{
+    struct str key;
+    struct buf *good;
+    for (size_t at = 0; map_next_key(&model->away, &at, &key, &good);) {
+        struct buf *bad = map_put_str(&model->objects, key, good);
+        if (bad)
+            buf_free(bad);
+        mem_free(bad);
+    }
+    map_free(&model->away);
+}
+
+/* Retention may stop early only at a lost index, and never goes too far. */
+static void retain_with_losses(struct model *model)
+{
+    struct world *world = &model->world;
+    struct tier_retention retention = {.before_ms =
+                                           draw(world, 2) ? INT64_MIN : world->wall_ms - draw(world, 9000),
+                                       .excess_bytes = draw(world, 3000)};
+    struct tier_access access;
+    open_access(model, &access);
+    cr_assert_eq(tier_plan_retention(&access, &retention), OK);
+
+    for (; model->list.count && model->list.items[0].sequence < retention.next.first_sequence;
+         vec_remove(&model->list, 0))
+        cr_assert(tier_is_expired(&model->state, &model->list.items[0], &retention));
+    if (model->list.count && !is_lost(model, &model->list.items[0]))
+        cr_assert_not(tier_is_expired(&model->state, &model->list.items[0], &retention));
+    commit(model, &retention.next);
+    tier_access_free(&access);
+}
+
+static void check_with_losses(struct model *model)
+{
+    struct tier_retention all = {.before_ms = INT64_MAX};
+    struct tier_access access;
+    open_access(model, &access);
+    for (size_t i = 0; i < model->list.count; i++)
+        if (!is_lost(model, &model->list.items[i]))
+            check_segment(model, &access, &model->list.items[i]);
+
+    cr_assert_eq(tier_plan_retention(&access, &all), OK);
+    cr_assert(tier_segment_count(&all.next) == 0 && tier_size(&all.next) == 0);
+    tier_access_free(&access);
+}
+
+Test(tier, lost_indexes_stop_nothing_and_all_is_readable_when_they_are_back)
+{
+    struct model model;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        begin(&model, seed);
+        model.passes_lost = true;
+        for (int step = 1; step <= STEPS / 2; step++) {
+            upload_more(&model, true);
+            int choice = draw(&model.world, 10), count = (int)model.list.count;
+            const struct remote_segment *victim =
+                &model.list.items[choice < 2 ? count - 1 : draw(&model.world, count)];
+            if (choice < 4 && !is_lost(&model, victim))
+                lose_index(&model, victim);
+            else if (choice == 4)
+                retain_with_losses(&model);
+            else if (choice == 5)
+                sweep(&model, model.world.epoch);
+            if (step % 5 == 0)
+                check_with_losses(&model);
+        }
+
+        put_back(&model);
+        model.passes_lost = false;
+        sweep(&model, model.world.epoch);
+        check(&model);
+        cr_assert_eq(model.objects.count, 2 * model.list.count, "seed %d", (int)seed);
+        end(&model);
+    }
 }

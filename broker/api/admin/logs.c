@@ -107,6 +107,8 @@ void handle_describe_log_dirs(struct admin_api *api, struct request *request)
     /* Only on request: some clients fail on a tagged field that they do not know. */
     if (asked->check_store && tiers_problem(api->tiers))
         response->store_problem = arena_str(&request->arena, str_of(tiers_problem(api->tiers)));
+    if (asked->check_store)
+        tiers_describe_stuck(api->tiers, &request->arena, response);
     request_reply(request, response);
 }
 

@@ -1,0 +1,93 @@
+/*
+ * resume.c - a replica takes leader epochs, producers and the outcomes of transactions from the store; see
+ * task.h.
+ *
+ * If the index object that has them is lost, the replica goes on without them: it could not serve otherwise,
+ * not even the DeleteRecords that gives up the lost segment.
+ */
+#include "broker/tier/task.h"
+
+#include "broker/replica/ownership.h"
+
+/* The index is NULL, and the snapshot empty, if the store does not have it any more. */
+static void restart_log(struct tier_work *work, int64_t offset, const struct tier_index *index,
+                        const struct buf *snapshot)
+{
+    struct partition *partition = work->partition;
+    bool done = true;
+    replicas_pause_all(partition->replicas);
+
+    if (!partition->tier->behind || !tiered_continues_remote(partition))
+        done =
+            tiered_resume(partition, offset, index ? &index->epochs : NULL, snapshot->size ? snapshot : NULL);
+    if (done && partition->tier->behind && tiered_continues_remote(partition))
+        done = tiered_end_transactions(partition, index ? &index->aborted : NULL);
+    if (!done)
+        work_fail(work, TASK_RESUME, STR("cannot write to the log directory; check its free space"));
+}
+
+bool resume_plan(struct tier_work *work, struct task *task)
+{
+    const struct tiered *tier = work->partition->tier;
+    const struct tier_state *state = &tier->state;
+    bool skips =
+        broker_setting_bool(&work->tiers->view->settings, "follower.fetch.last.tiered.offset.enable");
+    task->resume_at = tier->behind || skips ? state->head.end : tier->resume_at;
+    if (tier_covers(state, task->resume_at - 1))
+        return work->tiers->store != NULL;
+
+    /* All remote segments have expired. */
+    if (loops_try_pause(work->tiers->loops, ALL_LOOPS))
+        restart_log(work, state->start > state->head.end ? state->start : state->head.end, NULL,
+                    &(struct buf){0});
+    return false;
+}
+
+enum err resume_load(struct task *task)
+{
+    struct tier_access *access = &task->access;
+    struct remote_segment segment;
+    const struct tier_index *index;
+    enum err err = tier_find_offset(&access->walk, task->resume_at - 1, &segment);
+    if (!err)
+        err = tier_walk_list(&access->walk, &segment, &index);
+
+    if (!err && !index->is_substitute) {
+        task->resume_index = tier_index_ref(access->recent[0]);
+        err = tier_get_producers(access, index, &task->resume_producers);
+    }
+    return tier_is_loss(err) && access->walk.get_list ? OK : err;
+}
+
+static void learn_producers(struct tier_work *work, const struct task *task)
+{
+    struct partition *partition = work->partition;
+    replicas_pause_all(partition->replicas);
+
+    if (task->resume_producers.size) {
+        if (!tiered_learn_producers(partition, tier_index_segment(task->resume_index),
+                                    &task->resume_producers))
+            work_fail(work, TASK_RESUME, STR("the local log does not continue the last remote segment yet"));
+    } else if (partition->role == PARTITION_LEADER) {
+        partition->log->producers.unknown_before = 0;
+        log_event(
+            partition->replicas->logger, LOG_WARN, "tier",
+            "the producer snapshot in the remote store is lost; a retry of an uploaded batch is not detected",
+            "topic=%s partition=%d", partition->topic, partition->index);
+    } else {
+        work_fail(work, TASK_RESUME, STR("the producer snapshot is lost; the next upload writes another"));
+    }
+}
+
+void resume_take(struct tier_work *work, const struct task *task)
+{
+    const struct tiered *tier = work->partition->tier;
+    int64_t offset = task->resume_index ? tier_index_segment(task->resume_index)->end : task->resume_at;
+    bool wanted =
+        tier->behind ? offset == tier->state.head.end : tier->resume_at && tier->resume_at <= offset;
+
+    if (wanted)
+        restart_log(work, offset, task->resume_index, &task->resume_producers);
+    if (!tier->behind && !tier->resume_at && tiered_lacks_producers(work->partition))
+        learn_producers(work, task);
+}
