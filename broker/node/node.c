@@ -302,6 +302,13 @@ static void init_basics(struct node *node, struct env *env, const struct config 
     data_loops_init(node);
 }
 
+enum err node_check_config(struct env *env, const struct config *config, struct buf *why)
+{
+    struct node *node = mem_zalloc(sizeof *node);
+    init_basics(node, env, config);
+    return check_config(node, why);
+}
+
 enum err node_create(struct env *env, const struct config *config, struct node **out, struct buf *why)
 {
     enum err err = kafka_metadata_refuse_all(env->disk, config, why);

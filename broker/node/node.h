@@ -52,6 +52,8 @@ struct node {
  */
 NODISCARD enum err node_create(struct env *env, const struct config *config, struct node **node,
                                struct buf *why);
+/* The checks of the configs with which node_create() begins. It frees nothing, so the process has to exit. */
+NODISCARD enum err node_check_config(struct env *env, const struct config *config, struct buf *why);
 void node_stop(struct node *node); /* In good order; runtime.state tells when it is done. */
 /*
  * The last thing before the process ends, once it has stopped. The next start takes all that is there for
