@@ -46,6 +46,7 @@ void clean_filter_free(struct clean_filter *filter)
     vec_free(&filter->aborted);
     vec_free(&filter->index);
     vec_free(&filter->kept);
+    vec_free(&filter->only);
     map_free(&filter->aborting);
     map_free(&filter->committing);
     buf_free(&filter->head);
@@ -161,6 +162,8 @@ static bool stays(const struct clean_filter *filter, const struct record_batch *
 {
     if (record->offset >= filter->keys_end || (batch->attributes & BATCH_CONTROL))
         return true;
+    if (filter->only.count) /* A tombstone stays, since an older record of its key may. */
+        return record->value.size < 0 || !offset_ranges_have(&filter->only, record->offset);
     if (record->key.size < 0) /* From the time before the topic was compacted. */
         return false;
     return record->offset - has_bug(BUG_LATEST_CLEANED) >= key_map_get(&filter->keys, record->key) &&

@@ -28,6 +28,7 @@
 
 #include "protocol/record_iter.h"
 #include "storage/key_map.h"
+#include "storage/offset_ranges.h"
 #include "storage/producers.h"
 #include "storage/segment.h"
 
@@ -44,7 +45,8 @@ struct last_word { /* Of a producer: one for each batch that is remembered. */
 
 struct clean_filter {
     struct key_map keys;
-    int64_t keys_end; /* Records from here on are in no map yet, and so all of them stay. */
+    offset_ranges only; /* If there are any, records go by their offsets and not by their keys. */
+    int64_t keys_end;   /* Records from here on are in no map yet, and so all of them stay. */
     int64_t wall_ms, delete_retention_ms;
     bool wall_doubted;                /* No horizon is set by it. */
     bool awaited;                     /* Some replica may be behind. */

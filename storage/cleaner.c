@@ -60,6 +60,14 @@ enum err cleaner_look(struct plog *log, int64_t stable_offset, int64_t wall_ms, 
 
 /* ---- on the log's thread ---- */
 
+/* No key is noted, so no tombstone or marker expires or begins to. */
+static void remove_only(struct cleaner *cleaner, const offset_ranges *ranges)
+{
+    for (size_t i = 0; i < ranges->count; i++)
+        vec_push(&cleaner->filter.only, ranges->items[i]);
+    cleaner->filter.awaited = cleaner->filter.wall_doubted = cleaner->full = true;
+}
+
 enum err cleaner_begin(struct plog *log, const struct clean_need *need, const struct clean_how *how,
                        struct cleaner **out)
 {
@@ -68,8 +76,8 @@ enum err cleaner_begin(struct plog *log, const struct clean_need *need, const st
     if (!err) {
         struct cleaner *cleaner = mem_zalloc(sizeof *cleaner);
         clean_filter_init(&cleaner->filter, &aborted, &log->producers);
-        key_map_init(&cleaner->filter.keys, how->map_bytes, how->map_load, need->to - need->from,
-                     how->secret);
+        key_map_init(&cleaner->filter.keys, how->map_bytes, how->map_load,
+                     how->only ? 1 : need->to - need->from, how->secret);
         cleaner->filter.keys_end = need->to;
         cleaner->filter.wall_ms = how->wall_ms;
         cleaner->filter.wall_doubted = how->wall_doubted;
@@ -80,6 +88,8 @@ enum err cleaner_begin(struct plog *log, const struct clean_need *need, const st
         cleaner->next = need->from;
         cleaner->write_bytes = how->write_bytes;
         cleaner->index_interval = log->config.index_interval_bytes;
+        if (how->only)
+            remove_only(cleaner, how->only);
         *out = cleaner;
     }
     vec_free(&aborted);
@@ -159,7 +169,8 @@ static bool begin_group(struct cleaner *cleaner, struct plog *log)
     size_t first = plog_segment_at(log, cleaner->next);
     struct segment *segment = log->segments.items[first];
     if (segment->base >= cleaner->filter.keys_end) {
-        log->clean_offset = cleaner->filter.keys_end;
+        if (!cleaner->filter.only.count)
+            log->clean_offset = cleaner->filter.keys_end;
         plog_keep_snapshots(log, segment->base, log->end_offset);
         return false;
     }
@@ -214,7 +225,7 @@ static enum err check_source(const struct cleaner *cleaner, struct plog *log)
 
 bool cleaner_next(struct cleaner *cleaner, struct plog *log)
 {
-    if (!cleaner->err && (log->cuts != cleaner->cuts || !log->config.compact))
+    if (!cleaner->err && (log->cuts != cleaner->cuts || !(log->config.compact || cleaner->filter.only.count)))
         cleaner->err = ERR_CLOSED;
     if (cleaner->err)
         return false;

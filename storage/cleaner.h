@@ -30,12 +30,13 @@ NODISCARD enum err cleaner_look(struct plog *log, int64_t stable_offset, int64_t
 
 struct clean_how {
     int64_t wall_ms;
-    bool wall_doubted;  /* It may be much later: delete horizons are left to the next compaction. */
-    bool awaited;       /* Some replica may still lack tombstones and markers: none of them goes. */
-    size_t map_bytes;   /* For the keys. When there are more, the rest waits for the next time. */
-    double map_load;    /* How much of it may fill up, 0 to 1. */
-    size_t write_bytes; /* Gathered before they are written. */
-    uint64_t secret[2]; /* Random. */
+    bool wall_doubted;         /* It may be much later: delete horizons are left to the next compaction. */
+    bool awaited;              /* Some replica may still lack tombstones and markers: none of them goes. */
+    size_t map_bytes;          /* For the keys. When there are more, the rest waits for the next time. */
+    double map_load;           /* How much of it may fill up, 0 to 1. */
+    size_t write_bytes;        /* Gathered before they are written. */
+    uint64_t secret[2];        /* Random. */
+    const offset_ranges *only; /* See struct clean_filter; NULL: it goes by keys. */
 };
 
 struct cleaner {

@@ -4,12 +4,20 @@
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
 #include "broker/client/terminal.h"
+#include "broker/metadata/mirrors.h"
+#include "protocol/verify_keys.h"
 
 #include <stdio.h>
 #include <unistd.h>
 
 enum { AT_ONCE = 4, CHUNK_TIMEOUT_MS = 120000, RETRY_MS = 250, PROGRESS_MS = 1000 };
+enum { READ_MS_MIN = 5000 }; /* A leader gets so long to read a chunk, whatever the timeout is. */
 enum { TIMEOUT_SECONDS = 30, TIMEOUT_SECONDS_MAX = 86400 };
+
+struct unmatched { /* The last record of a key so far, which only one side has. */
+    int64_t offset;
+    bool is_here;
+};
 
 struct check { /* Of one partition. */
     struct run *run;
@@ -17,7 +25,11 @@ struct check { /* Of one partition. */
     int32_t index, leader;
     int64_t from, next; /* The offsets that were compared. */
     int64_t end;        /* Fixed by the first response, so that it ends under load; -1 before. */
-    int64_t source_end;
+    int64_t source_end, source_start;
+    int64_t start, high_watermark; /* Of this cluster's log; -1: its leader is too old to tell. */
+    int64_t skipped;               /* Offsets that are here, and below the source's log start offset. */
+    struct map unmatched;          /* The hash of a key -> struct unmatched */
+    bool keys_unchecked;           /* Some record that only one side has may be the last of its key. */
     int64_t records, only_here, only_source;
     int64_t difference_offset; /* -1: none. */
     struct str detail;         /* The difference, or the error that ended it. */
@@ -53,6 +65,120 @@ static void retry(struct check *check, int16_t error, struct str why)
     check->detail = arena_printf(&run->arena, "%s (%.*s)", kafka_error_name(error), STR_ARG(why));
 }
 
+/* ---- compacted topics: see verify_keys.h ---- */
+
+static void forget_keys(struct check *check)
+{
+    struct unmatched *record;
+    for (size_t at = 0; map_next(&check->unmatched, &at, &record);)
+        mem_free(record);
+    map_free(&check->unmatched);
+}
+
+static void take_keys(struct check *check, struct bytes keys)
+{
+    for (int32_t at = 0; keys.size - at >= KEY_ENTRY_SIZE; at += KEY_ENTRY_SIZE) {
+        const uint8_t *entry = keys.data + at;
+        struct unmatched record = {(int64_t)get_be64(entry + KEY_ENTRY_OFFSET_AT),
+                                   entry[KEY_ENTRY_KIND_AT] == KEY_ONLY_HERE};
+        mem_free(map_remove(&check->unmatched, entry, KEY_ENTRY_OFFSET_AT));
+        if (entry[KEY_ENTRY_KIND_AT] == KEY_SETTLED)
+            continue;
+
+        if (check->unmatched.count < KEY_ENTRIES_MAX)
+            map_put(&check->unmatched, entry, KEY_ENTRY_OFFSET_AT, mem_copy(&record, sizeof record));
+        else
+            check->keys_unchecked = true;
+    }
+
+    if (keys.size / KEY_ENTRY_SIZE >= KEY_ENTRIES_MAX) {
+        check->keys_unchecked = true;
+        forget_keys(check);
+    }
+}
+
+/* A side that goes on after the compared offsets may have a later record of the key there. */
+static void judge_keys(struct check *check)
+{
+    const struct unmatched *record, *first = NULL;
+    for (size_t at = 0; map_next(&check->unmatched, &at, &record);) {
+        if ((record->is_here ? check->source_end : check->high_watermark) > check->end)
+            check->keys_unchecked = true;
+        else if (!first || record->offset < first->offset)
+            first = record;
+    }
+    if (!first)
+        return;
+
+    check->difference_offset = first->offset;
+    check->detail = first->is_here
+                        ? STR("this cluster has a key that the source has deleted")
+                        : STR("the source has the last value of a key there, but this cluster has none");
+}
+
+/* ---- responses ---- */
+
+static bool has_note(const struct check *check, enum mirror_note kind)
+{
+    for (int32_t i = 0; i < check->topic->notes.count; i++)
+        if (check->topic->notes.items[i].partition == check->index &&
+            str_is(check->topic->notes.items[i].kind, mirror_note_name(kind)))
+            return true;
+    return false;
+}
+
+/* Why a partition without a difference cannot be called equal; NULL: it can. */
+static const char *doubt_of(const struct check *check)
+{
+    bool compared = check->next > check->from;
+    if (check->start < 0 && check->from > 0)
+        return "its leader has an older version, which does not compare below its local log start offset";
+    if (!compared && check->skipped)
+        return "the source has deleted all records that were copied";
+    if (!compared && (check->source_end > check->end || check->source_start > check->end))
+        return "none of the source's records is here yet";
+    if (check->only_here && has_note(check, NOTE_STALE))
+        return "tombstones may have been missed; see `cairn mirror describe`";
+    return NULL;
+}
+
+static void conclude(struct check *check)
+{
+    check->done = true;
+    if (check->difference_offset < 0)
+        judge_keys(check);
+
+    check->failed = check->difference_offset < 0 && doubt_of(check);
+    if (check->failed)
+        check->detail = str_of(doubt_of(check));
+}
+
+static void take_chunk(struct check *check, const struct verify_mirror_response *response)
+{
+    int64_t own_next = response->start_offset > check->next ? response->start_offset : check->next;
+    if (response->start_offset >= 0 && response->first_offset > own_next)
+        check->skipped += response->first_offset - own_next;
+    if (response->first_offset > check->next) /* The source has deleted all that was seen so far. */
+        forget_keys(check);
+    if (check->from == check->next)
+        check->from = response->first_offset;
+
+    if (response->source_end_offset >= 0)
+        check->source_end = response->source_end_offset;
+    check->source_start = response->source_start_offset;
+    check->start = response->start_offset;
+    check->high_watermark = response->high_watermark;
+    check->end = response->end_offset;
+    check->next = response->next_offset > check->next ? response->next_offset : check->next;
+
+    check->records += response->records;
+    check->only_here += response->only_here;
+    check->only_source += response->only_source;
+    check->difference_offset = response->difference_offset;
+    check->detail = arena_str(&check->run->arena, response->difference);
+    take_keys(check, response->keys);
+}
+
 static void on_response(void *context, enum err err, void *body, struct arena *arena)
 {
     struct check *check = context;
@@ -65,23 +191,27 @@ static void on_response(void *context, enum err err, void *body, struct arena *a
         return;
     }
     /* A new leader's high watermark can be lower for a moment. That is no reason to end sooner. */
-    if (response->end_offset < check->end) {
+    if (response->end_offset < check->end && response->high_watermark < check->end) {
         retry(check, KE_OFFSET_NOT_AVAILABLE, STR("it was truncated in this cluster meanwhile"));
         return;
     }
-    check->due_ms = check->progress_ms = client_now(check->run->client) + response->wait_ms;
-    if (check->from == check->next)
-        check->from = response->first_offset;
-    if (response->source_end_offset >= 0)
-        check->source_end = response->source_end_offset;
-    check->end = response->end_offset;
-    check->next = response->next_offset > check->next ? response->next_offset : check->next;
-    check->records += response->records;
-    check->only_here += response->only_here;
-    check->only_source += response->only_source;
-    check->difference_offset = response->difference_offset;
-    check->detail = arena_str(&check->run->arena, response->difference);
-    check->done = check->difference_offset >= 0 || check->next >= check->end;
+
+    int64_t now = client_now(check->run->client), waited_ms = now - check->progress_ms;
+    bool is_put_off = response->wait_ms > 0 && response->source_end_offset < 0 &&
+                      response->source_start_offset < 0 && response->difference_offset < 0;
+    check->due_ms = now + response->wait_ms;
+    if (is_put_off && waited_ms > check->run->timeout_ms && waited_ms > READ_MS_MIN)
+        retry(check, KE_REQUEST_TIMED_OUT,
+              STR("its leader is busy, or waits for its disk or the remote store"));
+    if (is_put_off)
+        return;
+
+    /* After a skip to the end, one more request tells what the source has beyond it. */
+    bool has_skipped = response->source_start_offset >= 0 && response->next_offset > check->next;
+    check->progress_ms = check->due_ms;
+    take_chunk(check, response);
+    if (check->difference_offset >= 0 || (check->next >= check->end && !has_skipped))
+        conclude(check);
 }
 
 static void take_leaders(void *context, const struct describe_topic_partitions_response_topic *topic)
@@ -111,7 +241,7 @@ static void send_request(struct check *check)
     peer_call(client_poller(client, check->leader),
               &(struct call){on_response, check, API_VERIFY_MIRROR, 0, CHUNK_TIMEOUT_MS},
               &(struct verify_mirror_request){check->run->name, check->topic->topic_id, check->index,
-                                              check->next, check->end});
+                                              check->next, check->end, check->unmatched.count > 0});
 }
 
 static void run_checks(struct run *run)
@@ -132,6 +262,7 @@ static void run_checks(struct run *run)
         }
         for (size_t i = 0; i < countof(active); i++)
             if (active[i] && active[i]->done) {
+                forget_keys(active[i]);
                 active[i] = NULL;
                 finished++;
                 until = 0;
@@ -186,6 +317,24 @@ static bool choose_partitions(struct run *run, const struct args *args, const st
     return known;
 }
 
+static void tell_unexamined(const struct check *check)
+{
+    if (check->skipped)
+        fprintf(stderr,
+                "cairn: %.*s-%d: %lld offsets were not compared, because the source has deleted them\n",
+                TERMINAL_ARG(check->topic->name), check->index, (long long)check->skipped);
+    if (check->source_end > check->end)
+        fprintf(stderr,
+                "cairn: %.*s-%d: offsets %lld-%lld were not compared, because only the source has them\n",
+                TERMINAL_ARG(check->topic->name), check->index, (long long)check->end,
+                (long long)check->source_end - 1);
+    if (check->keys_unchecked)
+        fprintf(stderr,
+                "cairn: %.*s-%d: some records that only one side has were taken for compacted without seeing "
+                "a later record of their key\n",
+                TERMINAL_ARG(check->topic->name), check->index);
+}
+
 /* false: some partition differs or could not be compared. */
 static bool report(const struct run *run, const struct args *args)
 {
@@ -214,6 +363,8 @@ static bool report(const struct run *run, const struct args *args)
             fprintf(stderr, "cairn: cannot compare %.*s-%d from offset %lld on: %.*s\n",
                     TERMINAL_ARG(check->topic->name), check->index, (long long)check->next,
                     TERMINAL_ARG(check->detail));
+        else
+            tell_unexamined(check);
         equal &= !differs && !check->failed;
     }
     table_print(&table);

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "broker/metadata/levels.h"
+#include "broker/metadata/stale_note.h"
 #include "protocol/kafka_error.h"
 
 enum { CLUSTER_ID_MAX = 256 };
@@ -27,6 +29,47 @@ static void set_epoch(struct controller *controller, struct uuid topic_id, int32
     controller_decide(controller, &(struct meta_record){.type = META_PARTITION, .partition = next});
 }
 
+/* Adds the sender to those replicas that are done, and forgets brokers that have restarted or are none. */
+static struct stale_note add_done(const struct image *image, const struct stale_note *stored,
+                                  const struct id_list *replicas, int32_t sender)
+{
+    struct stale_note next = *stored;
+    next.done_count = 0;
+    for (int32_t i = 0; i < replicas->count; i++)
+        if (replicas->ids[i] == sender || stale_note_is_done(stored, image, replicas->ids[i]))
+            next.done[next.done_count++] = image_broker(image, replicas->ids[i])->epoch;
+    return next;
+}
+
+static void take_stale(struct controller *controller, struct str topic,
+                       const struct meta_partition *partition, int32_t sender, struct stale_note note)
+{
+    struct stale_note stored = stale_note_of(controller->image, topic.data, partition->index);
+    if (note.done_count && note.end == stored.end)
+        note = add_done(controller->image, &stored, &partition->replicas, sender);
+    else if (note.done_count || !note.end || note.end == stored.end || sender != partition->leader)
+        return;
+
+    struct buf why = {0}; /* The leader waits, and lists that as its problem. */
+    bool supported = controller_supports_level(controller, CAIRN_SAFEGUARDS, &why);
+    buf_free(&why);
+    if (!supported)
+        return;
+    controller_raise_level(controller, CAIRN_SAFEGUARDS);
+
+    struct arena arena = {0};
+    char key[MIRROR_NOTE_KEY];
+    bool all_done = note.done_count == partition->replicas.count;
+    controller_set_mirror_key(controller, RESOURCE_MIRROR_TOPIC, topic,
+                              mirror_note_key(NOTE_STALE, partition->index, key),
+                              all_done ? STR_NULL : stale_note_print(&note, &arena));
+    if (all_done)
+        controller_set_mirror_key(
+            controller, RESOURCE_MIRROR_TOPIC, topic, mirror_note_key(NOTE_RECOPIED, partition->index, key),
+            arena_printf(&arena, "%lld-%lld", (long long)note.first, (long long)note.last));
+    arena_free(&arena);
+}
+
 static void take_report(struct controller *controller, const struct update_mirror_request *request,
                         const struct update_mirror_request_partition *report)
 {
@@ -38,6 +81,11 @@ static void take_report(struct controller *controller, const struct update_mirro
     for (int32_t i = 0; i < report->notes.count && i < NOTE_KINDS; i++) {
         const struct update_mirror_request_note *note = &report->notes.items[i];
         char key[MIRROR_NOTE_KEY];
+        if (note->kind == NOTE_STALE) {
+            take_stale(controller, str_of(topic->name), partition, request->broker_id,
+                       stale_note_parse(note->text));
+            continue;
+        }
         /* What is missing is found by the broker that drives the promotion, and all else by the leader. */
         if (note->kind >= 0 && note->kind < NOTE_KINDS && note->text.size <= MIRROR_NOTE_MAX &&
             (partition->leader == request->broker_id || note->kind == NOTE_MISSING))

@@ -180,7 +180,11 @@ struct str mirror_note_explain(const struct describe_mirrors_response_note *note
         [NOTE_FAILED] = {"copying has stopped: ", ""},
         [NOTE_GAP] = {"offsets ", " were deleted at the source before they were copied"},
         [NOTE_TRUNCATED] = {"offsets ", " were removed here, because the source had lost them"},
-        [NOTE_RECOPIED] = {"offsets ", " were copied again, because tombstones may have been missed"},
+        [NOTE_RECOPIED] =
+            {"offsets ",
+             " were read from the source again, because tombstones or markers may have been missed"},
+        [NOTE_STALE] = {"offsets ", " may have keys that the source has deleted: the mirror was more than "
+                                    "delete.retention.ms behind"},
         [NOTE_ABORTED] = {"the promotion aborted open transactions (producer id@first offset): ",
                           ". If the source committed one, other partitions may have its records"},
         [NOTE_MISSING] = {"offsets ", " are missing: the source had them, and they were not copied before "

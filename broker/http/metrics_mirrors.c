@@ -14,6 +14,7 @@ enum figure {
     PROMOTING,
     PARTITIONS,
     FAILED,
+    TROUBLED,
     UNKNOWN,
     LAG_RECORDS,
     LAG_SECONDS,
@@ -28,6 +29,7 @@ static const char *const names[FIGURES][2] = {
     {"cairn_mirror_promoting_topics", "Topics whose promotion has begun and not ended"},
     {"cairn_mirror_partitions", "Partitions that this broker leads and that are not promoted"},
     {"cairn_mirror_failed_partitions", "Partitions that are not copied until the mirror is resumed"},
+    {"cairn_mirror_troubled_partitions", "Partitions that have a problem in `cairn mirror describe`"},
     {"cairn_mirror_unknown_lag_partitions", "Partitions whose end offset at the source is not known"},
     {"cairn_mirror_lag_records", "Offsets that the source has and this cluster has not committed"},
     {"cairn_mirror_lag_seconds",
@@ -38,7 +40,7 @@ static const char *const names[FIGURES][2] = {
 struct series {
     struct buf out[FIGURES];
     struct buf labels;
-    int64_t partitions, failed, unknown; /* Of the current mirror. */
+    int64_t partitions, failed, troubled, unknown; /* Of the current mirror. */
 };
 
 static void put(struct series *series, enum figure figure, int64_t value)
@@ -53,6 +55,7 @@ static void put_topic(struct series *series, const struct describe_mirrors_respo
     for (int32_t i = 0; i < topic->partitions.count; i++) {
         const struct describe_mirrors_response_partition *partition = &topic->partitions.items[i];
         series->failed += str_is(partition->state, mirror_state_name(MIRROR_FAILED));
+        series->troubled += partition->problem.size > 0;
         unknown += partition->lag_records < 0;
         records = sum_capped(records, partition->lag_records < 0 ? 0 : partition->lag_records);
         ms = partition->lag_ms > ms ? partition->lag_ms : ms;
@@ -73,12 +76,13 @@ static void put_mirror(struct series *series, const struct admin *admin,
 {
     const struct mirror *mirror = map_get_str(&admin->mirrors->by_name, about->name);
     series->labels.size = 0;
-    series->partitions = series->failed = series->unknown = 0;
+    series->partitions = series->failed = series->troubled = series->unknown = 0;
     label_put(&series->labels, "mirror", about->name);
     for (int32_t i = 0; i < about->topics.count; i++)
         put_topic(series, &about->topics.items[i]);
     put(series, PARTITIONS, series->partitions);
     put(series, FAILED, series->failed);
+    put(series, TROUBLED, series->troubled);
     put(series, UNKNOWN, series->unknown);
     put(series, BYTES, mirror ? (int64_t)__atomic_load_n(&mirror->bytes_copied, __ATOMIC_RELAXED) : 0);
     if (about->sync_broker_id != admin->runtime->id)

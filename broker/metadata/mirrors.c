@@ -13,8 +13,8 @@ const char *mirror_state_name(enum mirror_state state)
 
 const char *mirror_note_name(enum mirror_note kind)
 {
-    static const char *const names[NOTE_KINDS] = {"failed",   "gap",     "truncated",
-                                                  "recopied", "aborted", "missing"};
+    static const char *const names[NOTE_KINDS] = {"failed",  "gap",     "truncated", "recopied",
+                                                  "aborted", "missing", "stale"};
     verify(kind < NOTE_KINDS);
     return names[kind];
 }

@@ -72,9 +72,10 @@ enum mirror_note {
     NOTE_FAILED,    /* Why copying has stopped, in words. `resume` removes it. */
     NOTE_GAP,       /* The range that the source deleted before it was copied. */
     NOTE_TRUNCATED, /* The range that was removed because the source had lost it. */
-    NOTE_RECOPIED,  /* The range that was copied anew because tombstones may have been missed. */
+    NOTE_RECOPIED,  /* The range that was read again because tombstones or markers may have been missed. */
     NOTE_ABORTED,   /* Transactions that the promotion aborted: "PRODUCER_ID@FIRST_OFFSET,...". */
     NOTE_MISSING,   /* The range that the source had and a promotion did not get. */
+    NOTE_STALE,     /* Tombstones may have been missed: stale_note.h. It becomes a NOTE_RECOPIED. */
     NOTE_KINDS,
 };
 const char *mirror_note_name(enum mirror_note kind);

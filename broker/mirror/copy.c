@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "broker/mirror/txn_search.h"
 #include "broker/replica/ownership.h"
 #include "protocol/kafka_error.h"
 
@@ -51,6 +52,15 @@ static void lane_go(struct lane *lane)
 static void on_lane_timer(struct timer *timer)
 {
     lane_go(container_of(timer, struct lane, timer));
+}
+
+void lane_fail_round(struct lane *lane)
+{
+    list_each_safe(&lane->copies, link) {
+        struct mirror_copy *copy = container_of(link, struct mirror_copy, link);
+        if (copy->round == lane->round)
+            copy_retry(copy, "%s", source_problem(lane->copier->source));
+    }
 }
 
 /* By the timer, so that the appends of this iteration have moved the high watermarks first. */
@@ -155,6 +165,9 @@ static void unlocate(struct mirror_copy *copy, int64_t at_ms)
     copy->step = STEP_LOCATE;
     copy->round = 0;
     copy->retry_ms = at_ms;
+    txn_search_free(copy->search); /* The source's next leader may have another log. */
+    copy->search = NULL;
+    copy->safe_end = copy->final_gap_end = copy->empty.count = 0;
     wake_by(copy->copier, &copy->copier->timer, at_ms);
 }
 
@@ -183,8 +196,7 @@ void copy_create(struct mirror *mirror, struct partition *partition)
         .source_id = image_mirrored_topic(mirror->mirrors->view->image, str_of(partition->topic)).source_id,
         .source_end = -1,
         .heard_ms = now - POLL_MS,
-        .caught_up_ms = now,
-        .fetched_ms = INT64_MIN};
+        .caught_up_ms = now};
     partition->mirror.copy = copy;
     list_push(&mirror->copies, &copy->in_mirror);
     copy_restart(copy);
@@ -200,6 +212,7 @@ void copy_free(struct mirror_copy *copy)
     copy->partition->mirror.copy = NULL;
     for (int kind = 0; kind < NOTE_KINDS; kind++)
         mem_free(copy->notes[kind]);
+    txn_search_free(copy->search);
     mem_free(copy->problem);
     mem_free(copy);
 }
@@ -213,8 +226,8 @@ bool copy_is_attached(const struct mirror_copy *copy)
 
 bool copy_is_stopped(const struct mirror_copy *copy)
 {
-    return copy->mirror->paused || copy->failed || copy->notes[NOTE_FAILED] || copy->cut ||
-           copy->wanted_epoch > copy->partition->state.leader_epoch;
+    return copy->mirror->paused || copy->failed || copy->notes[NOTE_FAILED] || copy->notes[NOTE_STALE] ||
+           copy->cut || copy->wanted_epoch > copy->partition->state.leader_epoch;
 }
 
 struct mirror_copy *copy_find(const struct copier *copier, uint64_t round, struct str topic,

@@ -12,6 +12,9 @@
  * Any error leads back to LOCATE, after a pause. From CHECK and FETCH a copy may leave a cut to the control
  * loop (copy_tasks.c), or fail: then it only follows the source's end offset, until an operator resumes it.
  *
+ * COMPACTION. Where the source has removed records, a copy may miss tombstones (copy_gaps.c) and transaction
+ * markers (copy_txns.c).
+ *
  * FLOW CONTROL. At most two responses are uncommitted, so the followers stay in sync and a partition below
  * min.insync.replicas stops.
  *
@@ -23,15 +26,16 @@
 #define BROKER_MIRROR_COPY_H
 
 #include "broker/mirror/mirrors.h"
+#include "broker/mirror/source_read.h"
 #include "broker/replica/mirrored.h"
 
 enum copy_step { STEP_LOCATE, STEP_CHECK, STEP_COMPARE, STEP_FETCH };
 
 enum copy_cut {
     CUT_NONE,
-    CUT_TO_START, /* The source begins after this log's end. */
-    CUT_TAIL,     /* The source has lost what this log has from `cut_offset` on. */
-    CUT_ALL,      /* Tombstones may have been missed. */
+    CUT_TO_START,  /* The source begins after this log's end. */
+    CUT_TAIL,      /* The source has lost what this log has from `cut_offset` on. */
+    CUT_OPEN_TXNS, /* The outcomes of the transactions from `cut_offset` on cannot be told. */
 };
 
 enum { POLL_MS = 1000 }; /* A copy that does not fetch asks for the source's end so often. */
@@ -42,6 +46,16 @@ struct copy_answers { /* Of one round of CHECK. */
     int16_t error;
     bool checks; /* Otherwise only the end was asked for. */
 };
+
+struct copy_delay { /* How long the source has had to remove tombstones that this log lacks. */
+    bool known;
+    int64_t current_ms;    /* The log was empty at this time, or has all that the source had then. */
+    int64_t goal, goal_ms; /* The source's end offset at a later time. */
+    int64_t hole_ms;       /* When missing records were last passed without a NOTE_STALE. */
+    int64_t hole_delay_ms; /* The longest delay with which that was done lately. */
+};
+
+struct txn_search;
 
 struct mirror_copy {
     struct list link;      /* In its lane, or in copier->unlocated. */
@@ -60,11 +74,19 @@ struct mirror_copy {
     bool out_of_range; /* The source has said so of that offset. */
     struct copy_answers answers;
     int64_t retry_ms, backoff_ms;
-    int64_t window_end;      /* It fetches when the high watermark has reached this. */
-    int64_t heard_ms;        /* When `source_end` was told. */
-    int64_t caught_up_ms;    /* When the log last had all of the source's. */
-    int64_t fetched_ms;      /* Of the last response to a fetch; INT64_MIN: this leader has had none. */
-    int64_t uncompacted_end; /* See struct source_batches. */
+    int64_t window_end;   /* It fetches when the high watermark has reached this. */
+    int64_t heard_ms;     /* When `source_end` was told. */
+    int64_t caught_up_ms; /* When the log last had all of the source's. */
+    struct copy_delay delay;
+    int64_t stale_end; /* Of the NOTE_STALE in the metadata; 0: there is none. */
+    struct empty_responses empty;
+    int64_t final_gap_end; /* The source has no batch from this log's end up to its own, here; 0: it has. */
+    struct txn_search *search; /* The last one with this leader of the source; NULL: none. */
+    struct empty_responses search_empty;
+    int32_t search_bytes;   /* What its next request asks for. */
+    int64_t search_gap_end; /* Of the gap that it began at. */
+    int64_t safe_end;       /* No gap below this offset has had the marker of an open transaction. */
+    bool txn_hangs; /* A transaction is open here that has ended at the source, below this log's end. */
     enum copy_cut cut;
     int64_t cut_offset;
     int64_t next_cut_ms; /* Each pauses all loops for two checkpoints, so a source cannot ask for many. */
@@ -86,6 +108,7 @@ struct lane {
     int64_t asked_ms;    /* Of the last fetch. */
     int64_t next_ms;     /* No round begins before. */
     int64_t progress_ms; /* When a response last had records. */
+    bool searched;       /* The last round was one of searches, so the next one fetches. */
     bool counted;        /* In mirror->lane_count. */
 };
 
@@ -127,13 +150,41 @@ void copy_take_source_end(struct mirror_copy *copy, int64_t end);
 void copy_want_epoch(struct mirror_copy *copy, int32_t source_epoch); /* One above it, unless it has. */
 void copy_want_cut(struct mirror_copy *copy, enum copy_cut cut, int64_t offset);
 void lane_wake(struct lane *lane, int64_t at_ms);
-void lane_end_call(struct lane *lane); /* At the end of each callback. */
+void lane_fail_round(struct lane *lane); /* A call has failed: its copies go to LOCATE. */
+void lane_end_call(struct lane *lane);   /* At the end of each callback. */
 
 /* ---- one step each. The last two yield false if there was nothing to ask. ---- */
 
 void copier_locate(struct copier *copier);
 bool lane_check(struct lane *lane);
 bool lane_fetch(struct lane *lane);
+
+/* Appends a batch of batch_is_filler(). false: the copy waits, retries or has failed. */
+bool copy_append_filler(struct mirror_copy *copy, const struct buf *batch);
+
+/* ---- copy_gaps.c ---- */
+
+void copy_measure_delay(struct mirror_copy *copy, int64_t source_end); /* With each response to a fetch. */
+bool copy_is_overdue(const struct mirror_copy *copy); /* It may miss tombstones and markers. */
+/*
+ * A replica that has not fetched from this leader may have uncommitted batches in the gap ahead, and would
+ * keep them, since their epochs are the same. false: there is one, and the copy waits for it.
+ */
+bool copy_has_all_replicas(struct mirror_copy *copy);
+/* Up to which offset the batches of a response may be appended. The copy may have left its lane. */
+int64_t copy_append_limit(struct mirror_copy *copy, const struct fetch_response_partition *answer);
+void copy_take_nothing(struct mirror_copy *copy, int64_t source_end); /* A response had room for records. */
+bool copy_is_at_final_gap(const struct mirror_copy *copy); /* It lacks only offsets without records. */
+void copy_close_final_gap(struct mirror_copy *copy);       /* If there is one, and that is needed. */
+
+/* ---- copy_txns.c ---- */
+
+/* true: `next` may follow the log's end. Otherwise it has begun a search, written a marker, or stopped. */
+bool copy_end_txns(struct mirror_copy *copy, const struct record_batch *next);
+/* The log's end before the first of these batches that copy_end_txns() has to see; `limit` at most. */
+int64_t copy_txns_limit(const struct mirror_copy *copy, struct bytes records, int64_t limit);
+bool copy_is_searching(const struct mirror_copy *copy);
+bool lane_search(struct lane *lane); /* false: there was nothing to ask. */
 
 /* ---- on the control loop ---- */
 

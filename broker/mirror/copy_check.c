@@ -137,13 +137,6 @@ static void take_offsets(struct lane *lane, const struct list_offsets_response *
     }
 }
 
-static void fail_round(struct lane *lane)
-{
-    list_each_safe(&lane->copies, link)
-        if (copy_of(link)->round == lane->round)
-            copy_retry(copy_of(link), "%s", source_problem(lane->copier->source));
-}
-
 static void on_starts(void *context, enum err err, void *response, struct arena *arena)
 {
     struct lane *lane = context;
@@ -151,7 +144,7 @@ static void on_starts(void *context, enum err err, void *response, struct arena 
     if (lane->copier->closing)
         return;
     if (err)
-        fail_round(lane);
+        lane_fail_round(lane);
     else
         take_offsets(lane, response, false);
     lane_end_call(lane);
@@ -166,7 +159,7 @@ static void on_epoch_ends(void *context, enum err err, void *body, struct arena 
     if (lane->copier->closing)
         return;
     if (err && err != ERR_UNSUPPORTED)
-        fail_round(lane);
+        lane_fail_round(lane);
     for (int32_t t = 0; !err && t < response->topics.count; t++) {
         const struct offset_for_leader_epoch_response_topic *topic = &response->topics.items[t];
         for (int32_t p = 0; p < topic->partitions.count; p++) {
@@ -189,7 +182,7 @@ static void on_ends(void *context, enum err err, void *response, struct arena *a
     if (lane->copier->closing)
         return;
     if (err)
-        fail_round(lane);
+        lane_fail_round(lane);
     else
         take_offsets(lane, response, true);
     list_each_safe(&lane->copies, link)

@@ -6,15 +6,12 @@
  */
 #include "broker/mirror/copy.h"
 
-#include <stdio.h>
-
 #include "common/bugs.h"
 #include "protocol/kafka_error.h"
 
 enum { FETCH_BY_NAME = 12, FETCH_BY_ID = 13 }; /* The highest versions used. */
 enum { WAIT_MS = 500, HELD_WAIT_MS = 5, BUSY_MS = 1000, COLD_MS = 10, THROTTLE_MS_MAX = 30000 };
 enum { BYTES_MIN = 1024, PARTITION_BYTES = 1 << 20, SMALL_RESPONSE = 64 * 1024, PARTITIONS_PER_MS = 100 };
-enum { ABSENCE_MS_MIN = 4 * WAIT_MS };
 
 static struct mirror_copy *copy_of(struct list *link)
 {
@@ -31,7 +28,8 @@ static bool is_uncompacted(const struct record_batch *batch)
 /* Compaction, on either side, changes the records of a batch but not its place or its producer. */
 static bool is_same_batch(const struct record_batch *ours, const struct record_batch *theirs)
 {
-    if (ours->count == 0 && ours->producer_id < 0) /* It may only mark the end of a gap. */
+    if (batch_is_filler(ours) ||
+        (ours->count == 0 && ours->producer_id < 0)) /* It may only mark the end of a gap. */
         return batch_next_offset(ours) == batch_next_offset(theirs);
     return ours->base_offset == theirs->base_offset && ours->last_offset_delta == theirs->last_offset_delta &&
            (theirs->leader_epoch < 0 || ours->leader_epoch == theirs->leader_epoch) &&
@@ -73,51 +71,6 @@ static bool compare(struct mirror_copy *copy, const struct records *records)
 
 /* ---- FETCH ---- */
 
-/* When this replica was created; INT64_MAX: not known. */
-static int64_t created_ms(const struct plog *log)
-{
-    char path[SEGMENT_PATH_MAX];
-    struct file *file;
-    if (snprintf(path, sizeof path, "%s/partition.metadata", log->dir) < 0 ||
-        log->disk->ops->open(log->disk, path, FILE_READ_ONLY, &file))
-        return INT64_MAX;
-    int64_t ms = file->ops->changed_ms(file);
-    file_unref(file);
-    return ms;
-}
-
-/*
- * A new leader goes by when its log was last written. Recovery and catching up write too, so it also goes by
- * the time of the last records, except for those that were old already when the copy began.
- */
-static int64_t absence_ms(const struct mirror_copy *copy)
-{
-    const struct plog *log = copy->partition->log;
-    struct segment *last = log->segments.items[plog_segment_at(log, log->end_offset - 1)];
-    struct file *file;
-    if (copy->fetched_ms != INT64_MIN)
-        return copier_now(copy->copier) - copy->fetched_ms;
-    if (segment_load_dates(last, log->config.index_interval_bytes) || segment_file(last, false, &file))
-        return INT64_MAX;
-    int64_t written_ms = file->ops->changed_ms(file), current_ms = created_ms(log);
-    current_ms = last->max_timestamp > current_ms ? last->max_timestamp : current_ms;
-    if (last->max_timestamp < 0 || written_ms < current_ms)
-        current_ms = written_ms;
-    return env_wall(copy->copier->loop->env) - current_ms;
-}
-
-/* After delete.retention.ms the source may have removed tombstones and markers that were never copied. */
-static void note_absence(struct mirror_copy *copy, int64_t source_end)
-{
-    const struct plog *log = copy->partition->log;
-    if (log->config.compact && log->start_offset < log->end_offset) {
-        int64_t absence = absence_ms(copy);
-        if (absence > log->config.delete_retention_ms && absence > ABSENCE_MS_MIN)
-            copy->uncompacted_end = source_end;
-    }
-    copy->fetched_ms = copier_now(copy->copier);
-}
-
 /* false: it does not go on fetching. */
 static bool take_stop(struct mirror_copy *copy, const struct source_batches *batches)
 {
@@ -125,7 +78,6 @@ static bool take_stop(struct mirror_copy *copy, const struct source_batches *bat
     switch (batches->stop) {
     case SOURCE_TAKEN: return true;
     case SOURCE_NEW_EPOCH: copy_want_epoch(copy, batches->epoch); break;
-    case SOURCE_COMPACTED: copy_want_cut(copy, CUT_ALL, copy->source_start); break;
     case SOURCE_CORRUPT: copy_retry(copy, "the source sent a corrupt batch at offset %lld", end); break;
     case SOURCE_NOT_WRITTEN: copy_retry(copy, "cannot write the log: %s", err_text(batches->err)); break;
     case SOURCE_OLD_FORMAT:
@@ -145,20 +97,39 @@ static bool take_stop(struct mirror_copy *copy, const struct source_batches *bat
     return false;
 }
 
-static void take_records(struct mirror_copy *copy, const struct fetch_response_partition *answer)
+bool copy_append_filler(struct mirror_copy *copy, const struct buf *batch)
+{
+    struct source_batches batches = {.data = batch->data, .size = batch->size, .limit = INT64_MAX};
+    mirrored_append(copy->partition, &batches, copier_now(copy->copier));
+    return take_stop(copy, &batches);
+}
+
+/* An earlier version may have passed the gap that had its marker. */
+static bool has_hanging_txn(const struct plog *log, const struct fetch_response_partition *answer)
+{
+    return log->producers.open.count && log->end_offset == answer->high_watermark &&
+           log->producers.open.items[0].first_offset < answer->last_stable_offset &&
+           log->producers.open.items[0].first_offset >= log->start_offset;
+}
+
+/* `is_first`: no partition before it in the response has records, so the source had room for some. */
+static void take_records(struct mirror_copy *copy, const struct fetch_response_partition *answer,
+                         bool is_first)
 {
     struct partition *partition = copy->partition;
     int64_t end = partition->log->end_offset;
     /* The frame is ours to change. */
     struct source_batches batches = {.data = (uint8_t *)(uintptr_t)answer->records.data,
-                                     .size = answer->records.size > 0 ? (size_t)answer->records.size : 0,
-                                     .limit = answer->high_watermark};
+                                     .size = answer->records.size > 0 ? (size_t)answer->records.size : 0};
     if (batches.size && copy->step == STEP_COMPARE && !compare(copy, &answer->records))
         return;
-    note_absence(copy, answer->high_watermark);
-    batches.uncompacted_end = copy->uncompacted_end;
-    if (copy->step == STEP_COMPARE)
-        batches.limit = 0;
+    copy_measure_delay(copy, answer->high_watermark);
+    if (batches.size)
+        copy->final_gap_end = copy->empty.count = 0;
+    if (batches.size && copy->step == STEP_FETCH)
+        batches.limit = copy_append_limit(copy, answer);
+    if (!copy->lane)
+        return;
     if (batches.size)
         mirrored_append(partition, &batches, copier_now(copy->copier));
     if (answer->log_start_offset > copy->source_start)
@@ -167,7 +138,7 @@ static void take_records(struct mirror_copy *copy, const struct fetch_response_p
     if (batches.taken_size) {
         __atomic_add_fetch(&copy->mirror->bytes_copied, batches.taken_size, __ATOMIC_RELAXED);
         copy->window_end = end;
-        copy->lane->progress_ms = copy->fetched_ms;
+        copy->lane->progress_ms = copier_now(copy->copier);
         list_unlink(&copy->link);
         list_push(&copy->lane->copies, &copy->link);
     }
@@ -180,11 +151,15 @@ static void take_records(struct mirror_copy *copy, const struct fetch_response_p
     if (copy->step == STEP_FETCH)
         mirrored_follow_start(partition, copy->source_start);
     copy->backoff_ms = 0;
+    copy->txn_hangs = has_hanging_txn(partition->log, answer);
     if (copy->problem)
         copy_set_problem(copy, NULL);
+    if (!batches.size && is_first)
+        copy_take_nothing(copy, answer->high_watermark);
 }
 
-static void take_partition(struct mirror_copy *copy, const struct fetch_response_partition *answer)
+static void take_partition(struct mirror_copy *copy, const struct fetch_response_partition *answer,
+                           bool is_first)
 {
     copy->round = 0;
     if (copy_is_stopped(copy) || copy->asked_end != copy->partition->log->end_offset)
@@ -197,7 +172,7 @@ static void take_partition(struct mirror_copy *copy, const struct fetch_response
     else if (answer->high_watermark < 0 || answer->log_start_offset > answer->high_watermark)
         copy_retry(copy, "the source does not tell the offsets of the partition");
     else
-        take_records(copy, answer);
+        take_records(copy, answer, is_first);
 }
 
 /* Yields the bytes of its records. */
@@ -213,7 +188,7 @@ static int64_t take_response(struct lane *lane, const struct fetch_response *res
                 copy_find(lane->copier, lane->round, topic->topic, topic->topic_id, answer->partition_index);
             bytes += answer->records.size > 0 ? answer->records.size : 0;
             if (copy)
-                take_partition(copy, answer);
+                take_partition(copy, answer, bytes == 0 && response->throttle_time_ms <= 0);
         }
     }
     return bytes;
@@ -244,7 +219,8 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     lane->next_ms = now + (bytes < SMALL_RESPONSE ? partitions / PARTITIONS_PER_MS : 0);
     if (lane->progress_ms == INT64_MIN) { /* A source that answers at once with nothing is not hammered. */
         lane->progress_ms = progress_ms;
-        lane->next_ms += now - lane->asked_ms < HELD_WAIT_MS ? HELD_WAIT_MS : 0;
+        int64_t pause_ms = now - progress_ms < BUSY_MS ? HELD_WAIT_MS : WAIT_MS / 10;
+        lane->next_ms += now - lane->asked_ms < HELD_WAIT_MS ? pause_ms : 0;
     }
     if (response->throttle_time_ms > 0)
         lane->next_ms +=
@@ -270,7 +246,7 @@ static bool is_ready(struct mirror_copy *copy, int64_t now, bool *held)
     struct partition *partition = copy->partition;
     if (copy->step < STEP_COMPARE || !copy_is_attached(copy) || copy_is_stopped(copy))
         return false;
-    bool ready = followers_keep_up(copy) && !partition->dir->full &&
+    bool ready = followers_keep_up(copy) && !partition->dir->full && !copy_is_searching(copy) &&
                  !(copy->step == STEP_COMPARE && partition->log->start_offset < partition->log->end_offset &&
                    partition_is_cold(partition, partition->log->end_offset - 1, BATCH_HEADER, now));
     *held |= !ready;
@@ -340,6 +316,10 @@ bool lane_fetch(struct lane *lane)
         lane_wake(lane, now + throttled_ms);
         return false;
     }
+    bool searched = lane->searched;
+    lane->searched = !searched && lane_search(lane);
+    if (lane->searched)
+        return true;
     list_each(&lane->copies, link)
         if (is_ready(copy_of(link), now, &held)) {
             copy_of(link)->round = lane->round;
@@ -347,6 +327,8 @@ bool lane_fetch(struct lane *lane)
         }
     /* One that is held would otherwise wait for the long poll of the others. */
     int32_t wait_ms = !held ? WAIT_MS : now - lane->progress_ms < BUSY_MS ? HELD_WAIT_MS : WAIT_MS / 5;
+    if (count == 0 && searched && lane_search(lane))
+        return lane->searched = true;
     if (count == 0) {
         lane_wake(lane, now + (wait_ms > COLD_MS ? wait_ms : COLD_MS));
         return false;

@@ -6,6 +6,7 @@
  */
 #include "broker/mirror/copy.h"
 
+#include "broker/metadata/stale_note.h"
 #include "broker/quorum/channel.h"
 #include "broker/replica/ownership.h"
 #include "common/bugs.h"
@@ -28,12 +29,12 @@ static void each_copy(struct mirrors *mirrors, bool *flag, bool (*visit)(struct 
 
 /* ---- cuts ---- */
 
-/* A replica that missed a cut of everything would keep the old records, whose epochs are the same. */
+/* A replica that missed a cut of open transactions would keep the old records, whose epochs are the same. */
 static bool may_cut(const struct mirror_copy *copy)
 {
     const struct meta_partition *state = &copy->partition->state;
     return copy->cut && copy_is_attached(copy) && !copy->mirror->paused &&
-           (copy->cut != CUT_ALL || state->isr.count == state->replicas.count);
+           (copy->cut != CUT_OPEN_TXNS || state->isr.count == state->replicas.count);
 }
 
 static bool prepare_cut(struct mirror_copy *copy)
@@ -41,7 +42,7 @@ static bool prepare_cut(struct mirror_copy *copy)
     copy->cut_prepared = may_cut(copy) && copier_now(copy->copier) >= copy->next_cut_ms;
     if (!copy->cut_prepared)
         return false;
-    mirrored_prepare_cut(copy->partition, copy->cut_offset, copy->cut != CUT_TAIL);
+    mirrored_prepare_cut(copy->partition, copy->cut_offset, copy->cut == CUT_TO_START);
     return true;
 }
 
@@ -63,14 +64,14 @@ static bool do_cut(struct mirror_copy *copy)
     struct partition *partition = copy->partition;
     if (!copy->cut_prepared || !may_cut(copy) || partition->dir->points_unsaved)
         return false;
-    int64_t start = partition->log->start_offset, end = partition->log->end_offset;
+    int64_t end = partition->log->end_offset;
     bool had_records = epochs_last(&partition->log->epochs) >= 0;
     enum copy_cut cut = copy->cut;
-    enum err err = mirrored_cut(partition, copy->cut_offset, cut != CUT_TAIL);
+    enum err err = mirrored_cut(partition, copy->cut_offset, cut == CUT_TO_START);
     copy->cut = CUT_NONE;
     copy->next_cut_ms = copier_now(copy->copier) + POLL_MS;
-    copy->window_end = copy->uncompacted_end = 0;
-    copy->awaits_all |= cut == CUT_ALL;
+    copy->window_end = 0;
+    copy->awaits_all |= cut == CUT_OPEN_TXNS;
     if (cut != CUT_TO_START)
         copy->wanted_epoch = partition->state.leader_epoch + 1;
     if (err == ERR_IO || err == ERR_MISSING)
@@ -85,11 +86,11 @@ static bool do_cut(struct mirror_copy *copy)
     else if (cut == CUT_TAIL)
         tell_cut(copy, NOTE_TRUNCATED, "truncated a mirrored partition, because the source has lost records",
                  partition->log->end_offset, end);
-    else if (cut == CUT_ALL)
-        tell_cut(copy, NOTE_RECOPIED,
-                 "copying a compacted partition again, because the mirror was away for longer than "
-                 "delete.retention.ms and may have missed tombstones",
-                 start, end);
+    else if (cut == CUT_OPEN_TXNS)
+        tell_cut(
+            copy, NOTE_RECOPIED,
+            "copying the end of a partition again, because the source has compacted its open transactions",
+            partition->log->end_offset, end);
     copy_restart(copy);
     return true;
 }
@@ -111,6 +112,13 @@ static void note_open_txns(struct mirror_copy *copy)
               partition->topic, partition->index, producers->open.count, (int)text.size, (char *)text.data);
     copy_note(copy, NOTE_ABORTED, (struct str){(char *)text.data, (int32_t)text.size});
     buf_free(&text);
+}
+
+/* A forced promotion does not wait for the next response. */
+static bool close_final_gap(struct mirror_copy *copy)
+{
+    copy_close_final_gap(copy);
+    return false;
 }
 
 /* The list is in the metadata before the first marker is written. true: some are still open. */
@@ -149,6 +157,12 @@ static bool review(struct mirror_copy *copy)
 {
     if (copy->partition->mirror.phase != PHASE_COPYING)
         copy->cut = CUT_NONE;
+    if (copy->notes[NOTE_STALE] &&
+        (copy->partition->mirror.phase != PHASE_COPYING ||
+         stale_note_parse(str_of(copy->notes[NOTE_STALE])).end == copy->stale_end)) {
+        mem_free(copy->notes[NOTE_STALE]);
+        copy->notes[NOTE_STALE] = NULL;
+    }
     if (!has_report(copy))
         return copy->cut && !copy->mirror->paused;
     struct mirrored_topic topic =
@@ -222,6 +236,7 @@ bool copies_do_tasks(struct mirrors *mirrors)
     }
     if (cut)
         replicas_checkpoint(mirrors->replicas, true);
+    each_copy(mirrors, &left, close_final_gap);
     each_copy(mirrors, &left, abort_open_txns);
     each_copy(mirrors, &left, review);
     if (left && !mirrors->reports && env_now(mirrors->runtime->env) >= mirrors->report_ms)

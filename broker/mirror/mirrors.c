@@ -1,8 +1,11 @@
 /* mirrors.c - the mirrors and copies that this broker has, as the metadata says; see mirrors.h. */
 #include "broker/mirror/mirrors.h"
 
+#include "broker/metadata/stale_note.h"
+#include "broker/mirror/cleanable.h"
 #include "broker/mirror/copy.h"
 #include "broker/mirror/names.h"
+#include "broker/mirror/recopy.h"
 #include "broker/mirror/sync.h"
 #include "broker/mirror/verify.h"
 #include "broker/replica/ownership.h"
@@ -57,6 +60,8 @@ static void disconnect(struct mirror *mirror)
             copier_free(mirror->copiers[number]);
     verifier_close(mirror);
     mirror_names_close(mirror);
+    recopies_close(mirror);
+    cleanable_close(mirror);
     if (mirror->access)
         source_access_free(mirror->mirrors->runtime->env, mirror->access);
     mirror->access = NULL;
@@ -107,6 +112,7 @@ static void mirror_configure(struct mirror *mirror, const struct config_set *set
         mirror->access = source_access_new(env, set);
         restart = true;
     }
+    cleanable_configure(mirror, set);
     list_each(&mirror->copies, link) {
         struct mirror_copy *copy = copy_of(link);
         if (restart)
@@ -137,6 +143,9 @@ static void review_topic(struct mirror *mirror, const struct topic *topic)
     struct mirrored_topic mirrored = image_mirrored_topic(mirror->mirrors->view->image, str_of(topic->name));
     for (int32_t i = 0; !mirrored.promoted_epoch && i < topic->partition_count; i++) {
         struct partition *partition = replicas_peek(mirror->mirrors->replicas, topic->id, i);
+        int64_t stale_end = stale_note_parse(str_of(mirrored_note(&mirrored, NOTE_STALE, i))).end;
+        if (partition && stale_end)
+            recopy_begin(mirror, partition);
         if (!partition || !needs_copy(partition))
             continue;
         if (!partition->mirror.copy)
@@ -146,6 +155,7 @@ static void review_topic(struct mirror *mirror, const struct topic *topic)
         if (copy->failed && !failed)
             copy_restart(copy);
         copy->failed = failed;
+        copy->stale_end = stale_end;
     }
 }
 
@@ -173,6 +183,8 @@ static void review_mirrors(struct mirrors *mirrors)
 static void on_timer(struct timer *timer)
 {
     struct mirrors *mirrors = container_of(timer, struct mirrors, timer);
+    if (loops_defer_timer(mirrors->loops, ALL_LOOPS, timer))
+        return;
     replicas_pause_all(mirrors->replicas);
     if (mirrors->stale)
         review_mirrors(mirrors);
@@ -204,7 +216,7 @@ void mirrors_on_role(struct mirrors *mirrors, struct partition *partition)
         copy_restart(copy);
     else if (copy)
         copy_free(copy);
-    if (needs_copy(partition))
+    if (partition->mirror.phase != PHASE_LOCAL)
         mirrors_refresh(mirrors);
 }
 
@@ -224,6 +236,7 @@ void mirrors_check(const struct mirrors *mirrors)
     for (size_t at = 0; map_next(&mirrors->by_name, &at, &mirror);) {
         sync_check(mirror);
         mirror_names_check(mirror);
+        recopies_check(mirror);
     }
     for (size_t at = 0; map_next(&mirrors->by_name, &at, &mirror);)
         list_each(&mirror->copies, link) {

@@ -19,8 +19,10 @@
 #include "broker/mirror/source.h"
 #include "broker/replica/replicas.h"
 
+struct cleanable;
 struct copier;
 struct quorum;
+struct recopies;
 struct sync;
 
 struct mirror {
@@ -32,6 +34,8 @@ struct mirror {
     struct sync *sync;          /* NULL: this is not the sync broker. Only the control loop uses it. */
     struct source *verifier;    /* See verify.h. NULL: nothing was verified yet. */
     struct mirror_names *names; /* See names.h. NULL: none was asked for. Only the control loop uses it. */
+    struct recopies *recopies;  /* See recopy.h. NULL: none has begun. */
+    struct cleanable *cleanable;
     bool paused, may_truncate;
     int64_t rate_limit, fetch_bytes; /* The first is -1 without a limit. */
     struct shared_rate rate;
@@ -80,7 +84,7 @@ struct copy_status {
     int64_t source_end;  /* The source's high watermark; -1: not heard yet. */
     int64_t lag_records; /* From this partition's high watermark to that; -1: not known. */
     int64_t lag_ms;      /* Since this leader last had all that the source had; 0: it has. */
-    bool verified;       /* The source's log is known to continue this one. */
+    bool verified;       /* The source's log is known to continue this one, which has no deleted keys. */
     /* All of the log is committed, no transaction is open, and the controller has all notes. */
     bool settled;
 };

@@ -3,12 +3,30 @@
 
 #include <stdlib.h>
 
+#include "broker/metadata/levels.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/tiered.h"
 #include "common/bugs.h"
 #include "protocol/kafka_error.h"
 
 enum { SILENT_MS = 3 * POLL_MS }; /* Without a response for so long, the source may be ahead. */
+
+static const char *compaction_problem(const struct mirror_copy *copy)
+{
+    const struct image *image = copy->mirror->mirrors->view->image;
+    if (copy->notes[NOTE_STALE] && image_feature(image, CAIRN_FEATURE) < CAIRN_SAFEGUARDS)
+        return "tombstones may have been missed, and copying goes on when cairn.version is 4; upgrade all "
+               "nodes";
+    if (copy->txn_hangs)
+        return "a transaction that has ended at the source is open here, because its marker was never "
+               "copied. Delete "
+               "the topic here to copy it again; a promotion aborts the transaction";
+    if (copy->stale_end)
+        return "it may have keys that the source has deleted, until each of its replicas has read the source "
+               "again; "
+               "start or reassign those that are offline";
+    return NULL;
+}
 
 static const char *problem_of(const struct mirror_copy *copy, const struct mirrored_topic *topic)
 {
@@ -20,10 +38,14 @@ static const char *problem_of(const struct mirror_copy *copy, const struct mirro
         return "fewer replicas than min.insync.replicas are in sync here";
     if (partition->dir->full)
         return "the log directory here is full";
-    if ((copy->cut == CUT_ALL || copy->awaits_all) &&
+    if ((copy->cut == CUT_OPEN_TXNS || copy->awaits_all) &&
         partition->state.isr.count < partition->state.replicas.count)
-        return "the partition has to be copied again, which waits until all its replicas are in sync";
-    return partition->mirror.phase == PHASE_COPYING ? copy->problem : NULL;
+        return "the source has compacted records that were not copied, and copying waits for all replicas; "
+               "start or "
+               "reassign those that are offline";
+    if (partition->mirror.phase != PHASE_COPYING)
+        return NULL;
+    return copy->problem ? copy->problem : compaction_problem(copy);
 }
 
 bool mirror_status(const struct mirrors *mirrors, const struct partition *partition,
@@ -34,12 +56,14 @@ bool mirror_status(const struct mirrors *mirrors, const struct partition *partit
         return false;
     const struct plog *log = partition->log;
     struct mirrored_topic topic = image_mirrored_topic(mirrors->view->image, str_of(partition->topic));
-    int64_t now = env_now(mirrors->runtime->env), behind = copy->source_end - partition->isr.high_watermark;
+    int64_t now = env_now(mirrors->runtime->env);
+    int64_t records_end = copy_is_at_final_gap(copy) ? log->end_offset : copy->source_end;
+    int64_t behind = records_end - partition->isr.high_watermark;
     bool copying = partition->mirror.phase == PHASE_COPYING;
     /* `resume` undoes only a failure that the metadata has. */
     bool recorded = mirrored_note(&topic, NOTE_FAILED, partition->index) != NULL;
     bool failed = recorded || copy->notes[NOTE_FAILED];
-    bool current = copy->source_end >= 0 && log->end_offset >= copy->source_end && !failed &&
+    bool current = copy->source_end >= 0 && log->end_offset >= records_end && !failed &&
                    now - copy->heard_ms < SILENT_MS;
     *status = (struct copy_status){
         .state = recorded && copying ? MIRROR_FAILED : mirrored_state(mirrors->view->image, &topic),
@@ -47,7 +71,7 @@ bool mirror_status(const struct mirrors *mirrors, const struct partition *partit
         .source_end = copy->source_end,
         .lag_records = copy->source_end < 0 ? -1 : (behind > 0 ? behind : 0),
         .lag_ms = current || !copying ? 0 : now - copy->caught_up_ms,
-        .verified = copy->step == STEP_FETCH && !copy_is_stopped(copy),
+        .verified = copy->step == STEP_FETCH && !copy_is_stopped(copy) && !copy->stale_end,
         .settled = partition->isr.high_watermark == log->end_offset &&
                    (!log->producers.open.count || has_bug(BUG_SOURCE_TXN_OPEN))};
     for (int kind = 0; kind < NOTE_KINDS; kind++)
@@ -71,7 +95,7 @@ static void put_notes(const struct mirrored_topic *mirrored, struct arena *arena
             if (key.size > name.size && memcmp(key.data, name.data, (size_t)name.size) == 0)
                 out->notes.items[out->notes.count++] = (struct describe_mirrors_response_note){
                     (int32_t)strtol(arena_str(arena, key).data + name.size + 1, NULL, 10), name,
-                    str_of(text)};
+                    kind == NOTE_STALE ? (struct str){text, (int32_t)strcspn(text, " ")} : str_of(text)};
         }
 }
 

@@ -1,12 +1,15 @@
 /* verify.c - see verify.h. */
 #include "broker/mirror/verify.h"
 
+#include "broker/mirror/source_read.h"
 #include "broker/mirror/verify_compare.h"
+#include "broker/replica/ownership.h"
+#include "broker/replica/tiered.h"
 #include "protocol/kafka_error.h"
-#include "protocol/list_offsets.h"
 
-enum { CHUNK_BYTES = 1 << 20, CHUNK_BYTES_MIN = 1024, BUSY_MS = 50 };
-enum { METADATA_MIN = 4, METADATA_MAX = 12, FETCH_MIN = 4, FETCH_MAX = 12, LIST_OFFSETS_MAX = 7 };
+enum { BUSY_MS = 50, COLD_MS = 10, SOURCE_WAIT_MS = 2000 };
+
+#define SOURCE_ENDS "the source's log ends before this offset: it has lost records that were copied"
 
 struct verification { /* In the request's arena. */
     struct job job;
@@ -15,9 +18,10 @@ struct verification { /* In the request's arena. */
     struct request *request;
     const struct verify_mirror_request *asked;
     struct verify_mirror_response *response;
-    struct str topic;
-    struct uuid source_id;
-    int32_t source_leader, chunk_bytes;
+    struct source_read read;
+    int32_t own_epoch;  /* Batches from this one on were written here; 0: none were. */
+    int64_t own_offset; /* Of the first such batch in the slice; INT64_MAX: it has none. */
+    struct buf keys;
     int32_t leader_epoch; /* Of the partition here; with `cuts` it shows that the log is the same one. */
     uint32_t cuts;
     struct plog_slice slice;
@@ -29,6 +33,8 @@ static void finish(struct verification *self)
 {
     verify(self->mirrors->verifications > 0);
     self->mirrors->verifications--;
+    file_unref(self->slice.file);
+    buf_free(&self->keys);
     request_reply(self->request, self->response);
 }
 
@@ -77,6 +83,16 @@ static void fail_at_source(struct verification *self, int16_t error)
 
 /* ---- comparing ---- */
 
+/* The local log has forgotten the epochs of remote records, so only the batches tell where the copy ends. */
+static int64_t find_own_offset(struct bytes rest, int32_t own_epoch)
+{
+    struct record_batch batch;
+    while (own_epoch && source_next_batch(&rest, INT64_MAX, &batch))
+        if (batch.leader_epoch >= own_epoch)
+            return batch.base_offset;
+    return INT64_MAX;
+}
+
 static void read_and_compare(struct job *job)
 {
     struct verification *self = container_of(job, struct verification, job);
@@ -86,35 +102,64 @@ static void read_and_compare(struct job *job)
     if (self->slice.size)
         self->read_err = file->ops->read(file, self->slice.pos, data, (size_t)self->slice.size, &got);
     self->comparison.ours = (struct bytes){data, (int32_t)got};
+    self->own_offset = find_own_offset(self->comparison.ours, self->own_epoch);
+    if (self->own_offset < self->comparison.to)
+        self->comparison.to = self->own_offset;
     if (!self->read_err)
         compare_batches(&self->comparison);
     mem_free(data);
+}
+
+static void put_result(struct verification *self)
+{
+    struct verify_mirror_response *response = self->response;
+    const struct comparison *result = &self->comparison;
+    struct str keys = arena_str(
+        &self->request->arena,
+        self->keys.size ? (struct str){(char *)self->keys.data, (int32_t)self->keys.size} : STR(""));
+    response->next_offset = result->next;
+    response->records = result->records;
+    response->only_here = result->only_ours;
+    response->only_source = result->only_theirs;
+    response->keys = (struct bytes){(const uint8_t *)keys.data, keys.size};
+    if (result->next >= self->own_offset)
+        response->end_offset = result->next;
 }
 
 static void on_compared(struct job *job)
 {
     struct verification *self = container_of(job, struct verification, job);
     const struct comparison *result = &self->comparison;
-    file_unref(self->slice.file);
+    const struct verify_mirror_response *response = self->response;
+    if (!self->mirrors->runtime->closing &&
+        partition_defer_job(
+            replicas_peek(self->mirrors->replicas, self->asked->topic_id, self->asked->partition), job))
+        return;
     if (!partition_of(self))
         return;
     if (self->read_err) {
         fail(self, KE_KAFKA_STORAGE_ERROR, str_of(err_text(self->read_err)));
         return;
     }
-    self->response->next_offset = result->next;
-    self->response->records = result->records;
-    self->response->only_here = result->only_ours;
-    self->response->only_source = result->only_theirs;
-    if (result->difference)
+
+    put_result(self);
+    if (result->difference && result->next < response->start_offset)
+        differ(self, result->next,
+               arena_printf(&self->request->arena,
+                            "the source has records that were deleted here: this log starts at %lld",
+                            (long long)response->start_offset)
+                   .data);
+    else if (result->difference)
         differ(self, result->next, result->difference);
-    else if (result->next == result->from)
-        fail(self, KE_OFFSET_NOT_AVAILABLE, STR("one side has no whole batch at this offset"));
-    else
+    else if (result->next > result->from || result->next == response->end_offset)
         finish(self);
+    else if (result->from >= response->source_end_offset)
+        differ(self, result->from, SOURCE_ENDS);
+    else
+        fail(self, KE_OFFSET_NOT_AVAILABLE, STR("one side has no whole batch at this offset"));
 }
 
-/* What one side has deleted is not compared. */
+/* What the source has deleted is not compared. */
 static void skip_to(struct verification *self, int64_t start)
 {
     struct verify_mirror_response *response = self->response;
@@ -123,190 +168,83 @@ static void skip_to(struct verification *self, int64_t start)
     finish(self);
 }
 
-static void compare(struct verification *self, struct partition *partition,
-                    const struct fetch_response_partition *theirs)
+static void compare(struct verification *self, const struct fetch_response_partition *theirs)
 {
-    struct verify_mirror_response *response = self->response;
-    int64_t from = response->first_offset;
-    int64_t to =
-        response->end_offset < theirs->high_watermark ? response->end_offset : theirs->high_watermark;
-    struct plog_want want = {from, partition->isr.high_watermark, self->chunk_bytes, true, false};
-    enum err err = plog_read(partition->log, &want, &self->slice);
-    if (err == ERR_CORRUPT) {
-        differ(self, from, "the batch in this cluster is corrupt");
-        return;
-    }
-    if (err) {
-        fail(self, KE_KAFKA_STORAGE_ERROR, str_of(err_text(err)));
-        return;
-    }
+    struct comparison *comparison = &self->comparison;
     struct str copy = arena_str(&self->request->arena,
                                 (struct str){(const char *)theirs->records.data, theirs->records.size});
-    self->comparison = (struct comparison){.theirs = {(const uint8_t *)copy.data, copy.size},
-                                           .ours_ends = self->slice.size == 0,
-                                           .from = from,
-                                           .to = to,
-                                           .compacted = partition->log->config.compact};
+    comparison->theirs = (struct bytes){(const uint8_t *)copy.data, copy.size};
+    comparison->theirs_is_empty = copy.size <= 0 && comparison->compacted;
+    if (theirs->high_watermark < comparison->to)
+        comparison->to = theirs->high_watermark;
+
     self->job = (struct job){.work = read_and_compare, .done = on_compared};
     self->mirrors->runtime->env->ops->submit(self->mirrors->runtime->env, &self->job);
 }
 
 /* ---- the source ---- */
 
-static void call_source(struct verification *self, int32_t broker, struct call call, int16_t min_version,
-                        struct arena *arena, const void *request)
-{
-    call.context = self;
-    call.timeout_ms = SOURCE_TIMEOUT_MS;
-    source_call(self->mirror->verifier, broker, &call, min_version, arena, request);
-}
-
-#define SOURCE_ENDS "the source's log ends before this offset: it has lost records that were copied"
-
 static void on_start(void *context, enum err err, void *body, struct arena *arena)
 {
     struct verification *self = context;
-    const struct list_offsets_response *response = body;
     (void)arena;
     if (is_failed_call(self, err))
         return;
-    const struct list_offsets_response_partition *theirs =
-        response->topics.count == 1 && response->topics.items[0].partitions.count == 1
-            ? &response->topics.items[0].partitions.items[0]
-            : &(struct list_offsets_response_partition){.error_code = KE_UNKNOWN_SERVER_ERROR};
-    if (theirs->error_code)
-        fail_at_source(self, theirs->error_code);
-    else if (theirs->offset > self->response->first_offset)
-        skip_to(self, theirs->offset);
+
+    struct list_offsets_response_partition theirs = source_start_in(body);
+    self->response->source_start_offset = theirs.offset;
+    if (theirs.error_code)
+        fail_at_source(self, theirs.error_code);
+    else if (theirs.offset > self->read.offset || self->read.offset >= self->response->end_offset)
+        skip_to(self, theirs.offset > self->read.offset ? theirs.offset : self->read.offset);
     else
-        differ(self, self->response->first_offset, SOURCE_ENDS);
-}
-
-static void ask_start(struct verification *self)
-{
-    struct arena arena = {0};
-    struct list_offsets_request *request = wire_new(&arena, list_offsets_request);
-    request->replica_id = -1;
-    wire_array(&arena, &request->topics, list_offsets_request_topic, 1);
-    request->topics.items[0].name = self->topic;
-    wire_array(&arena, &request->topics.items[0].partitions, list_offsets_request_partition, 1);
-    request->topics.items[0].partitions.items[0] =
-        (struct list_offsets_request_partition){self->asked->partition, -1, OFFSET_EARLIEST};
-    call_source(self, self->source_leader,
-                (struct call){.on_reply = on_start, .key = API_LIST_OFFSETS, .version = LIST_OFFSETS_MAX}, 1,
-                &arena, request);
-}
-
-/* These bytes count against the mirror's throttle, and the command waits until they are paid for. */
-static void throttle(struct verification *self, const struct fetch_response *response, int32_t bytes)
-{
-    struct mirror *mirror = self->mirror;
-    int64_t now = env_now(self->mirrors->runtime->env), wait_ms = 0;
-    if (mirror->rate_limit > 0 && bytes > 0) {
-        shared_rate_take(&mirror->rate, bytes, now);
-        wait_ms = shared_rate_wait_ms(&mirror->rate, now);
-    }
-    wait_ms = wait_ms > response->throttle_time_ms ? wait_ms : response->throttle_time_ms;
-    self->response->wait_ms = (int32_t)(wait_ms < INT32_MAX ? wait_ms : INT32_MAX);
+        differ(self, self->read.offset, SOURCE_ENDS);
 }
 
 static void on_fetched(void *context, enum err err, void *body, struct arena *arena)
 {
     struct verification *self = context;
-    const struct fetch_response *response = body;
-    struct partition *partition;
+    struct verify_mirror_response *response = self->response;
     (void)arena;
-    if (is_failed_call(self, err) || !(partition = partition_of(self)))
+    if (is_failed_call(self, err))
         return;
-    const struct fetch_response_partition *theirs =
-        response->topics.count == 1 && response->topics.items[0].partitions.count == 1
-            ? &response->topics.items[0].partitions.items[0]
-            : &(struct fetch_response_partition){.error_code = KE_OFFSET_NOT_AVAILABLE};
-    int16_t error = response->error_code ? response->error_code : theirs->error_code;
-    int64_t from = self->response->first_offset;
-    throttle(self, response, theirs->records.size);
-    if (!error)
-        self->response->source_end_offset = theirs->high_watermark;
-    if (error && error != KE_OFFSET_OUT_OF_RANGE)
-        fail_at_source(self, error);
-    else if (from >= self->response->end_offset)
+
+    struct fetch_response_partition theirs = source_records_in(body);
+    int64_t from = self->read.offset,
+            wait_ms = source_throttle(self->mirror, body, env_now(self->mirrors->runtime->env));
+    response->wait_ms = (int32_t)(wait_ms < INT32_MAX ? wait_ms : INT32_MAX);
+    if (!theirs.error_code)
+        response->source_end_offset = theirs.high_watermark;
+
+    if (theirs.error_code == KE_OFFSET_OUT_OF_RANGE)
+        source_ask_start(self->mirror->verifier, &self->read,
+                         (struct call){.on_reply = on_start, .context = self});
+    else if (theirs.error_code)
+        fail_at_source(self, theirs.error_code);
+    else if (from >= response->end_offset)
         finish(self);
-    else if (error)
-        ask_start(self);
-    else if (from < partition->log->start_offset)
-        skip_to(self, partition->log->start_offset);
-    else if (from >= theirs->high_watermark)
-        differ(self, from, SOURCE_ENDS);
+    else if (from >= theirs.high_watermark && from < response->start_offset)
+        skip_to(self, response->start_offset);
     else
-        compare(self, partition, theirs);
-}
-
-static void fetch(struct verification *self)
-{
-    struct arena arena = {0};
-    struct fetch_request *request = wire_new(&arena, fetch_request);
-    request->max_bytes = self->chunk_bytes;
-    wire_array(&arena, &request->topics, fetch_request_topic, 1);
-    request->topics.items[0].topic = self->topic;
-    wire_array(&arena, &request->topics.items[0].partitions, fetch_request_partition, 1);
-    struct fetch_request_partition *partition = &request->topics.items[0].partitions.items[0];
-    partition->partition = self->asked->partition;
-    partition->fetch_offset = self->response->first_offset;
-    partition->partition_max_bytes = self->chunk_bytes;
-    call_source(self, self->source_leader,
-                (struct call){.on_reply = on_fetched, .key = API_FETCH, .version = FETCH_MAX}, FETCH_MIN,
-                &arena, request);
-}
-
-static int32_t leader_in(const struct metadata_response_topic *topic, int32_t index)
-{
-    for (int32_t i = 0; i < topic->partitions.count; i++)
-        if (topic->partitions.items[i].partition_index == index)
-            return topic->partitions.items[i].leader_id;
-    return -1;
+        compare(self, &theirs);
 }
 
 static void on_metadata(void *context, enum err err, void *body, struct arena *arena)
 {
     struct verification *self = context;
-    const struct metadata_response *response = body;
     (void)arena;
     if (is_failed_call(self, err))
         return;
-    const char *bound =
-        image_config(self->mirrors->view->image, RESOURCE_MIRROR, self->asked->name, MIRROR_KEY_CLUSTER);
-    const struct metadata_response_topic *topic =
-        response->topics.count == 1
-            ? &response->topics.items[0]
-            : &(struct metadata_response_topic){.error_code = KE_UNKNOWN_SERVER_ERROR};
-    self->source_leader = leader_in(topic, self->asked->partition);
-    if (bound && !str_is(response->cluster_id.size < 0 ? STR("") : response->cluster_id, bound))
-        fail(self, KE_INCONSISTENT_CLUSTER_ID,
-             STR("bootstrap.servers does not lead to this mirror's source"));
-    else if (topic->error_code)
-        fail_at_source(self, topic->error_code);
-    else if (!uuid_is_zero(self->source_id) && !uuid_is_zero(topic->topic_id) &&
-             !uuid_eq(self->source_id, topic->topic_id))
-        differ(self, self->response->first_offset, "the topic was deleted and created again at the source");
-    else if (!source_take_brokers(self->mirror->verifier, response) ||
-             !source_knows_broker(self->mirror->verifier, self->source_leader))
-        fail(self, KE_LEADER_NOT_AVAILABLE, STR("the partition has no leader at the source"));
-    else
-        fetch(self);
-}
 
-static void locate(struct verification *self)
-{
-    struct arena arena = {0};
-    struct metadata_request *request = wire_new(&arena, metadata_request);
-    request->allow_auto_topic_creation = false;
-    wire_array(&arena, &request->topics, metadata_request_topic, 1);
-    request->topics.items[0].name = self->topic;
-    if (!self->mirror->verifier)
-        self->mirror->verifier = source_new(self->request->server, self->mirror->access);
-    call_source(self, SOURCE_ANY,
-                (struct call){.on_reply = on_metadata, .key = API_METADATA, .version = METADATA_MAX},
-                METADATA_MIN, &arena, request);
+    struct source_leader leader = source_leader_in(self->mirror->verifier, self->mirror, &self->read, body);
+    self->read.route.broker_id = leader.broker_id;
+    if (leader.error == KE_INCONSISTENT_TOPIC_ID)
+        differ(self, self->read.offset, leader.why);
+    else if (leader.error)
+        fail(self, leader.error, str_of(leader.why));
+    else
+        source_ask_records(self->mirror->verifier, &self->read,
+                           (struct call){.on_reply = on_fetched, .context = self});
 }
 
 /* ---- the request ---- */
@@ -322,30 +260,85 @@ static int64_t mirrored_end(const struct partition *partition, const struct mirr
     return end;
 }
 
+/* false: the request has ended, perhaps because a download or the disk is awaited. */
+static bool read_ours(struct verification *self, struct partition *partition)
+{
+    struct read_result result;
+    struct read_want want = {.offset = self->read.offset,
+                             .leader_epoch = -1,
+                             .last_epoch = -1,
+                             .replica_id = -1,
+                             .max_bytes = self->read.max_bytes,
+                             .whole_batch = true,
+                             .inspects = true};
+    partition_read(partition, &want, env_now(self->mirrors->runtime->env), &result);
+    self->slice = result.slice;
+    vec_free(&result.aborted);
+
+    if (result.error == KE_CORRUPT_MESSAGE) {
+        differ(self, want.offset, "the batch in this cluster is corrupt");
+    } else if (result.error) {
+        fail(self, result.error,
+             result.remote ? STR("this cluster's remote store cannot be read")
+                           : STR("this cluster's log cannot be read"));
+    } else if (result.cold || (result.remote && !result.slice.size)) {
+        self->response->wait_ms = COLD_MS;
+        finish(self);
+    } else {
+        return true;
+    }
+    return false;
+}
+
+static void begin_chunk(struct verification *self, struct partition *partition)
+{
+    const struct verify_mirror_response *response = self->response;
+    int64_t from = response->first_offset, start = response->start_offset, end = response->end_offset;
+    self->read = (struct source_read){.topic = arena_str(&self->request->arena, str_of(partition->topic)),
+                                      .index = partition->index,
+                                      .leader_epoch = -1,
+                                      .offset = from,
+                                      .max_bytes = source_chunk_bytes(self->mirror),
+                                      .wait_ms = from < end ? SOURCE_WAIT_MS : 0};
+    if (from >= start && from < end && !read_ours(self, partition))
+        return;
+
+    /* Below this log's start, any record of the source is a difference. */
+    self->comparison = (struct comparison){.ours_ends = self->slice.size == 0,
+                                           .from = from,
+                                           .to = from < start && start < end ? start : end,
+                                           .compacted = partition->log->config.compact && from >= start,
+                                           .keys = &self->keys,
+                                           .lists_keys = self->asked->lists_keys};
+    if (!self->mirror->verifier)
+        self->mirror->verifier = source_new(self->request->server, self->mirror->access);
+    source_ask_leader(self->mirror->verifier, self->read.topic,
+                      (struct call){.on_reply = on_metadata, .context = self});
+}
+
 static void begin(struct verification *self, struct partition *partition, const struct mirrored_topic *topic)
 {
     struct verify_mirror_response *response = self->response;
     const struct verify_mirror_request *asked = self->asked;
     bool was_mirrored = !topic->promoted_epoch || partition->index < topic->promoted_partitions;
-    int64_t end = was_mirrored ? mirrored_end(partition, topic) : 0, rate = self->mirror->rate_limit;
-    int64_t from =
-        asked->offset > partition->log->start_offset ? asked->offset : partition->log->start_offset;
+    int64_t end = was_mirrored ? mirrored_end(partition, topic) : 0,
+            from = asked->offset > 0 ? asked->offset : 0;
+
+    response->start_offset = partition_start_offset(partition);
+    response->high_watermark = partition->isr.high_watermark;
     response->end_offset = asked->end_offset >= 0 && asked->end_offset < end ? asked->end_offset : end;
     response->first_offset = response->next_offset =
         from < response->end_offset ? from : response->end_offset;
-    self->topic = arena_str(&self->request->arena, str_of(partition->topic));
-    self->source_id = topic->source_id;
+    self->own_epoch = topic->detached_epoch;
     self->leader_epoch = partition->state.leader_epoch;
     self->cuts = partition->log->cuts;
-    self->chunk_bytes =
-        rate > 0 && rate / 4 < CHUNK_BYTES ? (int32_t)(rate / 4) + CHUNK_BYTES_MIN : CHUNK_BYTES;
-    response->wait_ms = self->mirrors->verifications > VERIFY_MAX
-                            ? BUSY_MS
-                            : (int32_t)partition_cold_wait_ms(partition, from, self->chunk_bytes);
+
+    if (self->mirrors->verifications > VERIFY_MAX)
+        response->wait_ms = BUSY_MS;
     if (response->wait_ms || !was_mirrored)
         finish(self);
     else
-        locate(self);
+        begin_chunk(self, partition);
 }
 
 void mirrors_verify(struct mirrors *mirrors, struct request *request)

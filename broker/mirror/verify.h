@@ -4,6 +4,7 @@
  *     Metadata -> Fetch (-> ListOffsets, if out of range) -> read and compare, as a job -> response
  *
  * The broker keeps nothing between requests: `cairn mirror verify` goes on at `next_offset`, after `wait_ms`.
+ * It begins at the source's log start offset, and reads this side as a consumer does, from either tier.
  * A promoted partition is compared up to its last mirrored offset.
  *
  * LIMITS. VERIFY_MAX requests at a time on a broker, each with about 1 MiB or one batch of each side.

@@ -1,7 +1,10 @@
 /* verify_compare.c - see verify_compare.h. */
 #include "broker/mirror/verify_compare.h"
 
+#include "broker/replica/mirrored.h"
+#include "common/siphash.h"
 #include "protocol/record_iter.h"
+#include "protocol/verify_keys.h"
 
 enum { UNPACKED_BUDGET = 64 * 1024 * 1024 };
 
@@ -79,6 +82,28 @@ static bool is_same_record(const struct reader *ours, const struct reader *their
            !((a->attributes ^ b->attributes) & (BATCH_TRANSACTIONAL | BATCH_CONTROL));
 }
 
+/* A tombstone expires, and a transaction may be aborted. */
+static void list_key(struct comparison *self, const struct reader *reader, enum key_entry kind)
+{
+    static const uint64_t secret[2] = {0, 0};
+    const struct record *record = &reader->record;
+    if (record->value.size < 0 || (reader->side->batch.attributes & BATCH_TRANSACTIONAL))
+        kind = KEY_SETTLED;
+    if (!self->keys || record->key.size < 0 || (reader->side->batch.attributes & BATCH_CONTROL))
+        return;
+    self->lists_keys |= kind != KEY_SETTLED;
+    if (!self->lists_keys || self->keys->size / KEY_ENTRY_SIZE == KEY_ENTRIES_MAX)
+        return;
+
+    uint64_t hash[2];
+    uint8_t entry[KEY_ENTRY_SIZE];
+    siphash128(secret, record->key.data, (size_t)record->key.size, hash);
+    put_be64(entry, hash[0]);
+    put_be64(entry + KEY_ENTRY_OFFSET_AT, (uint64_t)record->offset);
+    entry[KEY_ENTRY_KIND_AT] = (uint8_t)kind;
+    buf_put(self->keys, entry, sizeof entry);
+}
+
 /* Takes the lowest record that is left. */
 static void compare_record(struct comparison *self, struct reader *ours, struct reader *theirs, int64_t to)
 {
@@ -97,6 +122,10 @@ static void compare_record(struct comparison *self, struct reader *ours, struct 
     self->records += here && there;
     self->only_ours += !there;
     self->only_theirs += !here;
+    if (here)
+        list_key(self, ours, there ? KEY_SETTLED : KEY_ONLY_HERE);
+    else
+        list_key(self, theirs, KEY_ONLY_SOURCE);
     if (here)
         read_next(ours, offset + 1, to);
     if (there)
@@ -140,10 +169,13 @@ static int64_t boundary(const struct comparison *self, const struct side *side)
 static size_t step(struct comparison *self, const struct side *ours, const struct side *theirs)
 {
     int64_t from = self->next, to = lower(self->to, lower(boundary(self, ours), boundary(self, theirs)));
-    bool here = ours->has_batch && ours->batch.base_offset <= from, there = theirs->batch.base_offset <= from;
+    bool here = ours->has_batch && ours->batch.base_offset <= from;
+    bool there = theirs->has_batch && theirs->batch.base_offset <= from;
     bool identical = here && there && is_identical(&ours->batch, &theirs->batch);
     size_t work = 0;
-    if (identical && from == ours->batch.base_offset && to == batch_next_offset(&ours->batch))
+    here = here && (identical || !batch_is_filler(&ours->batch));
+    if (identical && !self->lists_keys && from == ours->batch.base_offset &&
+        to == batch_next_offset(&ours->batch))
         self->records += ours->batch.count;
     else
         work = compare_span(self, here ? ours : NULL, there ? theirs : NULL, to);
@@ -172,7 +204,9 @@ void compare_batches(struct comparison *self)
     for (size_t work = 0; self->next < self->to && work < UNPACKED_BUDGET && !self->difference;) {
         advance(self, &ours);
         advance(self, &theirs);
-        if (self->difference || !theirs.has_batch || (!ours.has_batch && !self->ours_ends))
+        bool both_empty = self->theirs_is_empty && ours.has_batch && batch_is_filler(&ours.batch);
+        if (self->difference || (!theirs.has_batch && !both_empty) || (!ours.has_batch && !self->ours_ends) ||
+            (self->keys && self->keys->size / KEY_ENTRY_SIZE > KEY_ENTRIES_MAX / 8))
             break;
         work += step(self, &ours, &theirs);
     }

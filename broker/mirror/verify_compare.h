@@ -9,14 +9,19 @@
 #ifndef BROKER_MIRROR_VERIFY_COMPARE_H
 #define BROKER_MIRROR_VERIFY_COMPARE_H
 
+#include "common/buf.h"
 #include "common/str.h"
 
 struct comparison {
     /* Each begins at or before the first batch with an offset from `from` on. The last may be cut short. */
     struct bytes ours, theirs;
-    bool ours_ends; /* This side has no batch below `to` after these. */
+    bool ours_ends;       /* This side has no batch below `to` after these. */
+    bool theirs_is_empty; /* The source has sent nothing. Only offsets without records here are passed. */
     int64_t from, to;
     bool compacted;
+    struct buf *keys; /* Gets the entries of verify_keys.h, from the first record that one side lacks on;
+                         NULL: none. */
+    bool lists_keys;  /* An earlier chunk had such a record. */
 
     /* The result: */
     int64_t next;    /* All below it was compared. With a difference it is the offset of that. */

@@ -5,6 +5,7 @@
  * time. The work goes on in pieces on helper threads; between two of them the log may change, and the pause
  * after each keeps all together below log.cleaner.io.max.bytes.per.second.
  */
+#include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 #include "storage/cleaner.h"
@@ -75,6 +76,7 @@ static void finish(struct compaction *compaction)
     enum err err = compaction->cleaner->err;
     if (partition) {
         partition->compaction = NULL;
+        partition->mirror.ranges_removed |= !err && compaction->cleaner->filter.only.count;
         if (err)
             on_failure(partition, err);
         else
@@ -84,8 +86,9 @@ static void finish(struct compaction *compaction)
     cleaner_free(compaction->cleaner, partition && !partition->dir->failed ? partition->log : NULL);
     if (replicas) {
         list_unlink(&compaction->link);
-        timer_set(replicas->timers, &replicas->compaction,
-                  env_now(replicas->env)); /* There may be more to do. */
+        if (config_bool(replicas->settings->config, "log.cleaner.enable"))
+            timer_set(replicas->timers, &replicas->compaction,
+                      env_now(replicas->env)); /* There may be more to do. */
     }
     mem_free(compaction);
 }
@@ -140,12 +143,14 @@ static void done(struct job *job)
         finish(compaction);
 }
 
-static void begin(struct replicas *replicas, struct partition *partition, const struct clean_need *need)
+static void begin(struct replicas *replicas, struct partition *partition, const struct clean_need *need,
+                  const offset_ranges *only)
 {
     int64_t threads = thread_count(replicas);
     int64_t map_bytes = broker_setting_int(replicas->settings, "log.cleaner.dedupe.buffer.size") / threads;
     struct clean_how how = {
         .wall_ms = replicas_wall(replicas),
+        .only = only,
         .wall_doubted = replicas_doubt_wall(replicas),
         .awaited = partition->state.isr.count < partition->state.replicas.count,
         .map_bytes = (size_t)(map_bytes < MAP_BYTES_MIN ? MAP_BYTES_MIN
@@ -173,6 +178,30 @@ static void begin(struct replicas *replicas, struct partition *partition, const 
     go_on(compaction);
 }
 
+bool compaction_remove(struct partition *partition, const offset_ranges *ranges)
+{
+    struct plog *log = partition->log;
+    int64_t end = vec_last(ranges).to;
+    verify(end > log->start_offset && end <= log->end_offset);
+    if (partition->compaction || partition->move || partition->compact_ms > env_now(partition->replicas->env))
+        return false;
+
+    enum err err = plog_active(log)->base < end ? plog_roll(log) : OK;
+    partition_touch(partition);
+    if (err) {
+        on_failure(partition, err);
+        return false;
+    }
+
+    struct clean_need need = {.from = log->start_offset,
+                              .to = log->segments.items[plog_segment_at(log, end - 1) + 1]->base};
+    if (need.to > partition_stable_offset(partition))
+        return false;
+    partition->mirror.ranges_removed = false;
+    begin(partition->replicas, partition, &need, ranges);
+    return true;
+}
+
 /* ---- all of them ---- */
 
 /* One that moves is copied: what compaction takes away would be there again, and seem compacted. */
@@ -180,6 +209,12 @@ static bool is_candidate(const struct partition *partition, int64_t now)
 {
     return partition->log && partition->log->config.compact && !partition->compaction && !partition->move &&
            partition->compact_ms <= now;
+}
+
+static enum err find_need(const struct partition *partition, int64_t wall_ms, struct clean_need *need)
+{
+    struct log_moment moment = partition_cleanable(partition, wall_ms);
+    return cleaner_look(partition->log, moment.stable_offset, moment.wall_ms, need);
 }
 
 static int64_t next_look_ms(const struct replicas *replicas)
@@ -199,7 +234,7 @@ int64_t compaction_look_on_loop(struct replicas *replicas, struct loop *loop)
             continue;
 
         /* The control loop looks again, and deals with an error. */
-        enum err err = cleaner_look(partition->log, partition_stable_offset(partition), wall, &need);
+        enum err err = find_need(partition, wall, &need);
         if ((err || need.due) && partition_defers(partition))
             partition->report.may_compact = true;
     }
@@ -224,7 +259,7 @@ static struct partition *find_dirtiest(struct replicas *replicas, struct clean_n
         if (partition_defer_timer(partition, &replicas->compaction_retry) ||
             partition_dirt_is_cold(partition))
             continue;
-        enum err err = cleaner_look(partition->log, partition_stable_offset(partition), wall, &need);
+        enum err err = find_need(partition, wall, &need);
         partition->may_compact = !err && need.due;
         if (err)
             on_failure(partition, err);
@@ -246,7 +281,7 @@ static void look_around(struct timer *timer)
         running++;
     while (running < threads && replicas_are_informed(replicas) &&
            (partition = find_dirtiest(replicas, &need))) {
-        begin(replicas, partition, &need);
+        begin(replicas, partition, &need, NULL);
         running++;
     }
     /* Whoever finishes sets it to now. */

@@ -17,7 +17,9 @@ void mirrored_take_phase(struct partition *partition)
         return;
     if (image_feature(image, CAIRN_FEATURE) >= CAIRN_MIRRORS)
         topic = image_mirrored_topic(image, str_of(partition->topic));
-    partition->mirror.phase = mirrored_phase(&topic, &partition->state);
+    enum mirror_phase phase = mirrored_phase(&topic, &partition->state);
+    partition->configured &= phase == partition->mirror.phase; /* See mirrored_configure(). */
+    partition->mirror.phase = phase;
     if (!partition->log)
         return;
     enum err err = plog_set_promotion(
@@ -33,6 +35,29 @@ void mirrored_take_phase(struct partition *partition)
     partition->replicas->offline_changed = true;
     if (err == ERR_IO)
         partition_fail_dir(partition, err);
+}
+
+void mirrored_configure(struct partition *partition)
+{
+    const struct image *image = partition->replicas->settings->image;
+    struct mirrored_topic topic = {0};
+    if (partition->state.replicas.count == 0) /* Its phase is not known yet. */
+        topic = image_mirrored_topic(image, str_of(partition->topic));
+
+    partition->mirror.cleanable = (struct log_moment){0};
+    if (partition->log && (partition->mirror.phase != PHASE_LOCAL || mirrored_is_read_only(&topic)))
+        partition->log->config.retention_ms = partition->log->config.retention_bytes = -1;
+}
+
+struct log_moment partition_cleanable(const struct partition *partition, int64_t wall_ms)
+{
+    struct log_moment now = {partition_stable_offset(partition), wall_ms}, then = partition->mirror.cleanable;
+    if (partition->mirror.phase == PHASE_LOCAL)
+        return now;
+
+    return (struct log_moment){then.stable_offset < now.stable_offset ? then.stable_offset
+                                                                      : now.stable_offset,
+                               then.wall_ms < wall_ms ? then.wall_ms : wall_ms};
 }
 
 struct epoch_start mirrored_end_of_epoch(const struct partition *partition, int32_t epoch)
@@ -120,6 +145,15 @@ static enum err append_run(struct partition *partition, const uint8_t *data, siz
     return OK;
 }
 
+void mirrored_put_filler(int64_t offset, int32_t epoch, struct buf *out)
+{
+    struct batch_meta meta = BATCH_META_NONE;
+    struct batch_writer writer = {.base_timestamp = -1, .max_timestamp = -1};
+    meta.base_offset = offset;
+    meta.leader_epoch = epoch;
+    batch_finish(&writer, &meta, out);
+}
+
 static enum err bridge_gap(struct partition *partition, const struct record_batch *next, int64_t now_ms)
 {
     const struct plog *log = partition->log;
@@ -127,12 +161,10 @@ static enum err bridge_gap(struct partition *partition, const struct record_batc
     while (!err && next->base_offset > log->end_offset &&
            batch_last_offset(next) - log->end_offset >= SPAN_MAX) {
         struct buf bytes = {0};
-        struct batch_meta meta = BATCH_META_NONE;
-        struct batch_writer writer = {.base_timestamp = -1, .max_timestamp = -1};
         int64_t gap = next->base_offset - log->end_offset;
-        meta.base_offset = log->end_offset + (gap < SPAN_MAX ? gap : SPAN_MAX) - 1;
-        meta.leader_epoch = next->leader_epoch; /* The last one may have ended earlier at the source. */
-        batch_finish(&writer, &meta, &bytes);
+        /* The last epoch here may have ended earlier at the source. */
+        mirrored_put_filler(log->end_offset + (gap < SPAN_MAX ? gap : SPAN_MAX) - 1, next->leader_epoch,
+                            &bytes);
         err = append_run(partition, bytes.data, bytes.size, now_ms);
         buf_free(&bytes);
     }
@@ -140,17 +172,14 @@ static enum err bridge_gap(struct partition *partition, const struct record_batc
 }
 
 /* `end` and `epoch`: of the log with all batches before this one. */
-static enum source_stop judge(const struct partition *partition, const struct source_batches *batches,
-                              const struct record_batch *batch, struct epoch_start end)
+static enum source_stop judge(const struct partition *partition, const struct record_batch *batch,
+                              struct epoch_start end)
 {
     bool begins_log = end.offset == partition->log->start_offset;
     if (!batch_crc_ok(batch) || batch->base_offset - end.offset > GAP_MAX)
         return SOURCE_CORRUPT;
     if ((batch->base_offset < end.offset && !begins_log) || epoch_falls(end.epoch, batch->leader_epoch))
         return SOURCE_OTHER_LOG;
-    if (end.offset < batches->uncompacted_end &&
-        (batch->base_offset > end.offset || batch->count <= batch->last_offset_delta))
-        return SOURCE_COMPACTED;
     return batch->leader_epoch > partition->state.leader_epoch ? SOURCE_NEW_EPOCH : SOURCE_TAKEN;
 }
 
@@ -168,7 +197,7 @@ static bool next_batch(const struct partition *partition, struct source_batches 
         batch_stamp(batches->data + at, batch->base_offset, batch->leader_epoch);
     }
     batches->epoch = batch->leader_epoch;
-    batches->stop = judge(partition, batches, batch, end);
+    batches->stop = judge(partition, batch, end);
     return batches->stop == SOURCE_TAKEN;
 }
 

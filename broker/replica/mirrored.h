@@ -11,9 +11,21 @@
 #define BROKER_REPLICA_MIRRORED_H
 
 #include "broker/replica/partition.h"
+#include "storage/offset_ranges.h"
 
 /* Takes its phase from the metadata, after its state has changed or its log was opened. Control loop. */
 void mirrored_take_phase(struct partition *partition);
+
+/* After log->config was set from the topic's configs: only the source's start offset deletes records. */
+void mirrored_configure(struct partition *partition);
+/* As of when the log cleaner may compact any partition: see mirror/cleanable.h. */
+struct log_moment partition_cleanable(const struct partition *partition, int64_t wall_ms);
+
+/*
+ * Has the log cleaner remove the records at these offsets, except for tombstones and markers. It sets
+ * partition->mirror.ranges_removed when it has. false: it cannot begin yet. Control loop; in compaction.c.
+ */
+bool compaction_remove(struct partition *partition, const offset_ranges *ranges);
 
 /* Like epochs_end_of(), but an epoch after the log's last one is known to end where the log does. */
 struct epoch_start mirrored_end_of_epoch(const struct partition *partition, int32_t epoch);
@@ -38,7 +50,6 @@ bool mirrored_awaits_repeat(struct partition *partition, const uint8_t *data, si
 enum source_stop {
     SOURCE_TAKEN,       /* All whole batches were appended. */
     SOURCE_NEW_EPOCH,   /* The next one has an epoch above the partition's. */
-    SOURCE_COMPACTED,   /* Records were removed below `uncompacted_end`. */
     SOURCE_CORRUPT,     /* The CRC or the offsets of the next one are wrong. */
     SOURCE_OLD_FORMAT,  /* It has message format v0 or v1. */
     SOURCE_OTHER_LOG,   /* It overlaps this log's end, or its epoch is below the last one. */
@@ -48,14 +59,22 @@ enum source_stop {
 struct source_batches {
     uint8_t *data; /* The last batch may be cut short. One without an epoch gets that of the one before it. */
     size_t size;
-    int64_t limit;           /* The source's high watermark. */
-    int64_t uncompacted_end; /* See SOURCE_COMPACTED; 0: gaps are fine everywhere. */
+    int64_t limit; /* The source's high watermark, or less. */
     /* The result: */
     enum source_stop stop;
     int32_t epoch; /* Of SOURCE_NEW_EPOCH. */
     enum err err;
     size_t taken_size;
 };
+
+/* A batch that a mirror has written into a gap of its source: an empty one, or a marker. It has no time. */
+static inline bool batch_is_filler(const struct record_batch *batch)
+{
+    return batch->max_timestamp < 0 &&
+           ((batch->attributes & BATCH_CONTROL) || (batch->count == 0 && batch->producer_id < 0));
+}
+
+void mirrored_put_filler(int64_t offset, int32_t epoch, struct buf *out); /* An empty one. */
 
 /* Batches that end at the log's end or before it are skipped. */
 void mirrored_append(struct partition *partition, struct source_batches *batches, int64_t now_ms);

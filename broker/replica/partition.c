@@ -389,6 +389,7 @@ void partition_configure(struct partition *partition)
             config->segment_ms = config->max_compaction_lag_ms; /* Only complete segments are compacted. */
         config->remove = topic_setting_has(settings, topic, "cleanup.policy", "delete");
     }
+    mirrored_configure(partition);
     tiered_configure(partition);
     partition->configured = true;
     partition_touch(partition);

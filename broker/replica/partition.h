@@ -106,10 +106,17 @@ struct offered_batch { /* See mirrored_awaits_repeat(). */
     uint32_t crc;
 };
 
+struct log_moment { /* A log's last stable offset at some time. */
+    int64_t stable_offset, wall_ms;
+};
+
 struct partition_mirror { /* See mirrored.h. */
     enum mirror_phase phase;
     struct offered_batch offered;
-    struct mirror_copy *copy; /* Of a leader: see mirror/copy.h. */
+    struct mirror_copy *copy;    /* Of a leader: see mirror/copy.h. */
+    struct log_moment asked;     /* When the source was last asked for the topic's configs. */
+    struct log_moment cleanable; /* The last such moment that it has confirmed: see mirror/cleanable.h. */
+    bool ranges_removed;         /* The last compaction_remove() has ended well. */
 };
 
 struct partition {

@@ -51,6 +51,7 @@ void fuzz_admin(const uint8_t *data, size_t size);
 void fuzz_startup(const uint8_t *data, size_t size);
 /* mirror.c */
 void fuzz_mirror(const uint8_t *data, size_t size);
+void fuzz_stale_note(const uint8_t *data, size_t size);
 void fuzz_mirror_settings(const uint8_t *data, size_t size);
 /* tier.c */
 void fuzz_tier_index(const uint8_t *data, size_t size);

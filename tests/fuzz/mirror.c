@@ -1,5 +1,6 @@
 /* mirror.c - a mirror's settings, and a node whose source cluster may say anything; see fuzz.h. */
 #include "broker/metadata/mirror_settings.h"
+#include "broker/metadata/stale_note.h"
 #include "broker/net/header.h"
 #include "broker/node/node.h"
 #include "protocol/list_offsets.h"
@@ -47,6 +48,17 @@ void fuzz_mirror_settings(const uint8_t *data, size_t size)
         mem_free(text);
     }
     buf_free(&why);
+}
+
+void fuzz_stale_note(const uint8_t *data, size_t size)
+{
+    struct arena arena = {0};
+    struct stale_note note = stale_note_parse((struct str){(const char *)data, (int32_t)size});
+    struct stale_note again = stale_note_parse(stale_note_print(&note, &arena));
+
+    verify(again.first == note.first && again.last == note.last && again.end == note.end);
+    verify(again.done_count == note.done_count && memcmp(again.done, note.done, sizeof note.done) == 0);
+    arena_free(&arena);
 }
 
 /* ---- the source. A zero byte chooses what a good one would say, so that the copy gets far. ---- */

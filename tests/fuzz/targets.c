@@ -26,6 +26,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"jwt", fuzz_jwt},                 /* OAUTHBEARER messages, tokens and JWKS documents. */
     {"frames", fuzz_frames},           /* Messages out of a stream that is cut anywhere. */
     {"follow", fuzz_follow},           /* Records as a leader sends them. */
+    {"stale_note", fuzz_stale_note},   /* What replicas report of missed tombstones. */
     {"verify_compare", fuzz_verify_compare}, /* Batches of a mirror and of its source. */
     {"raft", fuzz_raft},                     /* What members of the quorum tell each other, in any order. */
     {"node", fuzz_node},       /* Requests of all kinds to a living node, one after the other. */

@@ -15,19 +15,26 @@ from schemas import Codec, api_keys, uvarint
 VERSIONS = {"api_versions": 2, "metadata": 7, "fetch": 10, "list_offsets": 4, "offset_for_leader_epoch": 2, "describe_configs": 2,
             "list_groups": 2, "describe_acls": 1}
 OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC, SECURITY_DISABLED, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH = 1, 3, 54, 74, 75
+TRANSACTIONAL, CONTROL = 16, 32
 
 
 def varint(number):
     return uvarint(number << 1 ^ number >> 63)
 
 
-def batch(values, offset=0, epoch=-1, producer=(-1, -1, -1), timestamp=None):
+def batch(values, offset=0, epoch=-1, producer=(-1, -1, -1), timestamp=None, attributes=0):
     """A value of None is a record that compaction has removed. `producer` is (id, epoch, sequence)."""
     timestamp = timestamp or int(time.time() * 1000)
     records = [b"\0\0" + varint(delta) + (varint(len(value)) + value) * 2 + b"\0" for delta, value in enumerate(values) if value is not None]
-    rest = struct.pack(">hiqqqhii", 0, len(values) - 1, timestamp, timestamp, *producer, len(records))
+    rest = struct.pack(">hiqqqhii", attributes, len(values) - 1, timestamp, timestamp, *producer, len(records))
     rest += b"".join(varint(len(record)) + record for record in records)
     return struct.pack(">qiibI", offset, len(rest) + 9, epoch, 2, calc_crc32c(rest)) + rest
+
+
+def marker(offset, producer_id, commit):
+    record, now = b"\0\0\0" + varint(4) + struct.pack(">hh", 0, commit) + varint(6) + bytes(7), int(time.time() * 1000)
+    rest = struct.pack(">hiqqqhii", TRANSACTIONAL | CONTROL, 0, now, now, producer_id, 0, -1, 1) + varint(len(record)) + record
+    return struct.pack(">qiibI", offset, len(rest) + 9, 0, 2, calc_crc32c(rest)) + rest
 
 
 def message_v1(value, offset):
@@ -40,14 +47,16 @@ def next_offset(data):
 
 
 class Log:
-    """The only partition of a topic. With a leader epoch of -1 it has none."""
+    """The only partition of a topic. With a leader epoch of -1 it has none. `end` may leave a gap after the batches."""
 
-    def __init__(self, batches=(), epoch=0, start=0, configs=()):
+    def __init__(self, batches=(), epoch=0, start=0, configs=(), end=0):
+        self.least_end = end
+        self.aborted = []  # (producer id, first offset, last offset)
         self.batches, self.epoch, self.start, self.configs = list(batches), epoch, start, dict(configs)
 
     @property
     def end(self):
-        return next_offset(self.batches[-1]) if self.batches else self.start
+        return max(self.least_end, next_offset(self.batches[-1]) if self.batches else self.start)
 
     def append(self, *values):
         self.batches.append(batch(values, self.end, self.epoch))
@@ -62,6 +71,7 @@ class Log:
             return {"error_code": OFFSET_OUT_OF_RANGE, "high_watermark": -1}
         batches = [one for one in self.batches if next_offset(one) > offset] or [b""]
         return {"high_watermark": self.end, "last_stable_offset": self.end, "log_start_offset": self.start,
+                "aborted_transactions": [{"producer_id": who, "first_offset": first} for who, first, last in self.aborted if last >= offset],
                 "records": b"".join(batches)[:max(max_bytes, len(batches[0]))]}
 
 

@@ -321,7 +321,7 @@ def test_compaction_during_an_absence_longer_than_delete_retention_ms_copies_aga
     wait_for_copy(target, topic, log.batches)
     mirror.pause(topic)
     log.batches = [log.batches[1], batch([b"new"], 3, 0)]  # Offset 2 was the tombstone.
-    time.sleep(2.1)  # The absence: one below 2 s does not count.
+    time.sleep(0.2)  # The absence.
     mirror.run("resume")
     wait_for_copy(target, topic, log.batches)
     assert mirror.wait_for_note(topic, "recopied") == "0-1"

@@ -160,7 +160,9 @@ static bool finish_topic(struct mirror_admin *admin, const struct config_set *mi
         return false;
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const char *failure = mirrored.set ? mirrored_note(&mirrored, NOTE_FAILED, i) : NULL;
-        if (failure && topic->partitions[i].history == 1)
+        bool lost_markers =
+            failure && topic->policy == SOURCE_COMPACTS && strstr(failure, "outcomes are unknown");
+        if (failure && topic->partitions[i].history == 1 && !lost_markers)
             world_fail(world, "L1", "%s-%d has stopped without cause: %s", topic->name, i, failure);
         stopped |= failure != NULL;
     }

@@ -153,7 +153,7 @@ static uint32_t histories_with(const struct replica *replica, const struct recor
 {
     const struct source_partition *source = replica->source;
     bool compacted = source->topic->policy == SOURCE_COMPACTS;
-    bool bridges = batch->count == 0 && batch->producer_id < 0 && batch->max_timestamp < 0;
+    bool bridges = batch_is_filler(batch);
     int64_t gap_end = bridges ? batch_next_offset(batch) : batch->base_offset;
     uint32_t with = bridges ? UINT32_MAX : 0, skipped = 0;
     for (size_t i = 0; i < source->all.count; i++) {
@@ -251,10 +251,11 @@ static void read_table(const struct replica *replica, struct table *table)
         const struct source_batch *batch = source->log.items[index];
         struct record_iter iter;
         struct record record;
-        if (walk.batch.count == 0 || batch->marker)
+        if (walk.batch.count == 0 || batch_is_filler(&walk.batch) || batch->marker)
             continue;
         enum fate fate = source_fate(source, index);
-        if (batch->transactional)
+        /* Nothing tells the outcome of a transaction whose records the source has all removed. */
+        if (batch->transactional && (batch->kept || fate == FATE_ABORTED))
             check_outcome(replica, &walk.batch, fate);
         enum err err = record_iter_init(&iter, &walk.batch, BATCH_UNPACKED_MAX);
         while (!err && fate == FATE_COMMITTED && record_next(&iter, &record))
@@ -380,10 +381,13 @@ enum err __wrap_mirrored_cut(struct partition *partition, int64_t offset, bool r
         return __real_mirrored_cut(partition, offset, restart);
     world_say(world, "%s cuts %s to %lld%s", process->machine->host, history->name, (long long)offset,
               restart ? " and drops all of it" : "");
-    if (!restart && (replica.source->history == 1 || !mirror_may_truncate(world)))
+    bool has_reason =
+        replica.source->history > 1 ||
+        (replica.source->topic->policy == SOURCE_COMPACTS && partition->log->producers.open.count > 1 &&
+         offset >= partition->log->producers.open.items[0].first_offset);
+    if (!restart && (!has_reason || !mirror_may_truncate(world)))
         fail(&replica, "L1", "truncates without a truncation at the source, or without permission", offset);
-    if (restart && (offset > replica.source->highest_start ||
-                    (!forward && replica.source->topic->policy != SOURCE_COMPACTS)))
+    if (restart && (offset > replica.source->highest_start || !forward))
         fail(&replica, "L1", "drops records that the source has", offset);
     enum err err = __real_mirrored_cut(partition, offset, restart);
     int64_t end =
@@ -428,6 +432,11 @@ bool mirror_has_caught_up(struct world *world, const struct source_partition *so
 {
     struct replica replicas[REPLICAS_MAX];
     int32_t count = find_replicas(world, source, replicas, why);
+    if (count && mirrored_note(&replicas[0].topic, NOTE_STALE, source->index)) {
+        buf_printf(why, "%s-%d may have deleted keys: %s", source->topic->name, source->index,
+                   mirrored_note(&replicas[0].topic, NOTE_STALE, source->index));
+        return false;
+    }
     for (int32_t i = 0; i < count; i++) {
         const struct plog *log = replicas[i].partition->log;
         if (log->end_offset == source->end && log->start_offset >= source->start &&

@@ -24,7 +24,8 @@ struct exchange {
     int32_t broker;
     int16_t version;
     struct arena arena;
-    int64_t wait_ms; /* The response is empty, and may wait so long for records. */
+    int64_t read_limit; /* Of the partition that is being read. */
+    int64_t wait_ms;    /* The response is empty, and may wait so long for records. */
 };
 
 /* ---- who leads ---- */
@@ -234,7 +235,7 @@ static void read_records(struct exchange *self, const struct source_partition *p
     struct buf bytes = {0};
     for (size_t i = source_batch_at(partition, offset); i < partition->log.count; i++) {
         const struct source_batch *batch = partition->log.items[i];
-        if (batch->next > out->high_watermark || (int64_t)bytes.size >= most)
+        if (batch->next > self->read_limit || (int64_t)bytes.size >= most)
             break;
         if (batch->removed)
             continue;
@@ -248,6 +249,28 @@ static void read_records(struct exchange *self, const struct source_partition *p
             .data = (const uint8_t *)arena_str(&self->arena, (struct str){(char *)bytes.data, size}).data,
             .size = size};
     buf_free(&bytes);
+}
+
+static void list_aborted(struct exchange *self, const struct source_partition *partition, int64_t offset,
+                         struct fetch_response_partition *out)
+{
+    bool listed[SOURCE_PRODUCERS] = {0};
+    wire_array(&self->arena, &out->aborted_transactions, fetch_response_aborted_transaction,
+               (int32_t)partition->log.count);
+    out->aborted_transactions.count = 0;
+
+    for (size_t i = source_batch_at(partition, offset); i < partition->log.count; i++) {
+        const struct source_batch *batch = partition->log.items[i];
+        if (batch->marker)
+            listed[batch->producer] = false;
+        if (batch->marker || batch->removed || source_fate(partition, i) != FATE_ABORTED ||
+            listed[batch->producer])
+            continue;
+        listed[batch->producer] = true;
+        out->aborted_transactions.items[out->aborted_transactions.count++] =
+            (struct fetch_response_aborted_transaction){self->source->producer_ids[batch->producer],
+                                                        batch->base};
+    }
 }
 
 /* true: it has no error and does not diverge. */
@@ -296,6 +319,11 @@ static void fetch(struct exchange *self, const struct fetch_request *request, st
             }
             out->high_watermark = watermark_of(self, partition);
             out->log_start_offset = partition->start;
+            int64_t stable = source_stable_offset(partition);
+            out->last_stable_offset = stable < out->high_watermark ? stable : out->high_watermark;
+            self->read_limit = request->isolation_level ? out->last_stable_offset : out->high_watermark;
+            if (request->isolation_level)
+                list_aborted(self, partition, asked->fetch_offset, out);
             read_records(self, partition, asked->fetch_offset,
                          most < asked->partition_max_bytes ? most : asked->partition_max_bytes, !sent, out);
             sent += out->records.size > 0 ? out->records.size : 0;

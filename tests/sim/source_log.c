@@ -425,7 +425,7 @@ void source_begin(struct world *world)
     source->jumps = world_draw(world, 4) == 0;
     source->has_outages = world_draw(world, 3) == 0;
     source->pause_us = world_draw(world, 2) ? 30000 : 100000;
-    source->delete_retention_ms = world_draw(world, 2) ? 5000 : 86400000;
+    source->delete_retention_ms = (const int64_t[]){200, 1000, 5000, 86400000}[world_draw(world, 4)];
     world_say(world, "source: Kafka %s, delete.retention.ms=%lld", source->release->name,
               (long long)source->delete_retention_ms);
     for (int i = 0; i < source->topic_count; i++) {

@@ -1,0 +1,236 @@
+"""A mirror keeps what its source keeps, with the same outcomes, and `cairn mirror verify` tells if it has not.
+
+The source is mock_source.py, whose records have their value as their key.
+"""
+import json
+import re
+import time
+
+import pytest
+
+from clients import delete_records
+from cluster import Cluster, wait_for
+from mirror_tools import Mirror, header, leader, offsets, stored
+from mock_source import CONTROL, TRANSACTIONAL, Log, MockSource, batch, marker
+from test_mirror_traps import COMPACTED, SETTINGS, change_leader, read_committed, restart, shared, wait_for_copy, write
+
+BRIEF = {**COMPACTED, "delete.retention.ms": "0"}  # Any delay is too long.
+EAGER = {"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0"}
+
+
+@pytest.fixture(scope="module")
+def target(request):
+    yield from shared(request, Cluster(3, **SETTINGS, num_io_threads=3, log_retention_check_interval_ms=50, log_cleaner_backoff_ms=50))
+
+
+class Case:
+    """One topic at a source of its own, and its mirror."""
+
+    def __init__(self, target, topic):
+        self.target, self.topic, self.source, self.mirror = target, topic, MockSource(), None
+
+    def copy(self, batches, configs=(), **more):
+        self.source.logs[self.topic] = Log(batches, configs=configs, **more)
+        self.mirror = Mirror(self.target, self.topic, self.source.bootstrap)
+        if batches:
+            wait_for_copy(self.target, self.topic, batches)
+
+    @property
+    def log(self):
+        return self.source.logs[self.topic]
+
+    def becomes(self, batches, end=0):
+        """The source's log changes while the mirror is paused."""
+        self.mirror.pause(self.topic)
+        self.log.batches, self.log.least_end = batches, end
+        self.mirror.run("resume")
+
+    def wait_stable(self):
+        wait_for(lambda: offsets(self.target, self.topic, isolation_level=1)[1] == self.log.end, "the last stable offset")
+
+    def read(self):
+        return read_committed(self.target, self.topic)
+
+    def verify(self):
+        """(result, what it says of that)"""
+        done = self.target.run("mirror", "verify", self.topic, "-o", "json")
+        (row,) = json.loads(done.stdout)
+        assert done.returncode == (row["result"] != "equal")
+        return row["result"], done.stderr
+
+
+@pytest.fixture
+def case(request, target):
+    one = Case(target, re.sub(r"\W+", "-", request.node.name)[-50:].strip("-_"))
+    yield one
+    one.mirror.run("delete", "--force")
+    one.source.close()
+
+
+def plain(offset, *values, **how):
+    return batch(values, offset, 0, **how)
+
+
+def in_txn(offset, value, producer=7, sequence=0):
+    return batch([value], offset, 0, (producer, 0, sequence), attributes=TRANSACTIONAL)
+
+
+def counts(target, topic):
+    """The records in each replica's files."""
+    return [sum(header(one).count for one in stored(node, topic) or ()) for node in target.nodes.values()]
+
+
+# ---- retention and compaction here ----
+
+@pytest.mark.parametrize("limit", ["retention.ms", "retention.bytes"])
+def test_retention_begins_with_the_promotion(case, target, limit):
+    case.copy([plain(0, b"old", timestamp=1000)], {"retention.ms": "-1", limit: "0"})
+    witness = case.topic + "-local"
+    target.create(witness, retention_ms=0)
+    write(target, witness, b"expires")
+    wait_for(lambda: offsets(target, witness) == (1, 1), "retention to run")
+    assert offsets(target, case.topic) == (0, 1) and counts(target, case.topic) == [1, 1, 1]
+    case.mirror.run("promote")
+    wait_for(lambda: offsets(target, case.topic) == (1, 1), "retention after the promotion")
+
+
+def test_only_configs_that_the_source_confirms_compact(case, target):
+    case.copy([plain(n, b"same", timestamp=1000 * (n + 1)) for n in range(5)], {**EAGER, "min.compaction.lag.ms": str(10 ** 14)})
+    case.log.append(b"next segment")
+    wait_for_copy(target, case.topic, case.log.batches)
+    case.mirror.pause(case.topic)
+    target.cairn("config", "set", "min.compaction.lag.ms=0", "--topic", case.topic)
+    witness = case.topic + "-local"
+    target.create(witness, **EAGER)
+    for n in range(3):
+        write(target, witness, b"same", timestamp=1000 * (n + 1))
+    wait_for(lambda: counts(target, witness) == [2, 2, 2], "the cleaners to run")
+    assert counts(target, case.topic) == [6, 6, 6]
+    case.log.configs["min.compaction.lag.ms"] = "0"
+    case.mirror.run("resume")
+    wait_for(lambda: counts(target, case.topic) == [2, 2, 2], "compaction")
+    assert case.verify() == ("equal", "")
+
+
+# ---- missed tombstones ----
+
+def test_deleted_keys_go_from_all_replicas_before_a_planned_promotion(case, target):
+    now = int(time.time() * 1000)
+    case.copy([plain(0, b"a", b"deleted", b"b", timestamp=now), plain(3, b"deleted too")], BRIEF)
+    case.becomes([plain(0, b"a", None, b"b", timestamp=now), plain(4, None, b"c", None)])
+    case.mirror.run("promote")
+    assert case.read() == [b"a", b"b", b"c"] and counts(target, case.topic) == [3, 3, 3]
+    assert case.mirror.partitions()[case.topic, 0]["notes"] == {"recopied": "0-3"}
+    assert case.verify() == ("equal", "")
+
+
+def test_a_failover_during_the_second_reading_has_all_keys(case, target):
+    case.copy([plain(n, b"%d" % n) for n in range(3)], BRIEF)
+    read = case.log.read
+    case.log.read = lambda offset, size: read(offset, size) if offset > 0 else {"error_code": 56}
+    case.becomes([*case.log.batches[1:], plain(4, b"new")])
+    assert case.mirror.wait_for_note(case.topic, "stale") == "0-2"
+    case.wait_stable()
+    assert "keys that the source has deleted" in target.run("doctor").stdout
+    assert 'cairn_mirror_troubled_partitions{mirror="%s"} 1' % case.topic in leader(target, case.topic)[0].get("/metrics")
+    case.mirror.run("promote", "--force")
+    assert case.read() == [b"0", b"1", b"2", b"new"]
+    case.log.read = read
+    assert "offset 0: this cluster has a key that the source has deleted" in case.verify()[1]
+
+
+# ---- missed markers ----
+
+@pytest.mark.parametrize("kept, later, visible", [
+    (False, [plain(2, b"plain")], [b"plain"]),
+    (False, [in_txn(2, b"second", sequence=1), marker(3, 7, True)], [b"second"]),
+    (False, [marker(3, 7, True), plain(4, b"plain")], [b"plain"]),
+    (False, [batch([None], 1, 0, (7, 0, -1), attributes=TRANSACTIONAL | CONTROL), plain(2, b"plain")], [b"plain"]),
+    (True, [plain(5, b"plain"), marker(9, 7, True)], [b"first", b"plain"]),
+    (True, [in_txn(2, b"second", sequence=1), marker(3, 7, False), plain(4, b"plain")], [b"first", b"plain"]),
+], ids=["no later one", "later commit", "only a later marker", "emptied", "marker after gaps", "later abort"])
+def test_outcome_is_the_sources(case, target, kept, later, visible):
+    first = in_txn(0, b"first")
+    case.copy([first], COMPACTED)
+    case.becomes([first] * kept + later)
+    case.wait_stable()
+    assert case.read() == visible and case.verify()[0] == "equal"
+    change_leader(target, case.topic)
+    case.wait_stable()
+    assert case.read() == visible
+
+
+def test_outcomes_of_several_producers_outlast_a_restart(case, target):
+    case.copy([in_txn(0, b"aborted", 1), in_txn(1, b"aborted too", 2), in_txn(2, b"committed", 3), in_txn(3, b"listed", 4)], COMPACTED)
+    case.log.aborted = [(4, 3, 9)]
+    case.becomes([*case.log.batches[2:], in_txn(5, b"later", 2, 1), marker(6, 2, True), marker(8, 3, True), plain(10, b"plain")])
+    case.wait_stable()
+    restart(target, case.topic, *target.nodes.values())
+    case.wait_stable()
+    assert case.read() == [b"committed", b"later", b"plain"]
+
+
+def test_outcomes_that_cannot_be_told_stop_the_partition(case, target):
+    before = [plain(0, b"kept"), in_txn(1, b"one", 1), in_txn(2, b"other", 2)]
+    case.copy(before, BRIEF)
+    case.becomes([before[0], marker(4, 1, True), marker(5, 2, True), plain(6, b"plain")])
+    assert "from offset 1 on" in case.mirror.wait_for_state(case.topic, "FAILED")["problem"]
+    wait_for_copy(target, case.topic, before)
+    case.mirror.run("alter", "--config", "mirror.unclean.leader.election.enable=true")
+    case.mirror.run("resume")
+    case.wait_stable()
+    assert case.read() == [b"kept", b"plain"]
+
+
+# ---- a final gap ----
+
+@pytest.mark.parametrize("how", [(), ("--force",)], ids=["planned", "forced"])
+def test_final_gap_ends_a_transaction_and_is_not_reused(case, target, how):
+    case.copy([plain(0, b"kept"), in_txn(1, b"aborted")], COMPACTED)
+    case.becomes(case.log.batches[:1], end=9)
+    case.mirror.wait_for(case.topic, "no lag", lambda row: (row["end"], row["lag"]) == (3, 0))
+    case.mirror.run("promote", *how)
+    assert write(target, case.topic, b"own") == 9
+    assert case.read() == [b"kept", b"own"]
+
+
+# ---- verify ----
+
+def test_verify_notices_records_below_this_logs_start(case, target):
+    case.copy([plain(0, b"a", b"b"), plain(2, b"c")])
+    case.mirror.run("promote")
+    assert delete_records(leader(target, case.topic)[0], case.topic, 2) == (0, 2)
+    result, why = case.verify()
+    assert result == "different" and "offset 0: the source has records that were deleted here" in why
+    case.log.start = 2
+    assert case.verify() == ("equal", "")
+
+
+def test_verify_names_what_it_could_not_compare(case):
+    case.copy([plain(0, b"a", b"b"), plain(2, b"c")])
+    case.mirror.pause(case.topic)
+    case.log.start = 1
+    case.log.append(b"d")
+    result, why = case.verify()
+    assert result == "equal" and "1 offsets were not compared" in why and "offsets 3-3 were not compared" in why
+    case.log.start = 3
+    assert case.verify()[0] == "unknown"
+
+
+def test_verify_does_not_call_an_empty_copy_equal(case):
+    case.copy([])
+    case.mirror.wait_for_state(case.topic, "MIRRORING")
+    case.mirror.pause(case.topic)
+    assert case.verify() == ("equal", "")
+    case.log.append(b"a")
+    assert case.verify()[0] == "unknown"
+
+
+def test_verify_tells_a_lost_key_from_a_compacted_one(case):
+    case.copy([plain(n, b"%d" % n * 500) for n in range(2, 8)], COMPACTED)
+    case.mirror.run("alter", "--throttle", 8000)  # Several chunks.
+    case.log.batches.insert(0, plain(0, b"7" * 500))
+    assert case.verify() == ("equal", "")
+    case.log.batches.insert(1, plain(1, b"only there"))
+    result, why = case.verify()
+    assert result == "different" and "offset 1: the source has the last value of a key" in why
