@@ -30,6 +30,7 @@ struct dev {
     int nodes, port;
     const char *host, *dir;
     bool tiered;
+    bool is_first_start; /* The directory had no node before this command. */
     /* By node id, of those that this command has started: */
     pid_t children[LOCAL_NODES_MAX + 1];
     off_t log_sizes[LOCAL_NODES_MAX + 1]; /* Before that. */
@@ -83,6 +84,14 @@ static bool is_new(const struct dev *dev, int id)
     char path[LOCAL_PATH];
     local_path(dev->dir, id, "server.properties", path);
     return access(path, F_OK) != 0;
+}
+
+static bool has_no_nodes(const struct dev *dev)
+{
+    for (int id = 1; id <= LOCAL_NODES_MAX; id++)
+        if (!is_new(dev, id))
+            return false;
+    return true;
 }
 
 /* Of the address in a node's file. NULL: it is new, or listens on all addresses. */
@@ -168,7 +177,7 @@ static bool start_node(struct dev *dev, int id)
     dev->log_sizes[id] = stat(path, &log) ? 0 : log.st_size;
     local_path(dev->dir, id, "server.properties", path);
     if (write_properties(dev, id, path))
-        dev->children[id] = local_start(dev->dir, id);
+        dev->children[id] = dev->is_first_start ? local_start_first(dev->dir, id) : local_start(dev->dir, id);
     else
         fprintf(stderr, "cairn: %s: %s\n", path, strerror(errno));
     return dev->children[id] > 0;
@@ -429,6 +438,7 @@ int cli_dev(const struct args *args)
     if (arg_flag(args, "--stop"))
         return stop_asked(&dev);
     dev.tiered = arg_flag(args, "--tiered") || local_is_tiered(dev.dir, 1);
+    dev.is_first_start = has_no_nodes(&dev);
     char host[HOST_MAX];
     if (!arg_text(args, "--host", NULL) && known_host(&dev, 1, host))
         dev.host = host;

@@ -146,7 +146,10 @@ static bool find_data(const char *dir, int id, struct buf *setting, struct buf *
     return good;
 }
 
-static _Noreturn void become_node(const char *dir, int id, const char *setting, const char *store)
+enum { OVERRIDES = 3 };
+
+/* An empty override is left out. */
+static _Noreturn void become_node(const char *dir, int id, const char *const overrides[OVERRIDES])
 {
     char path[LOCAL_PATH], log[LOCAL_PATH];
     local_full_path(dir, id, "server.properties", path);
@@ -156,22 +159,38 @@ static _Noreturn void become_node(const char *dir, int id, const char *setting, 
     if (out < 0 || in < 0 || dup2(in, 0) < 0 || dup2(out, 1) < 0 || dup2(out, 2) < 0)
         _exit(127);
     forget_others(path);
-    execl("/proc/self/exe", "cairn", "server", path, *setting ? "--override" : NULL, setting,
-          *store ? "--override" : NULL, store, (char *)NULL);
+
+    const char *words[3 + 2 * OVERRIDES + 1] = {"cairn", "server", path};
+    for (int i = 0, count = 3; i < OVERRIDES; i++)
+        if (*overrides[i]) {
+            words[count++] = "--override";
+            words[count++] = overrides[i];
+        }
+    execv("/proc/self/exe", (char **)(uintptr_t)words);
     _exit(127);
 }
 
-pid_t local_start(const char *dir, int id)
+static pid_t start_with(const char *dir, int id, const char *override)
 {
     struct buf setting = {0}, store = {0};
     pid_t child = 0;
     if (find_data(dir, id, &setting, &store) && (child = fork()) == 0)
-        become_node(dir, id, (char *)setting.data, (char *)store.data);
+        become_node(dir, id, (const char *[]){(char *)setting.data, (char *)store.data, override});
     if (child < 0)
         fprintf(stderr, "cairn: cannot start node %d: %s\n", id, strerror(errno));
     buf_free(&setting);
     buf_free(&store);
     return child > 0 ? child : 0;
+}
+
+pid_t local_start(const char *dir, int id)
+{
+    return start_with(dir, id, "");
+}
+
+pid_t local_start_first(const char *dir, int id)
+{
+    return start_with(dir, id, "controller.quorum.formation.wait.ms=0");
 }
 
 bool local_address(const char *dir, int id, struct buf *out)

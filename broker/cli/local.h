@@ -24,6 +24,8 @@ bool local_is_tiered(const char *dir, int id);
 pid_t local_pid(const char *dir, int id); /* 0: it does not run. */
 /* By its server.properties; what it says goes to its log. 0: there is no process for it; stderr says why. */
 pid_t local_start(const char *dir, int id);
+/* The same where all nodes are new, so that it need not listen for an existing cluster. */
+pid_t local_start_first(const char *dir, int id);
 /* Appends HOST:PORT, where clients reach it. false: it is no broker; stderr says why. */
 bool local_address(const char *dir, int id, struct buf *out);
 /* Nobody else listens where its server.properties says. false: stderr says where somebody does. */
