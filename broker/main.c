@@ -19,7 +19,8 @@ const struct command commands[] = {
     {"server", NULL, "FILE [--override KEY=VALUE]...",
      "Run a broker, a controller or both, configured by the properties file FILE"},
     {"dev", cli_dev, "[--nodes N] [--port P] [--host H] [--dir DIR] [--tiered] [--detach] [--stop]",
-     "Run a local cluster for development; with --tiered, topics can use tiered storage in DIR/store"},
+     "Run a local cluster for development; with --tiered, topics can use tiered storage in DIR/store;\n"
+     "      a higher --nodes adds voters to the cluster in DIR, and restarts its node if it had only one"},
     {"drill watch", cli_drill_watch, "",
      "Produce and consume while you inject faults; Enter shows the longest gaps, Ctrl-D counts lost records"},
     {"drill", cli_drill, "FAULT... [--times N] [--dir DIR]",
@@ -94,7 +95,7 @@ const struct command commands[] = {
      "Abort a hanging transaction in a partition"},
     {"rebalance", cli_rebalance, "[--dry-run|--execute|--cancel] [--exclude-broker ID]... [--throttle BYTES]",
      "Plan a partition reassignment that balances the brokers; --execute runs it, --cancel cancels it;\n"
-     "      --exclude-broker moves all replicas off a broker; --throttle limits replication in bytes per "
+     "      --exclude-broker cordons and empties a broker; --throttle limits replication in bytes per "
      "second"},
     {"mirror create", cli_mirror_create, MIRROR_SETTINGS,
      "Copy topics, configs, ACLs and group offsets from the Kafka or Cairn cluster at --source, at the same\n"

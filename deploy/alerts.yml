@@ -39,6 +39,27 @@ groups:
         annotations:
           summary: "Under-replicated partitions: {{ $value }}. Run cairn doctor."
 
+      - alert: CairnSecondCluster
+        expr: cairn_quorum_conflict{job="kafka"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is contacted by a cluster whose metadata it lacks. See its log."
+
+      - alert: CairnReplicasOnUnregisteredBroker
+        expr: cairn_replicas_on_unregistered_brokers{job="kafka"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replicas on unregistered brokers: {{ $value }}. Run cairn rebalance."
+
+      - alert: CairnHangingTransaction
+        expr: kafka_server_replicamanager_partitionswithlatetransactionscount{job="kafka"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Partitions with an overdue transaction on {{ $labels.instance }}: {{ $value }}. Run cairn doctor."
+
       - alert: CairnUncleanLeaderElection
         # A node's counter jumps from 0 to all earlier elections when it becomes the active controller.
         expr: |

@@ -115,3 +115,23 @@ def test_a_tiered_cluster_prints_a_topic_that_works_and_takes_its_store_along(tm
     assert dev("second", "--stop").returncode == dev("plain", "--nodes", 1, "--detach").returncode == 0
     refused = dev("plain", "--nodes", 1, "--detach", "--tiered")
     assert refused.returncode == 1 and "without tiered storage" in refused.stderr
+
+
+@pytest.mark.parametrize("before, stopped", [(1, False), (1, True), (2, False), (2, True)])
+def test_added_nodes_become_voters(tmp_path, host, before, stopped):
+    def succeed(*words):
+        done = run(*words)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+    dev, second = ["dev", "--dir", tmp_path, "--host", host], ["--bootstrap-server", host + ":9093"]
+    succeed(*dev, "--detach", "--nodes", before)
+    succeed("topic", "create", "old", "--bootstrap-server", host + ":9092")
+    if stopped:
+        succeed(*dev, "--stop")
+    nodes = json.loads(succeed(*dev, "--detach", "--nodes", 3, "-o", "json"))
+    assert all("3@%s:9194\n" % host in path.read_text() for path in tmp_path.glob("*/server.properties"))
+    wait_for(lambda: run("doctor", *second).returncode == 0, "a healthy cluster")
+
+    os.kill(nodes[0]["pid"], 9)
+    wait_for(lambda: run("config", "set", "retention.ms=5000", "--topic", "old", *second).returncode == 0, "a controller without node 1")

@@ -275,3 +275,20 @@ def test_lost_quorum(operator):
     cluster.nodes[1].kill()  # The two rebuilt nodes are a majority, and have all records.
     wait_for(lambda: cluster.run("topic", "create", "new", "--replication-factor", 1).returncode == 0, "a controller")
     assert cluster.cairn("consume", "orders", "--until-end").split() == RECORDS
+
+
+def test_rebuild_the_only_controller(clusters, terminal):
+    cluster = clusters(start=False)
+    controller, *brokers = cluster.nodes.values()
+    cluster.settings["controller.quorum.voters"] = "1@%s:9093" % controller.host
+    controller.start()
+    for broker in brokers:
+        broker.start(process_roles="broker", listeners="PLAINTEXT://" + broker.address)
+    cluster.wait_ready()
+    operator = Operator(cluster, terminal)
+    wait_for(lambda: len({row["end"] for row in cluster.quorum()}) == 1, "the brokers to have all metadata")
+    controller.kill()
+    operator.follow("Rebuild the only controller")
+    assert operator.records() == RECORDS
+    operator.produce(["afterwards"])
+    assert operator.records() == RECORDS + ["afterwards"]

@@ -93,6 +93,48 @@ tests:
             exp_annotations:
               summary: "Under-replicated partitions: 3. Run cairn doctor."
 
+  - name: CairnSecondCluster
+    interval: 1m
+    input_series:
+      - series: cairn_quorum_conflict{job="kafka", instance="a"}
+        values: 0 0 1+0x10
+    alert_rule_test:
+      - {alertname: CairnSecondCluster, eval_time: 2m, exp_alerts: []}
+      - alertname: CairnSecondCluster
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kafka, instance: a}
+            exp_annotations:
+              summary: "a is contacted by a cluster whose metadata it lacks. See its log."
+
+  - name: CairnReplicasOnUnregisteredBroker
+    interval: 1m
+    input_series:
+      - series: cairn_replicas_on_unregistered_brokers{job="kafka", instance="a"}
+        values: 0 0 1+0x10
+    alert_rule_test:
+      - {alertname: CairnReplicasOnUnregisteredBroker, eval_time: 6m, exp_alerts: []}
+      - alertname: CairnReplicasOnUnregisteredBroker
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kafka, instance: a}
+            exp_annotations:
+              summary: "Replicas on unregistered brokers: 1. Run cairn rebalance."
+
+  - name: CairnHangingTransaction
+    interval: 1m
+    input_series:
+      - series: kafka_server_replicamanager_partitionswithlatetransactionscount{job="kafka", instance="a"}
+        values: 0 0 1+0x10
+    alert_rule_test:
+      - {alertname: CairnHangingTransaction, eval_time: 6m, exp_alerts: []}
+      - alertname: CairnHangingTransaction
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kafka, instance: a}
+            exp_annotations:
+              summary: "Partitions with an overdue transaction on a: 1. Run cairn doctor."
+
   - name: CairnUncleanLeaderElection, but not for a failover of the controller at 20m
     interval: 1m
     input_series:

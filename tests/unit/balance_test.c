@@ -227,3 +227,48 @@ Test(balance, a_disk_is_not_filled)
     brokers[2].role = BALANCE_KEEPS;
     cr_assert_eq(plan(), 0);
 }
+
+static void draw_partitions(struct prng *prng)
+{
+    for (int32_t p = 0; p < balance.partition_count; p++) {
+        partitions[p] = (struct balance_partition){.size = (int64_t)prng_below(prng, GIB)};
+        for (uint64_t draws = 1 + prng_below(prng, 3); draws > 0; draws--)
+            ids_add(&partitions[p].before, (int32_t)prng_below(prng, (uint64_t)balance.broker_count - 1));
+    }
+}
+
+static int64_t bytes_added_to(int32_t broker)
+{
+    int64_t bytes = 0;
+    for (int32_t p = 0; p < balance.partition_count; p++)
+        if (ids_has(&partitions[p].after, broker) && !ids_has(&partitions[p].before, broker))
+            bytes += partitions[p].size;
+    return bytes;
+}
+
+Test(balance, fills_no_disk_beyond_the_limit)
+{
+    int near_limit = 0;
+    for (uint64_t seed = 1; seed <= 200; seed++) {
+        struct prng prng = {seed};
+        int64_t total[BROKERS], used[BROKERS];
+        balance = (struct balance){brokers, 3 + (int32_t)prng_below(&prng, 5), partitions, 60, 1};
+        for (int32_t i = 0; i < balance.broker_count; i++) {
+            total[i] = (int64_t)(1 + prng_below(&prng, 40)) * GIB;
+            used[i] = (int64_t)prng_below(&prng, (uint64_t)total[i]);
+            brokers[i] =
+                (struct balance_broker){.rack = STR_NULL,
+                                        .role = prng_below(&prng, 4) ? BALANCE_TAKES : BALANCE_LEAVES,
+                                        .room = balance_disk_room(total[i], total[i] - used[i])};
+        }
+        draw_partitions(&prng);
+
+        balance_plan(&balance);
+        for (int32_t i = 0; i < balance.broker_count; i++) {
+            int64_t added = bytes_added_to(i);
+            cr_assert(!added || (used[i] + added) * 100 <= total[i] * 85, "seed %d, broker %d", (int)seed, i);
+            near_limit += added && (used[i] + added) * 100 > total[i] * 84;
+        }
+    }
+    cr_assert_gt(near_limit, 50);
+}
