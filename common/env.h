@@ -137,6 +137,7 @@ struct socket {
     /* A broken socket is readable: reading it tells. May close the socket. */
     void (*ready)(struct socket *socket, int events);
     int port;                /* The other side's, of one that was accepted; 0: not known. */
+    bool handshaking;        /* Its TLS handshake has not ended yet. */
     const char *tls_failure; /* Of connect_tls(): why TLS has broken it, as static text. NULL: it has not. */
 };
 

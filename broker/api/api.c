@@ -134,8 +134,10 @@ static inline __attribute__((always_inline)) void dispatch(struct apis *all, con
     request->of_broker = is_of_broker(request);
     if (all->common.view->acl_rules.on && !access_granted(request))
         return;
-    if (request->of_broker)
+    if (request->of_broker && !request->conn->preferred) {
         conn_prefer(request->conn);
+        broker_conns_confirm(request->conn, all->common.view->image->brokers.count);
+    }
     if (from_controller && request->conn->visit.next && is_of_node(request))
         conn_end_visit(request->conn);
     bool is_data = request->key == API_PRODUCE || request->key == API_FETCH;
@@ -191,7 +193,7 @@ void api_on_request(struct request *request)
         handle(all, api, request);
     } else if (!on_control && route_needs_control(request, is_nudge)) {
         conn_migrate(request, CONTROL_LOOP);
-    } else if (on_control && request->conn->sasl && !sasl_admits(request)) {
+    } else if (request->conn->sasl && !sasl_admits(request)) {
         return;
     } else if (is_nudge) { /* See net/nudges.h. A pause would hold up all that stands behind it. */
         request->of_broker = is_of_node(request);
@@ -242,7 +244,8 @@ static void put_features(const struct apis *all, int16_t version, struct arena *
     }
     response->supported_features.count = supported;
     response->finalized_features.count = finalized;
-    response->finalized_features_epoch = finalized ? all->common.view->image->next_offset : -1;
+    response->finalized_features_epoch =
+        finalized ? __atomic_load_n(&all->common.view->image->next_offset, __ATOMIC_RELAXED) : -1;
 }
 
 static void handle_api_versions(struct apis *all, struct request *request)

@@ -38,7 +38,7 @@ struct apis *api_new(const struct api_parts *parts);
 void api_close(struct apis *all); /* Ends the requests that wait. All connections must be closed. */
 void api_free(struct apis *all);  /* After the last call to another node has ended. */
 
-/* The same for a data loop, which has Produce and Fetch alone, and the parts that those need. */
+/* The same for a data loop, which has only the requests of routing.h, and the parts that those need. */
 struct apis *api_new_for_loop(const struct api_parts *parts);
 void api_close_loop(struct apis *all);
 void api_settle_loop(struct apis *all);

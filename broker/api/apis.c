@@ -97,6 +97,7 @@ struct apis *api_new_for_loop(const struct api_parts *parts)
     parts->server->on_request = api_on_request;
     parts->server->on_reply = throttle_reply;
     parts->server->loop->api = &all->common;
+    all->metadata.control = parts->server->loop->loops->control.api->families.metadata;
     produce_init(&all->produce);
     fetch_init(&all->fetch);
     offsets_init(&all->fetch);

@@ -4,32 +4,65 @@
 #include "broker/api/common/quotas.h"
 #include "broker/api/data/astray.h"
 #include "broker/api/data/fetch_sessions.h"
+#include "broker/api/security/security_api.h"
 #include "broker/net/migration.h"
 #include "broker/replica/ownership.h"
 #include "broker/sasl/sasl.h"
 
 enum { NO_LOOP = -1 };
 enum { STREAK_FIRST = 4, DOUBLINGS_MAX = 10 };
+/* A connection stays on its data loop if more than a third of its recent requests were Produce or Fetch. */
+enum { CREDIT_PER_DATA_REQUEST = 2, CREDIT_TO_STAY = 16, CREDIT_MAX = 64 };
+
+static bool has_request_quota(const struct api_common *common, const struct request *request)
+{
+    uint64_t hash;
+    return common->view->image->quota_count && request_quota_hash(common, request, QUOTA_REQUEST, &hash);
+}
+
+static bool works_on_any_loop(const struct request *request)
+{
+    switch (request->key) {
+    case API_API_VERSIONS:
+    case API_SASL_HANDSHAKE:
+    case API_SASL_AUTHENTICATE:
+    case API_METADATA: return !has_request_quota(api_common_of(request), request);
+    default: return false;
+    }
+}
 
 bool route_needs_control(const struct request *request, bool is_keep_alive)
 {
-    const struct sasl *sasl = request->conn->sasl;
-    if (sasl && (sasl->state != SASL_KNOWN || env_now(request->server->env) >= sasl->end_ms))
+    struct conn *conn = request->conn;
+    struct migration *migration = &conn->migration;
+    if (conn->sasl && conn->sasl->state == SASL_TALKING && sasl_needs_control(request))
         return true;
-    return request->key != API_PRODUCE && request->key != API_FETCH && !is_keep_alive;
+    if (request->key == API_PRODUCE || request->key == API_FETCH || is_keep_alive)
+        return false;
+    if (!works_on_any_loop(request)) {
+        migration->data_credit = 0;
+        return true;
+    }
+
+    migration->data_credit -= migration->data_credit > 0;
+    if (migration->data_credit < CREDIT_TO_STAY) /* The other requests are the start of a longer exchange. */
+        conn_return(conn, request->key == API_METADATA);
+    return false;
+}
+
+static bool is_reachable(const struct api_common *common, int loop)
+{
+    return loop == common->loop->number || !loop_is_stalled(common->loop->loops->at[loop]);
 }
 
 static int loop_of_quota(struct api_common *common, const struct request *request)
 {
     if (request->of_broker || common->view->image->quota_count == 0)
         return NO_LOOP;
-    uint64_t hash;
-    int used = loops_used(common->loop->loops);
-    if (request_quota_hash(common, request, QUOTA_REQUEST, &hash))
+    if (has_request_quota(common, request))
         return CONTROL_LOOP;
-    if (!request_quota_hash(common, request, request->key == API_FETCH ? QUOTA_FETCH : QUOTA_PRODUCE, &hash))
-        return NO_LOOP;
-    return used ? 1 + (int)(hash % (uint64_t)used) : CONTROL_LOOP;
+    int loop = request_quota_loop(common, request, request->key == API_FETCH ? QUOTA_FETCH : QUOTA_PRODUCE);
+    return loop == NO_LOOP || is_reachable(common, loop) ? loop : CONTROL_LOOP;
 }
 
 static const struct partition *find(const struct api_common *common, struct str name, struct uuid id,
@@ -127,7 +160,8 @@ static int loop_of_partitions(const struct api_common *common, const struct requ
         return common->loop->number;
     const struct partition *last = named_partition(common, request, true);
     bool is_mixed = last && last->loop != partition->loop;
-    return loop_of_client(common->loop->loops, request, is_mixed ? NO_LOOP : partition->loop);
+    int loop = loop_of_client(common->loop->loops, request, is_mixed ? NO_LOOP : partition->loop);
+    return is_reachable(common, loop) ? loop : common->loop->number;
 }
 
 /* A session cannot move. One that is on the wrong loop ends, and its client opens the next on the right one.
@@ -136,7 +170,7 @@ static int loop_of_fetch(struct api_common *common, const struct request *reques
 {
     const struct fetch_request *asked = request->body;
     int here = common->loop->number, session = fetch_session_loop(asked->session_id);
-    if (!asked->session_id || session > common->loop->loops->started)
+    if (!asked->session_id || session > common->loop->loops->started || !is_reachable(common, session))
         return loop_of_partitions(common, request);
     if (session == here && asked->session_epoch > 0 && request->conn->in_flight == 1 &&
         loop_of_partitions(common, request) != here)
@@ -147,6 +181,11 @@ static int loop_of_fetch(struct api_common *common, const struct request *reques
 int route_data_request(struct api_common *common, struct request *request)
 {
     bool is_fetch = request->key == API_FETCH;
+    struct migration *migration = &request->conn->migration;
+    conn_cancel_return(request->conn);
+    if (migration->data_credit < CREDIT_MAX)
+        migration->data_credit += CREDIT_PER_DATA_REQUEST;
+
     if (is_fetch && fetch_is_for_metadata(request))
         return CONTROL_LOOP;
     int quota = loop_of_quota(common, request);

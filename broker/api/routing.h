@@ -1,8 +1,12 @@
 /*
  * routing.h - which event loop handles a request; its connection moves there (net/migration.h).
  *
- * Everything but Produce and Fetch is for the control loop. Those two work on any loop, and cost least on the
- * one that owns their partitions. In this order:
+ * ApiVersions, Metadata, PLAIN and SCRAM are answered where the connection is, unless they need state of the
+ * control loop. A connection that seldom produces or fetches returns to the control loop afterwards. All
+ * other requests but Produce and Fetch are for the control loop.
+ *
+ * Produce and Fetch work on any loop, and cost least on the one that owns their partitions. No connection
+ * moves to a stalled loop. Otherwise, in this order:
  *
  *   1. A request quota counts all requests, so its clients stay on the control loop. A byte rate quota is
  *      counted on one data loop, chosen by whom it is for.
@@ -17,7 +21,8 @@
 
 #include "broker/api/common/api_common.h"
 
-/* On a data loop, before the request is decoded: must it go to the control loop? */
+/* On a data loop, before the request is decoded: must it go to the control loop? If not, this plans the
+ * return of its connection. */
 bool route_needs_control(const struct request *request, bool is_keep_alive);
 /* For a decoded and authorized Produce or Fetch, on a node with data loops. */
 int route_data_request(struct api_common *common, struct request *request);

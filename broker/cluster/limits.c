@@ -32,16 +32,20 @@ void limits_apply(struct cluster_view *view, struct server *server)
                       limit_of(view, listener, "max.connection.creation.rate"), now);
     }
     admission->reserved = for_clients > 1 ? listeners->inter_broker : -1;
+    server->broker_conns.listener = listeners->inter_broker;
     admission->most_per_ip = broker_setting_int(settings, "max.connections.per.ip");
     admission_override(admission, broker_setting(settings, "max.connections.per.ip.overrides"));
     server_make_room(server);
 }
 
-/* On two cores a second thread gains less than the messages between the two cost. */
+/* On two cores a second thread gains less than the messages between the two cost. Many loops make
+ * a request for many partitions expensive, since it wakes all their owners. */
 int loops_wanted(const struct cluster_view *view)
 {
+    enum { DEFAULT_MAX = 16 };
     const struct settings *settings = &view->settings;
     int64_t cores = env_cores(view->runtime->env), count = cores > 2 ? cores : 1;
+    count = count < DEFAULT_MAX ? count : DEFAULT_MAX;
     if (broker_setting_given(settings, "num.io.threads"))
         count = broker_setting_int(settings, "num.io.threads");
     int64_t network = broker_setting_given(settings, "num.network.threads")

@@ -25,7 +25,8 @@ enum err quorum_replay(struct image *image, const struct record_batch *batch,
             err = ERR_CORRUPT;
         record_iter_free(&iter);
     }
-    image->next_offset = batch_next_offset(batch);
+    /* Data loops read it, and a batch without metadata records does not pause them. */
+    __atomic_store_n(&image->next_offset, batch_next_offset(batch), __ATOMIC_RELAXED);
     image->epoch = batch->leader_epoch;
     return err;
 }

@@ -104,8 +104,10 @@ void scram_fallback_on_metadata(struct listener_auth *auth)
 {
     if (!auth->view->acl_rules.known)
         return;
-    image_free(auth->login_image);
-    auth->login_image = NULL;
+    if (auth->login_image) { /* Data loops read the pointer, once the broker serves clients. */
+        image_free(auth->login_image);
+        auth->login_image = NULL;
+    }
     for (int i = 0; i < auth->view->listeners.count; i++)
         for (enum sasl_mechanism m = SASL_SCRAM_256; auth->doors[i] && m <= SASL_SCRAM_512; m++)
             /* A new cluster writes its secret after the users of `kafka-storage format --add-scram`. */

@@ -78,38 +78,62 @@ void admission_locate(struct admission *admission, struct str host, const char *
     apply_overrides(admission);
 }
 
-static int64_t wait_ms(struct admission_limit *limit, int64_t now_ms)
+static bool has_only_own_limits(const struct admission *admission, int listener)
 {
-    return limit->count >= limit->most ? INT64_MAX : rate_wait_ms(&limit->rate, now_ms);
+    return admission->listeners[listener].apart || listener == admission->reserved;
+}
+
+bool admission_is_full(const struct admission *admission, int listener)
+{
+    const struct admission_limit *own = &admission->listeners[listener];
+    return (!own->apart && own->count >= own->most) ||
+           (!has_only_own_limits(admission, listener) && admission->all.count >= admission->all.most);
+}
+
+bool admission_address_is_full(const struct admission *admission, struct str ip)
+{
+    char spelt[ADDRESS_TEXT];
+    intptr_t ip_limit = admission->ip_limits.count
+                            ? (intptr_t)map_get_str(&admission->ip_limits, address_spell(ip, spelt))
+                            : 0;
+    return (intptr_t)map_get_str(&admission->ips, ip) >= (ip_limit ? ip_limit - 1 : admission->most_per_ip);
+}
+
+int64_t admission_rate_wait_ms(struct admission *admission, int listener, int64_t now_ms)
+{
+    int64_t own = rate_wait_ms(&admission->listeners[listener].rate, now_ms);
+    int64_t all = has_only_own_limits(admission, listener) ? 0 : rate_wait_ms(&admission->all.rate, now_ms);
+    return own > all ? own : all;
 }
 
 int64_t admission_wait_ms(struct admission *admission, int listener, int64_t now_ms)
 {
+    return admission_is_full(admission, listener) ? INT64_MAX
+                                                  : admission_rate_wait_ms(admission, listener, now_ms);
+}
+
+void admission_take_rate(struct admission *admission, int listener, int64_t now_ms)
+{
+    rate_take(&admission->listeners[listener].rate, 1, now_ms);
+    if (!has_only_own_limits(admission, listener))
+        rate_take(&admission->all.rate, 1, now_ms);
+}
+
+void admission_count(struct admission *admission, int listener, struct str ip)
+{
+    admission->listeners[listener].count++;
     if (admission->listeners[listener].apart)
-        return rate_wait_ms(&admission->listeners[listener].rate, now_ms);
-    int64_t own = wait_ms(&admission->listeners[listener], now_ms);
-    int64_t all = listener == admission->reserved ? 0 : wait_ms(&admission->all, now_ms);
-    return own > all ? own : all;
+        return;
+    map_put_str(&admission->ips, ip, (void *)((intptr_t)map_get_str(&admission->ips, ip) + 1));
+    admission->all.count++;
 }
 
 bool admission_enter(struct admission *admission, int listener, struct str ip, int64_t now_ms)
 {
-    struct admission_limit *own = &admission->listeners[listener];
-    rate_take(&own->rate, 1, now_ms);
-    if (own->apart) {
-        own->count++;
-        return true;
-    }
-    intptr_t count = (intptr_t)map_get_str(&admission->ips, ip);
-    char spelt[ADDRESS_TEXT];
-    intptr_t ip_limit = (intptr_t)map_get_str(&admission->ip_limits, address_spell(ip, spelt));
-    if (listener != admission->reserved)
-        rate_take(&admission->all.rate, 1, now_ms);
-    if (count >= (ip_limit ? ip_limit - 1 : admission->most_per_ip))
+    admission_take_rate(admission, listener, now_ms);
+    if (!admission->listeners[listener].apart && admission_address_is_full(admission, ip))
         return false;
-    map_put_str(&admission->ips, ip, (void *)(count + 1));
-    own->count++;
-    admission->all.count++;
+    admission_count(admission, listener, ip);
     return true;
 }
 

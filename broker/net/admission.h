@@ -53,6 +53,12 @@ void admission_locate(struct admission *admission, struct str host, const char *
 int64_t admission_wait_ms(struct admission *admission, int listener, int64_t now_ms);
 /* false: he has to go, since there are too many from his address. */
 bool admission_enter(struct admission *admission, int listener, struct str ip, int64_t now_ms);
+/* The parts of those two, for connections that are accepted beyond the limits: see broker_conns.h. */
+bool admission_is_full(const struct admission *admission, int listener);
+bool admission_address_is_full(const struct admission *admission, struct str ip);
+int64_t admission_rate_wait_ms(struct admission *admission, int listener, int64_t now_ms);
+void admission_take_rate(struct admission *admission, int listener, int64_t now_ms);
+void admission_count(struct admission *admission, int listener, struct str ip);
 void admission_leave(struct admission *admission, int listener, struct str ip);
 void admission_free(struct admission *admission);
 

@@ -1,7 +1,7 @@
 /* audit.c - see audit.h. */
 #include "broker/net/audit.h"
 
-enum { BURST_S = 100, REPORT_MS = 1000 };
+enum { BURST_S = 100, REPORT_MS = 1000, US_PER_MS = 1000, US_PER_S = 1000000 };
 
 static const char *const kind_names[AUDIT_KINDS] = {"authentication", "authorization", "change"};
 
@@ -30,9 +30,9 @@ void audit_open(struct audit *audit, const struct logger *logger, struct timers 
         (struct logger){.env = logger->env, .node_id = logger->node_id, .level = LOG_INFO, .json = true};
     audit->timers = timers;
     audit->report.fire = on_report;
-    for (int kind = 0; kind < AUDIT_KINDS; kind++)
-        rate_set(&audit->rates[kind], (double)config_int(config, "audit.log.max.rate"), BURST_S,
-                 env_now(logger->env));
+    int64_t per_second = config_int(config, "audit.log.max.rate");
+    audit->pace = (struct pace){US_PER_S / per_second, BURST_S * per_second};
+    audit->paid_us = audit->own_paid_us;
 }
 
 void audit_close(struct audit *audit)
@@ -49,12 +49,8 @@ bool audit_admits(struct audit *audit, enum audit_kind kind)
     if (!audit_is_on(audit))
         return false;
     int64_t now_ms = env_now(audit->logger.env);
-    struct rate *rate = &audit->rates[kind];
-    rate_refill(rate, now_ms);
-    if (rate->left >= 1) {
-        rate_take(rate, 1, now_ms);
+    if (pace_admits(&audit->paid_us[kind], now_ms * US_PER_MS, audit->pace))
         return true;
-    }
     audit->dropped[kind]++;
     if (!timer_is_set(&audit->report))
         timer_set(audit->timers, &audit->report, now_ms + REPORT_MS);

@@ -10,6 +10,7 @@
 #ifndef BROKER_NET_AUDIT_H
 #define BROKER_NET_AUDIT_H
 
+#include "broker/net/pace.h"
 #include "common/config.h"
 #include "common/logger.h"
 #include "common/timers.h"
@@ -19,7 +20,9 @@ enum audit_kind { AUDIT_LOGIN, AUDIT_DENIAL, AUDIT_CHANGE, AUDIT_KINDS };
 struct audit {            /* All zero: it is off. */
     struct logger logger; /* For the lines that audit_admits() allows. */
     struct timers *timers;
-    struct rate rates[AUDIT_KINDS];
+    struct pace pace;
+    int64_t *paid_us; /* By kind: the control loop's `own_paid_us`, since the rates are the node's. */
+    int64_t own_paid_us[AUDIT_KINDS];
     int64_t dropped[AUDIT_KINDS]; /* Since the last report. */
     struct timer report;
 };

@@ -3,6 +3,7 @@
 
 #include "broker/net/header.h"
 #include "broker/net/migration.h"
+#include "broker/net/pace.h"
 #include "broker/sasl/sasl.h"
 #include "messages.h"
 
@@ -19,11 +20,13 @@ static void wake_up(struct timer *timer)
 void server_init(struct server *server, struct env *env, struct timers *timers, const struct logger *logger,
                  const struct conn_limits *limits)
 {
-    *server = (struct server){.env = env, .timers = timers, .logger = logger, .limits = *limits};
+    *server =
+        (struct server){.env = env, .control = server, .timers = timers, .logger = logger, .limits = *limits};
     list_init(&server->conns);
     list_init(&server->gathered);
     list_init(&server->dead);
-    list_init(&server->draining);
+    migration_init(server);
+    broker_conns_init(server);
     for (size_t i = 0; i < countof(server->visitors); i++)
         list_init(&server->visitors[i]);
     server->admission.reserved = -1;
@@ -31,6 +34,15 @@ void server_init(struct server *server, struct env *env, struct timers *timers, 
     budget_init(server);
     turns_init(&server->turns);
     deadlines_init(server);
+}
+
+void server_join(struct server *server, struct server *control)
+{
+    server->control = control;
+    server->admission.reserved = control->admission.reserved;
+    server->budget.most = control->budget.most;
+    server->budget.shared = control->budget.shared = true;
+    server->audit.paid_us = control->audit.paid_us;
 }
 
 static struct conn *conn_of(struct stream *stream)
@@ -48,7 +60,8 @@ void conn_update_pause(struct conn *conn)
                 conn->in_flight_bytes > conn->server->limits.request_max;
     budget_count(conn);
     /* One thing after the other, then: what it asked for will give the memory back. */
-    full |= conn->in_flight && budget_is_short(&conn->server->budget) && !conn_is_free(conn);
+    full |= conn->in_flight && budget_is_short(&conn->server->budget) && !conn_is_free(conn) &&
+            !(conn->copies && conn->in_flight == 1); /* A follower ends its long poll with a second Fetch. */
     full |= conn->closing || conn->waiting.next || conn_is_held(conn) || timer_is_set(&conn->pause);
     bool waits = conn->stream.put_back && conn->in_flight;
     if (conn->migration.request) { /* A client that leaves may still expect its Produce request to count. */
@@ -263,14 +276,14 @@ void conn_bury(struct conn *conn)
     struct server *server = conn->server;
     struct loops *loops = server->loop ? server->loop->loops : NULL;
     if (!conn->migration.released && !loops_on_data_loop(loops)) {
-        struct server *control = loops ? loops->control.server : server;
+        struct server *control = server->control;
         conn->migration.released = true;
         control->open_conns[conn->listener]--;
         senders_leave(control, conn);
         if (conn->controller)
             conn_end_visit(conn);
         else
-            admission_leave(&control->admission, conn->listener, str_of(conn->peer));
+            broker_conns_leave(control, conn);
     }
     list_unlink(&conn->link);
     list_push(&server->dead, &conn->link);
@@ -350,6 +363,9 @@ void server_close_all(struct server *server)
     timer_cancel(server->timers, &server->idle_timer);
     timer_cancel(server->timers, &server->admission_timer);
     timer_cancel(server->timers, &server->budget.timer);
+    timer_cancel(server->timers, &server->budget.retry);
+    timer_cancel(server->timers, &server->guest_timer);
+    broker_conns_free(server);
     for (int i = 0; i < REQUEST_KINDS; i++)
         mem_free(server->times[i]);
     admission_free(&server->admission);
@@ -362,11 +378,7 @@ bool server_may_complain(struct server *server)
 {
     enum { EVERY_MS = 1000, AT_ONCE = 10 };
     int64_t now = env_now(server->env);
-    int64_t paid_until = server->complain_ms > now ? server->complain_ms : now;
-    if (paid_until > now + (AT_ONCE - 1) * EVERY_MS)
-        return false;
-    server->complain_ms = paid_until + EVERY_MS;
-    return true;
+    return pace_admits(&server->control->complain_ms, now, (struct pace){EVERY_MS, AT_ONCE});
 }
 
 bool server_drops(struct server *server, enum dropped why)
@@ -439,10 +451,36 @@ bool request_unwrap(struct request *request, struct bytes inner, struct str user
     return read_header(request, cursor_of(inner.data, (size_t)inner.size), &client);
 }
 
+/* For a request of another node, or of a connection that is beyond the limits. */
+static void handle_with_checks(struct request *request, const struct sender *sender)
+{
+    struct conn *conn = request->conn;
+    bool introduces = sender->id && !conn->sender.id;
+    if (introduces && conn->server != conn->server->control) {
+        conn->migration.sender = *sender;
+        conn_migrate(request, CONTROL_LOOP);
+        return;
+    }
+    if (__atomic_load_n(&conn->migration.superseded, __ATOMIC_SEQ_CST) ||
+        (introduces && !senders_admit(conn, sender))) {
+        request_abort(request);
+        return;
+    }
+
+    bool must_prove = request->key == API_FETCH || request->key == API_ADD_PARTITIONS_TO_TXN;
+    conn_handle(request);
+    if (conn->standing == CONN_PENDING && must_prove) {
+        server_log_crowded_address(conn->server, conn->peer);
+        conn_close(conn);
+    }
+}
+
 static void on_frame(struct stream *stream, struct frame *frame)
 {
     struct conn *conn = conn_of(stream);
     if (conn->in_flight && conn_puts_back(conn, frame))
+        return;
+    if (conn->standing == CONN_PENDING && !broker_conns_screen(conn, frame))
         return;
     struct request *request = mem_zalloc(sizeof *request);
     request->server = conn->server;
@@ -468,11 +506,10 @@ static void on_frame(struct stream *stream, struct frame *frame)
         request_abort(request);
         return;
     }
-    if (!senders_admit(conn, &sender)) {
-        request_abort(request);
-        return;
-    }
-    conn_handle(request);
+    if (sender.id || conn->sender.id || conn->standing == CONN_PENDING)
+        handle_with_checks(request, &sender);
+    else
+        conn_handle(request);
 }
 
 void conn_handle(struct request *request)
@@ -492,8 +529,10 @@ static void on_ready(struct socket *socket, int events)
 {
     struct conn *conn = socket->owner;
     bool speaks = ((events & SOCKET_READ) || stream_rest_bytes(&conn->stream)) && !conn->stream.vigilant;
-    if (speaks && (!turns_admit(conn) || ((events & SOCKET_READ) && budget_refuses(conn))))
+    if (speaks && !turns_admit(conn))
         conn_update_pause(conn);
+    else if (speaks && (events & SOCKET_READ) && budget_refuses(conn))
+        events &= ~SOCKET_READ;
     stream_ready(&conn->stream, events);
     if (conn->stream.head_size)
         deadline_for_frame(conn);
@@ -504,41 +543,16 @@ static void on_ready(struct socket *socket, int events)
     budget_settle(conn->server);
 }
 
-bool server_lets_in(struct server *server, int listener)
+void conn_open(struct conn *conn, struct socket *socket)
 {
-    int64_t now = env_now(server->env), wait_ms = admission_wait_ms(&server->admission, listener, now);
-    if (wait_ms > 0 && wait_ms < INT64_MAX)
-        timer_set(server->timers, &server->admission_timer, now + wait_ms);
-    return wait_ms == 0;
-}
-
-void server_make_room(struct server *server)
-{
-    for (struct conn *conn;
-         admission_is_crowded(&server->admission) && (conn = server_idlest_client(server));)
-        conn_close(conn);
-}
-
-static void begin_visit(struct conn *newcomer)
-{
-    struct server *server = newcomer->server;
-    struct list *visitors = &server->visitors[newcomer->listener];
-    list_push(visitors, &newcomer->visit);
-    while (admission_overflows(&server->admission, newcomer->listener)) {
-        struct conn *conn = container_of(visitors->next, struct conn, visit);
-        if (server_drops(server, DROPPED_CROWD))
-            log_event(server->logger, LOG_WARN, "net",
-                      "closing the oldest connection: too many connections on the controller listener",
-                      "peer=%s", conn->peer);
-        conn_close(conn);
-    }
-}
-
-void conn_end_visit(struct conn *conn)
-{
-    if (conn->visit.next)
-        admission_leave(&conn->server->admission, conn->listener, str_of(conn->peer));
-    list_unlink(&conn->visit);
+    struct server *server = conn->server;
+    socket->owner = conn;
+    socket->ready = on_ready;
+    conn->stream.on_frame = on_frame;
+    conn->stream.on_end = on_end;
+    conn->stream.gathers = true;
+    conn->pause.fire = on_pause_over;
+    stream_open(&conn->stream, socket, &server->scratch, server->limits.request_max);
 }
 
 void conn_prefer(struct conn *conn)
@@ -547,46 +561,4 @@ void conn_prefer(struct conn *conn)
     if (!conn->preferred && socket && socket->ops->prefer)
         socket->ops->prefer(conn->stream.socket);
     conn->preferred = true;
-}
-
-void server_accept(struct server *server, struct socket *socket, int listener, bool controller,
-                   const char *peer, const char *local)
-{
-    int64_t now = env_now(server->env);
-    if (!admission_enter(&server->admission, listener, str_of(peer), now)) {
-        socket->ops->close(socket);
-        if (server_drops(server, DROPPED_CROWD))
-            log_event(
-                server->logger, LOG_WARN, "net",
-                "rejected a connection: too many connections from this address (max.connections.per.ip)",
-                "peer=%s", peer);
-        return;
-    }
-    struct conn *conn = mem_zalloc(sizeof *conn);
-    conn->server = server;
-    conn->number = ++server->accepted;
-    conn->listener = listener;
-    conn->controller = controller;
-    turns_welcome(conn);
-    conn->broker_id = -1;
-    conn->used_ms = now;
-    conn->port = socket->port;
-    conn->peer = mem_copy_text(peer, strlen(peer));
-    conn->local = mem_copy_text(local, strlen(local));
-    list_init(&conn->requests);
-    list_push(&server->conns, &conn->link);
-    server->open_conns[listener]++;
-    socket->owner = conn;
-    socket->ready = on_ready;
-    conn->stream.on_frame = on_frame;
-    conn->stream.on_end = on_end;
-    conn->stream.gathers = true;
-    conn->pause.fire = on_pause_over;
-    stream_open(&conn->stream, socket, &server->scratch, server->limits.request_max);
-    if (controller)
-        begin_visit(conn);
-    if (server->on_open)
-        server->on_open(conn);
-    deadline_for_login(conn);
-    server_make_room(server);
 }

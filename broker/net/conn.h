@@ -15,6 +15,7 @@
 #include "broker/loop/loops.h"
 #include "broker/net/admission.h"
 #include "broker/net/audit.h"
+#include "broker/net/broker_conns.h"
 #include "broker/net/budget.h"
 #include "broker/net/senders.h"
 #include "broker/net/stream.h"
@@ -48,10 +49,12 @@ enum dropped {
 /* Fetches of followers are counted apart, behind all others. */
 enum { REQUESTS_OF_FOLLOWERS = WIRE_API_COUNT, REQUEST_KINDS };
 
-/* All connections of one event loop. Only that of the control loop uses `senders` and `admission`. */
+/* All connections of one event loop. Only that of the control loop uses `senders`, `admission` and
+ * `broker_conns`. */
 struct server {
     struct env *env;
-    struct loop *loop; /* NULL: there are no others. */
+    struct loop *loop;      /* NULL: there are no others. */
+    struct server *control; /* That of the control loop, which may be this one. */
     struct timers *timers;
     const struct logger *logger;
     struct conn_limits limits;
@@ -67,9 +70,13 @@ struct server {
     struct list gathered;                 /* Have answers that leave together: server_flush(). */
     struct list dead;                     /* Freed when the node's turn is over. */
     struct list draining;                 /* About to move to another loop. */
-    struct map senders;                   /* Their ids -> the conn that counts. */
-    uint64_t accepted;                    /* So many connections. */
+    struct list returning, guests; /* They go back to the control loop: at once, or once they are idle. */
+    struct timer guest_timer;
+    int handshake_loop; /* The data loop that got the last TLS handshake. */
+    struct map senders; /* Their ids -> the conn that counts. */
+    uint64_t accepted;  /* So many connections. */
     struct admission admission;
+    struct broker_conns broker_conns;
     struct list visitors[ADMISSION_LISTENERS_MAX]; /* Of controllers: who may be no node, oldest first. */
     struct timer admission_timer;                  /* For a turn in which listeners are looked after again. */
     struct timer idle_timer;
@@ -78,7 +85,7 @@ struct server {
      */
     struct quantiles *times[REQUEST_KINDS];
     struct turns turns;
-    int64_t complain_ms; /* Complaints are paid for until then: see server_may_complain(). */
+    int64_t complain_ms; /* Complaints are paid for until then: see server_may_complain(). Atomic. */
     _Atomic uint64_t dropped[DROPPED_KINDS];
     int64_t
         open_conns[ADMISSION_LISTENERS_MAX]; /* By listener. The control loop counts those of all loops. */
@@ -87,18 +94,20 @@ struct server {
 
 struct migration { /* See migration.h. */
     struct job job;
-    struct list link;        /* In server->draining. */
+    struct list link;        /* In server->draining, returning or guests. */
     struct request *request; /* That waits for the move; NULL: none. */
     struct server *to;
     int64_t bytes;                 /* That it brings along. */
     int64_t pause_ms, deadline_ms; /* Of its timers, in transit; -1: not set. */
     bool in_transit;
-    bool superseded; /* It is closed when it arrives. */
-    bool ever;       /* It has left the control loop, which sets this, at least once. */
-    bool released;   /* The control loop counts it no more. */
+    int loop;             /* Where it is, or where it is going. Atomic. */
+    bool superseded;      /* Its loop closes it, and handles no further request. Atomic. */
+    struct sender sender; /* What it has told a data loop, and the control loop has yet to admit. */
+    bool released;        /* The control loop counts it no more. */
     /* For api/routing.c: its data loop, and how many requests in a row were for one other loop. */
     int home, other;
     int streak, moves;
+    int data_credit; /* It rises with each Produce or Fetch, and falls with other requests. */
 };
 
 struct conn {
@@ -119,8 +128,9 @@ struct conn {
     size_t in_flight_bytes; /* Requests that wait for their replies, with all that was made of them, */
     size_t ready_bytes;     /* and replies that wait for earlier ones. */
     size_t counted_bytes;   /* What the budget knows of. */
+    size_t reserve_bytes;   /* The same, from a read out of the budget's reserve until it holds nothing. */
     struct list gathered;   /* In server->gathered, if there is something to flush. */
-    struct list visit;      /* In server->visitors. */
+    struct list visit;      /* In server->visitors, or broker_conns.uncounted. */
     struct list waiting;    /* In the budget, until there is memory again. */
     struct list line;       /* In a line of turns, until its turn has come. */
     int32_t cost_ns;        /* What its visits have lately cost: see turns.h... */
@@ -129,6 +139,9 @@ struct conn {
     int64_t used_ms;
     uint64_t seen_moved; /* Of the stream, when the budget last looked. */
     int32_t broker_id;   /* Of a broker that registered or reported over it; -1: none. */
+    enum conn_standing standing;
+    int64_t accepted_ms; /* Of a pending one. */
+    bool astray;         /* The control loop may have to change its Metadata: see api/data/astray.h. */
     struct sender sender;
     bool copies;           /* A follower has fetched over it. */
     bool preferred;        /* See conn_prefer(). */
@@ -177,6 +190,7 @@ struct request {
 
 void server_init(struct server *server, struct env *env, struct timers *timers, const struct logger *logger,
                  const struct conn_limits *limits);
+void server_join(struct server *server, struct server *control); /* A data loop shares the node's limits. */
 /* May somebody be accepted now? If not, ask again at the end of each turn. */
 bool server_lets_in(struct server *server, int listener);
 /* Closes what was not used for the longest time, as long as there are too many connections. */
@@ -188,10 +202,12 @@ void server_accept(struct server *server, struct socket *socket, int listener, b
  * fault is seen beside the first one: nobody fills the disk. */
 bool server_may_complain(struct server *server);
 bool server_drops(struct server *server, enum dropped why); /* Counts it, and yields the same. */
+void server_log_crowded_address(struct server *server, const char *peer); /* Its connection is rejected. */
 void server_flush(struct server *server); /* After anything that may have answered requests. */
 void server_reap(struct server *server);  /* At the end of each turn. */
 void server_close_all(struct server *server);
 
+void conn_open(struct conn *conn, struct socket *socket); /* For server_accept(). */
 void conn_close(struct conn *conn);
 void conn_bury(struct conn *conn); /* It is closed: conn->server is done with it at the end of the turn. */
 void conn_handle(struct request *request); /* Hands the latest request of a connection to on_request(). */

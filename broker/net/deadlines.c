@@ -29,7 +29,7 @@ static void on_deadline(struct timer *timer)
     bool unproved = conn_is_unproved(conn);
     if (!unproved && !conn->stream.head_size)
         return;
-    bool excused = unproved ? conn->waiting.next != NULL
+    bool excused = unproved ? conn->waiting.next || conn->standing == CONN_WAITING
                             : conn->was_paused || conn->stream.moved - conn->due_moved >= FRAME_MOVED_MIN;
     if (excused) {
         conn->was_paused = conn->stream.paused && !conn->line.next;

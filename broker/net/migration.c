@@ -1,7 +1,7 @@
 /* migration.c - see migration.h. */
 #include "broker/net/migration.h"
 
-enum { RETRY_MS = 10 };
+enum { GUEST_IDLE_MS = 100 };
 
 static struct conn *conn_of_job(struct job *job)
 {
@@ -15,6 +15,7 @@ void conn_migrate(struct request *request, int loop)
     verify(!conn->migration.request && !conn->controller);
     conn->migration.request = request;
     conn->migration.to = conn->server->loop->loops->at[loop]->server;
+    conn_cancel_return(conn);
     list_push(&conn->server->draining, &conn->migration.link);
     conn_update_pause(conn);
 }
@@ -37,7 +38,7 @@ static void arrive(struct job *job)
     verify(migration->in_transit);
     migration->in_transit = false;
     migration->request = NULL;
-    conn->server = request->server = server;
+    conn->server = server;
     conn->stream.scratch = &server->scratch;
     conn->stream.socket->ops->move(conn->stream.socket, server->env);
     list_push(&server->conns, &conn->link);
@@ -45,17 +46,26 @@ static void arrive(struct job *job)
         timer_set(server->timers, &conn->pause, migration->pause_ms);
     if (migration->deadline_ms >= 0)
         timer_set(server->timers, &conn->deadline, migration->deadline_ms);
-    request->migrated = true;
-    if (migration->superseded ||
-        server->loop->loops->control.server->admission.listeners[conn->listener].closed)
-        request_abort(request);
-    else
+    budget_count(conn);
+    budget_count_transit(server, -migration->bytes);
+
+    struct sender sender = migration->sender;
+    migration->sender.id = 0;
+    bool ends = __atomic_load_n(&migration->superseded, __ATOMIC_SEQ_CST) ||
+                server->control->admission.listeners[conn->listener].closed || !senders_admit(conn, &sender);
+    if (request) {
+        request->server = server;
+        request->migrated = true;
+        request->answered = ends; /* No handler will have it. */
+    }
+
+    if (ends)
+        conn_close(conn);
+    else if (request)
         conn_handle(request);
+    else if (server != server->control)
+        conn_return(conn, false);
     server_flush(server);
-    __atomic_store_n(&server->budget.told_used, server->budget.used, __ATOMIC_RELAXED);
-    __atomic_sub_fetch(&server->budget.arriving, migration->bytes, __ATOMIC_RELAXED);
-    if (budget_is_short(&server->budget))
-        budget_watch(server);
 }
 
 static void leave(struct conn *conn)
@@ -67,43 +77,90 @@ static void leave(struct conn *conn)
     list_unlink(&conn->line);
     list_unlink(&conn->gathered);
     migration->bytes = (int64_t)conn->counted_bytes;
-    __atomic_add_fetch(&migration->to->budget.arriving, migration->bytes, __ATOMIC_RELAXED);
     budget_leave(conn);
+    budget_count_transit(server, migration->bytes);
     migration->pause_ms = take_timer(server, &conn->pause);
     migration->deadline_ms = take_timer(server, &conn->deadline);
     conn->stream.socket->ops->move(conn->stream.socket, NULL);
-    if (!migration->ever)
-        migration->ever = true;
     migration->in_transit = true;
     migration->job.done = arrive;
+    __atomic_store_n(&migration->loop, migration->to->loop->number, __ATOMIC_SEQ_CST);
     loop_post(server->loop, migration->to->loop->number, &migration->job);
 }
 
-/* A loop stops reading at five quarters of its budget, so two full ones still take each other's connections.
- */
-static bool has_room(const struct budget *budget)
+/* ---- moves without a request ---- */
+
+void conn_hand_over(struct conn *conn)
 {
-    int64_t used = __atomic_load_n(&budget->told_used, __ATOMIC_RELAXED) +
-                   __atomic_load_n(&budget->arriving, __ATOMIC_RELAXED);
-    return used < budget->most + budget->most / 2;
+    struct server *control = conn->server;
+    int used = control->loop ? loops_used(control->loop->loops) : 0;
+    verify(control == control->control && !conn->in_flight);
+    for (int i = 0; i < used; i++) {
+        control->handshake_loop = control->handshake_loop % used + 1;
+        const struct loop *loop = control->loop->loops->at[control->handshake_loop];
+        if (!loop_is_stalled(loop)) {
+            conn->migration.to = loop->server;
+            leave(conn);
+            return;
+        }
+    }
+}
+
+void conn_return(struct conn *conn, bool at_once)
+{
+    struct server *server = conn->server;
+    verify(server != server->control && !conn->migration.request);
+    conn_cancel_return(conn);
+    list_push(at_once ? &server->returning : &server->guests, &conn->migration.link);
+    if (!at_once && !timer_is_set(&server->guest_timer))
+        timer_set(server->timers, &server->guest_timer, env_now(server->env) + GUEST_IDLE_MS);
+}
+
+static bool may_return(const struct conn *conn)
+{
+    const struct stream *stream = &conn->stream;
+    bool is_busy = conn->in_flight || stream->out_bytes || stream->head_size || stream_rest_bytes(stream) ||
+                   stream->paused;
+    return !is_busy && !stream->socket->handshaking && !conn_is_unproved(conn);
+}
+
+static void on_guest_timer(struct timer *timer)
+{
+    struct server *server = container_of(timer, struct server, guest_timer);
+    int64_t now = env_now(server->env);
+    list_each_safe(&server->guests, link) {
+        struct conn *conn = container_of(link, struct conn, migration.link);
+        if (now - conn->used_ms >= GUEST_IDLE_MS && may_return(conn))
+            conn_return(conn, true);
+    }
+    if (!list_empty(&server->guests))
+        timer_set(server->timers, timer, now + GUEST_IDLE_MS);
+}
+
+void migration_init(struct server *server)
+{
+    list_init(&server->draining);
+    list_init(&server->returning);
+    list_init(&server->guests);
+    server->guest_timer.fire = on_guest_timer;
 }
 
 void migration_settle(struct server *server)
 {
-    if (server->budget.told_used != server->budget.used)
-        __atomic_store_n(&server->budget.told_used, server->budget.used, __ATOMIC_RELAXED);
     list_each_safe(&server->draining, link) {
         struct conn *conn = container_of(link, struct conn, migration.link);
-        if (conn->in_flight > 1 || conn->stream.out_bytes || conn->holds)
-            continue;
-        if (conn_is_free(conn) || has_room(&conn->migration.to->budget)) {
+        if (conn->in_flight <= 1 && !conn->stream.out_bytes && !conn->holds)
             leave(conn);
-            continue;
-        }
-        __atomic_store_n(&conn->migration.to->budget.awaited, true, __ATOMIC_RELAXED);
-        if (!timer_is_set(&server->admission_timer))
-            timer_set(server->timers, &server->admission_timer, env_now(server->env) + RETRY_MS);
     }
+    list_each_safe(&server->returning, link) {
+        struct conn *conn = container_of(link, struct conn, migration.link);
+        conn->migration.to = server->control;
+        if (may_return(conn))
+            leave(conn);
+        else
+            conn_return(conn, false);
+    }
+    budget_end_iteration(server);
 }
 
 void conn_set_home(struct conn *conn, int loop)
@@ -120,15 +177,36 @@ void conn_set_home(struct conn *conn, int loop)
 
 /* ---- closing ---- */
 
+struct closing {
+    struct job job;
+    struct server *server;
+};
+
+static void close_superseded(struct job *job)
+{
+    struct closing *closing = container_of(job, struct closing, job);
+    list_each_safe(&closing->server->conns, link) {
+        struct conn *conn = container_of(link, struct conn, link);
+        if (__atomic_load_n(&conn->migration.superseded, __ATOMIC_SEQ_CST))
+            conn_close(conn);
+    }
+    mem_free(closing);
+}
+
+/* If it leaves its loop before the message is there, it is closed when it arrives on the next one. */
 void conn_close_anywhere(struct server *control, struct conn *conn)
 {
-    if (conn->migration.ever)
-        loops_pause_all(control->loop->loops);
     conn->broker_id = -1;
-    if (conn->migration.in_transit)
-        conn->migration.superseded = true;
-    else
+    __atomic_store_n(&conn->migration.superseded, true, __ATOMIC_SEQ_CST);
+    int loop = __atomic_load_n(&conn->migration.loop, __ATOMIC_SEQ_CST);
+    if (loop != CONTROL_LOOP) {
+        struct closing *closing = mem_alloc(sizeof *closing);
+        *closing =
+            (struct closing){.job.done = close_superseded, .server = control->loop->loops->at[loop]->server};
+        loop_post(control->loop, loop, &closing->job);
+    } else if (!conn->migration.in_transit) {
         conn_close(conn);
+    }
 }
 
 static void close_conns_of(struct server *server, int listener)
@@ -168,7 +246,7 @@ static struct conn *idlest_of(struct server *server, int reserved)
 {
     list_each(&server->conns, link) {
         struct conn *conn = container_of(link, struct conn, link);
-        if (!conn->controller && conn->listener != reserved)
+        if (!conn->controller && conn->listener != reserved && conn->standing == CONN_COUNTED)
             return conn;
     }
     return NULL;
@@ -178,8 +256,9 @@ struct conn *server_idlest_client(struct server *control)
 {
     struct loops *loops = control->loop ? control->loop->loops : NULL;
     struct conn *idlest = idlest_of(control, control->admission.reserved);
-    loops_pause_all(loops);
     for (int number = 1; loops && number <= loops->started; number++) {
+        if (!loops_try_pause(loops, number))
+            continue;
         struct conn *conn = idlest_of(loops->at[number]->server, control->admission.reserved);
         if (conn && (!idlest || conn->used_ms < idlest->used_ms))
             idlest = conn;
@@ -196,4 +275,7 @@ void migration_check(const struct server *server)
         verify(conn->requests.prev == &conn->migration.request->link);
         verify(conn->stream.paused);
     }
+    verify(list_empty(&server->returning));
+    verify(list_empty(&server->guests) || timer_is_set(&server->guest_timer));
+    broker_conns_check(server);
 }

@@ -6,8 +6,7 @@ bool senders_admit(struct conn *conn, const struct sender *sender)
     struct map *senders = &conn->server->senders;
     if (!sender->id || conn->sender.id) /* It need not say it twice. */
         return true;
-    if (conn->migration.ever) /* A node says it before anything that moves its connection. */
-        return true;
+    verify(conn->server == conn->server->control);
     struct conn *other = map_get_int(senders, (int64_t)sender->id);
     if (other && other->sender.given_up > sender->given_up)
         return false;

@@ -265,6 +265,21 @@ static void read_all(struct stream *stream)
     }
 }
 
+void stream_read_some(struct stream *stream, size_t size)
+{
+    struct scratch *scratch = stream->scratch;
+    verify(!stream->paused && !stream_rest_bytes(stream));
+    stream->last_size = 0; /* Memory is short, so no room is given in advance. */
+    int64_t got = stream->socket->ops->read(stream->socket, scratch->data,
+                                            size < sizeof scratch->data ? size : sizeof scratch->data);
+    if (got > 0) {
+        stream->moved += (uint64_t)got;
+        take_bytes(stream, scratch->data, (size_t)got);
+    } else if (got != SOCKET_AGAIN) {
+        end(stream, ERR_CLOSED, 0);
+    }
+}
+
 static void read_ahead(struct stream *stream)
 {
     int64_t got = stream->socket->ops->read(stream->socket, stream->scratch->data, room_ahead(stream));

@@ -79,6 +79,7 @@ static inline size_t stream_rest_bytes(const struct stream *stream) /* Read, and
 }
 /* What the frame that is coming counts for. It takes twice that at most, or 64 KiB. */
 size_t stream_partial_bytes(const struct stream *stream);
+void stream_read_some(struct stream *stream, size_t size); /* Reads once, and no more than `size`. */
 void stream_flush(struct stream *stream);
 void stream_pause(struct stream *stream, bool paused); /* Stops reading: back-pressure. */
 /* For one that is paused: it reads some way ahead all the same, to notice when the other side hangs up. */

@@ -80,7 +80,7 @@ static void wire(struct data_loop *self, struct node *node, struct env *env)
     self->server.loop = &self->loop;
     self->server.on_closed = on_closed;
     audit_open(&self->server.audit, &runtime->logger, &runtime->timers, runtime->config);
-    self->server.admission.reserved = node->server.admission.reserved;
+    server_join(&self->server, &node->server);
     self->replication = (struct replication){.runtime = runtime,
                                              .view = &node->view,
                                              .peers = &self->peers,
@@ -91,22 +91,10 @@ static void wire(struct data_loop *self, struct node *node, struct env *env)
     self->apis = api_new_for_loop(&(struct api_parts){.runtime = runtime,
                                                       .view = &node->view,
                                                       .server = &self->server,
+                                                      .auth = &node->auth,
+                                                      .replication = &self->replication,
                                                       .peers = &self->peers,
                                                       .replicas = &node->replicas});
-}
-
-/* queued.max.request.bytes: the control loop has one half, and the data loops share the other. */
-static void share_budget(struct node *node, struct data_loop *added)
-{
-    int64_t whole = budget_whole(&node->server.budget), count = added->loop.number;
-    node->server.budget.whole = whole;
-    node->server.budget.most = whole - whole / 2;
-    for (int number = 1; number <= count; number++) {
-        struct budget *budget =
-            number < count ? &data_loop_at(node, number)->server.budget : &added->server.budget;
-        budget->whole = whole;
-        budget->most = whole / 2 / count + 1;
-    }
 }
 
 static struct loop *start(struct loops *loops, int number)
@@ -126,7 +114,6 @@ static struct loop *start(struct loops *loops, int number)
     }
     loop_init(&self->loop, loops, number, env);
     wire(self, node, env);
-    share_budget(node, self);
     const struct image_broker *broker;
     for (size_t at = 0; map_next(&node->view.image->brokers, &at, &broker);)
         meet(env, &broker->info);

@@ -1,8 +1,6 @@
 /* shared_rate.c - see shared_rate.h. */
 #include "broker/replica/shared_rate.h"
 
-#include <stdbool.h>
-
 enum { MS_PER_S = 1000, WAIT_MS_MAX = 1000000000 };
 
 static const double PER_MS_MIN = 1e-6; /* Stands for a rate of 0. */
@@ -34,6 +32,19 @@ void shared_rate_take(struct shared_rate *rate, double amount, int64_t now_ms)
         after = clamp(rate, clamp(rate, before, now_ms) + amount / rate->per_ms, now_ms);
     while (!__atomic_compare_exchange(&rate->paid_ms, &before, &after, true, __ATOMIC_RELAXED,
                                       __ATOMIC_RELAXED));
+}
+
+bool shared_rate_try_take(struct shared_rate *rate, double amount, int64_t now_ms)
+{
+    double before, after;
+    __atomic_load(&rate->paid_ms, &before, __ATOMIC_RELAXED);
+    do {
+        if (before > (double)now_ms)
+            return false;
+        after = clamp(rate, clamp(rate, before, now_ms) + amount / rate->per_ms, now_ms);
+    } while (!__atomic_compare_exchange(&rate->paid_ms, &before, &after, true, __ATOMIC_RELAXED,
+                                        __ATOMIC_RELAXED));
+    return true;
 }
 
 int64_t shared_rate_wait_ms(const struct shared_rate *rate, int64_t now_ms)

@@ -7,6 +7,7 @@
 #ifndef BROKER_REPLICA_SHARED_RATE_H
 #define BROKER_REPLICA_SHARED_RATE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct shared_rate {
@@ -23,7 +24,9 @@ struct shared_rate_limit {
 /* While no other loop uses it. The first time all is there that can be saved up; later a debt stays. */
 void shared_rate_set(struct shared_rate *rate, const struct shared_rate_limit *limit, int64_t now_ms);
 void shared_rate_take(struct shared_rate *rate, double amount,
-                      int64_t now_ms);                                       /* Negative: it is given back. */
+                      int64_t now_ms); /* Negative: it is given back. */
+/* false: there is a debt, and nothing is taken. Of several loops only one can cause a debt this way. */
+bool shared_rate_try_take(struct shared_rate *rate, double amount, int64_t now_ms);
 int64_t shared_rate_wait_ms(const struct shared_rate *rate, int64_t now_ms); /* 0: there is no debt. */
 
 #endif

@@ -5,11 +5,11 @@
  * settings of the broker; which replicas they hold for is a setting of the topic, as PARTITION:BROKER or *.
  * All throttled replicas of a broker share its rate.
  */
-#include "broker/replica/replicas.h"
+#include "broker/replica/throttle.h"
 
 #include <stdlib.h>
 
-enum { DEBT_S = 10, DEBT_BYTES = 16 << 20 }; /* More than one answer to a follower has. */
+enum { DEBT_S = 10 };
 static const double UNLIMITED = 1e18;
 
 static const char *const rate_names[COPY_KINDS] = {"leader.replication.throttled.rate",
@@ -28,7 +28,7 @@ void replicas_set_rates(struct replicas *replicas)
         /* Who is in sync does not wait, and may take too much for days. A higher rate has to help at once. */
         struct shared_rate_limit limit = {per_second,
                                           (double)config_int(replicas->settings->config, window_names[kind]),
-                                          per_second * DEBT_S + DEBT_BYTES};
+                                          per_second * DEBT_S + THROTTLE_DEBT_BYTES};
         shared_rate_set(&replicas->copying[kind], &limit, env_now(replicas->env));
     }
 }
@@ -57,7 +57,7 @@ void partition_set_throttles(struct partition *partition)
 int64_t partition_copy_wait_ms(struct partition *partition, enum copying kind, int32_t reader)
 {
     struct replicas *replicas = partition->replicas;
-    if (!partition->throttled[kind] || (kind != COPY_ASIDE && ids_has(&partition->state.isr, reader)))
+    if (!throttle_holds(partition, kind, reader))
         return 0;
     return shared_rate_wait_ms(&replicas->copying[kind], env_now(replicas->env));
 }
@@ -67,4 +67,14 @@ void partition_copied(struct partition *partition, enum copying kind, int64_t by
     struct replicas *replicas = partition->replicas;
     if (partition->throttled[kind])
         shared_rate_take(&replicas->copying[kind], (double)bytes, env_now(replicas->env));
+}
+
+bool throttle_try_send(struct partition *partition, int32_t follower, int64_t bytes)
+{
+    struct replicas *replicas = partition->replicas;
+    if (throttle_holds(partition, COPY_OUT, follower))
+        return shared_rate_try_take(&replicas->copying[COPY_OUT], (double)bytes, env_now(replicas->env));
+
+    partition_copied(partition, COPY_OUT, bytes);
+    return true;
 }

@@ -19,8 +19,7 @@
 #include "broker/cluster/peers.h"
 #include "broker/replica/ownership.h"
 
-enum { THROTTLED_MS = 1000 }; /* At most, since the rate may change. */
-enum { MISSED_MS = 250 };     /* So long the controller may take to say what became of a leader. */
+enum { MISSED_MS = 250 }; /* So long the controller may take to say what became of a leader. */
 enum { FETCHERS_MAX = 64, ANY_LEADER = INT32_MIN };
 enum { FLUSH_MS = 100 }; /* So long all partitions of a leader wait for the flush of one. */
 
@@ -76,12 +75,22 @@ static void on_timer(struct timer *timer)
             wake_by(fetcher, fetched_of(link)->pause_until_ms);
 }
 
+/* Tells other loops until when the leader counts as missed. */
+static void publish_missed(const struct fetcher *fetcher, int64_t until_ms)
+{
+    __atomic_store_n(
+        &fetcher->replication->leaders_missed_until_ms[(uint32_t)fetcher->leader_id % MISSED_LEADERS],
+        until_ms, __ATOMIC_RELAXED);
+}
+
 static void on_lost(struct peer *peer)
 {
     struct fetcher *fetcher = container_of(peer, struct fetcher, peer);
     if (fetcher->missed_until_ms)
         return;
     fetcher->missed_until_ms = env_now(fetcher->replication->runtime->env) + MISSED_MS;
+    if (has_partitions(fetcher))
+        publish_missed(fetcher, fetcher->missed_until_ms);
     __atomic_store_n(&fetcher->replication->missed_until_ms, fetcher->missed_until_ms, __ATOMIC_RELAXED);
 }
 
@@ -132,6 +141,8 @@ static void leave(struct partition *partition)
     if (fetched->in_session)
         vec_push(&fetcher->forgotten, ((struct partition_id){partition->topic_id, partition->index}));
     fetched_free(fetched);
+    if (!has_partitions(fetcher))
+        publish_missed(fetcher, 0);
     /* The others may have waited for its flush. */
     timer_set(&fetcher->replication->runtime->timers, &fetcher->timer,
               env_now(fetcher->replication->runtime->env));
@@ -164,7 +175,15 @@ static bool is_missed(const struct fetcher *fetcher)
            env_now(fetcher->replication->runtime->env) < fetcher->missed_until_ms;
 }
 
-/* A data loop is paused only if it has lost a connection a moment ago. */
+static bool has_published_miss(const struct replication *other, int32_t leader_id, int64_t now)
+{
+    for (int32_t i = 0; i < MISSED_LEADERS; i++)
+        if ((leader_id == ANY_LEADER || leader_id % MISSED_LEADERS == i) &&
+            now < __atomic_load_n(&other->leaders_missed_until_ms[i], __ATOMIC_RELAXED))
+            return true;
+    return false;
+}
+
 bool fetchers_miss(const struct replication *replication, int32_t leader_id)
 {
     struct loops *loops = replication->loop->loops;
@@ -174,8 +193,9 @@ bool fetchers_miss(const struct replication *replication, int32_t leader_id)
         const struct fetcher *fetcher;
         if (now >= __atomic_load_n(&other->missed_until_ms, __ATOMIC_RELAXED))
             continue;
-        loops_pause(loops, number);
-        for (size_t at = 0; map_next(&other->fetchers, &at, &fetcher);)
+        if (other != replication && has_published_miss(other, leader_id, now))
+            return true;
+        for (size_t at = 0; other == replication && map_next(&other->fetchers, &at, &fetcher);)
             if ((leader_id == ANY_LEADER || fetcher->leader_id == leader_id) && is_missed(fetcher))
                 return true;
     }
@@ -250,6 +270,13 @@ static void forget_session(struct fetcher *fetcher)
         fetched_of(link)->in_session = false;
 }
 
+static void end_reservation(struct fetcher *fetcher, int64_t request_number)
+{
+    struct reservation *reservation = fetcher_reservation(fetcher, request_number);
+    if (reservation->bytes)
+        fetcher_release(fetcher, reservation);
+}
+
 void fetcher_on_response(struct fetcher *fetcher, enum err err, const struct fetch_response *response)
 {
     struct replication *replication = fetcher->replication;
@@ -261,20 +288,30 @@ void fetcher_on_response(struct fetcher *fetcher, enum err err, const struct fet
         bool unknown = !err && response->error_code == KE_FETCH_SESSION_ID_NOT_FOUND && fetcher->session_id;
         /* Is it only the connection that has gone? One attempt tells. */
         bool is_news = err && !fetcher->missed_until_ms;
+        end_reservation(fetcher, fetcher->answered);
         forget_session(fetcher);
         if (has_partitions(fetcher))
             timer_set(&replication->runtime->timers, &fetcher->timer,
                       unknown || is_news ? now : now + RETRY_MS);
         return;
     }
-    if (fetcher->missed_until_ms && replication->loop->number != CONTROL_LOOP)
-        loop_call_control(replication->loop); /* Requests there may wait for this. */
+    if (fetcher->missed_until_ms) {
+        publish_missed(fetcher, 0);
+        if (replication->loop->number != CONTROL_LOOP)
+            loop_call_control(replication->loop); /* Requests there may wait for this. */
+    }
     fetcher->missed_until_ms = 0;
     fetcher->responded_ms = now;
     if (response->session_id != fetcher->session_id)
         fetcher->session_epoch = 1;
     fetcher->session_id = response->session_id;
+    /* Taking the response can send the next request, which needs the place of this reservation. */
+    struct reservation *reservation = fetcher_reservation(fetcher, fetcher->answered);
+    fetcher->settling = *reservation;
+    reservation->bytes = 0;
     fetcher_take(fetcher, response);
+    if (fetcher->settling.bytes)
+        fetcher_release(fetcher, &fetcher->settling);
     if (!response->session_id)
         forget_session(fetcher);
     fetch(fetcher);
@@ -352,7 +389,7 @@ static int64_t flush_limit_ms(const struct partition *partition, int64_t now)
 }
 
 /* Something went wrong with it a moment ago, or throttled replicas got more than they may. */
-static bool is_pausing(struct fetched *fetched)
+static bool is_pausing(struct fetched *fetched, bool needs_reservation)
 {
     const struct replication *replication = fetched->fetcher->replication;
     int64_t now = env_now(replication->runtime->env), flush_ms = flush_limit_ms(fetched->partition, now);
@@ -363,9 +400,10 @@ static bool is_pausing(struct fetched *fetched)
         fetched_pause(fetched, STORAGE_RETRY_MS);
         return true;
     }
-    int64_t wait_ms = partition_copy_wait_ms(fetched->partition, COPY_IN, replication->runtime->id);
+    int64_t wait_ms =
+        fetched->partition->throttled[COPY_IN] ? fetched_throttle_ms(fetched, needs_reservation) : 0;
     if (wait_ms > 0)
-        fetched_pause(fetched, wait_ms < THROTTLED_MS ? wait_ms : THROTTLED_MS);
+        fetched_pause(fetched, wait_ms);
     return wait_ms > 0;
 }
 
@@ -375,14 +413,18 @@ static bool collect(struct fetcher *fetcher, struct arena *arena, struct fetch_r
     int64_t resume_ms = INT64_MAX;
     int32_t max_bytes = (int32_t)config_int(fetcher->replication->runtime->config, "replica.fetch.max.bytes");
     int32_t count = 0, changed = 0;
-    bool active = !list_empty(&fetcher->resting);
-    list_each(&fetcher->due, link)
+    bool active = !list_empty(&fetcher->resting), throttled = false;
+    list_each(&fetcher->due, link) {
         changed += fetched_of(link)->partition->log && has_changed(fetched_of(link));
+        throttled |= fetched_of(link)->partition->throttled[COPY_IN];
+    }
+    if (throttled)
+        fetcher_reserve(fetcher, request);
     wire_array(arena, &request->topics, fetch_request_topic, changed);
     list_each_safe(&fetcher->due, link) {
         struct fetched *fetched = fetched_of(link);
         struct partition *partition = fetched->partition;
-        if (!partition->log || is_pausing(fetched)) {
+        if (!partition->log || is_pausing(fetched, true)) {
             if (fetched->in_session)
                 vec_push(&fetcher->forgotten, ((struct partition_id){partition->topic_id, partition->index}));
             fetched->in_session = false;
@@ -423,7 +465,7 @@ static bool has_news(const struct fetcher *fetcher)
 {
     list_each(&fetcher->due, link) {
         struct fetched *fetched = fetched_of(link);
-        if (fetched->partition->log && has_changed(fetched) && !is_pausing(fetched))
+        if (fetched->partition->log && has_changed(fetched) && !is_pausing(fetched, false))
             return true;
     }
     return false;
@@ -442,10 +484,10 @@ static void fetch(struct fetcher *fetcher)
     struct fetch_request *request = wire_new(&arena, fetch_request);
     if (fetcher->session_id == 0)
         forget_session(fetcher);
+    request->max_wait_ms = (int32_t)config_int(replication->runtime->config, "replica.fetch.wait.max.ms");
     if (collect(fetcher, &arena, request)) {
         request->replica_state.replica_id = replication->runtime->id;
         request->replica_state.replica_epoch = replication->replicas->broker_epoch;
-        request->max_wait_ms = (int32_t)config_int(replication->runtime->config, "replica.fetch.wait.max.ms");
         request->min_bytes = (int32_t)config_int(replication->runtime->config, "replica.fetch.min.bytes");
         request->max_bytes =
             (int32_t)config_int(replication->runtime->config, "replica.fetch.response.max.bytes");
@@ -464,6 +506,8 @@ static void fetch(struct fetcher *fetcher)
                                      request->max_wait_ms +
                                      config_int(replication->runtime->config, "replica.socket.timeout.ms")},
                   request);
+    } else {
+        end_reservation(fetcher, fetcher->asked + 1);
     }
     arena_free(&arena);
 }

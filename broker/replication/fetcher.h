@@ -8,6 +8,11 @@
 
 enum { RETRY_FIRST_MS = 2, RETRY_MS = 50, TIER_RETRY_MS = 250, STORAGE_RETRY_MS = 1000 };
 
+struct reservation { /* What a request has taken from the throttle: see fetcher_throttle.c. */
+    int64_t bytes, received;
+    bool blocks; /* It has put the rate into debt. */
+};
+
 struct fetcher {
     struct replication *replication;
     int32_t leader_id;
@@ -23,6 +28,9 @@ struct fetcher {
     struct timer timer;                 /* For partitions that pause. */
     int64_t missed_until_ms; /* Its connection broke, or none came about; 0: it has answered since. */
     int64_t responded_ms;    /* When its last good response arrived; 0: none has. */
+    struct reservation reservations[2]; /* For the requests in flight. */
+    struct reservation settling;        /* For the response that is being appended. */
+    int64_t yields_until_ms;            /* It reserves nothing before this time. */
 };
 
 struct partition_id {
@@ -52,6 +60,20 @@ struct fetched {                  /* A partition as its leader last heard of it.
 void fetched_set_rest(struct fetched *fetched, bool rests);
 void fetched_pause(struct fetched *fetched, int64_t ms);
 void fetcher_on_response(struct fetcher *fetcher, enum err err, const struct fetch_response *response);
+
+/* ---- fetcher_throttle.c ---- */
+
+static inline struct reservation *fetcher_reservation(struct fetcher *fetcher, int64_t request_number)
+{
+    return &fetcher->reservations[request_number & 1];
+}
+
+/* Tries to reserve bytes for the throttled partitions of the next request, whose wait it may shorten. */
+void fetcher_reserve(struct fetcher *fetcher, struct fetch_request *request);
+/* For how long the partition must stay out of requests; 0: it need not. */
+int64_t fetched_throttle_ms(const struct fetched *fetched, bool needs_reservation);
+void fetched_count(struct fetched *fetched, int64_t bytes); /* Of a throttled partition, in this response. */
+void fetcher_release(struct fetcher *fetcher, struct reservation *reservation);
 
 /* ---- fetcher_deferred.c ---- */
 

@@ -139,7 +139,8 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
     else if (!err && answer->error_code == KE_NONE)
         err = follow(fetched, answer);
     if (!err) {
-        partition_copied(partition, COPY_IN, answer->records.size > 0 ? answer->records.size : 0);
+        if (partition->throttled[COPY_IN] && answer->records.size > 0)
+            fetched_count(fetched, answer->records.size);
         /* Without a session the leader serves them in the order of the request. */
         if (answer->records.size > 0) {
             list_unlink(&fetched->link);

@@ -23,6 +23,8 @@ struct mender {
     bool unfit; /* Somebody had good records there, but not the same. */
 };
 
+enum { MISSED_LEADERS = 64 };
+
 struct replication {
     struct runtime *runtime;
     struct cluster_view *view;
@@ -32,6 +34,7 @@ struct replication {
     struct quorum *quorum;   /* For its connection to the controller. */
     struct map fetchers;     /* Leader's id and a number -> struct fetcher. */
     int64_t missed_until_ms; /* No fetcher misses its leader after this. Atomic. */
+    int64_t leaders_missed_until_ms[MISSED_LEADERS]; /* The same by the leader's id, modulo. Atomic. */
     struct mender mender;
 };
 
@@ -42,7 +45,7 @@ void fetchers_free(struct replication *replication);
 /*
  * Is it likely that this leader is gone, and the controller about to say so? This node followed it, has lost
  * the connection and gets no other one. That is true for a quarter of a second at most, and not again before
- * the leader has answered. For the control loop, which asks the fetchers of all loops.
+ * the leader has answered. For any loop: it covers the fetchers of all loops.
  */
 bool fetchers_miss(const struct replication *replication, int32_t leader_id);
 bool fetchers_miss_any(const struct replication *replication);

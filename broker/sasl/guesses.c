@@ -24,6 +24,25 @@ void guesses_note(struct guesses *guesses, struct str ip, double per_second, int
     map_put_str(&guesses->rates, ip, rate);
 }
 
+static size_t bucket_of(struct str ip)
+{
+    size_t hash = 0;
+    for (int32_t i = 0; i < ip.size; i++)
+        hash = hash * 31 + (uint8_t)ip.data[i];
+    return hash % GUESSES_BUCKETS;
+}
+
+void guesses_mark(struct guesses *guesses, struct str ip, int64_t now_ms)
+{
+    enum { MARK_MS = 120000 };
+    __atomic_store_n(&guesses->failed_until_ms[bucket_of(ip)], now_ms + MARK_MS, __ATOMIC_RELAXED);
+}
+
+bool guesses_is_marked(const struct guesses *guesses, struct str ip, int64_t now_ms)
+{
+    return now_ms < __atomic_load_n(&guesses->failed_until_ms[bucket_of(ip)], __ATOMIC_RELAXED);
+}
+
 void guesses_free(struct guesses *guesses)
 {
     struct rate *rate;

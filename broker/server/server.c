@@ -126,18 +126,21 @@ static void on_admin_door(void *context, int fd, struct http_parser *parser)
     getpeername(fd, (struct sockaddr *)&peer, &peer_size);
     shell_print_address(&peer, peer_text);
     struct socket *socket = shell_adopt(&process->shell, fd);
-    http_accept(&process->node->admin->http, door->tls ? tls_accept(door->tls, socket) : socket, parser,
-                peer_text);
+    if (door->tls)
+        socket = tls_accept_on(door->tls, socket, &process->shell, true);
+    http_accept(&process->node->admin->http, socket, parser, peer_text);
 }
 
 static struct socket *adopt_client(struct process *process, struct door *door, int fd)
 {
-    if (process->node->view.listeners.list[door->number].controller) {
+    bool controller = process->node->view.listeners.list[door->number].controller;
+    bool internal = controller || door->number == process->node->server.admission.reserved;
+    if (controller) {
         fd = shell_prefer(fd, false);
         tcp_tune_for_node(fd);
     }
     struct socket *socket = shell_adopt(&process->shell, fd);
-    return door->tls ? tls_accept(door->tls, socket) : socket;
+    return door->tls ? tls_accept_on(door->tls, socket, &process->shell, internal) : socket;
 }
 
 static void on_door(evutil_socket_t fd, short what, void *context)

@@ -1,14 +1,17 @@
 /*
  * jobs.c - helper threads for what may block: syncing, removing, looking up names.
  *
- * Each lane has threads of its own. A disk that does not answer holds all of them for minutes, and nothing
- * but what waits for that disk should notice.
+ * All event loops of a node use the same threads, and a job's result goes to the mailbox of its loop. Each
+ * lane runs a few jobs at a time, and a thread is started whenever a job may run and none is free. So a disk
+ * that does not answer holds up nothing but its own lanes. If the system grants no more threads, the lanes
+ * take turns on those that exist.
  */
 #define _GNU_SOURCE
 #include "broker/shell/mailbox.h"
 #include "broker/shell/shell.h"
 
 #include "common/job_lanes.h"
+#include "common/list.h"
 #include "common/mem.h"
 #include "common/vec.h"
 
@@ -19,24 +22,42 @@
 #include <sys/resource.h>
 #include <time.h>
 
-enum { THREADS_MAX = 16 };
+/* A thread cannot raise its priority again, so each priority has threads and a lock of its own. */
+enum priority { PRIORITY_NORMAL, PRIORITY_LOW, PRIORITY_IDLE, PRIORITIES };
+
+struct task {
+    struct list link;
+    struct job *job;
+    struct job_pool *pool;
+};
 
 struct lane {
     const void *key;
-    struct mailbox *finished;
+    struct list waiting; /* struct task */
+    int running, running_max;
+    int task_count; /* Those that wait and those that run. */
+};
+
+struct workers {
+    enum priority priority;
     pthread_mutex_t lock;
-    pthread_cond_t more;
-    struct job_queue waiting;
-    int waiting_count;
-    pthread_t threads[THREADS_MAX];
-    int thread_count; /* Started when there is work: an idle node has none. */
-    int idle;         /* Some of them may have been called already: what they will take still waits. */
+    pthread_cond_t more, drained;
+    VEC(struct lane *) lanes;
+    size_t next_lane;
+    VEC(pthread_t) threads; /* Started when there is work: an idle node has none. */
+    size_t demand;          /* Tasks that run, or that wait only for a thread. */
     bool ending;
 };
 
+struct all_workers {
+    struct workers of[PRIORITIES];
+    int pool_count; /* Only the main thread creates and frees pools. */
+};
+
 struct job_pool {
-    VEC(struct lane *) lanes;
-    int thread_most; /* Of a lane. */
+    struct all_workers *workers;
+    int running_max;         /* Of a lane. */
+    int pending[PRIORITIES]; /* Its jobs that have not finished, each count under that priority's lock. */
     struct mailbox finished;
 };
 
@@ -49,12 +70,12 @@ void shell_give_way(void)
 }
 
 /* On Linux both calls concern only this thread. Where they are denied, it keeps the normal priority. */
-static void lower_priority(const struct lane *lane)
+static void lower_priority(enum priority priority)
 {
     enum { LOW_NICE = 10 };
-    if (lane->key == &job_lane_low)
+    if (priority == PRIORITY_LOW)
         setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + LOW_NICE);
-    else if (lane->key == &job_lane_idle)
+    else if (priority == PRIORITY_IDLE)
         has_idle_priority = pthread_setschedparam(pthread_self(), SCHED_IDLE, &(struct sched_param){0}) == 0;
 }
 
@@ -62,57 +83,69 @@ static void lower_priority(const struct lane *lane)
  * A thread of idle priority does not wait for more work. On a busy machine it would wake late, and delay
  * whoever signals it, and the exit of a killed process, by which other nodes detect the failure.
  */
-static void leave_lane(struct lane *lane)
+static void leave(struct workers *workers)
 {
-    int at = 0;
-    while (!pthread_equal(lane->threads[at], pthread_self()))
+    size_t at = 0;
+    while (!pthread_equal(workers->threads.items[at], pthread_self()))
         at++;
-    lane->threads[at] = lane->threads[--lane->thread_count];
+    workers->threads.items[at] = workers->threads.items[--workers->threads.count];
     pthread_detach(pthread_self());
+}
+
+/* NULL: no task may start. */
+static struct lane *next_lane(struct workers *workers)
+{
+    for (size_t i = 0; workers->demand && i < workers->lanes.count; i++) {
+        struct lane *lane = workers->lanes.items[workers->next_lane++ % workers->lanes.count];
+        if (!list_empty(&lane->waiting) && lane->running < lane->running_max)
+            return lane;
+    }
+    return NULL;
+}
+
+/* The caller holds the lock, which is released while the job runs. */
+static void run_task(struct workers *workers, struct lane *lane)
+{
+    struct task *task = container_of(lane->waiting.next, struct task, link);
+    struct job_pool *pool = task->pool;
+    struct job *job = task->job;
+    list_unlink(&task->link);
+    lane->running++;
+    pthread_mutex_unlock(&workers->lock);
+
+    mem_free(task);
+    job->work(job);
+    mailbox_put(&pool->finished, job);
+
+    pthread_mutex_lock(&workers->lock);
+    lane->running--;
+    workers->demand -= --lane->task_count < lane->running_max;
+    if (!list_empty(&lane->waiting)) /* This thread may turn to another lane. */
+        pthread_cond_signal(&workers->more);
+    if (--pool->pending[workers->priority] == 0)
+        pthread_cond_broadcast(&workers->drained);
 }
 
 static void *run(void *context)
 {
-    struct lane *lane = context;
+    struct workers *workers = context;
     prctl(PR_SET_NAME, "cairn-job");
-    lower_priority(lane);
-    pthread_mutex_lock(&lane->lock);
-    for (;;) {
-        struct job *job = job_queue_take(&lane->waiting);
-        if (!job) {
-            if (lane->ending)
-                break;
-            if (lane->key == &job_lane_idle) {
-                leave_lane(lane);
-                break;
-            }
-            lane->idle++;
-            pthread_cond_wait(&lane->more, &lane->lock);
-            lane->idle--;
-            continue;
+    lower_priority(workers->priority);
+
+    pthread_mutex_lock(&workers->lock);
+    while (!workers->ending) {
+        struct lane *lane = next_lane(workers);
+        if (lane) {
+            run_task(workers, lane);
+        } else if (workers->priority == PRIORITY_IDLE) {
+            leave(workers);
+            break;
+        } else {
+            pthread_cond_wait(&workers->more, &workers->lock);
         }
-        lane->waiting_count--;
-        pthread_mutex_unlock(&lane->lock);
-        job->work(job);
-        mailbox_put(lane->finished, job);
-        pthread_mutex_lock(&lane->lock);
     }
-    pthread_mutex_unlock(&lane->lock);
+    pthread_mutex_unlock(&workers->lock);
     return NULL;
-}
-
-struct job_pool *job_pool_new(struct event_base *base, int threads)
-{
-    struct job_pool *pool = mem_zalloc(sizeof *pool);
-    verify(threads <= THREADS_MAX);
-    pool->thread_most = threads;
-    mailbox_open(&pool->finished, base);
-    return pool;
-}
-
-void job_pool_note_wakes(struct job_pool *pool, int64_t *woke_ns)
-{
-    pool->finished.woke_ns = woke_ns;
 }
 
 bool shell_start_thread(pthread_t *thread, void *(*run_it)(void *context), void *context)
@@ -126,64 +159,139 @@ bool shell_start_thread(pthread_t *thread, void *(*run_it)(void *context), void 
     return started;
 }
 
-static struct lane *lane_of(struct job_pool *pool, const void *key)
+/* Under the lock. */
+static void grow_to(struct workers *workers, size_t count)
 {
-    for (size_t i = 0; i < pool->lanes.count; i++)
-        if (pool->lanes.items[i]->key == key)
-            return pool->lanes.items[i];
+    pthread_t thread;
+    while (workers->threads.count < count && shell_start_thread(&thread, run, workers))
+        vec_push(&workers->threads, thread);
+}
+
+static struct lane *lane_of(struct workers *workers, const struct job_pool *pool, const void *key)
+{
+    for (size_t i = 0; i < workers->lanes.count; i++)
+        if (workers->lanes.items[i]->key == key)
+            return workers->lanes.items[i];
+
     struct lane *lane = mem_zalloc(sizeof *lane);
+    int cores = key == &job_lane_cpu ? shell_cores("") : 0;
     lane->key = key;
-    lane->finished = &pool->finished;
-    pthread_mutex_init(&lane->lock, NULL);
-    pthread_cond_init(&lane->more, NULL);
-    job_queue_init(&lane->waiting);
-    vec_push(&pool->lanes, lane);
+    lane->running_max = cores > pool->running_max ? cores : pool->running_max;
+    list_init(&lane->waiting);
+    vec_push(&workers->lanes, lane);
     return lane;
 }
 
-/* false: there is not a single thread for it. */
-static bool put(struct lane *lane, struct job *job, int thread_most)
+/* false: there is not a single thread of this priority. */
+static bool put(struct job_pool *pool, enum priority priority, struct job *job)
 {
-    pthread_mutex_lock(&lane->lock);
-    if (lane->waiting_count >= lane->idle && lane->thread_count < thread_most)
-        lane->thread_count += shell_start_thread(&lane->threads[lane->thread_count], run, lane);
-    bool taken = lane->thread_count > 0;
+    struct workers *workers = &pool->workers->of[priority];
+    pthread_mutex_lock(&workers->lock);
+    struct lane *lane = lane_of(workers, pool, job->lane);
+    bool may_start = lane->task_count < lane->running_max;
+    if (may_start)
+        grow_to(workers, workers->demand + 1);
+
+    bool taken = workers->threads.count > 0;
     if (taken) {
-        job_queue_put(&lane->waiting, job);
-        lane->waiting_count++;
-        pthread_cond_signal(&lane->more);
+        struct task *task = mem_alloc(sizeof *task);
+        *task = (struct task){.job = job, .pool = pool};
+        list_push(&lane->waiting, &task->link);
+        lane->task_count++;
+        workers->demand += may_start;
+        pool->pending[priority]++;
     }
-    pthread_mutex_unlock(&lane->lock);
+    pthread_mutex_unlock(&workers->lock);
+
+    if (taken && may_start)
+        pthread_cond_signal(&workers->more);
     return taken;
 }
 
 void job_pool_submit(struct job_pool *pool, struct job *job)
 {
-    bool taken = put(lane_of(pool, job->lane), job, pool->thread_most);
-    /* The machine has no room for more threads: then it has to wait for others. */
-    for (size_t i = 0; !taken && i < pool->lanes.count; i++)
-        taken = put(pool->lanes.items[i], job, pool->thread_most);
-    mem_require(taken);
+    if ((job->lane == &job_lane_low && put(pool, PRIORITY_LOW, job)) ||
+        (job->lane == &job_lane_idle && put(pool, PRIORITY_IDLE, job)) || put(pool, PRIORITY_NORMAL, job))
+        return;
+
+    /* The system grants no thread at all. A slow node is better than none. */
+    job->work(job);
+    mailbox_put(&pool->finished, job);
+}
+
+/* ---- pools ---- */
+
+static struct all_workers *workers_new(void)
+{
+    struct all_workers *all = mem_zalloc(sizeof *all);
+    for (enum priority priority = 0; priority < PRIORITIES; priority++) {
+        struct workers *workers = &all->of[priority];
+        workers->priority = priority;
+        pthread_mutex_init(&workers->lock, NULL);
+        pthread_cond_init(&workers->more, NULL);
+        pthread_cond_init(&workers->drained, NULL);
+    }
+    return all;
+}
+
+static void workers_end(struct workers *workers)
+{
+    pthread_mutex_lock(&workers->lock);
+    verify(workers->demand == 0);
+    workers->ending = true;
+    pthread_cond_broadcast(&workers->more);
+    pthread_mutex_unlock(&workers->lock);
+
+    for (size_t i = 0; i < workers->threads.count; i++)
+        pthread_join(workers->threads.items[i], NULL);
+    for (size_t i = 0; i < workers->lanes.count; i++)
+        mem_free(workers->lanes.items[i]);
+    vec_free(&workers->threads);
+    vec_free(&workers->lanes);
+    pthread_cond_destroy(&workers->more);
+    pthread_cond_destroy(&workers->drained);
+    pthread_mutex_destroy(&workers->lock);
+}
+
+struct job_pool *job_pool_new(struct event_base *base, int running_max, struct job_pool *shared)
+{
+    struct job_pool *pool = mem_zalloc(sizeof *pool);
+    pool->workers = shared ? shared->workers : workers_new();
+    pool->workers->pool_count++;
+    pool->running_max = running_max;
+    mailbox_open(&pool->finished, base);
+    return pool;
+}
+
+void job_pool_note_wakes(struct job_pool *pool, int64_t *woke_ns)
+{
+    pool->finished.woke_ns = woke_ns;
+}
+
+void job_pool_prestart(struct job_pool *pool, int threads)
+{
+    struct workers *workers = &pool->workers->of[PRIORITY_NORMAL];
+    pthread_mutex_lock(&workers->lock);
+    grow_to(workers, (size_t)threads);
+    pthread_mutex_unlock(&workers->lock);
 }
 
 void job_pool_free(struct job_pool *pool)
 {
-    for (size_t i = 0; i < pool->lanes.count; i++) {
-        struct lane *lane = pool->lanes.items[i];
-        pthread_mutex_lock(&lane->lock);
-        lane->ending = true;
-        pthread_cond_broadcast(&lane->more);
-        pthread_mutex_unlock(&lane->lock);
+    struct all_workers *all = pool->workers;
+    for (enum priority priority = 0; priority < PRIORITIES; priority++) {
+        struct workers *workers = &all->of[priority];
+        pthread_mutex_lock(&workers->lock);
+        while (pool->pending[priority])
+            pthread_cond_wait(&workers->drained, &workers->lock);
+        pthread_mutex_unlock(&workers->lock);
     }
-    for (size_t i = 0; i < pool->lanes.count; i++) {
-        struct lane *lane = pool->lanes.items[i];
-        for (int t = 0; t < lane->thread_count; t++)
-            pthread_join(lane->threads[t], NULL);
-        pthread_cond_destroy(&lane->more);
-        pthread_mutex_destroy(&lane->lock);
-        mem_free(lane);
+
+    if (--all->pool_count == 0) {
+        for (enum priority priority = 0; priority < PRIORITIES; priority++)
+            workers_end(&all->of[priority]);
+        mem_free(all);
     }
-    vec_free(&pool->lanes);
     mailbox_empty(&pool->finished);
     mailbox_close(&pool->finished);
     mem_free(pool);
@@ -195,7 +303,7 @@ struct last_job {
     struct last_jobs *all;
     struct job *job;
     pthread_t thread;
-    bool ended;
+    bool has_thread, ended;
 };
 
 struct last_jobs {
@@ -244,8 +352,11 @@ void shell_finish(struct env *env, struct job *const *jobs, size_t count, int64_
         struct last_job *last = &all->jobs[i];
         last->all = all;
         last->job = jobs[i];
-        mem_require(shell_start_thread(&last->thread, run_last, last));
+        last->has_thread = shell_start_thread(&last->thread, run_last, last);
     }
+    for (size_t i = 0; i < count; i++)
+        if (!all->jobs[i].has_thread)
+            run_last(&all->jobs[i]);
     wait_for_last(all, count, ms < 0 ? INT64_MAX : env_now(env) + ms);
     size_t done = 0;
     for (size_t i = 0; i < count; i++) {
@@ -254,7 +365,8 @@ void shell_finish(struct env *env, struct job *const *jobs, size_t count, int64_
         pthread_mutex_unlock(&all->lock);
         if (!ended)
             continue;
-        pthread_join(all->jobs[i].thread, NULL);
+        if (all->jobs[i].has_thread)
+            pthread_join(all->jobs[i].thread, NULL);
         jobs[i]->done(jobs[i]);
         done++;
     }

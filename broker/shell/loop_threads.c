@@ -247,7 +247,7 @@ struct env *shell_start_loop(struct env *control, int number, struct loop_body *
     current_loop = 1;
 
     struct loop_thread *self = mem_zalloc(sizeof *self);
-    shell_init(&self->shell);
+    shell_init_loop(&self->shell, main_shell, number);
     open_exchange(&self->shell, number);
     memcpy(self->shell.tls, main_shell->tls, sizeof self->shell.tls);
     self->shell.logger = main_shell->logger;

@@ -14,6 +14,7 @@
 
 /* A name server that is well answers within milliseconds; each one that hangs holds up a thread. */
 enum { PATIENCE_MS = 250, THREADS = 16, NAMES_MAX = 1000 };
+enum { LOOP_LANES = 16, LOOP_LANE_THREADS = 2 };
 
 struct name {
     struct job job; /* First. */
@@ -151,6 +152,20 @@ static void forget_some(struct resolver *resolver)
     }
 }
 
+/* All data loops ask for the same names. Their lanes go by the name, so one that hangs holds up few others.
+ */
+static const void *lane_of(const struct resolver *resolver, const char *host)
+{
+    static const char lanes[LOOP_LANES];
+    if (!resolver->shell->is_data_loop)
+        return resolver;
+
+    size_t sum = 0;
+    for (; *host; host++)
+        sum += (unsigned char)*host;
+    return &lanes[sum % LOOP_LANES];
+}
+
 static struct name *name_of(struct resolver *resolver, const char *host)
 {
     struct name *name = map_get_str(&resolver->known, str_of(host));
@@ -158,7 +173,7 @@ static struct name *name_of(struct resolver *resolver, const char *host)
         return name;
     forget_some(resolver);
     name = mem_zalloc(sizeof *name);
-    name->job = (struct job){.work = ask, .done = answered};
+    name->job = (struct job){.work = ask, .done = answered, .lane = lane_of(resolver, host)};
     name->resolver = resolver;
     name->host = mem_copy_text(host, strlen(host));
     list_init(&name->askers);
@@ -206,7 +221,8 @@ struct resolver *resolver_new(struct shell *shell, bool patient)
     struct resolver *resolver = mem_zalloc(sizeof *resolver);
     resolver->shell = shell;
     resolver->patient = patient;
-    resolver->pool = job_pool_new(shell->base, THREADS);
+    resolver->pool =
+        job_pool_new(shell->base, shell->is_data_loop ? LOOP_LANE_THREADS : THREADS, shell->pool);
     return resolver;
 }
 

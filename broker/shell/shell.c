@@ -3,6 +3,7 @@
 #include "broker/shell/shell.h"
 
 #include "broker/shell/event_table.h"
+#include "broker/shell/handshakes.h"
 #include "broker/shell/kerberos.h"
 #include "broker/shell/loop_threads.h"
 #include "broker/shell/mailbox.h"
@@ -260,7 +261,7 @@ void shell_turn(struct shell *shell, int64_t until_ms)
     note_wake(&shell->woke_ns);
 }
 
-void shell_init(struct shell *shell)
+static void init(struct shell *shell, struct job_pool *shared)
 {
     enum { DISK_THREADS = 4 };
     *shell = (struct shell){.env = {&env_ops, &shell_disk}, .start_ms = clock_ms(CLOCK_REALTIME)};
@@ -273,15 +274,30 @@ void shell_init(struct shell *shell)
     verify(shell->base != NULL && alarm_fd >= 0);
     event_assign(&shell->alarm, shell->base, alarm_fd, EV_READ | EV_PERSIST, on_alarm, shell);
     event_add(&shell->alarm, NULL);
-    shell->pool = job_pool_new(shell->base, DISK_THREADS);
+    shell->is_data_loop = shared != NULL;
+    shell->pool = job_pool_new(shell->base, DISK_THREADS, shared);
     job_pool_note_wakes(shell->pool, &shell->woke_ns);
     shell->resolver = resolver_new(shell, false);
+}
+
+void shell_init(struct shell *shell)
+{
+    init(shell, NULL);
+}
+
+/* Background threads start first, or under a limit on tasks the loops would leave them none. */
+void shell_init_loop(struct shell *shell, struct shell *control, int number)
+{
+    enum { PRESTARTED_MAX = 8 };
+    job_pool_prestart(control->pool, number < PRESTARTED_MAX ? number + 1 : PRESTARTED_MAX);
+    init(shell, control->pool);
 }
 
 void shell_free(struct shell *shell)
 {
     if (shell->pool && shell_kerberos_drain())
         job_pool_free(shell->pool);
+    handshakes_free(shell->handshakes);
     resolver_free(shell->resolver);
     event_del(&shell->alarm);
     close(event_get_fd(&shell->alarm));

@@ -17,6 +17,7 @@
 
 struct shell;
 struct exchange;
+struct handshakes;
 struct job_pool;
 struct logger;
 struct resolver;
@@ -34,13 +35,17 @@ struct shell {
     struct tls *tls[REMOTE_KINDS]; /* For connections that are opened here; NULL: without. */
     int64_t start_ms;              /* Since 1970. */
     int cores;                     /* 0: nobody has asked yet. */
-    bool is_client;                /* A command, not a node: it has no log. */
-    _Atomic int64_t lines_lost;    /* Of the log, as nobody has read them. */
-    int64_t woke_ns;               /* When this iteration began; 0: the loop waits. */
+    bool is_data_loop;
+    struct handshakes *handshakes;                 /* See handshakes.h. NULL: there has been none. */
+    bool is_client;                                /* A command, not a node: it has no log. */
+    _Atomic int64_t lines_lost;                    /* Of the log, as nobody has read them. */
+    int64_t woke_ns;                               /* When this iteration began; 0: the loop waits. */
     int64_t window, longest_ns, longest_before_ns; /* The longest iteration of this minute and of the last. */
 };
 
 void shell_init(struct shell *shell);
+/* For the data loop with this number. It shares the background threads of `control`. */
+void shell_init_loop(struct shell *shell, struct shell *control, int number);
 void shell_free(struct shell *shell);
 /* Handles the events that there are. If there is none it waits, until `until_ms` by env_now() at the latest.
  */
@@ -90,9 +95,11 @@ void shell_close_tls(struct env *env, struct client_tls *client);
 struct socket *shell_connect_tls(struct env *env, const char *host, int port, struct client_tls *client);
 
 /* jobs.c */
-struct job_pool *job_pool_new(struct event_base *base, int threads); /* So many for each lane of jobs. */
-void job_pool_submit(struct job_pool *pool, struct job *job);        /* On the thread of that loop. */
-void job_pool_note_wakes(struct job_pool *pool, int64_t *woke_ns);   /* See struct mailbox. */
+/* One loop's use of the threads of `shared`, or with NULL of new ones. A lane runs so many jobs at a time. */
+struct job_pool *job_pool_new(struct event_base *base, int running_max, struct job_pool *shared);
+void job_pool_prestart(struct job_pool *pool, int threads);   /* Starts threads until there are so many. */
+void job_pool_submit(struct job_pool *pool, struct job *job); /* On the thread of that loop. */
+void job_pool_note_wakes(struct job_pool *pool, int64_t *woke_ns); /* See struct mailbox. */
 void job_pool_free(struct job_pool *pool); /* Waits for what is under way and reports it. */
 void shell_finish(struct env *env, struct job *const *jobs, size_t count, int64_t ms);
 /*

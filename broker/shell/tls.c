@@ -1,6 +1,7 @@
 /* tls.c - see tls.h. */
 #include "broker/shell/tls.h"
 
+#include "broker/shell/handshakes.h"
 #include "broker/shell/shell.h"
 #include "broker/shell/tls_parts.h"
 
@@ -33,6 +34,10 @@ struct tls_socket {
     /* While the handshake lasts: it takes too long. Later: there is more to read, of which the socket below
      * knows nothing, since it is here already. */
     struct event timer;
+    struct shell *shell; /* The loop on which its handshake waits for its turns; NULL: it does not wait. */
+    struct handshake handshake;
+    bool internal;
+    int64_t setup_ms;
 };
 
 static struct tls_socket *own(struct socket *socket)
@@ -84,6 +89,8 @@ BIO_METHOD *tls_make_bio(void)
 static void break_off(struct tls_socket *self)
 {
     self->state = TLS_BROKEN;
+    self->socket.handshaking = false;
+    list_unlink(&self->handshake.link);
     self->out_sent = self->out.size = 0;
 }
 
@@ -116,7 +123,7 @@ static void update(struct tls_socket *self)
     case TLS_OPEN: events |= self->wanted; break;
     case TLS_BROKEN: events = 0; break;
     }
-    self->below->ops->want(self->below, events);
+    self->below->ops->want(self->below, self->handshake.link.next ? 0 : events);
 }
 
 /*
@@ -228,6 +235,7 @@ static void shake(struct tls_socket *self)
     if (done == 1) {
         event_del(&self->timer);
         self->state = TLS_OPEN;
+        self->socket.handshaking = false;
         self->rest = SSL_has_pending(self->ssl);
         if (self->rest)
             report_soon(self);
@@ -251,11 +259,32 @@ static void on_timer(evutil_socket_t fd, short what, void *context)
     report(self, SOCKET_READ);
 }
 
+static void on_turn(struct handshake *handshake)
+{
+    struct tls_socket *self = container_of(handshake, struct tls_socket, handshake);
+    verify(self->state < TLS_OPEN);
+    if (self->state == TLS_SHAKING || begin(self))
+        shake(self);
+    else
+        fail(self, tls_reason());
+}
+
+static void await_turn(struct tls_socket *self)
+{
+    enum handshake_queue queue = self->state == TLS_IDLE ? HANDSHAKES_NEW : HANDSHAKES_BEGUN;
+    handshakes_add(self->shell, self->internal ? HANDSHAKES_INTERNAL : queue, &self->handshake);
+    update(self);
+}
+
 static void on_ready(struct socket *below, int events)
 {
     struct tls_socket *self = below->owner;
     if (events & SOCKET_FAILED) {
         self->socket.ready(&self->socket, events);
+        return;
+    }
+    if (self->state < TLS_OPEN && self->shell) {
+        await_turn(self);
         return;
     }
     if (self->state == TLS_IDLE) {
@@ -400,6 +429,7 @@ static void tls_close(struct socket *socket)
         flush(self);
     }
     event_del(&self->timer);
+    list_unlink(&self->handshake.link);
     SSL_free(self->ssl);
     self->below->ops->close(self->below);
     buf_free(&self->out);
@@ -420,15 +450,24 @@ static uint32_t tls_losses(struct socket *socket)
     return below->ops->losses ? below->ops->losses(below) : 0;
 }
 
+static void start_setup_timer(struct tls_socket *self)
+{
+    event_add(&self->timer, &(struct timeval){self->setup_ms / 1000, self->setup_ms % 1000 * 1000});
+}
+
 static void tls_move(struct socket *socket, struct env *to)
 {
     struct tls_socket *self = own(socket);
+    verify(!self->handshake.link.next);
     self->below->ops->move(self->below, to);
     if (!to) {
         event_del(&self->timer);
         return;
     }
-    event_assign(&self->timer, ((struct shell *)(void *)to)->base, -1, 0, on_timer, self);
+    self->shell = (struct shell *)(void *)to;
+    event_assign(&self->timer, self->shell->base, -1, 0, on_timer, self);
+    if (self->state < TLS_OPEN)
+        start_setup_timer(self);
     if (self->rest || self->state == TLS_BROKEN)
         report_soon(self);
 }
@@ -444,7 +483,8 @@ SSL *tls_session(struct socket *socket)
 static struct socket *wrap(struct tls *tls, struct socket *below, const char *host, struct event_base *base)
 {
     struct tls_socket *self = mem_zalloc(sizeof *self);
-    struct timeval limit = {tls->setup_ms / 1000, tls->setup_ms % 1000 * 1000};
+    self->setup_ms = tls->setup_ms;
+    self->socket.handshaking = true;
     self->socket.ops = &tls_ops;
     self->tls = tls;
     self->owner = &tls->owner;
@@ -453,7 +493,7 @@ static struct socket *wrap(struct tls *tls, struct socket *below, const char *ho
     below->owner = self;
     below->ready = on_ready;
     event_assign(&self->timer, base, -1, 0, on_timer, self);
-    event_add(&self->timer, &limit);
+    start_setup_timer(self);
     update(self);
     return &self->socket;
 }
@@ -461,6 +501,15 @@ static struct socket *wrap(struct tls *tls, struct socket *below, const char *ho
 struct socket *tls_accept(struct tls *tls, struct socket *below)
 {
     return wrap(tls, below, NULL, tls->owner.base);
+}
+
+struct socket *tls_accept_on(struct tls *tls, struct socket *below, struct shell *shell, bool internal)
+{
+    struct tls_socket *self = own(wrap(tls, below, NULL, shell->base));
+    self->shell = shell;
+    self->handshake.step = on_turn;
+    self->internal = internal;
+    return &self->socket;
 }
 
 struct socket *tls_connect_on(struct tls *tls, struct socket *below, const char *host,

@@ -24,6 +24,7 @@ enum tls_side { TLS_SERVER, TLS_CLIENT };
 
 /* The keys of one listener, or of connections that this process opens. */
 struct tls;
+struct shell;
 
 struct tls_owner {
     struct event_base *base;
@@ -71,6 +72,8 @@ bool tls_peer_times(struct socket *socket, int64_t *begin_ms, int64_t *end_ms);
 
 /* They take over the socket below. */
 struct socket *tls_accept(struct tls *tls, struct socket *below);
+/* The same, with a handshake that waits for its turns (handshakes.h). `internal`: it is no Kafka client. */
+struct socket *tls_accept_on(struct tls *tls, struct socket *below, struct shell *shell, bool internal);
 struct socket *tls_connect(struct tls *tls, struct socket *below, const char *host);
 /* The same on any event loop. The owner's callbacks run on the loop that has the socket. */
 struct socket *tls_connect_on(struct tls *tls, struct socket *below, const char *host,

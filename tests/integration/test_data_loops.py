@@ -170,9 +170,9 @@ def test_requests_that_wait_on_a_data_loop_count_against_the_memory_budget(clust
     cluster = clusters(nodes=1, environment=FOUR_LOOPS, queued_max_request_bytes=8 << 20)
     cluster.create("t")
     node, request = cluster.nodes[1], fetch_frame("t", {0: 0}, wait_ms=2 * GUARD_S * 1000)[4:] + bytes(1 << 20)
-    holders = [Peer(node) for _ in range(3)]  # They go to one loop, whose share is a megabyte.
+    holders = [Peer(node) for _ in range(12)]
     for holder in holders:
-        holder.socket.sendall(struct.pack(">i", len(request)) + request)
+        holder.pushes(struct.pack(">i", len(request)) + request)
     wait_for(lambda: dropped(node, "memory") > 0, "a connection to be closed")
     assert Peer(node).asks().is_answered()
 

@@ -226,6 +226,8 @@ static void turn(struct process *process)
     int64_t now = process_now_ms(process);
     for (size_t i = 0; i < broker->arrivals.count; i++) {
         const struct arrival *arrival = &broker->arrivals.items[i];
+        /* Every other connection begins on a data loop, as with TLS. Its handshake ends with that move. */
+        arrival->socket->handshaking = node->server.accepted % 2 == 0;
         server_accept(&node->server, arrival->socket, arrival->door,
                       node->view.listeners.list[arrival->door].controller, arrival->peer,
                       process->machine->host);

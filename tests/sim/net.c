@@ -329,6 +329,7 @@ static uint32_t socket_losses(struct socket *socket)
 static void socket_move(struct socket *socket, struct env *to)
 {
     verify((own(socket)->loop == ENV_NO_LOOP) == (to != NULL));
+    socket->handshaking = false;
     own(socket)->loop = to ? loop_number_of(to) : ENV_NO_LOOP;
 }
 

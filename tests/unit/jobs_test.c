@@ -94,6 +94,40 @@ Test(jobs, a_disk_that_does_not_answer_holds_up_nobody_else)
     shell_free(&shell);
 }
 
+static int running, too_many;
+
+static void pass_and_count(struct job *job)
+{
+    int now = __atomic_add_fetch(&running, 1, __ATOMIC_SEQ_CST);
+    if (now > 4)
+        __atomic_store_n(&too_many, now, __ATOMIC_SEQ_CST);
+    pass(job);
+    __atomic_sub_fetch(&running, 1, __ATOMIC_SEQ_CST);
+}
+
+Test(jobs, loops_share_the_threads_of_a_lane_and_get_their_own_results)
+{
+    struct shell control, loops[MANY];
+    struct job jobs[MANY], other;
+    int disk;
+    shell_init(&control);
+    sem_init(&gate, 0, 0);
+    open_count = MANY;
+    for (int i = 0; i < MANY; i++) {
+        shell_init_loop(&loops[i], &control, i + 1);
+        submit(&loops[i], &jobs[i], pass_and_count, &disk);
+    }
+
+    submit(&control, &other, open_gate, NULL);
+    wait_for(&control, 1);
+    for (int i = 0; i < MANY; i++) {
+        wait_for(&loops[i], 1);
+        shell_free(&loops[i]);
+    }
+    cr_expect_eq(too_many, 0, "more than four jobs of one lane ran at once");
+    shell_free(&control);
+}
+
 static void take_long(struct job *job)
 {
     (void)job;

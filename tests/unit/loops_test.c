@@ -46,7 +46,8 @@ Test(loops, there_is_one_for_each_core_beyond_two)
     cr_expect_eq(wanted_for("", 2), 0);
     cr_expect_eq(wanted_for("", 3), 3);
     cr_expect_eq(wanted_for("", 16), 16);
-    cr_expect_eq(wanted_for("", 192), DATA_LOOPS_MAX);
+    cr_expect_eq(wanted_for("", 192), 16);
+    cr_expect_eq(wanted_for("num.io.threads=192", 192), DATA_LOOPS_MAX);
 }
 
 Test(loops, the_configs_say_how_many)

@@ -32,7 +32,7 @@ struct api_families {
 struct api_common {
     struct runtime *runtime;
     struct cluster_view *view;
-    struct loop *loop; /* That of a data loop has no quorum, replication or coordinators. */
+    struct loop *loop; /* That of a data loop has no quorum or coordinators. */
     struct server *server;
     struct peers *peers;
     struct quorum *quorum;
@@ -44,10 +44,11 @@ struct api_common {
     const void *(*join_configs)(struct request *request, const void *others); /* local_configs_join() */
 
     struct quotas quotas;
-    struct list seekers;       /* Who wants to know a leader or coordinator, in seekers.c. */
-    struct list retries;       /* Who waits for the next controller, in envelope.c. */
-    struct map txn_questions;  /* In txn_guard.c, */
-    size_t txn_question_bytes; /* and what they take. */
+    struct list seekers;           /* Who wants to know a leader or coordinator, in seekers.c. */
+    struct list retries;           /* Who waits for the next controller, in envelope.c. */
+    struct map txn_questions;      /* In txn_guard.c, */
+    size_t txn_question_bytes;     /* and what they take. */
+    size_t all_txn_question_bytes; /* On the control loop: that of all loops. Atomic. */
     struct map unmade;         /* Topics that clients miss -> why they could not be made, in auto_topics.c. */
     uint64_t unheard;          /* So often nobody said what became of such topics. */
     struct timer first_topics; /* While some that the configuration names are missing... */

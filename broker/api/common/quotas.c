@@ -26,6 +26,76 @@ bool request_quota_hash(const struct api_common *common, const struct request *r
     return quota_hash(common->view->image, kind, &who, hash);
 }
 
+int request_quota_loop(const struct api_common *common, const struct request *request, enum quota_kind kind)
+{
+    uint64_t hash;
+    int used = loops_used(common->loop->loops);
+    if (!request_quota_hash(common, request, kind, &hash))
+        return -1;
+    return used ? 1 + (int)(hash % (uint64_t)used) : CONTROL_LOOP;
+}
+
+/*
+ * Some bytes are counted on the control loop, such as those of ShareFetch. It reports them to the loop of
+ * their quota, which replies with what is left after the use of all clients.
+ */
+struct usage_report {
+    struct job job;
+    struct api_common *from, *to;
+    struct arena arena;
+    struct quota_user who;
+    enum quota_kind kind;
+    double amount;
+    struct rate result; /* All zero: the quota has been removed. */
+};
+
+static struct rate *reported_rate(struct api_common *common, const struct usage_report *report)
+{
+    return quota_of(&common->quotas, common->view->image, report->kind, &report->who,
+                    env_now(common->runtime->env));
+}
+
+static void on_usage_counted(struct job *job)
+{
+    struct usage_report *report = container_of(job, struct usage_report, job);
+    struct rate *rate = report->result.per_second > 0 ? reported_rate(report->from, report) : NULL;
+    if (rate) {
+        rate_refill(&report->result, rate->at_ms);
+        rate->left = report->result.left < rate->left ? report->result.left : rate->left;
+    }
+    arena_free(&report->arena);
+    mem_free(report);
+}
+
+static void on_usage(struct job *job)
+{
+    struct usage_report *report = container_of(job, struct usage_report, job);
+    quotas_sweep(&report->to->quotas, env_now(report->to->runtime->env));
+    struct rate *rate = reported_rate(report->to, report);
+    if (rate) {
+        rate_take(rate, report->amount, rate->at_ms);
+        report->result = *rate;
+    }
+    job->done = on_usage_counted;
+    loop_post(report->to->loop, report->from->loop->number, job);
+}
+
+static void report_usage(struct api_common *common, const struct request *request, enum quota_kind kind,
+                         double amount)
+{
+    struct loop *to = common->loop->loops->at[request_quota_loop(common, request, kind)];
+    if (to == common->loop || loop_is_stalled(to))
+        return;
+
+    struct usage_report *report = mem_alloc(sizeof *report);
+    *report = (struct usage_report){
+        .job.done = on_usage, .from = common, .to = to->api, .kind = kind, .amount = amount};
+    report->who = (struct quota_user){
+        arena_str(&report->arena, request_user(request)),
+        arena_str(&report->arena, request->client_id.size < 0 ? STR("") : request->client_id), STR_NULL};
+    loop_post(common->loop, to->number, &report->job);
+}
+
 int32_t throttle(struct api_common *common, const struct request *request, enum quota_kind kind,
                  double amount)
 {
@@ -34,6 +104,9 @@ int32_t throttle(struct api_common *common, const struct request *request, enum 
     if (!rate)
         return 0;
     rate_take(rate, amount, now);
+    bool is_bytes = kind == QUOTA_PRODUCE || kind == QUOTA_FETCH;
+    if (is_bytes && amount > 0 && common->loop->loops->started && common->loop->number == CONTROL_LOOP)
+        report_usage(common, request, kind, amount);
     return (int32_t)rate_wait_ms(rate, now);
 }
 

@@ -17,6 +17,8 @@ void charge_time(struct api_common *common, struct rate *rate, int64_t begin_ns)
 int64_t fetch_bytes_max(struct api_common *common, const struct request *request);
 void throttle_reply(struct request *request, void *response); /* The server's callback. */
 void throttle_connection(struct api_common *common, struct conn *conn);
+/* The event loop that counts this byte rate quota for all its clients; -1: there is no limit. */
+int request_quota_loop(const struct api_common *common, const struct request *request, enum quota_kind kind);
 /* See quota_hash(). */
 bool request_quota_hash(const struct api_common *common, const struct request *request, enum quota_kind kind,
                         uint64_t *hash);

@@ -76,8 +76,14 @@ static int16_t result_of(enum err err, const struct add_partitions_to_txn_respon
 
 static void ask(struct question *question);
 
+static size_t *bytes_of_node(const struct api_common *common)
+{
+    return &common->loop->loops->control.api->all_txn_question_bytes;
+}
+
 static void count(struct question *question, size_t bytes)
 {
+    __atomic_add_fetch(bytes_of_node(question->common), bytes - question->counted, __ATOMIC_RELAXED);
     question->common->txn_question_bytes += bytes - question->counted;
     question->counted = bytes;
 }
@@ -193,7 +199,7 @@ void txn_guard(struct api_common *common, struct partition *partition, const str
         list_push(&question->guards, &guard->link);
         return;
     }
-    if (common->txn_question_bytes >= QUESTIONS_BYTES_MAX) {
+    if (__atomic_load_n(bytes_of_node(common), __ATOMIC_RELAXED) >= QUESTIONS_BYTES_MAX) {
         guard->go(guard, KE_COORDINATOR_NOT_AVAILABLE);
         return;
     }

@@ -50,6 +50,7 @@ void astray_note(struct astray_producers *producers, const struct request *produ
     if (!astray_may_concern(produce) || partition->leader < 0 || partition->leader == producers->runtime->id)
         return;
     int64_t now = env_now(producers->runtime->env);
+    produce->conn->astray = true;
     struct astray_key key = key_of(produce->conn, partition);
     struct astray *astray = map_get(&producers->all, &key, sizeof key);
     if (astray)

@@ -34,6 +34,9 @@ void fetch_api_check(const struct fetch_api *api)
     }
     verify(slot_count == sessions->slot_count);
     verify(cached_count == sessions->by_id.count);
+    verify(cached_count == (size_t)sessions->cached);
+    verify(slot_count == sessions->counted_slots);
+    verify(sessions->totals->cached >= sessions->cached);
     verify(list_empty(&api->findings) != timer_is_set(&api->finding_turn));
     record_searches_check(api);
 }

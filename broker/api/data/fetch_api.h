@@ -5,6 +5,10 @@
 #include "broker/api/common/api_common.h"
 #include "broker/api/data/search_records.h"
 
+struct session_totals { /* Of the fetch sessions of all event loops. Atomic. */
+    int64_t cached, slots;
+};
+
 struct fetch_api {
     struct runtime *runtime;
     struct cluster_view *view;
@@ -14,8 +18,9 @@ struct fetch_api {
     struct replicas *replicas;
 
     struct fetch_sessions *sessions;
-    struct list findings;      /* Who looks for a time in many partitions, in api/data/offsets.c... */
-    struct timer finding_turn; /* ...and when one of them goes on. */
+    struct session_totals totals; /* Only the control loop's are used. */
+    struct list findings;         /* Who looks for a time in many partitions, in api/data/offsets.c... */
+    struct timer finding_turn;    /* ...and when one of them goes on. */
     struct record_searches searches;
 };
 

@@ -3,7 +3,7 @@
 
 #include "broker/api/common/access.h"
 #include "broker/api/common/quotas.h"
-#include "broker/replica/replicas.h"
+#include "broker/replica/throttle.h"
 #include "storage/proof.h"
 
 #include <string.h>
@@ -117,8 +117,12 @@ void part_read(struct fetch_api *api, struct partition *partition, const struct 
     note_backlog(query, part);
     if (part->read.cold && !part->read.remote && query->awaits_disk)
         part->awaited_ms = partition->warmth[WARMTH_READERS].begun_ms + COLD_MS;
-    if (query->follower && part->read.slice.size)
-        partition_copied(partition, COPY_OUT, part->read.slice.size);
+    if (query->follower && part->read.slice.size &&
+        !throttle_try_send(partition, want.replica_id, part->read.slice.size)) {
+        part_drop_records(part, NULL);
+        part->read.more = true;
+        part->again_ms = now + 1;
+    }
     if (!part->read.error && want.replica_id == -1)
         part->preferred = preferred_replica(api, partition, query);
     if (part->preferred >= 0) {

@@ -4,7 +4,7 @@
 #include "broker/api/data/fetch_posted.h"
 #include "broker/api/data/fetch_proofs.h"
 
-enum { EVICT_AFTER_MS = 120000 };
+enum { EVICT_AFTER_MS = 120000, ASK_EVERY_MS = 100 };
 
 void fetch_slot_ready(struct slot *slot)
 {
@@ -45,10 +45,23 @@ static void free_slot(struct slot *slot)
     mem_free(slot);
 }
 
+static void count_slots(struct fetch_sessions *sessions)
+{
+    int64_t added = (int64_t)sessions->slot_count - (int64_t)sessions->counted_slots;
+    if (!added)
+        return;
+    __atomic_add_fetch(&sessions->totals->slots, added, __ATOMIC_RELAXED);
+    sessions->counted_slots = sessions->slot_count;
+}
+
 void fetch_session_unlist(struct fetch_session *session)
 {
-    if (session->id)
-        map_remove_int(&session->api->sessions->by_id, session->id);
+    struct fetch_sessions *sessions = session->api->sessions;
+    if (!session->id)
+        return;
+    map_remove_int(&sessions->by_id, session->id);
+    __atomic_sub_fetch(&sessions->cached, 1, __ATOMIC_RELAXED);
+    __atomic_sub_fetch(&sessions->totals->cached, 1, __ATOMIC_RELAXED);
     session->id = 0;
 }
 
@@ -59,6 +72,7 @@ void fetch_session_free(struct fetch_session *session)
     for (size_t at = 0; map_next(&session->slots, &at, &slot);)
         free_slot(slot);
     map_free(&session->slots);
+    count_slots(session->api->sessions);
     list_unlink(&session->woken);
     list_unlink(&session->link);
     fetch_session_unlist(session);
@@ -75,6 +89,7 @@ void fetch_session_end(struct fetch_api *api, int32_t id)
 void fetch_init(struct fetch_api *api)
 {
     api->sessions = mem_zalloc(sizeof *api->sessions);
+    api->sessions->totals = &api->common->loop->loops->control.api->families.fetch->totals;
     list_init(&api->sessions->all);
     list_init(&api->sessions->woken);
     list_init(&api->sessions->proofs);
@@ -167,36 +182,103 @@ void fetch_session_forget(struct fetch_session *session, const struct fetch_requ
         }
 }
 
-/* Ends the one that was not used for the longest time, for the sake of `needy`. false: none has to go. */
-static bool evict(const struct fetch_session *needy, bool followers_too)
+/* ---- the limits ---- */
+
+struct eviction {
+    struct job job;
+    struct fetch_api *api;              /* The loop that is to evict. */
+    const struct fetch_session *spared; /* May be NULL. */
+    bool for_follower, followers_too;
+    int64_t slots; /* Sessions are evicted until so many slots are free, and at least one session. */
+};
+
+/* Ends the one that was not used for the longest time. false: none has to go. */
+static bool evict(struct eviction *eviction)
 {
-    struct fetch_api *api = needy->api;
+    struct fetch_api *api = eviction->api;
     struct fetch_session *session, *oldest = NULL;
     for (size_t at = 0; map_next(&api->sessions->by_id, &at, &session);)
-        if (session != needy && !session->request && (!session->follower || followers_too) &&
+        if (session != eviction->spared && !session->request &&
+            (!session->follower || eviction->followers_too) &&
             (!oldest || session->used_ms < oldest->used_ms))
             oldest = session;
-    if (!oldest || (!needy->follower && env_now(api->runtime->env) - oldest->used_ms < EVICT_AFTER_MS))
+    if (!oldest || (!eviction->for_follower && env_now(api->runtime->env) - oldest->used_ms < EVICT_AFTER_MS))
         return false;
+    eviction->slots -= (int64_t)oldest->slots.count;
     fetch_session_free(oldest);
     return true;
 }
 
+static void on_asked_to_evict(struct job *job)
+{
+    struct eviction *eviction = container_of(job, struct eviction, job);
+    for (bool more = true; more;)
+        more = evict(eviction) && eviction->slots > 0;
+    __atomic_store_n(&eviction->api->sessions->asked, false, __ATOMIC_RELAXED);
+    mem_free(eviction);
+}
+
+/* Asks the next loop that has sessions. */
+static void evict_elsewhere(struct eviction eviction)
+{
+    struct fetch_sessions *sessions = eviction.api->sessions;
+    struct loop *loop = eviction.api->common->loop;
+    int64_t now = env_now(loop->env);
+    if (!eviction.for_follower && now < sessions->ask_ms)
+        return;
+    sessions->ask_ms = now + ASK_EVERY_MS;
+
+    for (int i = 0; i <= loop->loops->started; i++) {
+        sessions->asked_loop = (sessions->asked_loop + 1) % (loop->loops->started + 1);
+        eviction.api = loop->loops->at[sessions->asked_loop]->api->families.fetch;
+        struct fetch_sessions *other = eviction.api->sessions;
+        if (other == sessions || !__atomic_load_n(&other->cached, __ATOMIC_RELAXED) ||
+            __atomic_exchange_n(&other->asked, true, __ATOMIC_RELAXED))
+            continue;
+
+        eviction.job.done = on_asked_to_evict;
+        eviction.spared = NULL;
+        struct eviction *posted = mem_copy(&eviction, sizeof eviction);
+        loop_post(loop, sessions->asked_loop, &posted->job);
+        return;
+    }
+}
+
 bool fetch_session_fits(const struct fetch_session *session)
 {
-    const struct fetch_api *api = session->api;
-    while ((int64_t)(api->sessions->slot_count * SLOT_BYTES) > api->server->budget.most / 8)
-        if (!session->id || !evict(session, false))
+    struct fetch_api *api = session->api;
+    count_slots(api->sessions);
+    int64_t excess = __atomic_load_n(&api->sessions->totals->slots, __ATOMIC_RELAXED) * SLOT_BYTES -
+                     api->server->budget.most / 8;
+    if (excess <= 0 || !session->id)
+        return excess <= 0;
+
+    struct eviction eviction = {.api = api,
+                                .spared = session,
+                                .for_follower = session->follower,
+                                .slots = (excess + SLOT_BYTES - 1) / SLOT_BYTES};
+    while (eviction.slots > 0)
+        if (!evict(&eviction)) {
+            evict_elsewhere(eviction);
             return false;
+        }
     return true;
 }
 
+/* true: the totals count the session. */
 static bool make_room(const struct fetch_session *session)
 {
-    const struct fetch_api *api = session->api;
-    return (int64_t)api->sessions->by_id.count <
-               config_int(api->runtime->config, "max.incremental.fetch.session.cache.slots") ||
-           evict(session, session->follower);
+    struct fetch_api *api = session->api;
+    int64_t *cached = &api->sessions->totals->cached;
+    int64_t most = config_int(api->runtime->config, "max.incremental.fetch.session.cache.slots");
+    struct eviction eviction = {
+        .api = api, .for_follower = session->follower, .followers_too = session->follower};
+    if (__atomic_add_fetch(cached, 1, __ATOMIC_RELAXED) <= most || evict(&eviction))
+        return true;
+
+    __atomic_sub_fetch(cached, 1, __ATOMIC_RELAXED);
+    evict_elsewhere(eviction);
+    return false;
 }
 
 struct fetch_session *fetch_session_new(struct fetch_api *api, const struct request *request, bool follower)
@@ -219,6 +301,7 @@ struct fetch_session *fetch_session_new(struct fetch_api *api, const struct requ
                 api->common->loop->number;
         while (session->id == 0 || map_get_int(&api->sessions->by_id, session->id));
         session->epoch = 1;
+        __atomic_add_fetch(&api->sessions->cached, 1, __ATOMIC_RELAXED);
         map_put_int(&api->sessions->by_id, session->id, session);
     }
     return session;

@@ -5,6 +5,9 @@
  * ready slots are looked at. So a poll of ten thousand idle partitions costs nothing, and neither does a
  * follower's.
  *
+ * The limits on sessions and their memory hold for all event loops together. A loop that has no session to
+ * evict asks another one, and its client gets a session with a later request.
+ *
  * OWNER: struct fetch_api. Only the files of Fetch look in here.
  */
 #ifndef BROKER_API_DATA_FETCH_SESSIONS_H
@@ -64,6 +67,13 @@ struct fetch_sessions {
     struct map by_id;  /* Those that outlive their request. */
     struct list woken;
     struct list proofs; /* Answers that wait: fetch_proofs.h. */
+
+    struct session_totals *totals; /* In the control loop's fetch_api. */
+    size_t counted_slots;          /* The part of `slot_count` that is in the totals. */
+    int cached;                    /* by_id.count, for other loops. Atomic. */
+    bool asked;                    /* Another loop's request to evict a session is on its way. Atomic. */
+    int asked_loop;                /* The loop that this one has last asked to evict a session. */
+    int64_t ask_ms;                /* It does not ask again for a consumer before this time. */
 };
 
 /* The low bits of a session's id are the number of its loop. */

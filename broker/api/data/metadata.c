@@ -6,6 +6,7 @@
 #include "broker/api/data/metadata_api.h"
 #include "broker/cluster/identity.h"
 #include "broker/controller/roster.h"
+#include "broker/net/migration.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replication/replication.h"
 #include "common/bugs.h"
@@ -18,7 +19,7 @@ bool broker_is_listed(const struct metadata_api *api, const struct meta_broker *
     if (!broker->fenced || has_bug(BUG_FENCED_LISTED))
         return true;
     /* librdkafka forgets a broker that is missing here, coordinator or not, and does not always find back. */
-    intptr_t since = (intptr_t)map_get_int(&api->fenced_since, broker->id);
+    intptr_t since = (intptr_t)map_get_int(&api->control->fenced_since, broker->id);
     return since && env_now(api->runtime->env) - (since - 1) <
                         config_int(api->runtime->config, "broker.session.timeout.ms");
 }
@@ -89,6 +90,14 @@ static void put_brokers(const struct metadata_api *api, const struct request *re
             response->controller_id = response->brokers.items[i].node_id;
 }
 
+static bool is_fresh(const struct metadata_api *api)
+{
+    if (api->quorum)
+        return quorum_is_fresh(api->quorum);
+    return env_now(api->runtime->env) <
+           __atomic_load_n(&api->common->loop->loops->informed_until_ms, __ATOMIC_RELAXED);
+}
+
 /*
  * A name that no topic can have is final, or a client would ask for it again and again. Of others only those
  * who hear from the controller can say that they do not exist: librdkafka drops what it has for a topic then,
@@ -96,9 +105,9 @@ static void put_brokers(const struct metadata_api *api, const struct request *re
  */
 static int16_t unknown_topic_error(const struct metadata_api *api, struct str name)
 {
-    return topic_name_fault(name)         ? KE_INVALID_TOPIC_EXCEPTION
-           : quorum_is_fresh(api->quorum) ? KE_UNKNOWN_TOPIC_OR_PARTITION
-                                          : KE_LEADER_NOT_AVAILABLE;
+    return topic_name_fault(name) ? KE_INVALID_TOPIC_EXCEPTION
+           : is_fresh(api)        ? KE_UNKNOWN_TOPIC_OR_PARTITION
+                                  : KE_LEADER_NOT_AVAILABLE;
 }
 
 static int32_t cluster_operations(const struct request *request)
@@ -269,7 +278,9 @@ static void answer(struct request *request)
             names[missing++] = name;
     }
     map_free(&seen);
-    if (missing && !request->context)
+    if (missing && api != api->control)
+        conn_migrate(request, CONTROL_LOOP);
+    else if (missing && !request->context)
         make_first(api, request, names, missing);
     else
         reply(api, request, response);
@@ -291,7 +302,7 @@ static bool is_settled(const struct request *request)
     const struct metadata_api *api = metadata_api_of(request);
     const struct metadata_request *asked = request->body;
     struct topic *topic;
-    for (int32_t i = 0; i < asked->topics.count && !quorum_is_fresh(api->quorum); i++)
+    for (int32_t i = 0; i < asked->topics.count && !is_fresh(api); i++)
         if (!asked_topic(api, &asked->topics.items[i]))
             return false;
     if (!fetchers_miss_any(api->replication))
@@ -316,7 +327,12 @@ void handle_metadata(struct metadata_api *api, struct request *request)
     for (int32_t i = 0; request->version >= 12 && i < asked->topics.count; i++)
         if (!uuid_is_zero(asked->topics.items[i].topic_id)) /* Java's client has an empty name beside it. */
             asked->topics.items[i].name = STR_NULL;
-    seek(api->common, request, &leaders);
+    if (api == api->control)
+        seek(api->common, request, &leaders);
+    else if (!request->conn->astray && is_settled(request))
+        answer(request);
+    else
+        conn_migrate(request, CONTROL_LOOP);
 }
 
 /* ---- DescribeCluster ---- */

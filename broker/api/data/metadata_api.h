@@ -13,6 +13,7 @@ struct metadata_api {
     struct quorum *quorum;
     struct replication *replication;
     struct coordinators *coordinators;
+    const struct metadata_api *control; /* That of the control loop, which has the state below. */
 
     struct map fenced_since; /* Broker id -> when it went out of service, plus one. */
     struct astray_producers astray;

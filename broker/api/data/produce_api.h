@@ -9,7 +9,7 @@
 struct produced;
 struct producing;
 
-enum { REVIEWERS_MAX = 2 }; /* Background threads that validate batches, for each loop. */
+enum { REVIEWERS_MAX = 2 }; /* Batches that a loop gives to the background threads at a time. */
 
 struct produce_api {
     struct runtime *runtime;

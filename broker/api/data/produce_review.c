@@ -11,6 +11,7 @@
 #include "broker/api/data/produce_append.h"
 #include "broker/api/data/producing.h"
 #include "broker/replica/ownership.h"
+#include "common/job_lanes.h"
 
 /* What is looked at here and now: of a batch, and of all in one request. */
 enum { PACKED_MOST = 64 * 1024, UNPACKED_MOST = 256 * 1024, REQUEST_UNPACKED_MOST = 16 * 1024 * 1024 };
@@ -114,7 +115,7 @@ void reviewing_hand_over(struct produced *produced)
 {
     struct producing *producing = produced->producing;
     struct produce_api *api = producing_api(producing);
-    produced->reviewing->job = (struct job){.work = work, .done = on_reviewed, .lane = &api->reviews};
+    produced->reviewing->job = (struct job){.work = work, .done = on_reviewed, .lane = &job_lane_cpu};
     if (!producing->user.data)
         producing->user = arena_str(&producing->request->arena, request_user(producing->request));
     producing->waiting++;

@@ -71,6 +71,79 @@ static void dismiss(struct request *request, const void *response, const char *w
     timer_set(&api->runtime->timers, &request->timer, env_now(api->runtime->env) + delay);
 }
 
+static void count_failure(struct security_api *control, int listener, const char *peer)
+{
+    guesses_note(&control->auth->doors[listener]->guesses, str_of(peer),
+                 (double)config_int(control->runtime->config, "connection.failed.authentication.max.rate"),
+                 env_now(control->runtime->env));
+}
+
+struct failed_login {
+    struct job job;
+    struct security_api *control;
+    int listener;
+    char *peer;
+};
+
+static void on_failed_login(struct job *job)
+{
+    struct failed_login *failed = container_of(job, struct failed_login, job);
+    if (failed->control->auth->doors[failed->listener]) /* The listener may have been removed. */
+        count_failure(failed->control, failed->listener, failed->peer);
+    mem_free(failed->peer);
+    mem_free(failed);
+}
+
+static void note_failure(struct security_api *api, const struct conn *conn)
+{
+    struct loop *loop = api->server->loop;
+    guesses_mark(&api->auth->doors[conn->listener]->guesses, str_of(conn->peer), env_now(api->runtime->env));
+    if (loop->number == CONTROL_LOOP) {
+        count_failure(api, conn->listener, conn->peer);
+        return;
+    }
+
+    struct failed_login *failed = mem_alloc(sizeof *failed);
+    *failed = (struct failed_login){.job.done = on_failed_login,
+                                    .control = loop->loops->control.api->families.security,
+                                    .listener = conn->listener,
+                                    .peer = mem_copy_text(conn->peer, strlen(conn->peer))};
+    loop_post(loop, CONTROL_LOOP, &failed->job);
+}
+
+/* ---- what a data loop leaves to the control loop ---- */
+
+static bool may_name_delegation_token(const struct frame *frame)
+{
+    static const char extension[] = "tokenauth=";
+    for (size_t at = 0; at + sizeof extension - 1 <= frame->size; at++)
+        if (memcmp(frame->data + at, extension, sizeof extension - 1) == 0)
+            return true;
+    return false;
+}
+
+/*
+ * Credentials that are derived at first use are cached: those of delegation tokens and of the fallback user
+ * (cluster/scram_fallback.h). The claimed user makes no difference here, or timing would show which users
+ * exist.
+ */
+bool sasl_needs_control(const struct request *request)
+{
+    const struct security_api *api = security_api_of(request);
+    const struct sasl *sasl = request->conn->sasl;
+    if (sasl_has_provider(sasl->mechanism) ||
+        guesses_is_marked(&sasl->door->guesses, str_of(request->conn->peer), env_now(api->runtime->env)))
+        return true;
+    if (!sasl_is_scram(sasl->mechanism) || sasl->scram)
+        return false;
+
+    const struct sasl_node *node = sasl->door->nodes[sasl->mechanism];
+    bool falls_back = node && (strlen(node->user) > SCRAM_USER_MAX ||
+                               !image_config(api->view->image, RESOURCE_SCRAM, str_of(node->user),
+                                             sasl_names[sasl->mechanism]));
+    return falls_back || (sasl->door->find_token && may_name_delegation_token(request->frame));
+}
+
 /* ---- tokens ---- */
 
 static bool is_same_user(const struct conn *conn)
@@ -132,9 +205,7 @@ void sasl_conclude(struct request *request, struct sasl_result *result)
     if (compares && !is_same_user(conn))
         result->fault = "Cannot change principals during re-authentication";
     if (result->fault && !sasl->known_once)
-        guesses_note(&api->auth->doors[conn->listener]->guesses, str_of(conn->peer),
-                     (double)config_int(api->runtime->config, "connection.failed.authentication.max.rate"),
-                     env_now(api->runtime->env));
+        note_failure(api, conn);
     if (result->fault)
         complain(request, result->reason ? result->reason : result->fault);
     else if (sasl->state == SASL_KNOWN)
@@ -175,6 +246,7 @@ static void hear(struct request *request, struct str token)
 static bool has_guessed_enough(struct security_api *api, const struct conn *conn)
 {
     return conn->sasl->state == SASL_TALKING && !conn->sasl->known_once && !conn->sasl->refusal &&
+           api->server == api->server->control &&
            !guesses_allow(&api->auth->doors[conn->listener]->guesses, str_of(conn->peer),
                           env_now(api->runtime->env));
 }

@@ -27,6 +27,8 @@ void sasl_greet(const struct security_api *api,
                 struct conn *conn); /* Somebody has come: does he have to prove who he is? */
 /* Of a connection that needs SASL: may this be asked now? false: it has been dealt with. */
 bool sasl_admits(struct request *request);
+/* On a data loop, after SaslHandshake: does this step need state that only the control loop may use? */
+bool sasl_needs_control(const struct request *request);
 /* Is it about delegation tokens, and he cannot have any? Then that is the answer. */
 bool tokens_refuse(struct request *request);
 
