@@ -142,6 +142,10 @@ struct s3_profile { /* NULL: not set. */
     const char *name;
     bool found;
     const char *id, *secret, *token, *region, *role_arn, *token_file, *session_name;
+    const char *endpoint, *ignores_endpoints, *ca_bundle;
+    const char *services; /* The name of a section [services NAME] in the file "config". */
+    bool services_found;
+    const char *s3_endpoint, *sts_endpoint, *addressing_style; /* These are nested under "s3 =" or "sts =". */
     const char *unsupported; /* A key that asks for a source of credentials that Cairn lacks. */
 };
 

@@ -100,16 +100,44 @@ static struct str without_comment(struct str value)
     return trim(value);
 }
 
-static bool is_section_of(struct str line, bool is_config, const char *profile)
+/* The section [KIND NAME]. */
+struct section {
+    const char *kind, *name;
+    bool may_omit_kind;
+};
+
+static bool is_section(struct str line, const struct section *section)
 {
-    const struct str word = STR("profile");
-    verify(profile != NULL);
+    const struct str word = str_of(section->kind);
+    verify(section->name != NULL);
     line = after(line, 1);
     struct str name = trim(cut(&line, ']'));
     if (name.size > word.size && memcmp(name.data, word.data, (size_t)word.size) == 0 &&
         (uint8_t)name.data[word.size] <= ' ')
-        return str_is(unquote(trim(after(name, word.size))), profile);
-    return str_is(name, profile) && (!is_config || str_is(name, "default"));
+        return str_is(unquote(trim(after(name, word.size))), section->name);
+    return section->may_omit_kind && str_is(name, section->name);
+}
+
+/* As in the AWS CLI, the first '=' or ':' ends the key. */
+static struct str cut_key(struct str *line)
+{
+    for (int32_t i = 0; i < line->size && line->data[i] != '='; i++)
+        if (line->data[i] == ':')
+            return trim(cut(line, ':'));
+    return trim(cut(line, '='));
+}
+
+static void take_nested_value(struct str service, struct str key, const char *value,
+                              struct s3_profile *profile)
+{
+    bool is_s3 = str_is_any_case(service, "s3"), is_endpoint = str_is_any_case(key, "endpoint_url");
+
+    if (is_s3 && is_endpoint)
+        profile->s3_endpoint = value;
+    else if (is_s3 && str_is_any_case(key, "addressing_style"))
+        profile->addressing_style = value;
+    else if (is_endpoint && str_is_any_case(service, "sts"))
+        profile->sts_endpoint = value;
 }
 
 static void take_value(struct str key, const char *value, struct s3_profile *profile)
@@ -122,6 +150,10 @@ static void take_value(struct str key, const char *value, struct s3_profile *pro
         {"aws_access_key_id", &profile->id},
         {"aws_secret_access_key", &profile->secret},
         {"aws_session_token", &profile->token},
+        {"ca_bundle", &profile->ca_bundle},
+        {"endpoint_url", &profile->endpoint},
+        {"ignore_configured_endpoint_urls", &profile->ignores_endpoints},
+        {"services", &profile->services},
         {"region", &profile->region},
         {"role_arn", &profile->role_arn},
         {"role_session_name", &profile->session_name},
@@ -135,26 +167,50 @@ static void take_value(struct str key, const char *value, struct s3_profile *pro
             profile->unsupported = unsupported[i];
 }
 
-void s3_profile_parse(struct str text, bool is_config, struct arena *arena, struct s3_profile *profile)
+/* Returns whether `text` has the section. */
+static bool read_section(struct str text, struct section section, struct arena *arena,
+                         struct s3_profile *profile)
 {
-    bool wanted = false;
+    bool wanted = false, found = false;
+    struct str service = STR("");
     int32_t nest_indent = INT32_MAX; /* Lines indented further belong to a key such as "s3 =". */
+
     while (text.size > 0) {
         struct str raw = cut(&text, '\n'), line = trim(raw);
         int32_t indent = (int32_t)(line.data - raw.data);
         if (line.size == 0 || *line.data == '#' || *line.data == ';')
             continue;
+
         if (*line.data == '[') {
-            wanted = is_section_of(line, is_config, profile->name);
-            profile->found |= wanted;
+            wanted = is_section(line, &section);
+            found |= wanted;
             nest_indent = INT32_MAX;
-        } else if (wanted && indent <= nest_indent) {
-            struct str key = trim(cut(&line, '=')), value = unquote(without_comment(line));
+            continue;
+        }
+        if (!wanted)
+            continue;
+
+        struct str key = cut_key(&line), value = unquote(without_comment(line));
+        if (indent <= nest_indent) {
             nest_indent = value.size ? INT32_MAX : indent;
+            service = key;
             if (value.size)
                 take_value(key, arena_str(arena, value).data, profile);
+        } else if (value.size) {
+            take_nested_value(service, key, arena_str(arena, value).data, profile);
         }
     }
+    return found;
+}
+
+void s3_profile_parse(struct str text, bool is_config, struct arena *arena, struct s3_profile *profile)
+{
+    struct section own = {"profile", profile->name, !is_config || strcmp(profile->name, "default") == 0};
+    profile->found |= read_section(text, own, arena, profile);
+
+    if (profile->services)
+        profile->services_found |= read_section(
+            text, (struct section){.kind = "services", .name = profile->services}, arena, profile);
 }
 
 static enum err add_file(const char *variable, bool is_config, struct arena *arena,

@@ -82,6 +82,8 @@ struct reading {
     const struct config *config;
     struct s3_settings *settings;
     struct buf *why;
+    struct s3_profile profile;
+    const char *profile_fault; /* Why the profile is not known in full; NULL: it is. */
 };
 
 struct choice {
@@ -110,16 +112,49 @@ static enum err invalid(const struct reading *reading, const char *key, const ch
     return ERR_INVALID;
 }
 
+/* ---- the profile ---- */
+
+static void read_profile(struct reading *reading)
+{
+    struct s3_profile *profile = &reading->profile;
+    struct buf fault = {0};
+
+    if (s3_profile_read(&reading->settings->arena, profile, &fault))
+        *profile = (struct s3_profile){0};
+    else if (profile->services && !profile->services_found)
+        buf_printf(&fault, "the AWS profile %s names the section [services %s], which is missing",
+                   profile->name, profile->services);
+
+    if (fault.size)
+        reading->profile_fault = arena_str(&reading->settings->arena, str_of(s3_text(&fault))).data;
+    buf_free(&fault);
+}
+
+static bool ignores_profile_endpoints(const struct reading *reading)
+{
+    const char *variable = s3_variable("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS");
+    const char *value = variable ? variable : reading->profile.ignores_endpoints;
+    return value && strcasecmp(value, "true") == 0;
+}
+
+/* `choice`, or else the profile's endpoint of one service, or else that of all services. */
+static struct choice or_profile_endpoint(const struct reading *reading, struct choice choice, const char *own)
+{
+    const char *value = own ? own : reading->profile.endpoint;
+    if (choice.value || !value || ignores_profile_endpoints(reading))
+        return choice;
+    return (struct choice){value, "endpoint_url of the AWS profile"};
+}
+
+/* ---- the steps ---- */
+
 static enum err read_region(const struct reading *reading)
 {
     struct s3_settings *settings = reading->settings;
     struct choice region = choose(reading, STORE_S3 "region", "AWS_REGION", "AWS_DEFAULT_REGION");
-    struct s3_profile profile;
-    struct buf unused = {0}; /* If the profile is needed for credentials, that reports it. */
     settings->region_key = region.key;
-    if (!region.value && s3_profile_read(&settings->arena, &profile, &unused) == OK && profile.region)
-        region = (struct choice){profile.region, "the region of the AWS profile"};
-    buf_free(&unused);
+    if (!region.value && reading->profile.region)
+        region = (struct choice){reading->profile.region, "the region of the AWS profile"};
     settings->region = region.value ? region.value : "us-east-1";
     if (settings->region[strspn(settings->region, NAME_CHARACTERS)] ||
         strlen(settings->region) > REGION_BYTES_MAX)
@@ -159,6 +194,21 @@ static enum err read_endpoint(const struct reading *reading)
     struct choice style = choose(reading, STORE_S3 "path.style.access", NULL, NULL);
     struct in6_addr address;
     struct s3_url url;
+
+    /* The profile may name another store, whose records must not go to Amazon. */
+    if (!endpoint.value && reading->profile_fault && !ignores_profile_endpoints(reading)) {
+        buf_printf(reading->why, "cannot tell where the store is: %s. Correct that, or set %s",
+                   reading->profile_fault, endpoint.key);
+        return ERR_INVALID;
+    }
+
+    /* The profile's addressing style is that of the profile's endpoint. */
+    bool is_profiles = !endpoint.value;
+    endpoint = or_profile_endpoint(reading, endpoint, reading->profile.s3_endpoint);
+    if (is_profiles && endpoint.value && !style.value &&
+        str_is(str_of(reading->profile.addressing_style), "virtual"))
+        style.value = "false";
+
     enum err err = read_url(reading, endpoint, "s3", &url);
     if (err)
         return err;
@@ -220,8 +270,9 @@ static enum err read_services(const struct reading *reading)
     struct choice instance =
         choose(reading, STORE_S3 "instance.metadata.endpoint", "AWS_EC2_METADATA_SERVICE_ENDPOINT", NULL);
     struct s3_url url;
+    struct choice sts = choose(reading, NULL, "AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL");
     enum err err =
-        read_url(reading, choose(reading, NULL, "AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"), "sts", &url);
+        read_url(reading, or_profile_endpoint(reading, sts, reading->profile.sts_endpoint), "sts", &url);
     if (err)
         return err;
     settings->sts_url = s3_url_print(&url, &settings->arena);
@@ -238,7 +289,7 @@ enum err s3_settings_read(const struct config *config, const struct store_locati
 {
     static enum err (*const steps[])(const struct reading *) = {read_region, read_endpoint, read_keys,
                                                                 read_sources, read_services};
-    const struct reading reading = {config, settings, why};
+    struct reading reading = {.config = config, .settings = settings, .why = why};
     *settings = (struct s3_settings){
         .timeout_ms = config_int(config, STORE_S3 "timeout.ms"),
         .bucket_key = config_given(config, STORE_URL) ? STORE_URL : STORE_AIVEN "storage.s3.bucket.name"};
@@ -246,6 +297,9 @@ enum err s3_settings_read(const struct config *config, const struct store_locati
     settings->prefix = arena_str(&settings->arena, str_of(location->prefix)).data;
     settings->storage_class = choose(&reading, STORE_S3 "storage.class", NULL, NULL).value;
     struct choice ca = choose(&reading, STORE_S3 "ssl.ca.location", "AWS_CA_BUNDLE", "SSL_CERT_FILE");
+    read_profile(&reading);
+    if (!ca.value)
+        ca = (struct choice){reading.profile.ca_bundle, "ca_bundle of the AWS profile"};
     settings->ca_file = ca.value;
     if (ca.value && access(ca.value, R_OK)) {
         buf_printf(why, "%s: cannot read %s: %s", ca.key, ca.value, strerror(errno));

@@ -222,6 +222,7 @@ Test(s3, profiles_are_read_as_people_and_editors_write_them)
         "[default]\n" KEYS("\n"),
         "\xef\xbb\xbf[default]\r\n" KEYS("\r\n") "\r\n",
         "[default]\xc2\xa0\n" KEYS("\xc2\xa0\n"),
+        "[default]\naws_access_key_id: id\naws_secret_access_key:s/e+c=#;",
         "[default]\r" KEYS("\r"),
         "; note\n[other]\nregion=r\n\n  [ default ] # mine\n\t" KEYS("\n\t") " \n[last]\naws_access_key_id=x",
         "[default]\nAWS_ACCESS_KEY_ID = \"id\" ; old\naws_secret_access_key = 's/e+c=#;'\n#region=r",
@@ -236,6 +237,46 @@ Test(s3, profiles_are_read_as_people_and_editors_write_them)
     const char *config = "[profile kafka]\n" KEYS("\n") "\n[kafka]\nregion=r\n[default]\nregion=r";
     setenv("AWS_PROFILE", "kafka", 1);
     check_profile("AWS_CONFIG_FILE", config, strlen(config));
+}
+
+static void check_address(const char *profile, const char *expected)
+{
+    char path[] = "/tmp/cairn-profile-XXXXXX";
+    int fd = mkstemp(path);
+    cr_assert_eq(write(fd, profile, strlen(profile)), (ssize_t)strlen(profile));
+    close(fd);
+
+    setenv("AWS_CONFIG_FILE", path, 1);
+    check_settings(URL "s3://b", expected);
+    unlink(path);
+}
+
+#define PROFILE "[default]\nregion: r\nendpoint_url = http://any:9000\n"
+#define SERVICES "[services own]\nsts =\n endpoint_url = http://sts\ns3:\n endpoint_url: http://s3\n"
+
+Test(s3, a_profile_chooses_the_address)
+{
+    check_address(PROFILE, "http://any:9000 /b  r");
+    check_address(PROFILE SERVICES, "http://any:9000 /b  r");
+    check_address(PROFILE "services = own\n" SERVICES, "http://s3 /b  r");
+    check_address(SERVICES PROFILE "services = own", "http://s3 /b  r");
+    check_address(PROFILE "s3 =\n addressing_style = virtual", "http://b.any:9000   r");
+    check_address(PROFILE "sqs =\n endpoint_url = http://sqs", "http://any:9000 /b  r");
+    check_address(PROFILE "ignore_configured_endpoint_urls = true", "https://b.s3.r.amazonaws.com   r");
+
+    setenv("AWS_ENDPOINT_URL", "http://variable", 1);
+    check_address(PROFILE "services = own\n" SERVICES, "http://variable /b  r");
+}
+
+Test(s3, a_wrong_profile_sends_nothing_to_amazon)
+{
+    check_address("[default]\nendpoint_url = http://a b", "endpoint_url of the AWS profile: must be");
+    check_address(PROFILE "services = onw\n" SERVICES, "[services onw], which is missing");
+    check_address(PROFILE "ca_bundle = /nonexistent", "ca_bundle of the AWS profile: cannot read");
+
+    setenv("AWS_PROFILE", "other", 1);
+    check_address(PROFILE, "cannot tell where the store is: AWS_PROFILE names the profile other");
+    check_settings(URL "s3://b" ENDPOINT "http://own", "http://own /b  us-east-1");
 }
 
 /* ---- XML ---- */
