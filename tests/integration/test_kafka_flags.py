@@ -118,6 +118,16 @@ def dump(on, topic, *flags):
     return subprocess.run([CAIRN, "kafka-dump-log", "--files", log_of(on, topic), *flags], capture_output=True, text=True, timeout=GUARD_S)
 
 
+def test_the_producer_load_takes_its_brokers_from_properties(on, file):
+    load = ["kafka-producer-perf-test", "--topic", "found", "--throughput", "-1", "--num-records", "1", "--payload-monotonic"]
+    servers = "bootstrap.servers=" + on.bootstrap
+    on.create("found")
+    for options in ("--producer-props", servers), ("--command-property", servers), ("--command-config", file(servers)):
+        subprocess.run([CAIRN, *load, *options], check=True, capture_output=True, timeout=GUARD_S)
+    on.cairn(*load, "--command-property", "bootstrap.servers=127.0.0.1:1")  # --bootstrap-server wins.
+    assert values(on, "found") == ["0"] * 4
+
+
 def metrics(said):
     head, *rows = said.split("\n\n")[1].splitlines()
     assert re.fullmatch("Metric Name +Value", head) and rows == sorted(rows) and {row.index(" : ") + 3 for row in rows} == {head.index("Value")}

@@ -314,12 +314,16 @@ static int run(struct opts *opts)
                    count <= 0 ? "--num-records should be greater than zero" : "--throughput is no number");
     props_read(&props, opts, opts_renamed(opts, "command-config", "producer.config", "Option"),
                opts_renamed(opts, "command-property", "producer-props", "Option"), &admin.arena);
-    props_check(&props, opts, "acks compression.type client.id transactional.id");
+    props_check(&props, opts, "acks bootstrap.servers compression.type client.id transactional.id");
     const char *txn_id = read_txn_id(&load, &props, &admin.arena);
     read_payload(&load);
     struct writer_how how = read_how(opts, &props, &load);
     const char *client_id = props_get(&props, "client.id", "perf-producer-client");
-    admin_open_as(&admin, opts, client_id);
+    const char *servers = props_get(&props, "bootstrap.servers", NULL);
+    if (servers && !opts_has(opts, "bootstrap-server"))
+        admin_open_at(&admin, opts, servers, false, client_id);
+    else
+        admin_open_as(&admin, opts, client_id);
     routes_init(&routes, admin.client);
     routes.writing = true;
     struct routed_topic *topic = routes_find(&routes, opts_text(opts, "topic"), true);
