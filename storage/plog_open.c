@@ -57,11 +57,11 @@ static void sort_name(void *context, const char *name)
         listing->err = plog_set_aside(log, path);
 }
 
-/* They would pass for damage, and be cut away. Formats only rose, so a log that has any begins with them. */
-static enum err refuse_legacy(const struct plog *log, const struct segment *segment)
+/* They would pass for damage, and be cut away. The format could be lowered, so they may be at any `pos`. */
+static enum err refuse_legacy(const struct plog *log, const struct segment *segment, int64_t pos)
 {
     struct batch_scan scan;
-    scan_init(&scan, segment->file, 0, segment->size, false);
+    scan_init(&scan, segment->file, pos, segment->size, false);
     bool legacy = scan_is_legacy(&scan);
     scan_free(&scan);
     if (legacy)
@@ -121,7 +121,7 @@ static enum err add_segments(struct plog *log, const struct plog_how *how, int64
         if (!err)
             segment->size = file->ops->size(file);
         if (!err && !any && segment->size > 0) /* Kafka's cleaner leaves empty ones in front. */
-            err = refuse_legacy(log, segment);
+            err = refuse_legacy(log, segment, 0);
         any |= segment->size > 0;
         bool indexed = at < listing.indexed.count && listing.indexed.items[at] == segment->base;
         at += indexed;
@@ -214,6 +214,8 @@ static enum err examine(struct plog *log, struct segment *segment, const struct 
         *end = scan.pos;
     }
     scan_free(&scan);
+    if (err == ERR_UNSUPPORTED)
+        return refuse_legacy(log, segment, *end);
     return err == ERR_IO ? ERR_IO : OK;
 }
 
@@ -319,6 +321,21 @@ static enum err recover(struct plog *log, const struct epochs *listed, int64_t r
     return log->end_offset < recovery_point ? ERR_CORRUPT : OK;
 }
 
+/* A corrupt log is fetched again or truncated, which must not happen to one with an old message format. */
+static enum err why_unreadable(const struct plog *log, const struct segment *segment)
+{
+    struct batch_scan scan;
+    struct record_batch batch;
+    enum err err = segment->file ? OK : ERR_CORRUPT;
+
+    scan_init(&scan, segment->file, 0, segment->size, false);
+    while (!err)
+        err = scan_next(&scan, &batch);
+    scan_free(&scan);
+
+    return err == ERR_UNSUPPORTED && refuse_legacy(log, segment, scan.pos) ? err : ERR_CORRUPT;
+}
+
 /*
  * After an orderly end only the last offset has to be found, behind the last index entry. Nothing was lost by
  * the process then, but somebody may have had his hands in the directory: others will cut their logs to fit.
@@ -338,7 +355,7 @@ static enum err find_end(struct plog *log, int64_t recovery_point)
     bool whole = scan.pos == scan.end;
     scan_free(&scan);
     if (err != ERR_RANGE)
-        return err == ERR_IO || err_may_pass(err) ? err : ERR_CORRUPT;
+        return err == ERR_IO || err_may_pass(err) ? err : why_unreadable(log, segment);
     int32_t listed = epochs_at(&log->epochs, log->end_offset - 1);
     /* By a wrong offset in its last batch a follower would go on behind records that it has never got. */
     bool grown = segment->next == recovery_point && log->end_offset > recovery_point;

@@ -110,6 +110,16 @@ static bool is_legacy(const uint8_t *data, size_t size)
            crc32_legacy(0, data + 16, length - 4) == get_be32(data + 12);
 }
 
+/* Whether one follows whole batches, which recovery may or may not accept. */
+static bool has_legacy(const uint8_t *data, size_t size)
+{
+    struct record_batch batch;
+    size_t at = 0;
+    while (batch_view(data + at, size - at, &batch) == OK)
+        at += (size_t)batch.size;
+    return is_legacy(data + at, size - at);
+}
+
 /* The second start finds nothing more to mend. */
 void fuzz_log(const uint8_t *data, size_t size)
 {
@@ -121,7 +131,7 @@ void fuzz_log(const uint8_t *data, size_t size)
     uint8_t *copy = data[0] & 1 ? fuzz_sign_all(data + 1, size - 1) : mem_copy(data + 1, size - 1);
     put_file(disk, "/t-0/00000000000000000000.log", copy, size - 1);
     enum err err = open_log(disk, false, &log);
-    verify(err == (is_legacy(copy, size - 1) ? ERR_UNSUPPORTED : OK));
+    verify(err ? err == ERR_UNSUPPORTED && has_legacy(copy, size - 1) : !is_legacy(copy, size - 1));
     if (!err) {
         int64_t end = log->end_offset;
         uint32_t sum = read_all(log);
@@ -141,7 +151,7 @@ void fuzz_compaction(const uint8_t *data, size_t size)
     struct plog_config compacted = config;
     struct clean_need need;
     struct cleaner *cleaner;
-    if (is_legacy(data, size))
+    if (has_legacy(data, size))
         return;
     struct disk *disk = disk_begin(1);
     struct plog *log;
