@@ -1,15 +1,25 @@
 #!/bin/sh
-# Builds a released commit and tests a rolling upgrade from it: tests/upgrade.sh [COMMIT]
-# OTHER=BINARY skips the build.
+# Builds released commits and tests a rolling upgrade from each: tests/upgrade.sh [COMMIT...]
+# OTHER=BINARY tests that binary instead.
 set -eu
 cd "$(dirname "$0")/.."
-if [ -z "${OTHER:-}" ]; then
-    commit=${1:-3484347}
+
+upgrade_from() {
+    OTHER=$1 /usr/bin/python3 -m pytest -p no:cacheprovider -q --tb=short -k upgrade \
+        tests/integration/test_scram_fallback.py tests/integration/test_upgrade.py
+}
+
+if [ -n "${OTHER:-}" ]; then
+    upgrade_from "$OTHER"
+    exit
+fi
+
+[ $# -gt 0 ] || set -- 3484347 95c57730
+for commit; do
     dir=build/released/$commit
     if [ ! -x "$dir/build/release/cairn" ]; then
         git archive --prefix="$dir/" "$commit" | tar -x
         make -s -j"$(nproc)" -C "$dir" CFLAGS_release=-O0 MODE=release
     fi
-    OTHER=$PWD/$dir/build/release/cairn
-fi
-OTHER=$OTHER exec /usr/bin/python3 -m pytest -p no:cacheprovider -q --tb=short tests/integration/test_scram_fallback.py -k upgrade
+    upgrade_from "$PWD/$dir/build/release/cairn"
+done

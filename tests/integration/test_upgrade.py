@@ -1,0 +1,116 @@
+"""Stores, checkpoints and mirrors of the release in OTHER open and go on. tests/upgrade.sh runs these tests."""
+import os
+import re
+import subprocess
+
+import pytest
+from cluster import CAIRN, Node, wait_for
+from mirror_tools import Mirror
+from test_restore import lose, offsets_of, restore, wait_for_cut
+from tiered_tools import EARLIEST, TieredCluster
+
+OTHER = os.environ.get("OTHER")
+HAS_FEATURES = OTHER and "restore" in subprocess.run([OTHER, "help"], capture_output=True, text=True, check=False).stdout
+pytestmark = pytest.mark.skipif(not HAS_FEATURES, reason="OTHER is not a release with tiered storage and mirrors")
+
+
+class ReleasedNode(Node):
+    binary = OTHER
+
+    def command(self, properties):
+        return [self.binary, "server", properties]
+
+
+class ReleasedCluster(TieredCluster):
+    node_class = ReleasedNode
+
+    def __init__(self, nodes, **settings):
+        super().__init__(nodes, num_io_threads=4, **settings)
+
+    def replace_binary(self, node, binary, topic):
+        assert node.stop() == 0
+        node.binary = binary
+        node.start()
+        self.wait_ready()
+        self.wait_in_sync(topic)
+
+    def level(self):
+        return int(re.search(r"cairn.version.*FinalizedVersionLevel: (\d+)", self.cairn("kafka-features", "describe"))[1])
+
+    def write(self, topic):
+        """Returns the records as records() does."""
+        return [(offset, value) for _, offset, value in self.fill(topic, idempotent=True).acknowledged]
+
+    def wait_healthy(self):
+        wait_for(lambda: self.run("doctor").returncode == 0, "doctor to find no problem")
+
+
+@pytest.fixture
+def cluster_class():
+    return ReleasedCluster
+
+
+def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
+    cluster = clusters()
+    cluster.tiered("t")
+    written = cluster.write("t")
+    cluster.wait_offloaded("t")
+    released_objects = set(cluster.objects("t"))
+
+    for number, binary in (1, CAIRN), (1, OTHER), (1, CAIRN), (2, CAIRN), (3, CAIRN):
+        assert cluster.level() == 2
+        cluster.replace_binary(cluster.nodes[number], binary, "t")
+        written += cluster.write("t")
+        cluster.wait_offloaded("t", len(written) - 100)
+        assert cluster.records("t") == written
+
+    wait_for(lambda: cluster.level() == 4, "the store to be fenced")
+    cluster.wait_healthy()
+
+    cluster.configure("t", retention_ms=1, local_retention_ms=1)
+    wait_for(lambda: cluster.offset("t", EARLIEST) == len(written), "retention")
+    wait_for(lambda: not released_objects & set(cluster.objects("t")), "the release's objects to be deleted")
+
+
+def test_a_checkpoint_of_the_release_is_restored(clusters):
+    cluster = clusters(nodes=1)
+    node = cluster.nodes[1]
+    cluster.tiered("t")
+    written = cluster.write("t")
+    cluster.cairn("consume", "t", "--group", "readers", "--until-end")
+    cluster.wait_offloaded("t")
+    wait_for_cut(node)
+    lose(cluster)
+
+    restore(node)
+    node.binary = CAIRN
+    cluster.start()
+    assert offsets_of(cluster, "readers", ("t", 0)) == [len(written)]
+
+    written += cluster.write("t")
+    cluster.wait_offloaded("t", len(written) - 100)
+    assert cluster.records("t") == written
+
+
+def test_a_mirror_goes_on_through_a_rolling_upgrade(clusters):
+    source, target = clusters(nodes=1), clusters()
+    source.create("t")
+    written = source.write("t")
+    mirror = Mirror(target, "m", source.bootstrap)
+    mirror.wait_for_state("t", "MIRRORING")
+
+    for node in target.nodes.values():
+        assert target.level() == 1
+        target.replace_binary(node, CAIRN, "t")
+        written += source.write("t")
+        source.cairn("consume", "t", "--group", "readers", "--until-end")
+        wait_for(lambda end=written[-1][0] + 1: offsets_of(target, "readers", ("t", 0)) == [end], "the group's offset")
+        assert target.records("t") == written
+
+    row, = target.ask("mirror", "verify", "m")
+    assert (row["result"], row["records"]) == ("equal", len(written))
+
+    mirror.run("promote")
+    written += target.write("t")
+    assert target.records("t") == written
+    target.wait_healthy()
