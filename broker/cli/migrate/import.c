@@ -36,6 +36,13 @@ static void check_all(struct import *import)
     import_source_survey(import);
     if (import->has_target)
         import_target_check_space(import);
+    else
+        findings_skip(&import->findings, "the new directory and its free space; add --to NEW_DIR");
+
+    findings_skip(&import->findings,
+                  "the checksums of records, which the node verifies before it serves them");
+    findings_skip(&import->findings,
+                  "whether the node can bind its ports, and reach other nodes and services");
 }
 
 void import_free(struct import *import)
@@ -47,6 +54,8 @@ void import_free(struct import *import)
     map_free(&import->changes);
     buf_free(&import->text);
     buf_free(&import->new_text);
+    for (size_t i = 0; i < import->dirs.count; i++)
+        map_free(&import->dirs.items[i].old_ends);
     vec_free(&import->dirs);
     arena_free(&import->arena);
 }
@@ -84,6 +93,7 @@ int cli_import(const struct args *args)
                                                        .plan_ending = ".plan",
                                                        .check_all = check_all,
                                                        .read_own = import_choice_read_kafka,
+                                                       .check_file = import_formats_check,
                                                        .was_started_on = import_target_was_started_on,
                                                        .complete = import_target_complete};
     struct import import = {.direction = &from_kafka, .args = args};

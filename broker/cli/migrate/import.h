@@ -4,6 +4,7 @@
  *   import.c          the command: checks, then writes, then the report
  *   import_config.c   Kafka's server.properties, and Cairn's
  *   import_source.c   Kafka's directories: identity, locks, replicas
+ *   import_formats.c  messages of format v0 and v1
  *   import_choice.c   the metadata that this node starts with; see import_plan.h
  *   import_target.c   the new directories: where they may be, and the order of writes
  *   import_walk.c     which files are carried
@@ -39,6 +40,7 @@ struct import_dir {
     int64_t name_count;   /* Files and directories to create. */
     const char *sample;   /* A file that is not empty; NULL: there is none. */
     uint64_t fingerprint; /* Of the names, sizes and times of the files that are carried. */
+    struct map old_ends;  /* TOPIC-N -> where its deleted messages of an old format end. */
 };
 
 struct import;
@@ -55,6 +57,8 @@ struct import_direction {
     /* Is this entry of a log directory, or of its `partition`, left out without a word? May be NULL. */
     bool (*skips)(struct import *import, const struct import_dir *dir, const char *partition,
                   const char *name);
+    /* Examines the content of a file that is carried. May be NULL. */
+    void (*check_file)(struct import *import, struct import_dir *dir, const char *name);
     bool (*was_started_on)(struct import *import, const char *dir); /* Has a node used this new directory? */
     bool (*complete)(struct import *import); /* After the copy: the metadata, and last meta.properties. */
 };
@@ -110,6 +114,18 @@ bool import_source_check_lock(struct import *import, const struct import_dir *di
 void import_source_survey(struct import *import);
 bool import_source_is_unchanged(struct import *import); /* Since the survey. */
 
+/* ---- import_formats.c ---- */
+
+/* What is carried of a file. */
+struct import_part {
+    const char *name; /* Of the copy; NULL: there is none. */
+    int64_t from;     /* The copy begins with this byte. */
+};
+
+/* `name` is relative to dir->source. All files are checked before the first is copied. */
+void import_formats_check(struct import *import, struct import_dir *dir, const char *name);
+struct import_part import_formats_part(struct import *import, const struct import_dir *dir, const char *name);
+
 /* ---- import_choice.c ---- */
 
 void import_choice_read_kafka(struct import *import, const char *dir, struct findings *findings,
@@ -153,6 +169,7 @@ bool import_is_checkpoint(const char *name);
 bool import_copy_is_done(const char *target, const struct stat *source);
 /* Can `file` be cloned into the existing directory `dir`? Leaves no trace. */
 bool import_copy_can_clone(const char *file, const char *dir);
+bool import_progress_is_due(struct import *import); /* It erases the last progress line then. */
 bool import_copy_dir(struct import *import, struct import_dir *dir);
 /* Removes the directory's entries for which `goes` is true. It may be missing. */
 bool import_remove_entries(struct import *import, const char *dir,

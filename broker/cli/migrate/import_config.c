@@ -9,8 +9,10 @@
 #include "broker/config/config_review.h"
 #include "broker/config/guards.h"
 #include "broker/metadata/dynamic_configs.h"
+#include "broker/server/startup_check.h"
 #include "broker/shell/config_file.h"
 #include "broker/shell/lookup.h"
+#include "common/store_config.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -242,6 +244,22 @@ static void change_static_only(struct import *import, struct str broker)
     }
 }
 
+/* No topic is tiered, or the import is refused. So a plugin that Cairn cannot replace is not needed. */
+static void change_unusable_store(struct import *import)
+{
+    const struct str key = STR("remote.log.storage.system.enable");
+    struct store_location location;
+    struct buf why = {0};
+
+    if (config_bool(&import->config, key.data) && !config_given(&import->config, STORE_URL) &&
+        !is_overridden(import, key) && store_config_locate(&import->config, &location, &why)) {
+        change(import, key, "false");
+        findings_differ(&import->findings, "%s becomes false, because Cairn cannot use Kafka's store: %.*s",
+                        key.data, BUF_ARG(why));
+    }
+    buf_free(&why);
+}
+
 static void put_escaped(struct buf *out, struct str text, bool is_key)
 {
     for (int32_t i = 0; i < text.size; i++) {
@@ -394,13 +412,49 @@ static void review_listeners(struct import *import, const struct config *config)
     buf_free(&why);
 }
 
+static bool names_jaas_file(void)
+{
+    const char *options = getenv("KAFKA_OPTS");
+    return options && strstr(options, "java.security.auth.login.config");
+}
+
+static void review_startup(struct import *import, struct config *config)
+{
+    const char *cluster_id = config_given(config, "cluster.id");
+    struct buf why = {0};
+
+    if (cluster_id && strcmp(cluster_id, import->cluster_id) != 0)
+        findings_refuse(&import->findings,
+                        "cluster.id is %s, but Kafka's directories belong to %s. Add --override cluster.id=",
+                        cluster_id, import->cluster_id);
+
+    if (startup_check(config, &why))
+        return;
+
+    const char *reason = text_of(import, &why);
+    bool may_have_jaas_file = !has_jaas_config(config) && !names_jaas_file();
+    if (may_have_jaas_file && strstr(reason, "sasl.jaas.config"))
+        findings_skip(&import->findings,
+                      "the SASL logins, which need Kafka's JAAS file in KAFKA_OPTS. Without it the node does "
+                      "not start: %s",
+                      reason);
+    else
+        findings_refuse(&import->findings,
+                        "the node would not start: %s. Correct that in %s or with --override, and give the "
+                        "import the KAFKA_OPTS that the node will have",
+                        reason, import->file);
+    buf_free(&why);
+}
+
 void import_config_convert(struct import *import)
 {
     struct draft draft = {0};
     struct config config = {0};
     struct buf why = {0};
+    size_t refusals = import->findings.refusals.count;
     import_config_change_directories(import);
     make_stores_absolute(import);
+    change_unusable_store(import);
     if (import->plan.image) {
         change_static_only(import, STR(""));
         change_static_only(import, arena_printf(&import->arena, "%d", import->node_id));
@@ -415,6 +469,11 @@ void import_config_convert(struct import *import)
         review_listeners(import, &config);
         if (import->plan.image)
             review_dynamic_configs(import, &config);
+        if (import->findings.refusals.count == refusals)
+            review_startup(import, &config);
+        else
+            findings_skip(&import->findings,
+                          "whether the node starts once the refused configs are corrected");
     }
     const char *key = config_given(&config, "delegation.token.secret.key");
     if (import->plan.image && import->plan.image->tokens.count > 0 && !(key && *key))

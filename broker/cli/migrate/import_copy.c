@@ -27,21 +27,29 @@
 
 enum { LARGE_FILE = 16 << 20, CHUNK = 8 << 20, BUFFER = 128 << 10, PROGRESS_EVERY_MS = 100, BAR_WIDTH = 30 };
 
-static void show_progress(struct import *import)
+bool import_progress_is_due(struct import *import)
 {
     struct timespec now;
-    char done_text[SIZE_TEXT], all_text[SIZE_TEXT], bar[BAR_WIDTH + 1] = "";
     clock_gettime(CLOCK_MONOTONIC, &now);
     int64_t now_ms = now.tv_sec * 1000 + now.tv_nsec / 1000000;
     if (now_ms - import->progress_ms < PROGRESS_EVERY_MS)
-        return;
+        return false;
     import->progress_ms = now_ms;
     if (!isatty(STDERR_FILENO))
+        return false;
+
+    terminal_erase_line();
+    return true;
+}
+
+static void show_progress(struct import *import)
+{
+    char done_text[SIZE_TEXT], all_text[SIZE_TEXT], bar[BAR_WIDTH + 1] = "";
+    if (!import_progress_is_due(import))
         return;
     int64_t done = import->cloned_bytes + import->copied_bytes + import->kept_bytes;
     double share = done < import->bytes ? (double)done / (double)import->bytes : 1;
     memset(bar, '#', (size_t)(share * BAR_WIDTH));
-    terminal_erase_line();
     fprintf(stderr, "[%-*s] %3d%%  %s of %s", BAR_WIDTH, bar, (int)(share * 100), size_print(done, done_text),
             size_print(import->bytes, all_text));
     fflush(stderr);
@@ -70,19 +78,19 @@ bool import_copy_can_clone(const char *file, const char *dir)
 
 struct copy {
     int from, to;
-    off_t pos, size;
+    off_t first, pos, size; /* In the source, whose byte `first` begins the copy. */
 };
 
 /* Some of the bytes from copy->pos to `end`. Returns how many, or -1 with errno. */
 static ssize_t copy_some(const struct copy *copy, off_t end)
 {
     static char buffer[BUFFER];
-    off_t from_pos = copy->pos, to_pos = copy->pos;
+    off_t from_pos = copy->pos, to_pos = copy->pos - copy->first;
     size_t size = (size_t)(end - copy->pos < CHUNK ? end - copy->pos : CHUNK);
     ssize_t done = copy_file_range(copy->from, &from_pos, copy->to, &to_pos, size, 0);
     if (done <= 0) { /* Between file systems it is not available. A real error comes again. */
         done = pread(copy->from, buffer, size < sizeof buffer ? size : sizeof buffer, copy->pos);
-        done = done > 0 ? pwrite(copy->to, buffer, (size_t)done, copy->pos) : done;
+        done = done > 0 ? pwrite(copy->to, buffer, (size_t)done, copy->pos - copy->first) : done;
     }
     if (done == 0)
         errno = ENODATA; /* The source has shrunk. */
@@ -103,27 +111,31 @@ static bool copy_bytes(struct import *import, struct copy *copy)
             if (done < 0)
                 return false;
             if (copy->size >= LARGE_FILE) /* The disk writes while the next chunk is read. */
-                sync_file_range(copy->to, copy->pos, done, SYNC_FILE_RANGE_WRITE);
+                sync_file_range(copy->to, copy->pos - copy->first, done, SYNC_FILE_RANGE_WRITE);
             copy->pos += done;
             import->copied_bytes += done;
         }
     }
-    return ftruncate(copy->to, copy->size) == 0;
+    return ftruncate(copy->to, copy->size - copy->first) == 0;
 }
 
 static bool carry_file(struct import *import, const char *source, const char *target,
-                       const struct stat *found)
+                       const struct stat *found, off_t first)
 {
     if (import_copy_is_done(target, found)) {
         import->kept_bytes += found->st_size;
         return true;
     }
-    struct copy copy = {.from = open(source, O_RDONLY | O_CLOEXEC), .to = -1, .size = found->st_size};
+    struct copy copy = {.from = open(source, O_RDONLY | O_CLOEXEC),
+                        .to = -1,
+                        .first = first,
+                        .pos = first,
+                        .size = found->st_size};
     if (copy.from < 0)
         return import_failed(import, "read", source);
     if (unlink(target) == 0 || errno == ENOENT)
         copy.to = open(target, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    bool cloned = copy.to >= 0 && ioctl(copy.to, FICLONE, copy.from) == 0;
+    bool cloned = copy.to >= 0 && first == 0 && ioctl(copy.to, FICLONE, copy.from) == 0;
     import->cloned_bytes += cloned ? found->st_size : 0;
     /* Retention goes by the modification time where records have no timestamps. */
     bool good = copy.to >= 0 && (cloned || copy_bytes(import, &copy)) &&
@@ -194,13 +206,23 @@ static bool carry_entry(struct import *import, struct import_dir *dir, enum impo
                         const char *name, const struct stat *found)
 {
     char source[PATH_MAX], target[PATH_MAX];
+    struct import_part part = import_formats_part(import, dir, name);
     snprintf(source, sizeof source, "%s/%s", dir->source, name);
     snprintf(target, sizeof target, "%s/%s", dir->target, name);
     show_progress(import);
     if (kind == ENTRY_LEFT || (import->lacks_replicas && strcmp(name, CLEAN_SHUTDOWN_FILE) == 0))
         return true;
+
+    if (part.name != name) { /* An earlier run may have copied all of it. */
+        if (unlink(target) != 0 && errno != ENOENT)
+            return import_failed(import, "remove", target);
+        if (!part.name)
+            return true;
+        snprintf(target, sizeof target, "%s/%s", dir->target, part.name);
+    }
+
     if (kind == ENTRY_FILE)
-        return carry_file(import, source, target, found);
+        return carry_file(import, source, target, found, part.from);
     if (mkdir(target, 0700) == 0)
         return true;
     return errno == EEXIST ? import_remove_entries(import, target, is_not_in, source)

@@ -29,6 +29,14 @@ void findings_differ(struct findings *findings, const char *format, ...)
     va_end(arguments);
 }
 
+void findings_skip(struct findings *findings, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    add(&findings->not_examined, format, arguments);
+    va_end(arguments);
+}
+
 static void free_list(finding_list *list)
 {
     for (size_t i = 0; i < list->count; i++)
@@ -40,4 +48,5 @@ void findings_free(struct findings *findings)
 {
     free_list(&findings->refusals);
     free_list(&findings->differences);
+    free_list(&findings->not_examined);
 }

@@ -13,11 +13,12 @@
 typedef VEC(char *) finding_list;
 
 struct findings { /* All zero at first. No text contains a secret. */
-    finding_list refusals, differences;
+    finding_list refusals, differences, not_examined;
 };
 
 void findings_refuse(struct findings *findings, const char *format, ...) PRINTF(2, 3);
 void findings_differ(struct findings *findings, const char *format, ...) PRINTF(2, 3);
+void findings_skip(struct findings *findings, const char *format, ...) PRINTF(2, 3); /* Not examined. */
 void findings_free(struct findings *findings);
 
 /* For "%.*s". */

@@ -50,7 +50,7 @@ static void print_json(const struct import *import, const finding_list *differen
     struct table table = table_of(
         import->args, "cluster_id node_id metadata_offset metadata_epoch topics partitions configs acls "
                       "users quotas tokens replicas bytes cloned_bytes copied_bytes kept_bytes "
-                      "config_file plan_file differences refusals");
+                      "config_file plan_file differences refusals not_examined");
     const int64_t numbers[] = {import->plan.offset,    import->plan.epoch, (int64_t)image->topics.count,
                                image->partition_count, counts.configs,     image->acls.count,
                                counts.users,           image->quota_count, (int64_t)image->tokens.count,
@@ -67,6 +67,7 @@ static void print_json(const struct import *import, const finding_list *differen
     table_text(&table, str_of(import->plan_file));
     import_report_put_list(&table, differences);
     import_report_put_list(&table, &import->findings.refusals);
+    import_report_put_list(&table, &import->findings.not_examined);
     table_print(&table);
 }
 
@@ -99,6 +100,10 @@ static void print_carried(const struct import *import, const finding_list *diffe
     printf(differences->count ? "Differences from %s:\n" : "No differences from %s were found.\n",
            import->direction->source);
     import_report_print_list(stdout, "  - ", differences);
+
+    if (import->findings.not_examined.count > 0)
+        printf("Not examined:\n");
+    import_report_print_list(stdout, "  - ", &import->findings.not_examined);
 }
 
 static void print_next_step(const struct import *import, const char *config)

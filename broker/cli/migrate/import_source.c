@@ -3,10 +3,10 @@
 #define _GNU_SOURCE
 #include "broker/cli/migrate/import.h"
 
+#include "broker/cli/table.h"
+#include "broker/client/terminal.h"
 #include "broker/shell/config_file.h"
-#include "broker/shell/shell.h"
 #include "common/siphash.h"
-#include "storage/segment.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -163,24 +163,6 @@ static bool add_fingerprint(struct import *import, struct import_dir *dir, enum 
     return true;
 }
 
-static void check_format(struct import *import, const char *path)
-{
-    struct file *file;
-    struct batch_scan scan;
-    enum err err = shell_disk.ops->open(&shell_disk, path, FILE_READ_ONLY, &file);
-    if (err)
-        return;
-    scan_init(&scan, file, 0, file->ops->size(file), false);
-    if (scan_is_legacy(&scan))
-        findings_refuse(
-            &import->findings,
-            "%s has messages of format v0 or v1, from before Kafka 0.11, which Cairn cannot serve. Delete "
-            "those records in Kafka, or write them to a new topic",
-            path);
-    scan_free(&scan);
-    file_unref(file);
-}
-
 static bool survey_entry(struct import *import, struct import_dir *dir, enum import_entry kind,
                          const char *name, const struct stat *found)
 {
@@ -210,8 +192,13 @@ static bool survey_entry(struct import *import, struct import_dir *dir, enum imp
         dir->needed_bytes += needed - replaced;
     if (!dir->sample && found->st_size > 0)
         dir->sample = arena_str(&import->arena, str_of(source)).data;
-    if (text_ends_with(name, ".log"))
-        check_format(import, source);
+    if (import->direction->check_file)
+        import->direction->check_file(import, dir, name);
+    if (import_progress_is_due(import)) {
+        char size[SIZE_TEXT];
+        fprintf(stderr, "Examined %s", size_print(import->bytes, size));
+        fflush(stderr);
+    }
     return true;
 }
 
@@ -245,10 +232,15 @@ static void check_replicas(struct import *import)
 
 void import_source_survey(struct import *import)
 {
-    for (size_t i = 0; i < import->dirs.count; i++)
-        if (!import_walk(import, &import->dirs.items[i], survey_entry))
-            return;
-    if (import->plan.image && import->roles.broker)
+    bool good = true;
+    for (size_t i = 0; good && i < import->dirs.count; i++)
+        good = import_walk(import, &import->dirs.items[i], survey_entry);
+
+    if (isatty(STDERR_FILENO))
+        terminal_erase_line();
+    import->progress_ms = 0;
+
+    if (good && import->plan.image && import->roles.broker)
         check_replicas(import);
 }
 
