@@ -60,18 +60,23 @@ static void put(const struct metric *metric, const struct values *values, const 
     metric_put(out, metric->name, labels, value);
 }
 
+static void read_counts(struct values *values, const struct tier_counts *counts)
+{
+    for (int i = 0; i < TIER_OPERATIONS; i++)
+        values->counts[i] = tier_counts_read(&counts[i]);
+}
+
 static void collect(const struct admin *admin, struct arena *arena, struct map *topics, struct values *total)
 {
     const struct partition *partition;
-    replicas_pause_all(admin->replicas);
-    memcpy(total->counts, admin->tiers->counts, sizeof total->counts);
+    read_counts(total, admin->tiers->counts);
     for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);) {
         if (!partition->tier)
             continue;
         struct values *values = map_get_str(topics, str_of(partition->topic));
         if (!values) {
             values = arena_zalloc(arena, sizeof *values);
-            memcpy(values->counts, partition->traffic->remote, sizeof values->counts);
+            read_counts(values, partition->traffic->remote);
             map_put_str(topics, str_of(partition->topic), values);
         }
         tier_figures_add(&values->figures, partition);

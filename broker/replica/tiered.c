@@ -109,12 +109,20 @@ bool tiered_continues_remote(const struct partition *partition)
            epoch == state->head.last_epoch;
 }
 
-/* Only records of decided transactions are uploaded. A mirror gets the markers from its source again. */
-static bool lacks_marker(const struct partition *partition)
+/*
+ * A transaction that is open both here and at the end of the remote segments has lost its marker, as only
+ * records of decided ones are uploaded. A mirror gets the marker from its source again. NULL: there is none.
+ */
+static const struct producer *find_lost_marker(const struct partition *partition)
 {
     const struct producers *producers = &partition->log->producers;
-    return partition->mirror.phase == PHASE_LOCAL && producers->open.count > 0 &&
-           producers->open.items[0].first_offset < partition->tier->state.head.end;
+    const struct remote_segment *head = &partition->tier->state.head;
+    for (size_t i = 0; partition->mirror.phase == PHASE_LOCAL && i < producers->open.count; i++) {
+        const struct open_txn *txn = &producers->open.items[i];
+        if (txn->first_offset >= head->stable_end)
+            return txn->first_offset < head->end ? producers_find(producers, txn->producer_id) : NULL;
+    }
+    return NULL;
 }
 
 /* KIP-1023 */
@@ -144,7 +152,7 @@ void tiered_take_state(struct partition *partition)
     tier->state =
         image_tier_state(partition->replicas->settings->image, str_of(partition->topic), partition->index);
     tier->behind = partition->log && partition->role == PARTITION_LEADER &&
-                   (!tiered_continues_remote(partition) || lacks_marker(partition));
+                   (!tiered_continues_remote(partition) || find_lost_marker(partition));
     if (partition->role != PARTITION_LEADER)
         tier->wanted_start = 0;
     if (partition->role != PARTITION_FOLLOWER || !tier_covers(&tier->state, tier->resume_at - 1) ||
@@ -305,7 +313,7 @@ bool tiered_resume(struct partition *partition, int64_t offset, const struct epo
 static bool was_committed(const struct remote_segment *head, const struct producer *producer,
                           const aborted_list *aborted)
 {
-    if (!aborted || producer->txn_first_offset < head->stable_end)
+    if (!aborted)
         return false;
     for (size_t i = 0; i < aborted->count; i++)
         if (aborted->items[i].producer_id == producer->id && aborted->items[i].last_offset >= head->end)
@@ -316,8 +324,7 @@ static bool was_committed(const struct remote_segment *head, const struct produc
 static bool end_oldest_transaction(struct partition *partition, const aborted_list *aborted)
 {
     const struct remote_segment *head = &partition->tier->state.head;
-    const struct producers *producers = &partition->log->producers;
-    const struct producer producer = *producers_find(producers, producers->open.items[0].producer_id);
+    const struct producer producer = *find_lost_marker(partition);
     struct txn_marker marker = {was_committed(head, &producer, aborted),
                                 producer.coordinator_epoch > 0 ? producer.coordinator_epoch : 0};
 
@@ -348,7 +355,7 @@ bool tiered_end_transactions(struct partition *partition, const aborted_list *ab
 
     bool written = true;
     partition->tier->behind = false;
-    while (written && lacks_marker(partition))
+    while (written && find_lost_marker(partition))
         written = end_oldest_transaction(partition, aborted);
 
     tiered_take_state(partition);
@@ -399,8 +406,7 @@ bool tiered_read(struct partition *partition, const struct read_want *want, stru
         return true;
     }
     result->more = result->remote = true;
-    if (want->max_bytes > 0 || want->whole_batch)
-        hooks_of(partition)->read(hooks_of(partition)->owner, partition, want, result);
+    hooks_of(partition)->read(hooks_of(partition)->owner, partition, want, result);
     if (result->error)
         return true;
     result->high_watermark = partition->isr.high_watermark;

@@ -51,6 +51,7 @@ struct tier_hooks {
     /* Control loop. false: the search is under way. Otherwise *error is Kafka's code. */
     bool (*search)(void *owner, struct partition *partition, int64_t timestamp, struct plog_time *found,
                    int16_t *error);
+    void (*keep)(struct file *file); /* Its reader has not used all of a slice that was read. */
 };
 
 int64_t partition_start_offset(const struct partition *partition);

@@ -175,6 +175,9 @@ static bool take_some(struct share_leader *leader, const struct share_take *take
     if (taken->count > 0) {
         taken->slice = read.slice;
         shorten(taken, &sight);
+        if (read.remote && (taken->slice.size < read.slice.size ||
+                            vec_last(&taken->records).last < vec_last(&sight.found).last))
+            leader->leaders->coordinators->replicas->tier_hooks->keep(read.slice.file);
     } else {
         file_unref(read.slice.file);
     }

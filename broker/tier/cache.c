@@ -4,26 +4,14 @@
 #include "broker/net/conn.h"
 #include "broker/replica/ownership.h"
 
-enum { TICK_MS = 20, IDLE_TICK_MS = 500, FAILED_MS = 300, UNREAD_MS = 2000, CHUNK_IDLE_MS = 10000 };
-enum { INDEX_IDLE_MS = 60000 };
-
-struct tier_cache {
-    struct tiers *tiers;
-    struct loop *loop;
-    struct map by_key;
-    struct list items;
-    struct map waiting; /* struct partition_key */
-    struct timer timer;
-    struct tier_slots slots;
-    int64_t index_bytes;
-    bool blocked; /* A reader could not begin its download. */
-};
+enum { SHORT_TICK_MS = 100, IDLE_TICK_MS = 500 };
 
 struct chunk_file {
     struct file file;
     struct tier_memory *memory;
     size_t size;
-    uint8_t data[];
+    bool finished; /* Atomic. */
+    _Alignas(size_t) uint8_t data[];
 };
 
 struct download {
@@ -31,10 +19,11 @@ struct download {
     struct tier_cache *cache;
     int slot;
     bool ahead;
+    uint64_t serial; /* Of the partition's work. */
     struct tier_access access;
     struct remote_segment segment;
     struct tier_index *index;
-    size_t first;
+    int64_t first;
     int count; /* Of chunks; 0: the index. */
     struct cached *items[DOWNLOAD_CHUNKS];
     struct iovec parts[DOWNLOAD_CHUNKS];
@@ -103,7 +92,7 @@ static const struct file_ops chunk_ops = {
 static struct file *chunk_new(struct tier_memory *memory, size_t size)
 {
     struct chunk_file *chunk = mem_alloc(sizeof *chunk + size);
-    *chunk = (struct chunk_file){{.ops = &chunk_ops, .refs = 1}, memory, size};
+    *chunk = (struct chunk_file){{.ops = &chunk_ops, .refs = 1}, memory, size, false};
     __atomic_add_fetch(&memory->refs, 1, __ATOMIC_RELAXED);
     memory_add(memory, (int64_t)size);
     return &chunk->file;
@@ -111,18 +100,38 @@ static struct file *chunk_new(struct tier_memory *memory, size_t size)
 
 /* ---- items ---- */
 
-static int64_t now_of(const struct tier_cache *cache)
+void tier_chunk_keep(struct file *file)
 {
-    return env_now(cache->loop->env);
+    if (file && file->ops == &chunk_ops)
+        __atomic_store_n(&chunk_of(file)->finished, false, __ATOMIC_RELAXED);
+}
+
+void cache_set_finished(struct cached *chunk, bool finished)
+{
+    __atomic_store_n(&chunk_of(chunk->file)->finished, finished, __ATOMIC_RELAXED);
+}
+
+bool cache_is_finished(const struct cached *chunk)
+{
+    return __atomic_load_n(&chunk_of(chunk->file)->finished, __ATOMIC_RELAXED);
+}
+
+void cache_set_demand(struct tier_cache *cache, struct cached *chunk, enum chunk_demand demand)
+{
+    int change = (demand == DEMAND_SLOW) - (chunk->demand == DEMAND_SLOW);
+    chunk->demand = demand;
+    if (change)
+        shared_add(&cache->tiers->memory->slow_bytes, change * chunk_size(chunk->file));
 }
 
 static void count_index(struct tier_cache *cache, const struct tier_index *index, int sign)
 {
-    cache->index_bytes += sign * (int64_t)tier_index_segment(index)->index_size;
+    shared_add(&cache->tiers->memory->index_bytes, sign * (int64_t)tier_index_segment(index)->index_size);
 }
 
-static void drop(struct tier_cache *cache, struct cached *item)
+void cache_drop(struct tier_cache *cache, struct cached *item)
 {
+    cache_set_demand(cache, item, DEMAND_NONE);
     if (item->index)
         count_index(cache, item->index, -1);
     map_remove(&cache->by_key, &item->key, sizeof item->key);
@@ -145,48 +154,19 @@ struct cached *cache_find(struct tier_cache *cache, uint64_t id, int64_t part)
 {
     struct cached_key key = {id, part};
     struct cached *item = map_get(&cache->by_key, &key, sizeof key);
-    if (item && item->state == CACHED_READY) {
-        item->used_ms = now_of(cache);
+    if (item && item->state == CACHED_READY && part != LIST_PART) {
+        item->used_ms = cache_now(cache);
         list_unlink(&item->link);
         list_push(&cache->items, &item->link);
     }
     return item;
 }
 
-/* Drops what nobody is likely to read, the least recently used first, until at most `bytes` are held. */
-static void make_room(struct tier_cache *cache, int64_t bytes)
-{
-    int64_t now = now_of(cache);
-    for (struct list *link = cache->items.next; link != &cache->items && memory_used(cache) > bytes;) {
-        struct cached *item = container_of(link, struct cached, link);
-        link = link->next;
-        if (item->file && item->state == CACHED_READY && (item->finished || now - item->used_ms > UNREAD_MS))
-            drop(cache, item);
-    }
-}
-
-/* Indexes have a share of their own, so that chunks and they never wait for each other. */
-static void drop_idle(struct tier_cache *cache)
-{
-    int64_t now = now_of(cache),
-            index_limit = cache->tiers->cache_limit / 8 / (cache->loop->loops->started + 1);
-    list_each_safe(&cache->items, link) {
-        struct cached *item = container_of(link, struct cached, link);
-        int64_t idle_ms = item->index ? INDEX_IDLE_MS : CHUNK_IDLE_MS;
-        if (item->index && cache->index_bytes > index_limit)
-            idle_ms = UNREAD_MS;
-        if (item->state == CACHED_FAILED)
-            idle_ms = FAILED_MS;
-        if (item->state != CACHED_LOADING && now - item->used_ms >= idle_ms)
-            drop(cache, item);
-    }
-}
-
 /* ---- waiting ---- */
 
-static void tick_by(struct tier_cache *cache, int64_t ms)
+void cache_tick_within(struct tier_cache *cache, int64_t ms)
 {
-    int64_t at_ms = now_of(cache) + ms;
+    int64_t at_ms = cache_now(cache) + ms;
     if (!timer_is_set(&cache->timer) || cache->timer.at_ms > at_ms)
         timer_set(cache->loop->server->timers, &cache->timer, at_ms);
 }
@@ -195,7 +175,7 @@ void cache_wait(struct tier_cache *cache, const struct partition *partition)
 {
     struct partition_key key = {partition->topic_id, partition->index};
     map_put(&cache->waiting, &key, sizeof key, cache);
-    tick_by(cache, cache->blocked ? TICK_MS : IDLE_TICK_MS);
+    cache_tick_within(cache, cache->blocked ? CACHE_TICK_MS : IDLE_TICK_MS);
 }
 
 static void wake_waiting(struct tier_cache *cache)
@@ -205,7 +185,6 @@ static void wake_waiting(struct tier_cache *cache)
     struct str bytes;
     void *value;
     cache->waiting = (struct map){0};
-    cache->blocked = false;
     for (size_t at = 0; map_next_key(&waiting, &at, &bytes, &value);) {
         memcpy(&key, bytes.data, sizeof key);
         struct partition *partition = replicas_peek(cache->tiers->replicas, key.id, key.index);
@@ -224,13 +203,15 @@ static void wake_waiting(struct tier_cache *cache)
 static void on_tick(struct timer *timer)
 {
     struct tier_cache *cache = container_of(timer, struct tier_cache, timer);
-    bool is_short = memory_used(cache) > cache->tiers->cache_limit / 2;
-    drop_idle(cache);
-    make_room(cache, cache->tiers->cache_limit / 2); /* Another loop may need it. */
-    if (cache->blocked)
+    bool was_blocked = cache->blocked;
+    eviction_review(cache);
+    pending_advance(cache);
+    if (was_blocked) /* A fetch that still waits shows that by asking again. */
         wake_waiting(cache);
-    if (!list_empty(&cache->items))
-        tick_by(cache, is_short ? 5 * TICK_MS : IDLE_TICK_MS);
+
+    bool is_short = memory_used(cache) > cache->tiers->cache_limit / 2;
+    if (!list_empty(&cache->items) || !list_empty(&cache->pending))
+        cache_tick_within(cache, is_short ? SHORT_TICK_MS : IDLE_TICK_MS);
 }
 
 struct tier_cache *cache_of(struct tiers *tiers, const struct partition *partition)
@@ -243,6 +224,7 @@ struct tier_cache *cache_of(struct tiers *tiers, const struct partition *partiti
     cache->loop = tiers->loops->at[partition->loop];
     cache->timer.fire = on_tick;
     list_init(&cache->items);
+    list_init(&cache->pending);
     return cache;
 }
 
@@ -250,8 +232,9 @@ void cache_free(struct tier_cache *cache)
 {
     verify(cache->slots.count == 0);
     list_each_safe(&cache->items, link)
-        drop(cache, container_of(link, struct cached, link));
+        cache_drop(cache, container_of(link, struct cached, link));
     timer_cancel(cache->loop->server->timers, &cache->timer);
+    pending_free(cache);
     map_free(&cache->by_key);
     map_free(&cache->waiting);
     mem_free(cache);
@@ -264,7 +247,10 @@ static void run_download(struct job *job)
     struct download *self = container_of(job, struct download, job);
     const struct tier_index *index;
     if (self->count)
-        self->err = tier_get_chunks(&self->access, self->index, self->first, self->parts, self->count);
+        self->err =
+            tier_get_chunks(&self->access, self->index, (size_t)self->first, self->parts, self->count);
+    else if (self->first == LIST_PART)
+        self->err = tier_get_list(&self->access.walk, &self->segment, &index);
     else
         self->err = self->access.walk.get(&self->access.walk, &self->segment, &index);
 }
@@ -272,16 +258,19 @@ static void run_download(struct job *job)
 static void finish_item(struct download *self, struct cached *item)
 {
     struct tier_cache *cache = self->cache;
-    item->used_ms = now_of(cache);
+    item->used_ms = cache_now(cache);
     item->state = self->err ? CACHED_FAILED : CACHED_READY;
     if (self->err && self->ahead) { /* Whoever wants it by now tries again. */
-        drop(cache, item);
+        cache_drop(cache, item);
     } else if (self->err) {
+        cache_set_demand(cache, item, DEMAND_NONE);
         file_unref(item->file);
         item->file = NULL;
-        tick_by(cache, FAILED_MS);
+        item->err = self->err;
+        cache_tick_within(cache, CACHE_FAILED_MS);
     } else if (!self->count) {
-        item->index = tier_index_ref(self->access.recent[0]);
+        item->index =
+            tier_index_ref(self->access.substitute ? self->access.substitute : self->access.recent[0]);
         count_index(cache, item->index, 1);
     }
 }
@@ -299,8 +288,11 @@ static void on_downloaded(struct job *job)
         finish_item(self, self->items[i]);
     }
     const struct tier_place *place = &self->access.place;
-    tiers_count_for(cache->tiers, replicas_peek(cache->tiers->replicas, place->topic_id, place->index),
-                    TIER_FETCH, self->err, bytes);
+    struct partition *partition = replicas_peek(cache->tiers->replicas, place->topic_id, place->index);
+    tiers_count_for(cache->tiers, partition, TIER_FETCH, self->err, bytes);
+    if (partition && partition->loop == cache->loop->number && partition->tier &&
+        partition->tier->work->serial == self->serial)
+        work_suspect(partition->tier->work, &self->access.suspect, self->access.suspect_chunk);
     if (self->err && !self->ahead && server_may_complain(server))
         log_event(server->logger, LOG_WARN, "tier",
                   "cannot read from the remote store; the consumer gets a retriable error", "error=\"%.*s\"",
@@ -308,28 +300,45 @@ static void on_downloaded(struct job *job)
     tier_access_free(&self->access);
     tier_index_unref(self->index);
     mem_free(self);
-    tick_by(cache, IDLE_TICK_MS);
+    cache_tick_within(cache, IDLE_TICK_MS);
+    pending_advance(cache);
     wake_waiting(cache);
 }
 
-int64_t cache_ahead_bytes(const struct tier_cache *cache)
+int64_t cache_quota(const struct tier_cache *cache)
 {
-    return cache->tiers->cache_limit / 2;
+    double per_second = cache->tiers->fetch_rate.per_ms * 1000;
+    return per_second < INT32_MAX ? (int64_t)per_second : INT32_MAX;
+}
+
+static bool admit_chunks(struct tier_cache *cache, const struct pending_read *pending, int64_t bytes)
+{
+    struct tiers *tiers = cache->tiers;
+    int64_t room = pending ? tiers->cache_limit - 1 : tiers->cache_limit - tiers->cache_limit / 4 - bytes;
+    if (shared_rate_wait_ms(&tiers->fetch_rate, cache_now(cache)) > 0)
+        return false;
+    if (eviction_make_room(cache, room))
+        return !pending_has_older(cache, pending);
+
+    int64_t *short_ms = &cache->short_ms[pending ? SHORT_FOR_READ : SHORT_FOR_AHEAD];
+    if (!*short_ms)
+        *short_ms = pending ? pending->last_ms : cache_now(cache);
+    return false;
 }
 
 static bool admit(struct tier_cache *cache, const struct download_want *want, int64_t bytes)
 {
     struct tiers *tiers = cache->tiers;
-    int64_t room = want->ahead ? tiers->cache_limit - tiers->cache_limit / 4 - bytes : tiers->cache_limit - 1;
-    int limit = tiers->download_limit - (want->ahead ? (tiers->download_limit + 3) / 4 : 0);
-    make_room(cache, room);
-    if (bytes && (memory_used(cache) > room || shared_rate_wait_ms(&tiers->fetch_rate, now_of(cache)) > 0))
+    int limit = tiers->download_limit - (want->pending ? 0 : (tiers->download_limit + 3) / 4);
+    if (bytes && !admit_chunks(cache, want->pending, bytes))
         return false;
     if (__atomic_add_fetch(&tiers->downloads, 1, __ATOMIC_RELAXED) > limit) {
         __atomic_sub_fetch(&tiers->downloads, 1, __ATOMIC_RELAXED);
         return false;
     }
-    shared_rate_take(&tiers->fetch_rate, (double)bytes, now_of(cache));
+    if (bytes)
+        shared_set(&tiers->memory->begun_ms, cache_now(cache));
+    shared_rate_take(&tiers->fetch_rate, (double)bytes, cache_now(cache));
     return true;
 }
 
@@ -339,34 +348,36 @@ bool cache_download(struct tier_cache *cache, const struct download_want *want)
     int64_t bytes = 0;
     int count = 0;
     for (; want->index && (size_t)count < want->count; count++) {
-        struct cached_key key = {want->segment->id, (int64_t)want->first + count};
+        struct cached_key key = {want->segment->id, want->first + count};
         if (map_get(&cache->by_key, &key, sizeof key))
             break;
         bytes += want->index->chunks.items[key.part].size;
     }
     verify(count <= DOWNLOAD_CHUNKS && (count > 0) == (want->index != NULL));
     if (!admit(cache, want, bytes)) {
-        cache->blocked |= !want->ahead;
+        cache->blocked |= want->pending != NULL;
         return false;
     }
     struct download *self = mem_alloc(sizeof *self);
     struct tier_place place = tiers_place(tiers, want->partition->topic_id, want->partition->index);
     *self = (struct download){.job = {.work = run_download, .done = on_downloaded},
                               .cache = cache,
-                              .ahead = want->ahead,
+                              .ahead = !want->pending,
+                              .serial = want->partition->tier->work->serial,
                               .segment = *want->segment,
                               .index = want->index ? tier_index_ref(want->index) : NULL,
                               .first = want->first,
                               .count = count};
     tier_access_init(&self->access, tiers->store, &place, &want->partition->tier->state);
     for (int i = 0; i < count; i++) {
-        size_t size = (size_t)want->index->chunks.items[want->first + (size_t)i].size;
-        self->items[i] = add(cache, self->segment.id, (int64_t)want->first + i);
+        size_t size = (size_t)want->index->chunks.items[want->first + i].size;
+        self->items[i] = add(cache, self->segment.id, want->first + i);
         self->items[i]->file = chunk_new(tiers->memory, size);
+        cache_set_demand(cache, self->items[i], self->ahead ? DEMAND_NONE : DEMAND_NEW);
         self->parts[i] = (struct iovec){chunk_of(self->items[i]->file)->data, size};
     }
     if (count == 0)
-        self->items[0] = add(cache, self->segment.id, INDEX_PART);
+        self->items[0] = add(cache, self->segment.id, want->first);
     self->slot = tier_slot_take(&cache->slots, &self->job);
     cache->loop->env->ops->submit(cache->loop->env, &self->job);
     return true;

@@ -16,63 +16,121 @@ struct reader {
     struct tier_walk walk;
     struct tier_cache *cache;
     struct partition *partition;
-    bool ahead;
-    struct tier_index *index; /* That was got last. */
+    bool downloads;                     /* Otherwise it only uses what is there. */
+    const struct pending_read *pending; /* What it downloads for; NULL: it reads ahead. */
+    struct tier_index *index;           /* That was got last. */
 };
 
-static enum err get_index(struct tier_walk *walk, const struct remote_segment *segment,
-                          const struct tier_index **index)
+static enum err get_part(struct reader *reader, const struct remote_segment *segment, int64_t part,
+                         const struct tier_index **index)
 {
-    struct reader *reader = container_of(walk, struct reader, walk);
-    const struct cached *item = cache_find(reader->cache, segment->id, INDEX_PART);
-    if (!item)
+    struct cached *item = cache_find(reader->cache, segment->id, part);
+    if (!item && reader->downloads)
         cache_download(reader->cache, &(struct download_want){.partition = reader->partition,
                                                               .segment = segment,
-                                                              .ahead = reader->ahead});
-    if (!item || item->state != CACHED_READY)
-        return item && item->state == CACHED_FAILED ? ERR_IO : ERR_SCARCE;
+                                                              .first = part,
+                                                              .pending = reader->pending});
+    if (!item || item->state == CACHED_LOADING)
+        return ERR_SCARCE;
+    if (item->state == CACHED_FAILED)
+        return tier_is_loss(item->err) ? item->err : ERR_IO;
+
+    item->serial = reader->partition->tier->work->serial;
     *index = reader->index = item->index;
     return OK;
 }
 
+static enum err get_index(struct tier_walk *walk, const struct remote_segment *segment,
+                          const struct tier_index **index)
+{
+    return get_part(container_of(walk, struct reader, walk), segment, INDEX_PART, index);
+}
+
+static enum err get_list(struct tier_walk *walk, const struct remote_segment *segment,
+                         const struct tier_index **index)
+{
+    struct reader *reader = container_of(walk, struct reader, walk);
+    enum err err =
+        cache_find(reader->cache, segment->id, LIST_PART) ? ERR_MISSING : get_index(walk, segment, index);
+    return tier_is_loss(err) ? get_part(reader, segment, LIST_PART, index) : err;
+}
+
 static struct reader reader_of(struct tiers *tiers, struct partition *partition)
 {
-    return (struct reader){
-        {&partition->tier->state, get_index, NULL}, cache_of(tiers, partition), partition, false, NULL};
+    return (struct reader){.walk = {&partition->tier->state, get_index, get_list},
+                           .cache = cache_of(tiers, partition),
+                           .partition = partition};
 }
 
-/* Sets reader->index to that of the segment with this offset. */
-static enum err find_index(struct reader *reader, int64_t offset)
+static bool has_offset(const struct remote_segment *segment, int64_t offset)
 {
-    struct tiered *tier = reader->partition->tier;
-    struct remote_segment segment = tier->last_read;
-    const struct tier_index *index;
-    enum err err = OK;
-    /* The way from the head changes with each upload. */
-    if (offset < segment.base || offset >= segment.end)
-        err = tier_find_offset(&reader->walk, offset, &segment);
-    if (!err && !reader->ahead)
-        tier->last_read = segment;
-    return err ? err : get_index(&reader->walk, &segment, &index);
+    return offset >= segment->base && offset < segment->end;
 }
 
+/* The way from the head changes with each upload, so a slow consumer might never find all of it cached. */
+static enum err find_segment(struct reader *reader, int64_t offset, struct remote_segment *segment)
+{
+    bool downloads = reader->downloads;
+    reader->downloads = false;
+    enum err err = tier_find_offset(&reader->walk, offset, segment);
+    reader->downloads = downloads;
+    if (!err)
+        return OK;
+
+    list_each(&reader->cache->items, link) {
+        const struct cached *item = container_of(link, struct cached, link);
+        if (item->index && item->serial == reader->partition->tier->work->serial &&
+            has_offset(tier_index_segment(item->index), offset)) {
+            *segment = *tier_index_segment(item->index);
+            return OK;
+        }
+    }
+    return downloads ? tier_find_offset(&reader->walk, offset, segment) : err;
+}
+
+/* Sets reader->index to that of the segment with this offset. `last` is the segment that was found before. */
+static enum err find_index(struct reader *reader, int64_t offset, struct remote_segment *last)
+{
+    struct remote_segment segment = *last;
+    const struct tier_index *index;
+    enum err err = has_offset(last, offset) ? OK : find_segment(reader, offset, &segment);
+    if (err)
+        return err;
+
+    *last = segment;
+    return get_index(&reader->walk, &segment, &index);
+}
+
+/* Without reader->downloads it only keeps the chunks from `offset` on in the cache. */
 static void read_ahead(struct reader *reader, int64_t offset)
 {
-    int64_t left = cache_ahead_bytes(reader->cache), end = reader->partition->log->start_offset;
-    reader->ahead = true;
-    for (int steps = 0; steps < 2 * TIER_THREADS_MAX && left > 0 && offset < end; steps++) {
-        if (offset >= tier_index_segment(reader->index)->end && find_index(reader, offset))
+    struct remote_segment segment = *tier_index_segment(reader->index);
+    int64_t left = reader->cache->tiers->cache_limit / 2, end = reader->partition->log->start_offset;
+    if (cache_quota(reader->cache) / 2 < left) /* Other partitions would wait until it is paid for. */
+        left = cache_quota(reader->cache) / 2;
+
+    for (int steps = 0; steps < 2 * TIER_THREADS_MAX && offset < end; steps++) {
+        if (offset >= segment.end && find_index(reader, offset, &segment))
             return;
-        struct tier_index *index = reader->index;
-        const struct remote_segment *segment = tier_index_segment(index);
-        size_t first = tier_index_chunk_at(index, offset), count = 0;
-        bool is_there = cache_find(reader->cache, segment->id, (int64_t)first) != NULL;
+        size_t first = tier_index_chunk_at(reader->index, offset), count = 0;
+        const struct remote_chunk *chunks = reader->index->chunks.items + first;
+        struct cached *there = cache_find(reader->cache, segment.id, (int64_t)first);
+        if (there && there->file)
+            cache_set_finished(there, false);
+        if (!there && (!reader->downloads || chunks[0].size > left))
+            return;
+
+        /* Fewer chunks would fit into `left` more often, but take more requests. */
+        int64_t allowed = cache_quota(reader->cache) / 2;
         do {
-            offset = index->chunks.items[first + count].end;
-            left -= index->chunks.items[first + count].size;
-        } while (++count < (is_there ? 1 : DOWNLOAD_CHUNKS) && offset < segment->end && offset < end);
-        if (!is_there && !cache_download(reader->cache, &(struct download_want){reader->partition, segment,
-                                                                                index, first, count, true}))
+            offset = chunks[count].end;
+            left -= chunks[count].size;
+            allowed -= chunks[count].size;
+        } while (++count < (there ? 1 : DOWNLOAD_CHUNKS) && offset < segment.end && offset < end &&
+                 allowed > 0);
+        if (!there &&
+            !cache_download(reader->cache, &(struct download_want){reader->partition, &segment, reader->index,
+                                                                   (int64_t)first, count, NULL}))
             return;
     }
 }
@@ -103,29 +161,58 @@ static int64_t cut_slice(const struct partition *partition, struct cached *chunk
         slice->size += batch.size;
         next = batch_next_offset(&batch);
     }
-    chunk->finished = at == size || next >= partition->log->start_offset;
     slice->file = slice->size ? file_ref(chunk->file) : NULL;
     slice->goes_on = slice->size > 0;
     return next;
 }
 
-static enum err read_chunk(struct reader *reader, const struct read_want *want, struct read_result *result)
+static void read_chunk(struct reader *reader, struct cached *chunk, const struct read_want *want,
+                       struct read_result *result)
 {
-    struct tier_index *index = reader->index;
-    const struct remote_segment *segment = tier_index_segment(index);
-    size_t number = tier_index_chunk_at(index, want->offset);
-    struct cached *chunk = cache_find(reader->cache, segment->id, (int64_t)number);
-    if (!chunk)
-        cache_download(reader->cache,
-                       &(struct download_want){reader->partition, segment, index, number, 1, false});
-    if (!chunk || chunk->state != CACHED_READY)
-        return chunk && chunk->state == CACHED_FAILED ? ERR_IO : ERR_SCARCE;
+    int64_t end = reader->index->chunks.items[chunk->key.part].end;
     int64_t next = cut_slice(reader->partition, chunk, want, &result->slice);
-    if (want->committed_only && !want->bare && !has_bug(BUG_REMOTE_ABORTED_SHOWN))
-        put_aborted(index, want->offset, next, &result->aborted);
-    if (chunk->finished)
-        read_ahead(reader, next);
-    return OK;
+    if (result->slice.size && want->committed_only && !want->bare && !has_bug(BUG_REMOTE_ABORTED_SHOWN))
+        put_aborted(reader->index, want->offset, next, &result->aborted);
+
+    bool only_measures = want->bare && !want->inspects; /* A share fetch does that first. */
+    reader->downloads = next >= end || next >= reader->partition->log->start_offset;
+    cache_set_finished(chunk, reader->downloads && !only_measures);
+    if (result->slice.size)
+        cache_set_demand(reader->cache, chunk, DEMAND_NONE);
+    if (reader->downloads) /* Another loop may wait for its memory. */
+        cache_tick_within(reader->cache, CACHE_TICK_MS);
+    read_ahead(reader, end);
+}
+
+/* *chunk is NULL if the index is there, and the chunk's download has not begun. */
+static enum err find_chunk(struct reader *reader, int64_t offset, struct cached **chunk)
+{
+    struct remote_segment *segment = &reader->partition->tier->last_read;
+    enum err err = find_index(reader, offset, segment);
+    *chunk =
+        err ? NULL
+            : cache_find(reader->cache, segment->id, (int64_t)tier_index_chunk_at(reader->index, offset));
+    return *chunk && (*chunk)->state == CACHED_FAILED ? ERR_IO : err;
+}
+
+enum pending_state cache_download_for(struct tiers *tiers, struct partition *partition,
+                                      const struct pending_read *pending)
+{
+    struct reader reader = reader_of(tiers, partition);
+    struct cached *chunk;
+    reader.downloads = true;
+    reader.pending = pending;
+    enum err err = find_chunk(&reader, pending->key.offset, &chunk);
+    if (err || chunk)
+        return err == ERR_SCARCE ? PENDING_INDEX : PENDING_DONE;
+
+    struct download_want want = {.partition = partition,
+                                 .segment = tier_index_segment(reader.index),
+                                 .index = reader.index,
+                                 .first = (int64_t)tier_index_chunk_at(reader.index, pending->key.offset),
+                                 .count = 1,
+                                 .pending = pending};
+    return cache_download(reader.cache, &want) ? PENDING_DONE : PENDING_CHUNK;
 }
 
 void cache_read(void *owner, struct partition *partition, const struct read_want *want,
@@ -133,13 +220,23 @@ void cache_read(void *owner, struct partition *partition, const struct read_want
 {
     struct tiers *tiers = owner;
     struct reader reader = reader_of(tiers, partition);
-    enum err err = tiers->store ? find_index(&reader, want->offset) : ERR_UNSUPPORTED;
-    if (!err)
-        err = read_chunk(&reader, want, result);
-    result->cold = err == ERR_SCARCE;
+    struct cached *chunk = NULL;
+    enum err err = tiers->store ? find_chunk(&reader, want->offset, &chunk) : ERR_UNSUPPORTED;
+    if (!err && chunk && chunk->state == CACHED_READY) {
+        read_chunk(&reader, chunk, want, result);
+        return;
+    }
+    if (want->max_bytes <= 0 && !want->whole_batch) /* The response is full. */
+        return;
+
+    if (!err && chunk)
+        cache_set_demand(reader.cache, chunk, DEMAND_NEW);
+    else if (!err || err == ERR_SCARCE)
+        pending_add(reader.cache, partition, want->offset);
+    result->cold = !err || err == ERR_SCARCE;
     if (result->cold)
         cache_wait(reader.cache, partition);
-    else if (err)
+    else
         result->error = KE_KAFKA_STORAGE_ERROR;
 }
 
@@ -147,7 +244,7 @@ enum err cache_aborted(void *owner, struct partition *partition, int64_t from, i
                        aborted_list *found)
 {
     struct reader reader = reader_of(owner, partition);
-    if (find_index(&reader, from) || to > tier_index_segment(reader.index)->end)
+    if (find_index(&reader, from, &partition->tier->last_read) || to > tier_index_segment(reader.index)->end)
         return ERR_SCARCE;
     put_aborted(reader.index, from, to, found);
     return OK;

@@ -20,21 +20,6 @@ void tiers_count_for(struct tiers *tiers, const struct partition *partition, enu
         add_request(&partition->traffic->remote[operation], err, bytes);
 }
 
-/* A segment that is partly uploaded counts by its share of offsets, so that no index has to be read. */
-static void add_copy_lag(struct tier_figures *sum, const struct partition *partition)
-{
-    const struct plog *log = partition->log;
-    int64_t from = partition->tier->state.head.end;
-    from = from > log->start_offset ? from : log->start_offset;
-    for (size_t next = log->segments.count - 1; next > 0 && log->segments.items[next]->base > from; next--) {
-        const struct segment *segment = log->segments.items[next - 1];
-        int64_t end = log->segments.items[next]->base;
-        double share = from > segment->base ? (double)(end - from) / (double)(end - segment->base) : 1;
-        sum->copy_lag_bytes += (int64_t)((double)segment->size * share);
-        sum->copy_lag_segments++;
-    }
-}
-
 void tier_figures_add(struct tier_figures *sum, const struct partition *partition)
 {
     const struct tiered *tier = partition->tier;
@@ -42,8 +27,11 @@ void tier_figures_add(struct tier_figures *sum, const struct partition *partitio
         sum->stuck[what] += work_why_stuck(tier->work, what) != NULL;
     if (partition->role != PARTITION_LEADER || !partition->log)
         return;
-    if (tier->copies)
-        add_copy_lag(sum, partition);
+    if (tier->copies) {
+        struct partition_figures local = partition_figures(partition);
+        sum->copy_lag_bytes += local.copy_lag_bytes;
+        sum->copy_lag_segments += local.copy_lag_segments;
+    }
     if (tier->state.head.sequence == 0)
         return;
     sum->bytes += tier_size(&tier->state);

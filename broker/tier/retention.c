@@ -24,6 +24,7 @@ bool retention_plan(struct tier_work *work, struct task *task)
     if (start < partition->isr.high_watermark && epochs_at(&partition->log->epochs, start) >= 0)
         tier->start_epoch = (struct epoch_start){epochs_at(&partition->log->epochs, start), start};
     task->start_epoch = tier->start_epoch;
+    partition_publish(work->partition);
     if (tier_segment_count(state) == 0 || !replicas_are_informed(partition->replicas))
         return false;
     retention->before_ms =
@@ -61,6 +62,7 @@ void retention_take(struct tier_work *work, const struct task *task)
     work->oldest = task->retention.oldest;
     work->newest_ms = task->retention.newest_ms;
     work->partition->tier->start_epoch = task->start_epoch;
+    partition_publish(work->partition);
     work->proposed = task->retention.next;
 }
 

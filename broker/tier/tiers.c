@@ -212,8 +212,8 @@ static void on_wish(void *owner, struct partition *partition)
 
 void tiers_init(struct tiers *tiers)
 {
-    tiers->hooks =
-        (struct tier_hooks){tiers, on_change, on_leave, on_wish, cache_read, cache_aborted, search_time};
+    tiers->hooks = (struct tier_hooks){tiers,      on_change,     on_leave,    on_wish,
+                                       cache_read, cache_aborted, search_time, tier_chunk_keep};
     tiers->replicas->tier_hooks = &tiers->hooks;
     tiers->store = tiers->runtime->env->store;
     tiers->pass.fire = on_pass;
@@ -332,6 +332,7 @@ void tiers_free(struct tiers *tiers)
 void tiers_check(const struct tiers *tiers)
 {
     verify(tiers->slots.count >= 0 && tiers->downloads >= 0 && tiers->memory->bytes >= 0);
+    verify(tiers->memory->slow_bytes >= 0 && tiers->memory->slow_bytes <= tiers->memory->bytes);
     checkpoints_check(tiers);
     fence_check(tiers);
     list_each(&tiers->all, link) {

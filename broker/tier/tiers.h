@@ -6,7 +6,7 @@
  *     failures.c  retries, lost objects, and what is stuck
  *     report.c    new states go to the controller
  *     deleted.c   the objects of deleted topics
- *     cache.c     downloads for consumers, on the partition's loop
+ *     cache.h     downloads for consumers, on the partition's loop
  *     probe.c     the check of the store for /readyz and `cairn doctor`
  *     fence.h     whether this is the cluster's store, and no other copy of the cluster has claimed it
  *     readback.h  the check of remote segments before their local copy is deleted
@@ -42,7 +42,7 @@ struct tier_figures {
     int64_t stuck[STUCK_KINDS];                    /* Partitions. Those that it follows count too. */
 };
 
-/* Adds those of a tiered partition, if this broker leads it. Its loop is paused. */
+/* Adds those of a tiered partition, if this broker leads it. It needs no pause. */
 void tier_figures_add(struct tier_figures *sum, const struct partition *partition);
 
 /* Each job in flight has a lane of its own, and so a thread. */
@@ -132,6 +132,8 @@ bool tiers_lack_store(const struct tiers *tiers); /* The broker has tiered parti
 int64_t tiers_unreadable_count(const struct tiers *tiers); /* Partitions whose read-back has failed. */
 void tiers_describe_stuck(const struct tiers *tiers, struct arena *arena,
                           struct describe_log_dirs_response *response);
+/* A slice was read and not sent. If its file is a downloaded chunk, that stays in the cache. Any loop. */
+void tier_chunk_keep(struct file *file);
 void tiers_check(const struct tiers *tiers);
 
 #endif

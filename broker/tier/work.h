@@ -118,9 +118,20 @@ void probe_begin(struct tiers *tiers); /* Once the cluster id is known. Later ca
 
 /* ---- cache.c and search.c: the hooks ---- */
 
-struct tier_memory { /* What all caches hold. Atomic. */
+enum tier_shortage { SHORT_FOR_READ, SHORT_FOR_AHEAD, SHORTAGES };
+
+struct tier_memory { /* What the caches of all loops share. Each field is atomic. */
     int refs;
-    int64_t bytes;
+    int64_t bytes, index_bytes;  /* In chunks, and in indexes. */
+    int64_t slow_bytes;          /* In chunks with DEMAND_SLOW. */
+    int64_t credit_bytes;        /* So much may be dropped unread: see eviction.c. */
+    int64_t short_ms[SHORTAGES]; /* When a reader last lacked memory. */
+    int64_t begun_ms;            /* When the last download of chunks began. */
+    int64_t forced_ms;           /* When unread chunks were last dropped without credit. */
+    struct {
+        int64_t first_ms; /* Of the loop's oldest read that waits to download a chunk. */
+        int64_t until_ms; /* It counts up to then, so that a loop that hangs holds up no other. */
+    } queues[DATA_LOOPS_MAX + 1];
 };
 
 void tier_memory_unref(struct tier_memory *memory);

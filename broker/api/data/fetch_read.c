@@ -4,6 +4,7 @@
 #include "broker/api/common/access.h"
 #include "broker/api/common/quotas.h"
 #include "broker/replica/throttle.h"
+#include "broker/tier/tiers.h"
 #include "storage/proof.h"
 
 #include <string.h>
@@ -135,6 +136,8 @@ void part_drop_records(struct part *part, struct partition *partition)
 {
     if (partition && part->read.slice.file)
         partition_copied(partition, COPY_OUT, -part->read.slice.size);
+    if (part->read.remote)
+        tier_chunk_keep(part->read.slice.file);
     file_unref(part->read.slice.file);
     part->read.slice = (struct plog_slice){0};
     vec_free(&part->read.aborted);
