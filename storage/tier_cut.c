@@ -1,63 +1,44 @@
 /* tier_cut.c - see tier_cut.h. */
 #include "storage/tier_cut.h"
 
-enum { HAS_LOG = 1, HAS_INDEX = 2, CHUNKS_AT_ONCE = 8 };
+enum { CHUNKS_AT_ONCE = 8 };
 
-/* ---- which segments are still there ---- */
+/* ---- which segments are restored ---- */
 
-struct survey {
-    struct tier_access *access;
-    struct map generations;              /* That have been listed. */
-    struct map objects;                  /* Segment id -> HAS_LOG and HAS_INDEX */
-    VEC(int64_t) bases;                  /* Of all objects. */
-    VEC(struct remote_segment) segments; /* Newest first. */
+struct layout { /* Positions in the survey. */
+    const struct surveyed_segment *all;
+    size_t first, end; /* Of the segments that are restored. */
+    size_t whole_end;  /* Up to here they are consecutive and complete. */
+    size_t kept_end;   /* Up to here they stay in the list. */
 };
 
-static bool note_object(void *context, const struct store_object *object)
+static bool is_whole(const struct surveyed_segment *segment)
 {
-    struct survey *survey = context;
-    struct remote_segment segment;
-    if (!tier_key_parse(object->key, &segment))
-        return true;
-    intptr_t has = (intptr_t)map_get_int(&survey->objects, (int64_t)segment.id);
-    has |= text_ends_with(object->key, ".log") ? HAS_LOG : HAS_INDEX;
-    map_put_int(&survey->objects, (int64_t)segment.id, (void *)has);
-    vec_push(&survey->bases, segment.base);
-    return true;
+    return segment->has_log && segment->has_index;
 }
 
-static enum err is_there(struct survey *survey, const struct remote_segment *segment, bool *there)
+static bool continues(const struct surveyed_segment *all, size_t i)
 {
-    struct tier_access *access = survey->access;
-    char prefix[STORE_KEY_MAX];
-    enum err err = OK;
-    *there = segment->sequence >= access->state.first_sequence && segment->end > access->state.start;
-    if (*there && !map_put_int(&survey->generations, (int64_t)segment->generation, survey)) {
-        tier_prefix(&access->place, segment->generation, prefix);
-        err = access->store->ops->list(access->store, prefix, "", note_object, survey, &access->why);
-    }
-    *there &= (intptr_t)map_get_int(&survey->objects, (int64_t)segment->id) == (HAS_LOG | HAS_INDEX);
-    return err;
+    return is_whole(&all[i - 1]) && is_whole(&all[i]) && all[i - 1].segment.end == all[i].segment.base;
 }
 
-/* From the newest back to the first that is missing. */
-static enum err find_segments(struct survey *survey)
+/* Retention deletes a segment's objects one by one, so the oldest segment needs both. */
+static struct layout lay_out(const struct tier_cut *cut)
 {
-    struct tier_walk *walk = &survey->access->walk;
-    const struct tier_index *index;
-    bool there = false;
-    struct remote_segment last = walk->state->head;
-    enum err err = last.sequence ? is_there(survey, &last, &there) : OK;
-    while (!err && there && !(err = walk->get(walk, &last, &index))) {
-        for (size_t i = index->segments.count; !err && there && i-- > 0;)
-            if (!(err = is_there(survey, &index->segments.items[i], &there)) && there)
-                vec_push(&survey->segments, index->segments.items[i]);
-        if (err || !there || !index->pages.count)
-            break;
-        last = vec_last(&index->pages).last;
-        err = last.end == vec_last(&survey->segments).base ? is_there(survey, &last, &there) : ERR_CORRUPT;
-    }
-    return err;
+    struct layout layout = {.all = cut->survey.segments.items, .end = cut->survey.segments.count};
+    while (layout.first < layout.end && !is_whole(&layout.all[layout.first]))
+        layout.first++;
+    while (layout.end > layout.first && !layout.all[layout.end - 1].has_log)
+        layout.end--;
+    for (size_t i = layout.first + 1; cut->after_gaps && i < layout.end; i++)
+        if (is_whole(&layout.all[i]) && !continues(layout.all, i))
+            layout.first = i;
+
+    layout.whole_end = layout.first + (layout.first < layout.end);
+    while (layout.whole_end < layout.end && continues(layout.all, layout.whole_end))
+        layout.whole_end++;
+    layout.kept_end = layout.whole_end;
+    return layout;
 }
 
 /* With `first` NULL the list is empty. */
@@ -123,70 +104,155 @@ static enum err find_late_commit(struct tier_access *access, const struct remote
 }
 
 /* The newest producer snapshot remembers every marker of so long before its upload. */
-static enum err may_have_markers(struct tier_access *access, const struct tier_cut *cut, bool *may)
+static enum err may_have_markers(struct tier_access *access, const struct remote_segment *newest,
+                                 const struct tier_cut *cut, bool *may)
 {
     const struct tier_index *index;
     const struct producer *producer;
     struct producers producers = {0};
     struct buf snapshot = {0};
-    *may =
-        access->state.head.uploaded_ms - cut->cut_ms >= cut->producers_kept_ms / 2 || !cut->producers_kept_ms;
-    enum err err = access->walk.get(&access->walk, &access->state.head, &index);
+    *may = newest->uploaded_ms - cut->cut_ms >= cut->producers_kept_ms / 2 || !cut->producers_kept_ms;
+    enum err err = access->walk.get(&access->walk, newest, &index);
     if (!err)
         err = tier_get_producers(access, index, &snapshot);
     if (!err)
         err = producers_load(&producers, snapshot.data, snapshot.size);
     for (size_t at = 0; map_next(&producers.by_id, &at, &producer);)
         *may |= producer->coordinator_epoch >= 0;
+    *may |= producers.open.count > 0;
     producers_clear(&producers);
     buf_free(&snapshot);
     return err;
 }
 
-/* No transaction that has to be aborted begins below *offset. */
-static enum err find_stable_end(struct survey *survey, const struct tier_cut *cut, int64_t *offset)
+/* No transaction that has to be aborted begins in the segments that stay in the list. */
+static enum err find_kept_end(struct tier_access *access, const struct tier_cut *cut, struct layout *layout)
 {
-    const struct remote_segment *segments = survey->segments.items;
-    size_t count = survey->segments.count;
+    const struct surveyed_segment *all = layout->all;
+    int64_t offset = all[layout->whole_end - 1].segment.stable_end;
     bool may, found = false;
-    enum err err = may_have_markers(survey->access, cut, &may);
-    *offset = segments[0].stable_end;
-    for (size_t i = count; !err && may && !found && i-- > 0;) {
-        if (segments[i].max_timestamp >= cut->cut_ms)
-            err = find_late_commit(survey->access, &segments[i], cut->cut_ms, &found);
-        int64_t before = i + 1 < count ? segments[i + 1].stable_end : segments[i].base;
-        *offset = found && before < *offset ? before : *offset;
+    enum err err = may_have_markers(access, &all[layout->whole_end - 1].segment, cut, &may);
+    for (size_t i = layout->first; !err && may && !found && i < layout->whole_end; i++) {
+        if (all[i].segment.max_timestamp >= cut->cut_ms)
+            err = find_late_commit(access, &all[i].segment, cut->cut_ms, &found);
+        int64_t before = i > layout->first ? all[i - 1].segment.stable_end : all[i].segment.base;
+        offset = found && before < offset ? before : offset;
     }
-    return err;
+
+    while (layout->kept_end > layout->first && all[layout->kept_end - 1].segment.end > offset)
+        layout->kept_end--;
+    bool has_other_head = layout->kept_end > layout->first && layout->kept_end < layout->whole_end;
+    return !err && has_other_head ? tier_check_segment(access, &all[layout->kept_end - 1].segment, -1) : err;
+}
+
+/* ---- the plan ---- */
+
+/* A download has found an object damaged. Returns whether that is news. */
+static bool mark_suspect(struct tier_access *access, struct tier_survey *survey)
+{
+    for (size_t i = 0; i < survey->segments.count; i++) {
+        struct surveyed_segment *surveyed = &survey->segments.items[i];
+        if (surveyed->segment.sequence != access->suspect.sequence || !is_whole(surveyed))
+            continue;
+
+        *(access->suspect_chunk < 0 ? &surveyed->has_index : &surveyed->has_log) = false;
+        access->why.size = 0;
+        return true;
+    }
+    return false;
+}
+
+static struct tier_state run_of(struct tier_state state, const struct surveyed_segment *first, size_t count)
+{
+    state.head = first[count - 1].segment;
+    if (!first->has_index)
+        state.head.index_size = 0;
+    return begin_at(state, &first->segment);
+}
+
+static void set_lists(const struct tier_state *state, const struct layout *layout, struct tier_cut *cut)
+{
+    const struct surveyed_segment *all = layout->all;
+    if (layout->first == layout->end) {
+        cut->kept = begin_at(*state, NULL);
+        cut->end = cut->kept.start;
+        return;
+    }
+
+    if (layout->kept_end < layout->whole_end)
+        cut->tail = run_of(*state, &all[layout->kept_end], layout->whole_end - layout->kept_end);
+    if (layout->kept_end > layout->first)
+        cut->kept = run_of(*state, &all[layout->first], layout->kept_end - layout->first);
+    else
+        cut->kept = (struct tier_state){.version = state->version, .start = cut->tail.start};
+
+    for (size_t i = layout->whole_end; i < layout->end; i++) {
+        if (continues(all, i))
+            vec_last(&cut->later).head = all[i].segment;
+        else if (all[i].has_log)
+            vec_push(&cut->later, run_of(*state, &all[i], 1));
+    }
+    cut->end = all[layout->end - 1].segment.end;
+}
+
+/* `next`: the position after the lost offsets. */
+static void add_loss(struct tier_cut *cut, struct tier_loss loss, size_t next)
+{
+    if (next > 0 && cut->survey.segments.items[next - 1].segment.end == loss.to)
+        loss.cause = cut->survey.segments.items[next - 1];
+    if (loss.from < loss.to)
+        vec_push(&cut->losses, loss);
+}
+
+static void list_losses(const struct tier_state *state, const struct layout *layout, struct tier_cut *cut)
+{
+    int64_t offset = cut->kept.start;
+    add_loss(cut, (struct tier_loss){.kind = LOSS_OLDEST, .from = state->start, .to = offset}, layout->first);
+
+    for (size_t i = layout->first; i < layout->end; i++) {
+        const struct remote_segment *segment = &layout->all[i].segment;
+        if (!layout->all[i].has_log)
+            continue;
+        add_loss(cut, (struct tier_loss){.kind = LOSS_MIDDLE, .from = offset, .to = segment->base}, i);
+        if (!layout->all[i].has_index)
+            add_loss(cut, (struct tier_loss){.kind = LOSS_INDEX, .from = segment->base, .to = segment->end},
+                     i + 1);
+        offset = segment->end;
+    }
+
+    add_loss(cut, (struct tier_loss){.kind = LOSS_NEWEST, .from = offset, .to = state->head.end},
+             cut->survey.segments.count);
 }
 
 enum err tier_plan_cut(struct tier_access *access, struct tier_cut *cut)
 {
-    struct survey survey = {.access = access};
-    int64_t stable_end = INT64_MAX;
-    enum err err = find_segments(&survey);
-    const struct remote_segment *segments = survey.segments.items;
-    size_t count = survey.segments.count, in_tail = 0;
-    if (!err && count)
-        err = find_stable_end(&survey, cut, &stable_end);
-    while (in_tail < count && segments[in_tail].end > stable_end)
-        in_tail++;
+    struct layout layout;
+    enum err err = tier_survey(access, &cut->survey);
+    if (err)
+        return err;
 
-    cut->kept = begin_at(access->state, count ? &segments[count - 1] : NULL);
-    cut->tail = in_tail ? begin_at(access->state, &segments[in_tail - 1]) : (struct tier_state){0};
-    cut->unreachable = 0;
-    for (size_t i = 0; i < survey.bases.count; i++)
-        cut->unreachable +=
-            survey.bases.items[i] >= access->state.start && survey.bases.items[i] < cut->kept.first_base;
-    if (in_tail && in_tail < count)
-        cut->kept.head = segments[in_tail];
-    else if (in_tail)
-        cut->kept = (struct tier_state){.version = cut->kept.version, .start = cut->kept.start};
-    map_free(&survey.generations);
-    map_free(&survey.objects);
-    vec_free(&survey.bases);
-    vec_free(&survey.segments);
+    do {
+        access->suspect = (struct remote_segment){0};
+        layout = lay_out(cut);
+        err = layout.first < layout.end ? find_kept_end(access, cut, &layout) : OK;
+    } while (tier_is_loss(err) && mark_suspect(access, &cut->survey));
+
+    if (!err) {
+        set_lists(&access->state, &layout, cut);
+        list_losses(&access->state, &layout, cut);
+    }
+    if (!err && cut->end < access->state.head.end &&
+        may_have_markers(access, &access->state.head, cut, &cut->lacks_markers))
+        cut->lacks_markers = true;
+    vec_free(&cut->survey.segments);
     return err;
+}
+
+void tier_cut_free(struct tier_cut *cut)
+{
+    vec_free(&cut->survey.segments);
+    vec_free(&cut->later);
+    vec_free(&cut->losses);
 }
 
 /* ---- the tail ---- */
@@ -215,8 +281,24 @@ static enum err resume_log(struct tier_access *access, struct tier_tail *tail, s
     return err;
 }
 
-static enum err copy_batches(struct tier_tail *tail, struct plog *log, const struct buf *bytes)
+struct copying {
+    struct tier_access *access;
+    struct tier_tail *tail;
+    struct plog *log;
+    struct map undecided; /* The producers with a transaction that has stayed open across lost records. */
+};
+
+static bool must_abort(struct copying *self, const struct record_batch *batch, struct txn_marker *marker)
 {
+    bool is_undecided =
+        (batch->attributes & BATCH_CONTROL) && map_remove_int(&self->undecided, batch->producer_id);
+    return is_late_commit(batch, is_undecided ? INT64_MIN : self->tail->cut_ms, marker);
+}
+
+static enum err copy_batches(struct copying *self, const struct buf *bytes)
+{
+    struct tier_tail *tail = self->tail;
+    struct plog *log = self->log;
     struct record_batch batch;
     struct txn_marker marker;
     struct buf out = {0};
@@ -224,7 +306,7 @@ static enum err copy_batches(struct tier_tail *tail, struct plog *log, const str
     for (size_t at = 0; !err && at < bytes->size; at += (size_t)batch.size) {
         if (batch_view(bytes->data + at, bytes->size - at, &batch)) {
             err = ERR_CORRUPT;
-        } else if (is_late_commit(&batch, tail->cut_ms, &marker)) {
+        } else if (must_abort(self, &batch, &marker)) {
             size_t start = out.size;
             marker.commit = false;
             txn_marker_write(batch.producer_id, batch.producer_epoch, marker, batch.max_timestamp, &out);
@@ -244,17 +326,18 @@ static enum err copy_batches(struct tier_tail *tail, struct plog *log, const str
     return err;
 }
 
-static enum err abort_open(struct tier_tail *tail, struct plog *log)
+/* As many as have room for a marker below the offset `limit`. */
+static enum err abort_open(struct tier_tail *tail, struct plog *log, int64_t limit, int32_t leader_epoch)
 {
     struct buf out = {0};
-    for (size_t i = 0; i < log->producers.open.count; i++) {
+    for (size_t i = 0; i < log->producers.open.count && log->end_offset + (int64_t)i < limit; i++) {
         const struct producer *producer =
             producers_find(&log->producers, log->producers.open.items[i].producer_id);
         size_t start = out.size;
         int32_t coordinator_epoch = producer->coordinator_epoch > 0 ? producer->coordinator_epoch : 0;
         txn_marker_write(producer->id, producer->epoch, (struct txn_marker){false, coordinator_epoch},
                          tail->cut_ms, &out);
-        batch_stamp(out.data + start, log->end_offset + (int64_t)i, tail->leader_epoch);
+        batch_stamp(out.data + start, log->end_offset + (int64_t)i, leader_epoch);
         tail->aborted++;
     }
     enum err err = out.size ? append(tail, log, &out) : OK;
@@ -262,25 +345,88 @@ static enum err abort_open(struct tier_tail *tail, struct plog *log)
     return err;
 }
 
-enum err tier_copy_tail(struct tier_access *access, struct tier_tail *tail, struct plog *log)
+static enum err pass_gap(struct copying *self, int64_t gap_end)
 {
+    struct plog *log = self->log;
+    int32_t epoch = epochs_last(&log->epochs);
+    enum err err = abort_open(self->tail, log, gap_end, epoch > 0 ? epoch : 0);
+    for (size_t i = 0; i < log->producers.open.count; i++)
+        map_put_int(&self->undecided, log->producers.open.items[i].producer_id, self);
+    return err;
+}
+
+static bool has_intact_batches(const struct buf *bytes, const struct remote_segment *segment)
+{
+    struct record_batch batch;
+    int64_t next = segment->base;
+    for (size_t at = 0; at < bytes->size; at += (size_t)batch.size) {
+        if (batch_view(bytes->data + at, bytes->size - at, &batch) || !batch_crc_ok(&batch) ||
+            batch.base_offset < next || batch.base_offset >= segment->end ||
+            batch.leader_epoch > segment->last_epoch)
+            return false;
+        next = batch_next_offset(&batch);
+    }
+    return next == segment->end;
+}
+
+static enum err copy_without_index(struct copying *self, const struct remote_segment *segment)
+{
+    struct tier_access *access = self->access;
+    struct buf bytes = {0};
+    char key[STORE_KEY_MAX];
+    tier_key(&access->place, segment, ".log", key);
+    buf_put_zero(&bytes, (size_t)segment->size);
+
+    enum err err = access->store->ops->get(access->store, key, 0, &(struct iovec){bytes.data, bytes.size}, 1,
+                                           &access->why);
+    if (!err && !has_intact_batches(&bytes, segment)) {
+        buf_printf(&access->why, "%s has a damaged batch", key);
+        err = ERR_CORRUPT;
+    }
+
+    err = err ? err : copy_batches(self, &bytes);
+    buf_free(&bytes);
+    return err;
+}
+
+static enum err copy_run(struct copying *self)
+{
+    struct tier_access *access = self->access;
     const struct tier_state *state = &access->state;
     const struct tier_index *index;
     struct remote_segment segment = {.end = state->first_base};
     struct buf bytes = {0};
-    verify(log->end_offset == 0);
-    enum err err = tail->kept.head.sequence ? resume_log(access, tail, log) : OK;
+    bool follows_gap = self->log->end_offset > 0 && self->log->end_offset < state->first_base;
+    enum err err = follows_gap ? pass_gap(self, state->first_base) : OK;
+    if (!err && state->head.sequence && !state->head.index_size)
+        return copy_without_index(self, &state->head);
+
     while (!err && segment.end < state->head.end) {
         err = tier_find_offset(&access->walk, segment.end, &segment);
         if (!err)
             err = access->walk.get(&access->walk, &segment, &index);
         for (size_t i = 0; !err && i < index->chunks.count; i += CHUNKS_AT_ONCE) {
             err = get_chunks(access, index, i, &bytes);
-            err = err ? err : copy_batches(tail, log, &bytes);
+            err = err ? err : copy_batches(self, &bytes);
         }
     }
     buf_free(&bytes);
-    err = err ? err : abort_open(tail, log);
+    return err;
+}
+
+enum err tier_copy_tail(struct tier_access *access, struct tier_tail *tail, struct plog *log)
+{
+    struct copying self = {.access = access, .tail = tail, .log = log};
+    verify(log->end_offset == 0);
+    enum err err = tail->kept.head.sequence ? resume_log(access, tail, log) : OK;
+    err = err ? err : copy_run(&self);
+    for (size_t i = 0; !err && i < tail->later.count; i++) {
+        access->state = tail->later.items[i];
+        err = copy_run(&self);
+    }
+
+    map_free(&self.undecided);
+    err = err ? err : abort_open(tail, log, INT64_MAX, tail->leader_epoch);
     verify(err || log->producers.open.count == 0);
     return err;
 }

@@ -7,29 +7,51 @@
  * Objects never change. So the list ends before the first record of a transaction that has to be aborted, and
  * the rest, the TAIL, is copied into a local log with abort markers.
  *
+ * LOST OBJECTS. A list cannot have a hole. So it also ends before a segment that lacks an object, and what is
+ * left of the later segments is copied too, at its offsets. A transaction that is open where records are lost
+ * is aborted, as its marker may be among them.
+ *
  * THREAD: blocks on the store, so it runs in a command.
  */
 #ifndef STORAGE_TIER_CUT_H
 #define STORAGE_TIER_CUT_H
 
-#include "storage/tier.h"
+#include "storage/tier_survey.h"
+
+enum tier_loss_kind { LOSS_OLDEST, LOSS_MIDDLE, LOSS_NEWEST, LOSS_INDEX };
+
+struct tier_loss {
+    enum tier_loss_kind kind;      /* LOSS_INDEX costs no record. */
+    int64_t from, to;              /* Offsets. */
+    struct surveyed_segment cause; /* The newest segment among them; all zero: no index names it. */
+};
+
+/* Each lists consecutive segments. One whose head has index_size 0 is a single segment without its index. */
+typedef VEC(struct tier_state) tier_runs;
 
 struct tier_cut {
     int64_t cut_ms;
     int64_t producers_kept_ms; /* producer.id.expiration.ms of the uploads; 0: not known. */
+    bool after_gaps; /* The partition begins after its last incomplete segment, so that less is copied. */
+    struct tier_survey survey; /* Its generations are the caller's. */
     /* The result: */
     struct tier_state kept; /* For the metadata. */
     struct tier_state tail; /* Lists the segments after those; all zero: there are none. */
-    int64_t unreachable;    /* Objects that are left out because a later segment is missing. */
+    tier_runs later;        /* What is copied after the tail, from the first incomplete segment on. */
+    int64_t end;            /* Of the last segment that is restored. */
+    bool lacks_markers;     /* The newest segments are lost, and may have had parts of transactions. */
+    VEC(struct tier_loss) losses;
 };
 
-/* For access->state. Its oldest segments may have been deleted since; neither result lists a missing one. */
+/* For access->state. No result lists a missing object. Free the cut in any case. */
 NODISCARD enum err tier_plan_cut(struct tier_access *access, struct tier_cut *cut);
+void tier_cut_free(struct tier_cut *cut);
 
 struct tier_tail {
     struct tier_state kept;
     int64_t cut_ms;
     int32_t leader_epoch; /* For the markers that are appended; above all in the segments. */
+    tier_runs later;      /* Borrowed. */
     /* The result: */
     int64_t aborted;  /* Transactions. */
     bool local_fault; /* The error is of the log, not of the store. */

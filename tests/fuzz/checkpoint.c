@@ -83,10 +83,11 @@ static enum err list(struct store *store, const char *prefix, const char *after,
                      struct buf *why)
 {
     char key[STORE_KEY_MAX];
-    (void)store, (void)prefix, (void)after, (void)why;
+    const struct one_segment *self = container_of(store, struct one_segment, store);
+    (void)prefix, (void)after, (void)why;
     for (int i = 0; i < 2; i++) {
         tier_key(&(struct tier_place){0}, &(struct remote_segment){0}, i ? ".log" : ".index", key);
-        each(context, &(struct store_object){key, 1});
+        each(context, &(struct store_object){key, (int64_t)(i ? self->log.size : self->index.size)});
     }
     return OK;
 }
@@ -140,6 +141,7 @@ void fuzz_restore_tail(const uint8_t *data, size_t size)
         plog_close(log);
         disk_end();
     }
+    tier_cut_free(&cut);
     tier_access_free(&access);
     buf_free(&self.log);
     buf_free(&self.index);

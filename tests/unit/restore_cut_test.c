@@ -58,8 +58,11 @@ static enum err get(struct store *store, const char *key, int64_t pos, const str
 {
     const struct buf *bytes = map_get_str(&((struct world *)store)->objects, str_of(key));
     (void)why;
-    for (int i = 0; bytes && i < count; pos += (int64_t)parts[i++].iov_len)
+    for (int i = 0; bytes && i < count; pos += (int64_t)parts[i++].iov_len) {
+        if ((size_t)pos + parts[i].iov_len > bytes->size)
+            return ERR_RANGE;
         memcpy(parts[i].iov_base, bytes->data + pos, parts[i].iov_len);
+    }
     return bytes ? OK : ERR_MISSING;
 }
 
@@ -262,10 +265,11 @@ static struct tier_cut plan_cut(struct world *world, int index, int64_t cut_ms)
 static struct plog *copy_tail(struct world *world, int index, const struct tier_cut *cut, const char *name)
 {
     struct plog *log = open_log(world, name, index);
-    struct tier_tail tail = {cut->kept, cut->cut_ms, RESTORE_EPOCH, 0, false};
+    struct tier_tail tail = {
+        .kept = cut->kept, .cut_ms = cut->cut_ms, .leader_epoch = RESTORE_EPOCH, .later = cut->later};
     struct tier_access access;
     open_access(world, index, &cut->tail, &access);
-    if (cut->tail.head.sequence)
+    if (cut->tail.head.sequence || cut->later.count)
         cr_assert_eq(tier_copy_tail(&access, &tail, log), OK);
     tier_access_free(&access);
     return log;
@@ -280,6 +284,71 @@ static void restore_part(struct world *world, int index, int64_t cut_ms)
     read_range(log, log->start_offset, log->end_offset, &restored);
     consume(world, index, &restored);
     buf_free(&restored);
+    plog_close(log);
+}
+
+/* Copies the batches of records to `out`. No transaction stays open, or is committed unless it was before the
+ * cut. */
+static void take_records(const struct world *world, const struct buf *batches, int64_t cut_ms,
+                         struct buf *out)
+{
+    bool is_open[STEPS + WRITERS] = {0};
+    struct record_batch batch;
+    struct txn_marker marker;
+    for (size_t at = 0; at < batches->size; at += (size_t)batch.size) {
+        cr_assert_eq(batch_view(batches->data + at, batches->size - at, &batch), OK);
+        bool is_marker = batch.attributes & BATCH_CONTROL;
+        if (batch.producer_id >= 0)
+            is_open[batch.producer_id] = !is_marker;
+        if (!is_marker)
+            buf_put(out, batch.data, (size_t)batch.size);
+        else if (cut_ms >= 0 && txn_marker_read(&batch, &marker) && marker.commit)
+            cr_assert(world->txns[batch.producer_id].commit &&
+                      world->txns[batch.producer_id].decided_ms < cut_ms);
+    }
+    cr_assert(cut_ms < 0 || !memchr(is_open, true, sizeof is_open));
+}
+
+/* Any one object after the oldest segment is cut short. That costs the records of a .log, and none for an
+ * .index. */
+static void restore_without_one(struct world *world, int index, int64_t cut_ms)
+{
+    const struct part *part = &world->parts[index];
+    struct remote_segment lost = {0};
+    struct tier_access access;
+    char key[STORE_KEY_MAX];
+    bool is_log = draw(world, 2);
+    open_access(world, index, &part->state, &access);
+    if (part->state.head.sequence)
+        cr_assert_eq(tier_find_offset(&access.walk, draw(world, (int)part->state.head.end), &lost), OK);
+    tier_key(&access.place, &lost, is_log ? ".log" : ".index", key);
+    tier_access_free(&access);
+    if (lost.sequence < 2)
+        return;
+
+    struct buf *object = map_get_str(&world->objects, str_of(key)), whole = *object;
+    object->size = (size_t)draw(world, is_log ? (int)lost.size : lost.index_size);
+    struct tier_cut cut = plan_cut(world, index, cut_ms);
+    struct plog *log = copy_tail(world, index, &cut, "damaged");
+    *object = whole;
+    cr_assert(cut.losses.count == 1 && cut.losses.items->from == lost.base &&
+              cut.losses.items->to == lost.end);
+    cr_assert((cut.losses.items->kind != LOSS_INDEX) == is_log && cut.kept.head.end <= lost.base);
+
+    struct buf batches = {0}, expected = {0}, found = {0};
+    read_range(part->log, 0, lost.base, &batches);
+    read_range(part->log, is_log ? lost.end : lost.base, part->state.head.end, &batches);
+    take_records(world, &batches, -1, &expected);
+    batches.size = 0;
+    read_range(part->log, cut.kept.start, cut.kept.head.end, &batches);
+    read_range(log, log->start_offset, log->end_offset, &batches);
+    take_records(world, &batches, cut_ms, &found);
+    cr_assert(found.size == expected.size && memcmp(found.data, expected.data, found.size) == 0);
+
+    buf_free(&batches);
+    buf_free(&expected);
+    buf_free(&found);
+    tier_cut_free(&cut);
     plog_close(log);
 }
 
@@ -309,6 +378,7 @@ static void restore_without_front(struct world *world, int index, int64_t cut_ms
         cr_assert_eq(access.walk.get(&access.walk, &segment, &found), OK);
     }
     cr_assert_eq(cut.tail.head.sequence ? log->start_offset : state->head.end, segment.end);
+    tier_cut_free(&cut);
     tier_access_free(&access);
     plog_close(log);
 }
@@ -327,6 +397,7 @@ Test(restore_cut, keeps_exactly_the_transactions_committed_before_it)
         int64_t cut_ms = run_cluster(world);
         for (int i = 0; i < PARTS; i++) {
             restore_part(world, i, cut_ms);
+            restore_without_one(world, i, cut_ms);
             restore_without_front(world, i, cut_ms);
             plog_close(world->parts[i].log);
         }

@@ -4,6 +4,7 @@
  *   restore.c          the command: the node's configs, then the plan, then writes, then the report
  *   restore_source.c   the clusters in the store, and their checkpoints (broker/tier/checkpoint.h)
  *   restore_cut.c      the cut, each partition's segments, and the group offsets
+ *   restore_missing.c  what the store lacks, in words
  *   restore_image.c    the new cluster's metadata
  *   restore_plan.c     how all nodes come to use the same plan
  *   restore_format.c   the plan's bytes
@@ -27,6 +28,7 @@
 #include "broker/tier/checkpoint.h"
 #include "storage/tier_cut.h"
 
+#define RESTORE_MISSING "MISSING: " /* Begins each difference that is about a lost object. */
 #define OFFSETS_TOPIC "__consumer_offsets"
 
 struct loaded_checkpoint {
@@ -51,7 +53,8 @@ struct restore_plan {
     int32_t leader_epoch;          /* Of the abort markers that are appended; partitions begin above it. */
     struct import_plan metadata;   /* With what differs from the source. */
     struct tier_checkpoint locals; /* What goes into local logs: the tails, and the group offsets. */
-    struct buf bytes;              /* All of it, encoded. */
+    bool has_gaps;    /* A partition has several entries in `locals`, one after another: see tier_runs. */
+    struct buf bytes; /* All of it, encoded. */
 };
 
 struct restore {
@@ -90,6 +93,17 @@ void restore_source_free(struct restore_source *source);
 /* ---- restore_cut.c ---- */
 bool restore_is_tiered(const struct image *image, const struct topic *topic);
 bool restore_cut_make(struct restore *restore, struct restore_draft *draft); /* Sets cut_ms and `locals`. */
+
+/* ---- restore_missing.c ---- */
+struct restored_partition {
+    const char *topic;
+    struct tier_place place;
+    int64_t expired_ms; /* Segments from before this time are past retention.ms. */
+};
+
+void restore_missing_segments(struct findings *findings, const struct restored_partition *partition,
+                              const struct tier_cut *cut);
+void restore_missing_checkpoints(struct findings *findings, const struct restore_source *source);
 
 /* ---- restore_image.c ---- */
 void restore_image_set(struct image *image, int32_t type, const char *name, const char *key,

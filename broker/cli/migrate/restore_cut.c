@@ -17,7 +17,7 @@ struct known { /* Of one tiered partition. */
     int64_t metadata_offset; /* That the state is of. */
     int64_t covered_ms;      /* As its leaders report it. */
     int64_t untiered_ms;     /* When it was not tiered yet, if that was recent. */
-    int64_t end;             /* Of its restored records. */
+    struct tier_cut cut;
 };
 
 struct cutting {
@@ -26,6 +26,9 @@ struct cutting {
     struct settings settings; /* With the source's metadata. */
     struct arena arena;
     struct map topics; /* Topic id -> struct known, one for each partition. */
+    struct tier_generations generations;
+    int64_t partition_count;
+    int64_t whole_ms; /* The latest cut that no lost segment has a transaction before, as far as is known. */
 };
 
 bool restore_is_tiered(const struct image *image, const struct topic *topic)
@@ -57,8 +60,9 @@ static void take_metadata(struct cutting *self)
             continue;
         struct known *all = arena_zalloc(&self->arena, (size_t)topic->partition_count * sizeof *all);
         for (int32_t i = 0; i < topic->partition_count; i++)
-            all[i] =
-                (struct known){image_tier_state(image, str_of(topic->name), i), image->next_offset, 0, 0, 0};
+            all[i] = (struct known){.state = image_tier_state(image, str_of(topic->name), i),
+                                    .metadata_offset = image->next_offset};
+        self->partition_count += topic->partition_count;
         map_put(&self->topics, &topic->id, sizeof topic->id, all);
     }
 }
@@ -138,6 +142,15 @@ static const char *reason_to_pass_over(const struct cutting *self, const struct 
                : NULL;
 }
 
+/* A single broker has a single clock. */
+static int64_t margin_ms(const struct cutting *self)
+{
+    int64_t ms = self->draft->source->metadata->stamp.interval_ms / MARGINS_IN_INTERVAL;
+    if (self->settings.image->brokers.count == 1 && self->draft->source->writers.count == 1)
+        return 0;
+    return ms < MARGIN_MS_MAX ? ms : MARGIN_MS_MAX;
+}
+
 static void choose_time(struct cutting *self, int64_t covered_ms)
 {
     struct restore_draft *draft = self->draft;
@@ -166,9 +179,8 @@ static void choose_time(struct cutting *self, int64_t covered_ms)
             index = i;
         }
     }
-    int64_t interval_ms = draft->source->metadata->stamp.interval_ms,
-            margin_ms = interval_ms / MARGINS_IN_INTERVAL;
-    draft->plan.cut_ms = covered_ms - (margin_ms < MARGIN_MS_MAX ? margin_ms : MARGIN_MS_MAX);
+    int64_t interval_ms = draft->source->metadata->stamp.interval_ms;
+    draft->plan.cut_ms = covered_ms - margin_ms(self);
     raise_to(&draft->plan.cut_ms, 0);
     long long behind_s = (draft->source->newest_ms - draft->plan.cut_ms) / 1000;
     if (draft->source->newest_ms - draft->plan.cut_ms <= INTERVALS_EXPECTED * interval_ms)
@@ -188,45 +200,118 @@ static void choose_time(struct cutting *self, int64_t covered_ms)
 
 /* ---- the segments ---- */
 
+static struct tier_place place_of(const struct cutting *self, const struct topic *topic, int32_t index)
+{
+    struct tier_place place = {.topic_id = topic->id, .index = index};
+    tier_place_cluster(&place, self->draft->image->cluster_id);
+    return place;
+}
+
+/* Until when a checkpoint shows the partition covered by the segments that are left; 0: none does. */
+static int64_t covered_without_newest(const struct cutting *self, const struct known *known)
+{
+    const struct restore_source *source = self->draft->source;
+    int64_t ms = 0;
+    for (size_t c = 0; c < source->checkpoints.count; c++) {
+        const struct tier_checkpoint *checkpoint = &source->checkpoints.items[c].content;
+        for (size_t i = 0; i < checkpoint->partitions.count; i++) {
+            const struct checkpoint_partition *entry = &checkpoint->partitions.items[i];
+            if (entry->state.head.end <= known->cut.end &&
+                known_of(self, entry->topic_id, entry->index) == known)
+                raise_to(&ms, entry->covered_ms == COVERED_UNTIL_STAMP ? checkpoint->stamp.confirmed_ms
+                                                                       : entry->covered_ms);
+        }
+    }
+    return ms;
+}
+
 static bool cut_partition(struct cutting *self, const struct topic *topic, int32_t index)
 {
-    struct restore_draft *draft = self->draft;
+    const struct image *image = self->settings.image;
     struct known *known = known_of(self, topic->id, index);
-    struct tier_place place = {.topic_id = topic->id, .index = index};
-    struct tier_cut cut = {.cut_ms = draft->plan.cut_ms,
-                           .producers_kept_ms =
-                               broker_setting_int(&self->settings, "producer.id.expiration.ms")};
+    struct tier_place place = place_of(self, topic, index);
     struct tier_access access;
-    char key[TIER_INDEX_KEY];
-    if (image_mirrored_topic(self->settings.image, str_of(topic->name))
-            .set) /* A promotion forgets producers. */
-        cut.producers_kept_ms = 0;
-    tier_place_cluster(&place, draft->image->cluster_id);
+    tier_cut_free(&known->cut);
+    known->cut = (struct tier_cut){
+        .cut_ms = self->draft->plan.cut_ms,
+        .after_gaps = arg_flag(self->restore->node.args, "--after-gaps"),
+        .survey = {.generations = self->generations.ids, .generation_count = self->generations.count}};
+    if (!image_mirrored_topic(image, str_of(topic->name)).set) /* A promotion forgets producers. */
+        known->cut.producers_kept_ms = broker_setting_int(&self->settings, "producer.id.expiration.ms");
+
     tier_access_init(&access, self->restore->store, &place, &known->state);
-    enum err err = tier_plan_cut(&access, &cut);
+    enum err err = tier_plan_cut(&access, &known->cut);
     bool good = !err || restore_store_failed(self->restore, err, &access.why);
+    if (access.state.head.last_epoch > self->draft->plan.leader_epoch)
+        self->draft->plan.leader_epoch = access.state.head.last_epoch;
     tier_access_free(&access);
 
-    const struct remote_segment *head = &known->state.head;
-    known->end = head->end > known->state.start ? head->end : known->state.start;
-    draft->plan.leader_epoch =
-        head->last_epoch > draft->plan.leader_epoch ? head->last_epoch : draft->plan.leader_epoch;
-    if (cut.tail.head.sequence)
+    if (known->cut.lacks_markers && self->partition_count > 1 && !reason_to_pass_over(self, topic)) {
+        int64_t ms = covered_without_newest(self, known) - margin_ms(self);
+        self->whole_ms = ms > 0 && ms < self->whole_ms ? ms : self->whole_ms;
+    }
+    return good;
+}
+
+static bool add_partition(struct cutting *self, const struct topic *topic, int32_t index)
+{
+    struct restore_draft *draft = self->draft;
+    const struct tier_cut *cut = &known_of(self, topic->id, index)->cut;
+    if (cut->tail.head.sequence)
         vec_push(&draft->plan.locals.partitions,
-                 ((struct checkpoint_partition){topic->id, index, 0, cut.tail}));
-    if (good && cut.kept.start > known->state.start)
-        findings_differ(&draft->findings, "%s-%d begins at offset %lld instead of %lld: %s", topic->name,
-                        index, (long long)cut.kept.start, (long long)known->state.start,
-                        cut.unreachable > 1
-                            ? "a segment is missing from the store, though older ones are there"
-                            : "older segments were deleted after the checkpoint");
+                 ((struct checkpoint_partition){topic->id, index, 0, cut->tail}));
+    for (size_t i = 0; i < cut->later.count; i++)
+        vec_push(&draft->plan.locals.partitions,
+                 ((struct checkpoint_partition){topic->id, index, 0, cut->later.items[i]}));
+    draft->plan.has_gaps |= cut->later.count > 0;
+
+    int64_t retention_ms = topic_setting_int(&self->settings, str_of(topic->name), "retention.ms");
+    const struct restored_partition partition = {topic->name, place_of(self, topic, index),
+                                                 retention_ms < 0 ? INT64_MIN
+                                                                  : self->restore->now_ms - retention_ms};
+    restore_missing_segments(&draft->findings, &partition, cut);
+
     struct buf text = {0};
-    tier_state_print(&cut.kept, &text);
+    char key[TIER_INDEX_KEY];
+    tier_state_print(&cut->kept, &text);
     buf_put_u8(&text, 0);
     restore_image_set(draft->image, RESOURCE_TIER, topic->name, tier_index_key(index, key).data,
-                      cut.kept.version || cut.kept.start ? (const char *)text.data : NULL);
+                      cut->kept.version || cut->kept.start ? (const char *)text.data : NULL);
     buf_free(&text);
-    return good;
+    return true;
+}
+
+static bool free_partition(struct cutting *self, const struct topic *topic, int32_t index)
+{
+    tier_cut_free(&known_of(self, topic->id, index)->cut);
+    return true;
+}
+
+static bool each_partition(struct cutting *self,
+                           bool (*step)(struct cutting *self, const struct topic *topic, int32_t index))
+{
+    const struct topic *topic;
+    for (size_t at = 0; map_next(&self->settings.image->topics, &at, &topic);)
+        for (int32_t i = 0; known_of(self, topic->id, i); i++)
+            if (!step(self, topic, i))
+                return false;
+    return true;
+}
+
+/* Where a partition lacks its newest segments, their transactions have to be aborted in the others too. */
+static bool cut_partitions(struct cutting *self)
+{
+    struct restore_plan *plan = &self->draft->plan;
+    self->whole_ms = plan->cut_ms;
+    bool good = each_partition(self, cut_partition);
+    if (!good || self->whole_ms == plan->cut_ms)
+        return good;
+
+    findings_differ(&self->draft->findings,
+                    "the cut is %lld ms earlier than with all segments, to keep transactions whole",
+                    (long long)(plan->cut_ms - self->whole_ms));
+    plan->cut_ms = self->whole_ms;
+    return each_partition(self, cut_partition);
 }
 
 /* ---- group offsets ---- */
@@ -295,7 +380,7 @@ static void add_offsets(struct cutting *self, const struct groups_choice *choice
                 "whose transactions are aborted. Reset them by time",
                 STR_ARG(found->group));
         const struct known *known = known_of(self, found->topic_id, found->index);
-        int64_t end = known ? known->end : 0;
+        int64_t end = known ? known->cut.end : 0;
         vec_push(&out->offsets, *found);
         vec_last(&out->offsets).offset = found->offset < end ? found->offset : end;
     }
@@ -331,16 +416,17 @@ static void add_groups(struct cutting *self)
 
 bool restore_cut_make(struct restore *restore, struct restore_draft *draft)
 {
-    struct cutting self = {
-        restore, draft, {&restore->node.config, draft->source->metadata->image, -1}, {0}, {0}};
-    const struct topic *topic;
-    bool good = true;
+    struct cutting self = {.restore = restore,
+                           .draft = draft,
+                           .settings = {&restore->node.config, draft->source->metadata->image, -1},
+                           .generations = image_tier_generations(draft->image)};
+    restore_missing_checkpoints(&draft->findings, draft->source);
     choose_time(&self, take_checkpoints(&self));
-    for (size_t at = 0; good && map_next(&self.settings.image->topics, &at, &topic);)
-        for (int32_t i = 0; good && known_of(&self, topic->id, i); i++)
-            good = cut_partition(&self, topic, i);
+    bool good = cut_partitions(&self) && each_partition(&self, add_partition);
     if (good)
         add_groups(&self);
+
+    each_partition(&self, free_partition);
     map_free(&self.topics);
     arena_free(&self.arena);
     return good;

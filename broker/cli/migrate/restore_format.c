@@ -3,7 +3,7 @@
 #include "common/crc32c.h"
 #include "common/cursor.h"
 
-enum { PLAN_MAGIC = 0x43524e50 /* "CRNP" */, PLAN_VERSION = 1, CRC_BYTES = 4 };
+enum { PLAN_MAGIC = 0x43524e50 /* "CRNP" */, PLAN_VERSION = 1, PLAN_VERSION_GAPS = 2, CRC_BYTES = 4 };
 
 void restore_plan_free(struct restore_plan *plan)
 {
@@ -18,7 +18,7 @@ void restore_plan_encode(const struct restore_plan *plan, struct buf *out)
     struct buf locals = {0};
     checkpoint_encode(&plan->locals, &locals);
     buf_put_u32(out, PLAN_MAGIC);
-    buf_put_u16(out, PLAN_VERSION);
+    buf_put_u16(out, plan->has_gaps ? PLAN_VERSION_GAPS : PLAN_VERSION);
     buf_put_u64(out, plan->generation);
     buf_put_u64(out, plan->source_generation);
     buf_put_u64(out, (uint64_t)plan->made_ms);
@@ -38,7 +38,9 @@ enum err restore_plan_decode(struct restore_plan *plan)
     if (bytes->size <= CRC_BYTES || crc32c(0, bytes->data, size) != get_be32(bytes->data + size))
         return ERR_CORRUPT;
     struct cursor in = cursor_of(bytes->data, size);
-    if (cursor_u32(&in) != PLAN_MAGIC || cursor_u16(&in) != PLAN_VERSION)
+    uint16_t version = cursor_u32(&in) == PLAN_MAGIC ? cursor_u16(&in) : 0;
+    plan->has_gaps = version == PLAN_VERSION_GAPS;
+    if (version != PLAN_VERSION && !plan->has_gaps)
         return ERR_UNSUPPORTED;
     plan->generation = cursor_u64(&in);
     plan->source_generation = cursor_u64(&in);

@@ -9,7 +9,9 @@
 
 struct totals {
     int64_t topics, tiered, users, configs, offsets, bytes;
-    finding_list empty; /* Topics that are not tiered; the names are borrowed. */
+    finding_list empty;   /* Topics that are not tiered; the names are borrowed. */
+    finding_list missing; /* The differences about lost objects; borrowed too. */
+    finding_list unexamined;
 };
 
 const char *restore_time_print(int64_t ms, char text[TIME_TEXT])
@@ -47,7 +49,25 @@ static struct totals count(const struct restore_plan *plan)
         totals.bytes += tier_size(&plan->locals.partitions.items[i].state);
     for (size_t i = 0; i < plan->locals.groups.count; i++)
         totals.offsets += (int64_t)plan->locals.groups.items[i].offsets.count;
+    for (size_t i = 0; i < plan->metadata.findings.differences.count; i++) {
+        char *text = plan->metadata.findings.differences.items[i];
+        if (strncmp(text, RESTORE_MISSING, strlen(RESTORE_MISSING)) == 0)
+            vec_push(&totals.missing, text + strlen(RESTORE_MISSING));
+    }
     return totals;
+}
+
+static void list_unexamined(const struct restore *restore, finding_list *list)
+{
+    vec_push(list, mem_copy_str(STR("the contents of most remote segments: objects were checked by name and "
+                                    "size, and one index of each page was read")));
+    if (restore->joined)
+        vec_push(list, mem_copy_str(STR("whether objects were lost or have arrived since the plan was made; "
+                                        "--new on the node that made it looks again")));
+    if (restore->node.dry_run)
+        vec_push(list,
+                 mem_copy_str(STR("whether this node's directories are empty and large enough, whether the "
+                                  "controllers are stopped, and whether the store accepts writes")));
 }
 
 static void put_generation(struct table *table, const struct restore_plan *plan, uint64_t generation)
@@ -61,10 +81,11 @@ static void print_json(const struct restore *restore, const struct restore_plan 
                        const struct totals *totals)
 {
     const struct image *image = plan->metadata.image;
-    struct table table = table_of(restore->node.args,
-                                  "cluster_id source_generation generation cut_ms cut_age_ms plan_ms topics "
-                                  "tiered_topics bytes configs acls users group_offsets local_partitions "
-                                  "local_bytes aborted_transactions empty_topics differences refusals");
+    struct table table =
+        table_of(restore->node.args,
+                 "cluster_id source_generation generation cut_ms cut_age_ms plan_ms topics "
+                 "tiered_topics bytes configs acls users group_offsets local_partitions "
+                 "local_bytes aborted_transactions empty_topics differences refusals missing not_examined");
     const int64_t numbers[] = {plan->cut_ms,        restore->now_ms - plan->cut_ms,
                                plan->made_ms,       totals->topics,
                                totals->tiered,      totals->bytes,
@@ -83,10 +104,12 @@ static void print_json(const struct restore *restore, const struct restore_plan 
     import_report_put_list(&table, &totals->empty);
     import_report_put_list(&table, &plan->metadata.findings.differences);
     import_report_put_list(&table, &restore->node.findings.refusals);
+    import_report_put_list(&table, &totals->missing);
+    import_report_put_list(&table, &totals->unexamined);
     table_print(&table);
 }
 
-static void print_cut(const struct restore *restore)
+static void print_cut(const struct restore *restore, const struct totals *totals)
 {
     char time[TIME_TEXT];
     long long seconds = (restore->now_ms - restore->plan.cut_ms) / 1000;
@@ -96,9 +119,9 @@ static void print_cut(const struct restore *restore)
     if (seconds >= 60)
         printf("%lld min ", seconds / 60 % 60);
     printf(
-        "%lld s ago\n                 Tiered topics have all records from before it; later transactions are "
-        "aborted.\n",
-        seconds > 0 ? seconds % 60 : 0);
+        "%lld s ago\n                 %s; later transactions are aborted.\n", seconds > 0 ? seconds % 60 : 0,
+        totals->missing.count ? "The store is INCOMPLETE, as the notes say"
+                              : "The store lists all segments from before it, unless a note says otherwise");
 }
 
 static void print_text(const struct restore *restore, const struct totals *totals)
@@ -108,7 +131,7 @@ static void print_text(const struct restore *restore, const struct totals *total
     char size[SIZE_TEXT], time[TIME_TEXT];
     printf("Node %d of cluster %s, from generation %016llx\n", restore->node.node_id, image->cluster_id,
            (unsigned long long)plan->source_generation);
-    print_cut(restore);
+    print_cut(restore, totals);
     printf("  Topics         %lld, of which %lld are tiered, with %s\n", (long long)totals->topics,
            (long long)totals->tiered, size_print(totals->bytes, size));
     printf("  Configs        %lld\n  ACLs           %lld\n  SCRAM users    %lld\n  Group offsets  %lld\n",
@@ -123,6 +146,8 @@ static void print_text(const struct restore *restore, const struct totals *total
     if (plan->metadata.findings.differences.count)
         printf("Notes:\n");
     import_report_print_list(stdout, "  - ", &plan->metadata.findings.differences);
+    printf("Not examined:\n");
+    import_report_print_list(stdout, "  - ", &totals->unexamined);
     if (restore->node.dry_run) {
         printf("Dry run: nothing was written.\n");
         return;
@@ -143,11 +168,22 @@ void restore_report(const struct restore *restore)
     static const struct restore_plan none;
     bool refused = restore->node.findings.refusals.count > 0;
     struct totals totals = refused ? (struct totals){0} : count(&restore->plan);
+    if (!refused)
+        list_unexamined(restore, &totals.unexamined);
     if (arg_json(restore->node.args))
         print_json(restore, refused ? &none : &restore->plan, &totals);
     else if (!refused)
         print_text(restore, &totals);
     fflush(stdout);
     import_report_print_list(stderr, "cairn: ", &restore->node.findings.refusals);
+    import_report_print_list(stderr, "cairn: warning: " RESTORE_MISSING, &totals.missing);
+    if (totals.missing.count)
+        fprintf(stderr, "cairn: warning: if those objects may still arrive, as in a replica of the bucket, "
+                        "wait for them and restore with --new\n");
+
+    for (size_t i = 0; i < totals.unexamined.count; i++)
+        mem_free(totals.unexamined.items[i]);
+    vec_free(&totals.unexamined);
+    vec_free(&totals.missing);
     vec_free(&totals.empty);
 }

@@ -60,7 +60,8 @@ static enum err load_one(struct restore *restore, struct restore_source *source,
     if (err && err != ERR_CORRUPT && err != ERR_RANGE)
         return err;
     why->size = 0;
-    findings_differ(&source->findings, "checkpoint %s is damaged, so earlier ones are used", object->key);
+    findings_differ(&source->findings, RESTORE_MISSING "checkpoint %s is damaged, so earlier ones are used",
+                    object->key);
     return OK;
 }
 

@@ -211,8 +211,9 @@ static bool close_log(struct restore *restore, struct local_log *local, enum err
     return report(restore, err, local->path);
 }
 
+/* The `count` entries are of one partition. */
 static bool write_tail(struct restore *restore, struct target *target,
-                       const struct checkpoint_partition *entry)
+                       const struct checkpoint_partition *entry, size_t count)
 {
     const struct restore_plan *plan = &restore->plan;
     struct local_log local = {.target = target,
@@ -229,7 +230,14 @@ static bool write_tail(struct restore *restore, struct target *target,
     struct tier_access access;
     tier_place_cluster(&place, plan->metadata.image->cluster_id);
     tier_access_init(&access, restore->store, &place, &entry->state);
+    for (size_t i = 1; i < count; i++) {
+        vec_push(&tail.later, entry[i].state);
+        restore->tail_bytes += tier_size(&entry[i].state);
+    }
     enum err err = tier_copy_tail(&access, &tail, local.log);
+    vec_free(&tail.later);
+    if (err != ERR_MISSING && tier_is_loss(err) && !tail.local_fault)
+        buf_printf(&access.why, "; to do without that object, move it away and begin again with --new");
     if (err == ERR_MISSING && !tail.local_fault)
         buf_printf(&access.why, "; if the original cluster has deleted it since, begin again with --new");
     good = !err || tail.local_fault || restore_store_failed(restore, err, &access.why);
@@ -296,6 +304,16 @@ static bool write_groups(struct restore *restore, struct target *target,
     return close_log(restore, &local, err);
 }
 
+static size_t count_entries(const struct tier_checkpoint *locals, size_t first)
+{
+    const struct checkpoint_partition *entries = &locals->partitions.items[first];
+    size_t count = 1;
+    while (first + count < locals->partitions.count && entries[count].index == entries->index &&
+           uuid_eq(entries[count].topic_id, entries->topic_id))
+        count++;
+    return count;
+}
+
 /* The directories with data come first among the targets. */
 static bool write_logs(struct restore *restore, struct target *targets)
 {
@@ -305,8 +323,9 @@ static bool write_logs(struct restore *restore, struct target *targets)
     for (size_t i = 0; i < restore->node.dirs.count; i++)
         count += targets[i].dir->has_data;
     verify(count > 0);
-    for (size_t i = 0; good && i < locals->partitions.count; i++)
-        good = write_tail(restore, &targets[i % count], &locals->partitions.items[i]);
+    for (size_t i = 0; good && i < locals->partitions.count; i += count_entries(locals, i))
+        good =
+            write_tail(restore, &targets[i % count], &locals->partitions.items[i], count_entries(locals, i));
     for (size_t i = 0; good && i < locals->groups.count; i++)
         good = write_groups(restore, &targets[i % count], &locals->groups.items[i]);
     for (size_t i = 0; good && i < count; i++)
