@@ -368,6 +368,7 @@ void node_save(struct node *node)
                   "waited_ms=%d", PAUSE_MS);
         return;
     }
+    checkpoints_log_end(&node->tiers);
     quorum_last_look(&node->quorum);
     int64_t left = node->registration.leaving_ms + END_MS - env_now(node->runtime.env);
     replicas_save(&node->replicas, left > LEAST_MS ? left : LEAST_MS);

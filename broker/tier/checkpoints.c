@@ -174,6 +174,7 @@ static void take_written(struct tiers *tiers)
 {
     struct checkpoints *self = &tiers->checkpoints;
     self->has_written = true;
+    self->has_final = self->final == FINAL_WRITING;
     if (!self->round.has_metadata)
         return;
 
@@ -433,6 +434,15 @@ enum final_checkpoint checkpoints_finish(struct tiers *tiers)
     self->asked_final = true;
     start_writing(tiers);
     return self->final;
+}
+
+void checkpoints_log_end(const struct tiers *tiers)
+{
+    if (tiers->fence.tick.fire && !tiers->checkpoints.has_final)
+        log_event(&tiers->runtime->logger, LOG_WARN, "tier",
+                  "shutting down without a final checkpoint in the remote store; `cairn restore` would use "
+                  "an earlier one",
+                  "url=%s", tiers->store->url);
 }
 
 void checkpoints_refresh(struct tiers *tiers)

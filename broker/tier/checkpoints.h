@@ -52,7 +52,7 @@ struct checkpoints {
     bool has_written, wants_extra;
     int64_t extra_ms;    /* No extra round begins before this time. */
     int64_t stopping_ms; /* When the shutdown began. */
-    bool is_stopping, asked_final;
+    bool is_stopping, asked_final, has_final;
     enum final_checkpoint final;
     struct buf problem; /* Why the last round failed. Ends with a NUL, or is empty. */
     int64_t complain_ms;
@@ -69,6 +69,7 @@ void checkpoints_sample(struct tier_work *work); /* Its loop is paused. */
  */
 bool checkpoints_require(struct tier_work *work);
 enum final_checkpoint checkpoints_finish(struct tiers *tiers); /* See tiers_stop(). */
+void checkpoints_log_end(const struct tiers *tiers);           /* As the process ends. */
 void checkpoints_free(struct tiers *tiers);
 void checkpoints_check(const struct tiers *tiers);
 

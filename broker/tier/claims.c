@@ -1,7 +1,7 @@
 /* claims.c - see claims.h. */
 #include "broker/tier/claims.h"
 
-#include "broker/tier/checkpoint.h"
+#include "broker/tier/checkpoint_writer.h"
 
 #include <stdio.h>
 
@@ -118,6 +118,46 @@ static enum err look_for_objects(struct claims_visit *visit)
     return err;
 }
 
+static enum err read_checkpoint(struct claims_visit *visit, int32_t broker_id)
+{
+    struct checkpoint_writer writer = {.store = visit->store, .broker_id = broker_id};
+    struct tier_checkpoint state = {0};
+    checkpoint_prefix(visit->place.cluster, visit->generations.ids[0], writer.prefix);
+    enum err err = checkpoint_writer_open(&writer);
+    if (err && writer.why.size)
+        buf_put(&visit->why, writer.why.data, writer.why.size);
+
+    bool is_intact = !err && !checkpoint_decode(writer.last_state.data, writer.last_state.size, &state);
+    for (size_t i = 0; is_intact && i < state.partitions.count; i++)
+        vec_push(&visit->partitions, state.partitions.items[i]);
+    if (is_intact && state.stamp.metadata_offset > visit->stamp.metadata_offset)
+        visit->stamp = state.stamp;
+    visit->rounds += (uint64_t)writer.sequence;
+
+    checkpoint_free(&state);
+    checkpoint_writer_free(&writer);
+    return err;
+}
+
+/* Restarts raise a copy's metadata offset, but not the end of its remote segments. */
+bool claims_visit_is_ahead(const struct claims_visit *visit, const struct image *image)
+{
+    char id[UUID_TEXT];
+    for (size_t i = 0; i < visit->partitions.count; i++) {
+        const struct checkpoint_partition *entry = &visit->partitions.items[i];
+        const struct topic *topic = image_topic_by_id(image, entry->topic_id);
+        if (!topic || image_config(image, RESOURCE_TIER_DELETED, STR(""), uuid_print(topic->id, id)))
+            continue;
+
+        const char *tiered =
+            image_config(image, RESOURCE_TOPIC, str_of(topic->name), "remote.storage.enable");
+        if (str_is_any_case(str_of(tiered), "true") &&
+            entry->state.head.end > image_tier_state(image, str_of(topic->name), entry->index).head.end)
+            return true;
+    }
+    return visit->stamp.metadata_offset > image->next_offset;
+}
+
 enum err claims_visit(struct claims_visit *visit)
 {
     char prefix[STORE_KEY_MAX];
@@ -127,6 +167,8 @@ enum err claims_visit(struct claims_visit *visit)
         err = list_own(visit);
     if (!err && *visit->newest_key)
         err = look_for_objects(visit);
+    for (size_t i = 0; !err && i < visit->brokers.count; i++)
+        err = read_checkpoint(visit, visit->brokers.items[i]);
 
     for (int i = 1; !err && visit->watches_inherited && i < visit->generations.count; i++) {
         claims_key(visit, visit->generations.ids[i], NULL, prefix);
@@ -137,6 +179,8 @@ enum err claims_visit(struct claims_visit *visit)
 
 void claims_visit_free(struct claims_visit *visit)
 {
+    vec_free(&visit->brokers);
+    vec_free(&visit->partitions);
     vec_free(&visit->listed);
     buf_free(&visit->why);
 }

@@ -12,6 +12,7 @@
 #define BROKER_TIER_CLAIMS_H
 
 #include "broker/metadata/tier_claim.h"
+#include "broker/tier/checkpoint.h"
 #include "storage/tier.h"
 
 struct claims_visit {
@@ -23,8 +24,12 @@ struct claims_visit {
     bool releases;
     bool watches_inherited;
     char newest_key[STORE_KEY_MAX]; /* Of the cluster's latest upload, to look for; empty: none. */
+    VEC(int32_t) brokers;           /* Whose newest state checkpoints are read. */
 
     /* The result: */
+    VEC(struct checkpoint_partition) partitions; /* Of those checkpoints. */
+    struct checkpoint_stamp stamp;               /* Of the one with the latest metadata. */
+    uint64_t rounds;                             /* Grows while those brokers write checkpoints. */
     claim_list listed;
     struct tier_claim released;  /* The newest that is. */
     bool has_objects;            /* Of any of the generations. Known only with `newest_key`. */
@@ -39,6 +44,8 @@ void claims_key(const struct claims_visit *visit, uint64_t generation, const str
                 char key[STORE_KEY_MAX]);
 /* Writes, lists, and deletes the claims that the written one has outdated. */
 NODISCARD enum err claims_visit(struct claims_visit *visit);
+/* Do the checkpoints that were read show a history that has gone further than this metadata? */
+bool claims_visit_is_ahead(const struct claims_visit *visit, const struct image *image);
 void claims_visit_free(struct claims_visit *visit);
 
 #endif

@@ -47,11 +47,14 @@ bool fence_may_write(const struct tiers *tiers)
     return tiers->fence.view.state == FENCE_OWN;
 }
 
+bool fence_has_lease(const struct tiers *tiers)
+{
+    return fence_may_write(tiers) && (tiers->fence.view.has_lease || tiers->fence.awaits_upgrade);
+}
+
 bool fence_may_delete(const struct tiers *tiers)
 {
-    const struct fence *self = &tiers->fence;
-    return fence_may_write(tiers) && (self->view.has_lease || self->awaits_upgrade) &&
-           now_of(tiers) - self->view.listed_ms < lease_ms(period_ms(tiers));
+    return fence_has_lease(tiers) && now_of(tiers) - tiers->fence.view.listed_ms < lease_ms(period_ms(tiers));
 }
 
 bool fence_made_claim(const struct tiers *tiers)
@@ -175,6 +178,12 @@ static void take_listing(struct tiers *tiers)
     struct tier_claim found;
     view->match =
         claims_match(&self->visit.listed, &(struct claim_span){self->visit_claim, view->claim}, &found);
+    if (view->match == CLAIM_ABSENT && claims_visit_is_ahead(&self->visit, tiers->view->image)) {
+        view->match = CLAIM_UNKNOWN;
+        found = (struct tier_claim){.period_ms = configured_period_ms(tiers), .id = self->visit.rounds};
+    }
+    view->has_compared |= view->match == CLAIM_ABSENT && self->visit.has_objects;
+
     if (!claim_eq(&found, &view->found))
         view->found_ms = now_of(tiers);
     view->found = found;
@@ -221,17 +230,16 @@ static void describe_problem(const struct tiers *tiers, struct buf *out)
                    "Stop it, or remove " DELETE_RESTORED);
 }
 
-static void note_problem(struct tiers *tiers)
+static void note_problem(struct tiers *tiers, bool is_news)
 {
     struct fence *self = &tiers->fence;
-    bool had_problem = self->problem.size > 0;
     self->problem.size = 0;
     describe_problem(tiers, &self->problem);
     if (!self->problem.size)
         return;
 
     buf_put_u8(&self->problem, 0);
-    if (!had_problem)
+    if (is_news)
         log_event(&tiers->runtime->logger, LOG_WARN, "tier", "cannot confirm the claim on the remote store",
                   "error=\"%s\"", (const char *)self->problem.data);
 }
@@ -331,11 +339,12 @@ static void on_visited(struct job *job)
     if (tiers->runtime->closing || self->visit.generations.ids[0] != self->view.generation)
         return;
 
+    enum fence_state before = self->view.state;
     if (!self->err)
         take_listing(tiers);
-    note_problem(tiers);
+    note_problem(tiers, !self->problem.size || self->view.state != before);
 
-    bool is_settled = !self->err && self->view.has_lease;
+    bool is_settled = !self->err && fence_has_lease(tiers);
     self->view.due_ms = now_of(tiers) + (is_settled ? period_ms(tiers) : soon_ms(tiers));
     timer_set(&tiers->runtime->timers, &self->tick, now_of(tiers) + soon_ms(tiers));
     if (!self->err && !tiers->is_stopping)
@@ -383,6 +392,11 @@ static void start_visit(struct tiers *tiers)
     if (self->visit_searches)
         name_newest_upload(tiers, visit->newest_key);
 
+    const struct image_broker *broker;
+    bool compares = view->claim.number < 0 && !view->has_compared;
+    for (size_t at = 0; compares && map_next(&tiers->view->image->brokers, &at, &broker);)
+        vec_push(&visit->brokers, broker->info.id);
+
     self->visit_claim = view->claim;
     self->visit_ms = now_of(tiers);
     self->is_visiting = true;
@@ -397,7 +411,8 @@ static void on_tick(struct timer *timer)
     int64_t now = now_of(tiers);
     timer_set(&tiers->runtime->timers, timer, now + soon_ms(tiers));
 
-    bool is_due = now >= self->view.due_ms || (self->view.has_changes && is_claimant(tiers));
+    bool is_due =
+        now >= self->view.due_ms || (self->view.has_lease && self->view.has_changes && is_claimant(tiers));
     if (is_due && !self->is_visiting && !self->has_released)
         start_visit(tiers);
 }

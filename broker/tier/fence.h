@@ -10,6 +10,9 @@
  * OTHER_COPY it has neither                                           OTHER_STORE the metadata has no claim
  * UNSURE, until claim 0 is committed
  *
+ * A generation of a release without claims belongs to another copy if its checkpoints are ahead of the
+ * metadata.
+ *
  * A LEASE protects a running cluster from a snapshot of its disks, which has the present claim. A process
  * deletes nothing until it has seen a claim that was made after its start. It makes that claim itself only if
  * the present one was released by a shutdown, or has not been renewed for three periods.
@@ -33,6 +36,7 @@ struct fence_view { /* What this process knows of one generation. Times are mono
     uint64_t generation;
     enum fence_state state;
     bool has_lease;
+    bool has_compared;          /* The checkpoints in the store were found to be of this metadata. */
     int64_t first_number;       /* Of the metadata's claim when this process began to watch it. */
     struct tier_claim claim;    /* The metadata's. */
     int64_t claim_ms;           /* Since when the metadata has it. */
@@ -68,7 +72,8 @@ struct fence {
 
 void fence_refresh(struct tiers *tiers); /* The generation or the claim may have changed. */
 bool fence_may_write(const struct tiers *tiers);
-bool fence_may_delete(const struct tiers *tiers);
+bool fence_has_lease(const struct tiers *tiers);  /* Local segments may be deleted. */
+bool fence_may_delete(const struct tiers *tiers); /* Objects may be deleted. */
 bool fence_made_claim(const struct tiers *tiers); /* This broker has made the metadata's claim. */
 /* For a shutdown: lets the next process go on without waiting for the lease. Call it until it returns true.
  */

@@ -11,6 +11,7 @@ struct reading {
     int slot;
     struct tier_access access;
     int64_t offset, end; /* The range that is left to read. */
+    int64_t failed_end;  /* The end of the segment that could not be read. */
     enum err err;
 };
 
@@ -18,13 +19,8 @@ struct reading {
  */
 static enum err read_segment(struct tier_access *access, const struct remote_segment *segment)
 {
-    const struct tier_index *index;
-    struct buf producers = {0};
     char key[STORE_KEY_MAX], last;
-    enum err err = access->walk.get(&access->walk, segment, &index);
-    if (!err)
-        err = tier_get_producers(access, index, &producers);
-    buf_free(&producers);
+    enum err err = tier_check_segment(access, segment, -1);
     if (err)
         return err;
 
@@ -43,6 +39,8 @@ static void run_reading(struct job *job)
             self->err = read_segment(&self->access, &segment);
         if (!self->err)
             self->offset = segment.end;
+        else
+            self->failed_end = segment.end;
     }
 }
 
@@ -54,8 +52,11 @@ static void note_failure(struct tier_work *work, const struct reading *self)
                "%s-%d keeps its local segments, as offset %lld cannot be read from the store: ",
                work->partition->topic, work->partition->index, (long long)self->offset);
     tiers_describe_error(self->err, &self->access.why, &readback->problem);
-    buf_printf(&readback->problem, ". If an object is lost for good, copy the records that you need and move "
-                                   "the log start past it with kafka-delete-records");
+    if (tier_is_loss(self->err))
+        buf_printf(&readback->problem,
+                   ". If the object is lost for good, copy the records that you need, and delete those "
+                   "before offset %lld with kafka-delete-records",
+                   (long long)self->failed_end);
     buf_put_u8(&readback->problem, 0);
     if (!readback->backoff_ms)
         log_event(&runtime->logger, LOG_WARN, "tier", "cannot read uploaded segments back", "error=\"%s\"",
@@ -74,7 +75,7 @@ static void take_result(struct tier_work *work, const struct reading *self)
     readback->serial = 0;
     readback->next_offset = self->offset < self->end ? self->offset : 0;
     readback->problem.size = 0;
-    if (!partition->log || partition_dir_failed(partition) || !fence_may_write(work->tiers))
+    if (!partition->log || partition_dir_failed(partition) || !fence_has_lease(work->tiers))
         return;
 
     /* Retention may have deleted the segment while it was read. */
@@ -159,7 +160,7 @@ void readback_review(struct tier_work *work)
     }
 
     bool is_idle = !readback->serial && !readback->in_waiting.next;
-    if (is_idle && is_restorable && fence_may_write(tiers) &&
+    if (is_idle && is_restorable && fence_has_lease(tiers) &&
         env_now(tiers->runtime->env) >= readback->due_ms)
         list_push(&tiers->readbacks, &readback->in_waiting);
 }

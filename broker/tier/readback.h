@@ -6,7 +6,7 @@
  *
  *     IDLE --local retention wants to delete--> WAITING --a thread is free--> READING --deletes--> IDLE
  *
- * It stays IDLE without the claim (fence.h), before the partition's first checkpoint, and for a while after
+ * It stays IDLE without the lease (fence.h), before the partition's first checkpoint, and for a while after
  * an error. The result is used at once and not kept.
  *
  * OWNER: struct tier_work. THREAD: the control loop.

@@ -1,5 +1,6 @@
 /* tier.c - what tiered storage reads from the object store and from the metadata; see fuzz.h. */
 #include "storage/tier.h"
+#include "broker/metadata/tier_claim.h"
 #include "common/crc32c.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -89,6 +90,18 @@ void fuzz_tier_state(const uint8_t *data, size_t size)
     verify(first.size == second.size && memcmp(first.data, second.data, first.size) == 0);
     buf_free(&first);
     buf_free(&second);
+}
+
+void fuzz_tier_claim(const uint8_t *data, size_t size)
+{
+    struct tier_claim claim, found;
+    char text[CLAIM_TEXT];
+    if (!claim_parse((struct str){(const char *)data, (int32_t)size}, &claim))
+        return;
+
+    const claim_list listed = {.items = &claim, .count = 1};
+    verify(claim.number >= 0 && claim.period_ms > 0 && memcmp(claim_print(&claim, text), data, size) == 0);
+    verify(claims_match(&listed, &(struct claim_span){CLAIM_NONE, claim}, &found) == CLAIM_PRESENT);
 }
 
 /* A sweep deletes by this, so it may accept only what an upload would have written. */

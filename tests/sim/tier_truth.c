@@ -256,6 +256,9 @@ void tier_note(struct world *world, const struct meta_record *record)
     if (world->store && record->type == META_TOPIC_GONE)
         for (int32_t i = 0; i < image_topic_by_id(image, record->topic.id)->partition_count; i++)
             give_up(world, remote_of(world, (struct place){record->topic.id, i}));
+    if (record->type == META_CONFIG && record->config.type == RESOURCE_TIER_CLUSTER &&
+        str_is(record->config.key, TIER_KEY_INHERITED))
+        world_fail(world, "O2", "the cluster gives up its generation, though it has no copy");
     if (record->type != META_CONFIG || record->config.type != RESOURCE_TIER)
         return;
     const struct topic *topic = image_topic(image, record->config.name);
