@@ -53,6 +53,8 @@ def read(history, client, isolation):
     """The (key, value) of what the client gets, which must be the beginning of what the history has left; and its error."""
     cluster, topic, end = history.cluster, history.topic, history.end_offset()
     fetch_bytes = history.random.choice([1, 300, 1 << 20, 1 << 20])
+    if (client, isolation) == ("kcat", "read_committed"):
+        fetch_bytes = 64 << 20  # librdkafka doubles it after each response without a record, and fails at 1 GiB.
     command = [PYTHON, "members/read_to_end.py", client, cluster.bootstrap, topic, isolation, str(fetch_bytes), str(end)]
     if client == "kcat":
         command = ["kcat", "-b", cluster.bootstrap, "-m", str(GUARD_S), "-C", "-t", topic, "-e", "-q", "-f", "%o %k %s\n",
@@ -80,7 +82,7 @@ def test_clients_read_what_a_history_leaves(cairn):
 @pytest.mark.parametrize("seed", SEEDS)
 def test_clients_read_all_that_they_read_from_kafka(cairn, kafka, seed):
     ours, theirs = (History(cluster, f"seed{seed}", seed) for cluster in (cairn, kafka))
-    for _ in zip(stages(ours), stages(theirs)):
+    for _ in zip(stages(ours), stages(theirs), strict=True):
         complete = 0
         for reader in READERS:
             (records, error), (reference, kafka_error) = read(ours, *reader), read(theirs, *reader)
