@@ -61,6 +61,17 @@ static bool begins_too_late(const struct partition *partition, const struct read
 }
 
 /*
+ * Under the last leader this follower has moved on to the start offset of a mirror's source, which has
+ * deleted all that this log has. It may have to lead, so it goes back to this log's end and not to its start.
+ */
+static bool has_skipped_ahead(const struct partition *partition, const struct read_want *want)
+{
+    return partition->mirror.phase != PHASE_LOCAL && want->replica_id >= 0 && want->last_epoch < 0 &&
+           want->offset == want->replica_start && want->offset > partition->log->end_offset &&
+           is_counted_on(partition, want);
+}
+
+/*
  * This log begins where the follower's ends, and knows nothing of his epoch any more. His records go in any
  * case. But if they were another history, he would keep a transaction open for ever whose end he has missed.
  */
@@ -77,6 +88,10 @@ static int16_t check_history(const struct partition *partition, const struct rea
                              struct read_result *result)
 {
     const struct plog *log = partition->log;
+    if (has_skipped_ahead(partition, want)) {
+        result->start_offset = log->end_offset;
+        return KE_OFFSET_OUT_OF_RANGE;
+    }
     bool too_late = begins_too_late(partition, want);
     if (want->last_epoch < 0 && !too_late)
         return KE_NONE;

@@ -192,6 +192,30 @@ Test(mirror_log, a_batch_that_does_not_continue_the_log_is_refused)
 }
 
 /* Epoch 6 may have begun anywhere from 3 to 20, and a follower from before a truncation has epoch 5 there. */
+Test(mirror_log, a_follower_in_sync_that_has_skipped_ahead_goes_back_only_to_the_end)
+{
+    struct buf bytes = {0};
+    struct read_result result;
+    struct read_want want = {
+        .offset = 101, .replica_start = 101, .replica_id = 2, .leader_epoch = -1, .last_epoch = -1};
+    begin(1, 1 << 20);
+    put_batch(&bytes, (struct batch_meta)BATCH_META_NONE, 11);
+    mirrored_append(&partition, &(struct source_batches){.data = bytes.data, .size = bytes.size, .limit = 11},
+                    0);
+    partition.state.replicas = (struct id_list){.count = 2, .ids = {1, 2}};
+
+    partition_read(&partition, &want, 0, &result);
+    cr_assert_eq(result.error, KE_OFFSET_OUT_OF_RANGE);
+    cr_assert_eq(result.start_offset, 0);
+
+    partition.state.isr = partition.state.replicas;
+    partition_read(&partition, &want, 0, &result);
+    cr_assert_eq(result.error, KE_OFFSET_OUT_OF_RANGE);
+    cr_assert_eq(result.start_offset, 11);
+    buf_free(&bytes);
+    end();
+}
+
 Test(mirror_log, a_follower_that_ends_in_the_gap_before_an_epoch_truncates_to_its_start)
 {
     static const struct {
