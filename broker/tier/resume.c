@@ -64,7 +64,7 @@ static void learn_producers(struct tier_work *work, const struct task *task)
     struct partition *partition = work->partition;
     replicas_pause_all(partition->replicas);
 
-    if (task->resume_producers.size) {
+    if (task->resume_index && task->resume_producers.size) {
         if (!tiered_learn_producers(partition, tier_index_segment(task->resume_index),
                                     &task->resume_producers))
             work_fail(work, TASK_RESUME, STR("the local log does not continue the last remote segment yet"));
