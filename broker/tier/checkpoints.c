@@ -26,7 +26,7 @@ static int64_t wall_ms(const struct tiers *tiers)
 static bool is_covered(const struct partition *partition, int64_t end_offset)
 {
     return end_offset <= partition->tier->state.head.stable_end ||
-           end_offset <= partition_start_offset(partition);
+           end_offset <= partition_figures(partition).start_offset;
 }
 
 void checkpoints_sample(struct tier_work *work)
@@ -35,7 +35,7 @@ void checkpoints_sample(struct tier_work *work)
     struct coverage *coverage = &work->coverage;
     if (partition->role != PARTITION_LEADER || !partition->log)
         return;
-    struct end_sample sample = {wall_ms(work->tiers), partition->log->end_offset};
+    struct end_sample sample = {wall_ms(work->tiers), partition_figures(partition).end_offset};
     size_t count = coverage->samples.count;
     if (count == SAMPLES_MAX || (count && vec_last(&coverage->samples).end_offset >= sample.end_offset))
         coverage->samples.count--;
@@ -61,7 +61,7 @@ static void take_over_coverage(struct tiers *tiers, const struct buf *bytes)
     enum err err = checkpoint_decode(bytes->data, bytes->size, &last);
     for (size_t i = 0; !err && i < last.partitions.count; i++) {
         const struct checkpoint_partition *entry = &last.partitions.items[i];
-        struct partition *partition = replicas_find(tiers->replicas, entry->topic_id, entry->index);
+        struct partition *partition = replicas_peek(tiers->replicas, entry->topic_id, entry->index);
         if (partition && partition->tier)
             partition->tier->work->coverage.covered_ms =
                 entry->covered_ms == COVERED_UNTIL_STAMP ? last.stamp.confirmed_ms : entry->covered_ms;
@@ -85,7 +85,6 @@ static void add_partitions(struct tiers *tiers, struct tier_checkpoint *state)
     list_each(&tiers->all, link) {
         struct tier_work *work = container_of(link, struct tier_work, in_all);
         const struct partition *partition = work->partition;
-        partition_pause(work->partition);
         advance_coverage(work, state->stamp.confirmed_ms);
         int64_t covered_ms = work->coverage.covered_ms;
         if (covered_ms || partition->role == PARTITION_LEADER)
@@ -189,8 +188,6 @@ static void on_job_done(struct job *job)
     struct tiers *tiers = container_of(job, struct tiers, checkpoints.job);
     struct checkpoints *self = &tiers->checkpoints;
     verify(self->phase == ROUND_OPENING || self->phase == ROUND_WRITING);
-    if (self->phase == ROUND_OPENING && loops_defer_job(tiers->loops, ALL_LOOPS, job))
-        return;
 
     self->problem.size = 0;
     if (self->err) {
@@ -273,8 +270,7 @@ static void on_applied(struct timer *timer)
     if (!may_write(tiers)) {
         self->phase = ROUND_IDLE;
         self->due_ms = 0;
-    } else if (tiers->view->image->next_offset >= self->wanted_offset &&
-               loops_try_pause(tiers->loops, ALL_LOOPS)) {
+    } else if (tiers->view->image->next_offset >= self->wanted_offset) {
         self->confirmed_ms = self->asked_ms;
         start_writing(tiers);
     } else {
@@ -335,6 +331,8 @@ static bool has_restored_tail(const struct tiers *tiers)
         const struct plog *log = partition->log;
         if (!log || !partition->tier->copies)
             continue;
+        if (!partition_try_pause(partition))
+            return true;
 
         int64_t next = partition->tier->state.head.end;
         next = next > log->start_offset ? next : log->start_offset;
@@ -357,8 +355,6 @@ static void on_tick(struct timer *timer)
     struct tiers *tiers = container_of(timer, struct tiers, checkpoints.tick);
     struct checkpoints *self = &tiers->checkpoints;
     int64_t now = env_now(tiers->runtime->env), count = 0;
-    if (loops_defer_timer(tiers->loops, ALL_LOOPS, timer))
-        return;
 
     bool may_begin = self->phase == ROUND_IDLE && self->final == FINAL_COLLECTING && fence_may_write(tiers) &&
                      (tiers->runtime->state == NODE_RUNNING || self->is_stopping);
@@ -422,8 +418,7 @@ enum final_checkpoint checkpoints_finish(struct tiers *tiers)
         return FINAL_DONE;
 
     bool has_job = self->phase == ROUND_OPENING || self->phase == ROUND_WRITING;
-    if (has_job || !self->opened || !may_write(tiers) || now - self->stopping_ms < FINAL_ASK_MS ||
-        !loops_try_pause(tiers->loops, ALL_LOOPS)) {
+    if (has_job || !self->opened || !may_write(tiers) || now - self->stopping_ms < FINAL_ASK_MS) {
         tick_now(tiers);
         return FINAL_COLLECTING;
     }

@@ -54,6 +54,7 @@ static bool has_suspect(const struct tier_work *work)
 
 void work_suspect(struct tier_work *work, const struct remote_segment *segment, int64_t chunk)
 {
+    work->idle.holds = false;
     if (segment->end > work->reported.segment.end)
         work->reported = (struct tier_suspect){.segment = *segment, .chunk = chunk};
 }

@@ -90,7 +90,7 @@ static void go(struct tiers *tiers)
     while (!list_empty(&tiers->due) && tiers->slots.count < tiers->slot_limit) {
         struct tier_work *work = container_of(tiers->due.next, struct tier_work, in_due);
         list_unlink(&work->in_due);
-        if (partition_try_pause(work->partition)) /* Otherwise the next pass makes it due again. */
+        if (!partition_defer_timer(work->partition, &tiers->retry)) /* Otherwise that makes it due again. */
             work_start_task(work);
     }
     readbacks_start(tiers);
@@ -125,9 +125,14 @@ static void on_pass(struct timer *timer)
     struct tiers *tiers = container_of(timer, struct tiers, pass);
     list_each(&tiers->all, link) {
         struct tier_work *work = container_of(link, struct tier_work, in_all);
-        if (!partition_try_pause(work->partition) || !work->partition->log ||
+        if (work_stays_idle(work)) {
+            checkpoints_require(work);
+            continue;
+        }
+        if (partition_defer_timer(work->partition, &tiers->retry) || !work->partition->log ||
             partition_dir_failed(work->partition))
             continue;
+        work->idle.was_visited = true;
         tiered_trim(work->partition);
         readback_review(work);
         retention_without_store(work);
@@ -136,8 +141,15 @@ static void on_pass(struct timer *timer)
     deletions_review(tiers);
     searches_review(tiers, false);
     go(tiers);
+    list_each(&tiers->all, link)
+        work_note_if_idle(container_of(link, struct tier_work, in_all));
     if (!list_empty(&tiers->all) || !list_empty(&tiers->searches) || has_deletions(tiers))
         arm_pass(tiers);
+}
+
+static void on_retry(struct timer *timer)
+{
+    on_pass(&container_of(timer, struct tiers, retry)->pass);
 }
 
 /* ---- the hooks ---- */
@@ -217,6 +229,7 @@ void tiers_init(struct tiers *tiers)
     tiers->replicas->tier_hooks = &tiers->hooks;
     tiers->store = tiers->runtime->env->store;
     tiers->pass.fire = on_pass;
+    tiers->retry.fire = on_retry;
     tiers->soon.fire = on_soon;
     tiers->memory = mem_zalloc(sizeof *tiers->memory);
     tiers->memory->refs = 1;
@@ -323,6 +336,7 @@ void tiers_free(struct tiers *tiers)
     fence_free(tiers);
     timer_cancel(&tiers->runtime->timers, &tiers->pass);
     timer_cancel(&tiers->runtime->timers, &tiers->soon);
+    timer_cancel(&tiers->runtime->timers, &tiers->retry);
     timer_cancel(&tiers->runtime->timers, &tiers->probe.timer);
     mem_free(tiers->probe.problem);
     tier_memory_unref(tiers->memory);

@@ -95,6 +95,7 @@ struct tiers {
     struct tier_slots readback_slots;
 
     struct list all, due, reporting; /* struct tier_work */
+    struct timer retry;              /* One more pass, when a late loop has stopped. */
     struct timer pass, soon;
     struct tier_slots slots;
     int slot_limit;

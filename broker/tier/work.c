@@ -62,6 +62,7 @@ bool work_has_report(const struct tier_work *work)
 void work_make_due(struct tier_work *work)
 {
     const struct partition *partition = work->partition;
+    work->idle.holds = false;
     if (work_has_report(work) && !work->in_reporting.next)
         list_push(&work->tiers->reporting, &work->in_reporting);
     if (!work->in_due.next && (partition->role == PARTITION_LEADER || partition->tier->resume_at ||
@@ -215,20 +216,25 @@ static bool plan_sweep(struct tier_work *work, struct task *task)
     return tiers_sweep_generations(work->tiers, &task->generations) > 0;
 }
 
+int64_t work_upload_wait_ms(const struct tier_work *work)
+{
+    const struct plog *log = work->partition->log;
+    int64_t wait_ms = setting(work, "remote.log.upload.interval.ms"), local_ms = log->config.retention_ms;
+    if (local_ms >= 0 && local_ms < wait_ms) /* Or it would stay here for longer than that. */
+        wait_ms = local_ms > UPLOAD_MS_MIN || wait_ms < UPLOAD_MS_MIN ? local_ms : UPLOAD_MS_MIN;
+    return wait_ms - wait_ms / TIER_PASSES; /* The next pass would be too late. */
+}
+
 static bool is_upload_due(struct tier_work *work, int64_t base, int64_t limit)
 {
     const struct plog *log = work->partition->log;
     size_t next = plog_segment_at(log, base) + 1;
-    int64_t wait_ms = setting(work, "remote.log.upload.interval.ms"), local_ms = log->config.retention_ms;
     if (limit <= base) {
         work->waiting_ms = base == log->end_offset ? now_of(work) : work->waiting_ms;
         return false;
     }
-    if (local_ms >= 0 && local_ms < wait_ms) /* Or it would stay here for longer than that. */
-        wait_ms = local_ms > UPLOAD_MS_MIN || wait_ms < UPLOAD_MS_MIN ? local_ms : UPLOAD_MS_MIN;
-    wait_ms -= wait_ms / TIER_PASSES; /* The next pass would be too late. */
     return (next < log->segments.count && log->segments.items[next]->base <= limit) ||
-           now_of(work) - work->waiting_ms >= wait_ms;
+           now_of(work) - work->waiting_ms >= work_upload_wait_ms(work);
 }
 
 static void describe_upload(struct tier_work *work, struct tier_upload *upload)

@@ -43,6 +43,13 @@ struct tier_suspect { /* The newest segment that a download has found missing or
     bool is_lost;
 };
 
+struct tier_idle {      /* See idle.c. */
+    _Atomic bool holds; /* The limits below are valid. The partition's loop may clear it. */
+    bool was_visited;   /* By the current pass, with its loop paused. */
+    int64_t segments, local_start;
+    int64_t size_limit, until_wall_ms; /* From these on its first local segment may have expired. */
+};
+
 struct tier_work {
     struct tiers *tiers;
     struct partition *partition;
@@ -59,6 +66,7 @@ struct tier_work {
     int64_t swept_sequence, swept_bytes; /* first_sequence and first_bytes_before as of then. */
     struct remote_segment oldest;        /* Of the list, if its sequence says so. */
     int64_t newest_ms;                   /* No remote segment is younger than this; INT64_MAX: not known. */
+    struct tier_idle idle;
     struct coverage coverage;
     struct readback readback;
     bool has_turn; /* It has waited for the copy quota, and goes before those that still do. */
@@ -90,7 +98,10 @@ int tiers_sweep_generations(const struct tiers *tiers, struct tier_generations *
 
 /* ---- work.c ---- */
 
-void work_reset(struct tier_work *work); /* For the partition's leader epoch. */
+void work_reset(struct tier_work *work);                   /* For the partition's leader epoch. */
+int64_t work_upload_wait_ms(const struct tier_work *work); /* For records in the active segment. */
+bool work_stays_idle(struct tier_work *work);              /* true: this pass has nothing to do for it. */
+void work_note_if_idle(struct tier_work *work);            /* At the end of a pass. */
 void work_make_due(struct tier_work *work);
 void work_start_task(struct tier_work *work); /* If one is due. A slot is free, and its loop paused. */
 bool work_has_report(const struct tier_work *work);
