@@ -107,7 +107,7 @@ void metrics_of_mirrors(const struct admin *admin, struct buf *out)
     struct describe_mirrors_response response = {0};
     if (!admin->mirrors->by_name.count)
         return;
-    mirrors_describe(admin->mirrors, &(struct describe_mirrors_request){.name = STR_NULL}, &arena, &response);
+    mirrors_summarize(admin->mirrors, &arena, &response);
     for (int32_t i = 0; i < response.mirrors.count; i++)
         put_mirror(&series, admin, &response.mirrors.items[i]);
     for (int i = 0; i < FIGURES; i++) {

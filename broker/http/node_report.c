@@ -231,7 +231,7 @@ static void add_tiered_partition(struct describe_node_response_tiered_topic *top
     struct tier_figures figures = {0};
     tier_figures_add(&figures, partition);
     topic->partitions++;
-    topic->local_bytes += plog_size(partition->log);
+    topic->local_bytes += partition_figures(partition).size;
     topic->remote_bytes += figures.bytes;
     topic->remote_segments += figures.segments;
     topic->copy_lag_bytes += figures.copy_lag_bytes;
@@ -250,13 +250,12 @@ static void describe_tiers(const struct admin *admin, struct arena *arena,
     struct describe_node_response_tiered_topic *topic;
     const struct partition *partition;
     struct map topics = {0};
-    replicas_pause_all(admin->replicas);
     response->store_problem = arena_str(arena, str_of(tiers_problem(admin->tiers)));
     wire_array(arena, &response->store_operations, describe_node_response_store_operation, TIER_OPERATIONS);
     for (int i = 0; i < TIER_OPERATIONS; i++) {
-        const struct tier_counts *counts = &admin->tiers->counts[i];
+        struct tier_counts counts = tier_counts_read(&admin->tiers->counts[i]);
         response->store_operations.items[i] = (struct describe_node_response_store_operation){
-            str_of(names[i]), (int64_t)counts->requests, (int64_t)counts->errors, (int64_t)counts->bytes};
+            str_of(names[i]), (int64_t)counts.requests, (int64_t)counts.errors, (int64_t)counts.bytes};
     }
     for (size_t at = 0; map_next(&admin->replicas->partitions, &at, &partition);) {
         if (!partition->tier || !partition->log || partition->role != PARTITION_LEADER)

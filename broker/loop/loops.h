@@ -82,10 +82,11 @@ struct loops {
     int started;                         /* Data loops. They start with the first partition, and never end. */
     int wanted;                          /* By the configs; 0: the control loop does their work. */
     int paused_count, late_count;
-    _Atomic bool is_stuck; /* A loop has been stalled for a session timeout: see lifecycle/stalls.h. */
-    bool awaits_all;       /* A pause of all loops has failed since a late loop last reported. */
-    struct timers *timers; /* The control loop's. */
-    struct timer retried;  /* Fires after the deferred timers. */
+    _Atomic bool is_stuck;    /* A loop has been stalled for a session timeout: see lifecycle/stalls.h. */
+    _Atomic bool is_outdated; /* It is stuck, and committed metadata waits to be applied. */
+    bool awaits_all;          /* A pause of all loops has failed since a late loop last reported. */
+    struct timers *timers;    /* The control loop's. */
+    struct timer retried;     /* Fires after the deferred timers. */
     struct timer hold_end;
     int64_t informed_until_ms; /* Until then the metadata counts as up to date. Atomic. */
     bool closing;              /* The node is being destroyed, and messages wait for loops_drain(). */

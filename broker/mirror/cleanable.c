@@ -16,8 +16,7 @@ struct cleanable {
     bool closing;
 };
 
-/* This broker's replica, with its loop paused; NULL: it has none that is mirrored and compacted, or not now.
- */
+/* This broker's replica; NULL: it has none that is mirrored and compacted. */
 static struct partition *find_compacted(const struct cleanable *self, const struct topic *topic,
                                         int32_t index)
 {
@@ -25,7 +24,7 @@ static struct partition *find_compacted(const struct cleanable *self, const stru
     if (!partition || !partition->keys_required || partition->mirror.phase != PHASE_COPYING)
         return NULL;
 
-    return partition_try_pause(partition) && partition->log ? partition : NULL;
+    return partition->log ? partition : NULL;
 }
 
 /* An empty text if the source does not have this config. */
@@ -60,7 +59,12 @@ static void take_result(struct cleanable *self, const struct describe_configs_re
         const struct plog_config *own = &partition->log->config;
         bool agrees =
             compacts && lag_ms <= own->min_compaction_lag_ms && tombstone_ms <= own->delete_retention_ms;
-        partition->mirror.cleanable = agrees ? partition->mirror.asked : (struct log_moment){0};
+
+        /* Its loop may see one new value beside an old one, which permits no more than both new or both old.
+         */
+        struct log_moment moment = agrees ? partition->mirror.asked : (struct log_moment){0};
+        __atomic_store_n(&partition->mirror.cleanable.stable_offset, moment.stable_offset, __ATOMIC_RELAXED);
+        __atomic_store_n(&partition->mirror.cleanable.wall_ms, moment.wall_ms, __ATOMIC_RELAXED);
     }
 }
 
@@ -81,8 +85,8 @@ static bool note_moment(struct cleanable *self, const struct topic *topic)
         struct partition *partition = find_compacted(self, topic, i);
         if (!partition)
             continue;
-        partition->mirror.asked =
-            (struct log_moment){partition_stable_offset(partition), replicas_wall(partition->replicas)};
+        partition->mirror.asked = (struct log_moment){partition_figures(partition).stable_offset,
+                                                      replicas_wall(partition->replicas)};
         any = true;
     }
     return any;

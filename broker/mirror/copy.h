@@ -57,6 +57,12 @@ struct copy_delay { /* How long the source has had to remove tombstones that thi
 
 struct txn_search;
 
+struct published_lag { /* Of struct copy_status, for the control loop to read without a pause. */
+    _Atomic int64_t records, ms;
+    _Atomic bool has_problem;
+    _Atomic int64_t at_ms; /* When it was published, plus one; 0: not yet. */
+};
+
 struct mirror_copy {
     struct list link;      /* In its lane, or in copier->unlocated. */
     struct list in_mirror; /* In mirror->copies. */
@@ -96,6 +102,7 @@ struct mirror_copy {
     bool failed;             /* As the metadata has it. */
     char *notes[NOTE_KINDS]; /* That the metadata does not have yet. */
     char *problem;
+    struct published_lag lag;
 };
 
 struct lane {

@@ -93,7 +93,14 @@ struct copy_status {
 bool mirror_status(const struct mirrors *mirrors, const struct partition *partition,
                    struct copy_status *status);
 
-/* The mirrors, with the partitions that this broker leads. */
+/* For the loop that owns the partition, once a second. */
+void mirror_publish_lag(const struct mirrors *mirrors, const struct partition *partition);
+
+/* Like mirrors_describe() for all, without a pause. Of a partition it has the state, lag and whether there is
+ * a problem. */
+void mirrors_summarize(struct mirrors *mirrors, struct arena *arena,
+                       struct describe_mirrors_response *response);
+/* The mirrors, with the partitions that this broker leads, except those of a loop that cannot be paused. */
 void mirrors_describe(struct mirrors *mirrors, const struct describe_mirrors_request *request,
                       struct arena *arena, struct describe_mirrors_response *response);
 

@@ -79,6 +79,43 @@ bool mirror_status(const struct mirrors *mirrors, const struct partition *partit
     return true;
 }
 
+/* ---- without a pause ---- */
+
+static void publish_lag(const struct partition *partition, const struct copy_status *status)
+{
+    struct published_lag *lag = &partition->mirror.copy->lag;
+    lag->records = status->lag_records;
+    lag->ms = status->lag_ms;
+    lag->has_problem = status->problem != NULL;
+    lag->at_ms = env_now(partition->replicas->env) + 1;
+}
+
+void mirror_publish_lag(const struct mirrors *mirrors, const struct partition *partition)
+{
+    struct copy_status status;
+    if (mirror_status(mirrors, partition, &status))
+        publish_lag(partition, &status);
+}
+
+/* A loop that has stopped publishing has stopped copying too. */
+static struct describe_mirrors_response_partition
+summary_of(const struct partition *partition, const struct mirrored_topic *mirrored, struct str topic_state)
+{
+    enum { OUTDATED_MS = 3000 };
+    const struct published_lag *lag = &partition->mirror.copy->lag;
+    int64_t at_ms = lag->at_ms, age_ms = at_ms ? env_now(partition->replicas->env) - at_ms : 0;
+    bool is_known = at_ms && age_ms < OUTDATED_MS;
+    bool failed =
+        partition->mirror.phase == PHASE_COPYING && mirrored_note(mirrored, NOTE_FAILED, partition->index);
+
+    return (struct describe_mirrors_response_partition){
+        .index = partition->index,
+        .state = failed ? str_of(mirror_state_name(MIRROR_FAILED)) : topic_state,
+        .problem = lag->has_problem ? STR("see `cairn mirror describe`") : STR_NULL,
+        .lag_records = is_known ? lag->records : -1,
+        .lag_ms = lag->ms + (is_known ? 0 : age_ms)};
+}
+
 /* ---- DescribeMirrors ---- */
 
 static void put_notes(const struct mirrored_topic *mirrored, struct arena *arena,
@@ -109,8 +146,8 @@ static int64_t copied_end(const struct partition *partition, const struct mirror
     return log->end_offset;
 }
 
-static void put_topic(const struct mirrors *mirrors, const struct topic *topic, struct arena *arena,
-                      struct describe_mirrors_response_topic *out)
+static void put_topic(const struct mirrors *mirrors, const struct topic *topic, bool pauses,
+                      struct arena *arena, struct describe_mirrors_response_topic *out)
 {
     struct mirrored_topic mirrored = image_mirrored_topic(mirrors->view->image, str_of(topic->name));
     out->name = str_of(topic->name);
@@ -121,10 +158,18 @@ static void put_topic(const struct mirrors *mirrors, const struct topic *topic, 
     wire_array(arena, &out->partitions, describe_mirrors_response_partition, topic->partition_count);
     out->partitions.count = 0;
     for (int32_t i = 0; i < topic->partition_count; i++) {
-        const struct partition *partition = replicas_find(mirrors->replicas, topic->id, i);
+        const struct partition *partition = replicas_peek(mirrors->replicas, topic->id, i);
         struct copy_status status;
-        if (!partition || !mirror_status(mirrors, partition, &status))
+        if (!partition || !partition->mirror.copy || !partition->log)
             continue;
+        if (!pauses && partition->loop != CONTROL_LOOP) {
+            out->partitions.items[out->partitions.count++] = summary_of(partition, &mirrored, out->state);
+            continue;
+        }
+        if (!partition_try_pause(partition) || !mirror_status(mirrors, partition, &status))
+            continue;
+
+        publish_lag(partition, &status);
         out->partitions.items[out->partitions.count++] = (struct describe_mirrors_response_partition){
             .index = i,
             .state = str_of(mirror_state_name(status.state)),
@@ -158,8 +203,8 @@ static void put_configs(const struct config_set *set, struct arena *arena,
     }
 }
 
-static void put_mirror(const struct mirrors *mirrors, const struct config_set *set, struct arena *arena,
-                       struct describe_mirrors_response_mirror *out)
+static void put_mirror(const struct mirrors *mirrors, const struct config_set *set, bool pauses,
+                       struct arena *arena, struct describe_mirrors_response_mirror *out)
 {
     const struct image *image = mirrors->view->image;
     const struct topic *topic;
@@ -178,7 +223,18 @@ static void put_mirror(const struct mirrors *mirrors, const struct config_set *s
         count++;
     wire_array(arena, &out->topics, describe_mirrors_response_topic, count);
     for (size_t at = 0, i = 0; (topic = image_next_mirrored(image, out->name, &at)); i++)
-        put_topic(mirrors, topic, arena, &out->topics.items[i]);
+        put_topic(mirrors, topic, pauses, arena, &out->topics.items[i]);
+}
+
+void mirrors_summarize(struct mirrors *mirrors, struct arena *arena,
+                       struct describe_mirrors_response *response)
+{
+    const struct image *image = mirrors->view->image;
+    const struct config_set *set;
+    wire_array(arena, &response->mirrors, describe_mirrors_response_mirror, (int32_t)image->mirror_count);
+    response->mirrors.count = 0;
+    for (size_t at = 0; (set = image_next_mirror(image, &at));)
+        put_mirror(mirrors, set, false, arena, &response->mirrors.items[response->mirrors.count++]);
 }
 
 void mirrors_describe(struct mirrors *mirrors, const struct describe_mirrors_request *request,
@@ -191,7 +247,7 @@ void mirrors_describe(struct mirrors *mirrors, const struct describe_mirrors_req
     response->metadata_offset = mirrors->stale ? -1 : image->next_offset; /* All below it is in effect. */
     for (size_t at = 0; (set = image_next_mirror(image, &at));)
         if (request->name.size < 0 || str_is(request->name, set->name))
-            put_mirror(mirrors, set, arena, &response->mirrors.items[response->mirrors.count++]);
+            put_mirror(mirrors, set, true, arena, &response->mirrors.items[response->mirrors.count++]);
     if (request->name.size >= 0 && response->mirrors.count == 0) {
         response->error_code = KE_RESOURCE_NOT_FOUND;
         response->error_message = STR("There is no mirror of this name.");

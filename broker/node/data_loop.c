@@ -161,6 +161,9 @@ void data_loops_on_broker(struct node *node, const struct meta_broker *broker)
 void data_loops_settle(struct node *node)
 {
     struct loops *loops = &node->loops;
+    bool is_outdated = node->quorum.unapplied_ms && loops->is_stuck;
+    if (is_outdated != loops->is_outdated)
+        loops->is_outdated = is_outdated;
     __atomic_store_n(&loops->informed_until_ms, quorum_fresh_until_ms(&node->quorum), __ATOMIC_RELAXED);
     for (int number = 1; loops->paused_count && number <= loops->started; number++) {
         struct data_loop *self = data_loop_at(node, number);

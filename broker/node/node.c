@@ -57,6 +57,12 @@ static void on_moved(struct replicas *replicas, struct partition *partition, int
         api_on_partition_moved(node->apis, partition, from_loop);
 }
 
+static void on_copy_visited(struct replicas *replicas, struct partition *partition)
+{
+    const struct node *node = replicas->owner;
+    mirror_publish_lag(&node->mirrors, partition);
+}
+
 static void on_isr(struct replicas *replicas)
 {
     struct node *node = replicas->owner;
@@ -197,6 +203,7 @@ static enum err init_replicas(struct node *node, bool *trusted, struct buf *why)
     replicas->is_informed = is_informed;
     replicas->on_role = on_role;
     replicas->on_moved = on_moved;
+    replicas->on_copy_visited = on_copy_visited;
     replicas->on_isr = on_isr;
     replicas->on_dir_failed = on_dir_failed;
     replicas->on_offline = on_offline;

@@ -51,7 +51,9 @@ void mirrored_configure(struct partition *partition)
 
 struct log_moment partition_cleanable(const struct partition *partition, int64_t wall_ms)
 {
-    struct log_moment now = {partition_stable_offset(partition), wall_ms}, then = partition->mirror.cleanable;
+    struct log_moment now = {partition_stable_offset(partition), wall_ms};
+    struct log_moment then = {__atomic_load_n(&partition->mirror.cleanable.stable_offset, __ATOMIC_RELAXED),
+                              __atomic_load_n(&partition->mirror.cleanable.wall_ms, __ATOMIC_RELAXED)};
     if (partition->mirror.phase == PHASE_LOCAL)
         return now;
 

@@ -123,6 +123,8 @@ struct replicas {
     void (*on_isr)(struct replicas *replicas); /* There is something in isr_queue. */
     void (*on_dir_failed)(struct replicas *replicas, struct log_dir *dir, enum err err);
     void (*on_offline)(struct replicas *replicas); /* offline_changed is set. */
+    /* On a data loop, once a second for each partition that it copies from another cluster. */
+    void (*on_copy_visited)(struct replicas *replicas, struct partition *partition);
     void (*on_flushed)(struct replicas *replicas, struct partition *partition);
     void (*on_rot)(struct replicas *replicas, struct partition *partition); /* Its log has some. */
 };

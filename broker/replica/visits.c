@@ -164,6 +164,8 @@ static void visit_next(struct visits *visits, int64_t now)
     list_push(partitions, &partition->owned);
     if (partition->log && !partition_dir_failed(partition))
         partition_visit(partition, &visits->pass, now);
+    if (partition->mirror.copy)
+        visits->replicas->on_copy_visited(visits->replicas, partition);
 }
 
 static void on_regular(struct timer *timer)

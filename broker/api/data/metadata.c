@@ -327,7 +327,10 @@ void handle_metadata(struct metadata_api *api, struct request *request)
     for (int32_t i = 0; request->version >= 12 && i < asked->topics.count; i++)
         if (!uuid_is_zero(asked->topics.items[i].topic_id)) /* Java's client has an empty name beside it. */
             asked->topics.items[i].name = STR_NULL;
-    if (api == api->control)
+    /* It would name this broker as the leader for ever, so the client has to ask another one. */
+    if (api->common->loop->loops->is_outdated && api->view->image->brokers.count > 1)
+        request_abort(request);
+    else if (api == api->control)
         seek(api->common, request, &leaders);
     else if (!request->conn->astray && is_settled(request))
         answer(request);
