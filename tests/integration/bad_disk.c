@@ -6,6 +6,7 @@
  *   sync   only syncing of records fails
  *   hang   syncing does not end before the word is gone
  *   remove a file that is there does not go before the word is gone; DIR.fault.waits shows that it began
+ *   write  no write ends before the word is gone; DIR.fault.waits shows one
  *   tardy N  each sync takes N ms
  *   full   there is no room: files do not grow, and none is made. The bytes that still fit are written
  *   little less than a megabyte is free, as the disk says when it is asked; writing goes on
@@ -164,7 +165,12 @@ ssize_t preadv2(int fd, const struct iovec *parts, int count, off_t pos, int fla
 ssize_t pwrite(int fd, const void *data, size_t size, off_t pos)
 {
     struct stat status;
-    char fault = fault_of(fd);
+    char fault, sign[PATH_MAX + 16];
+    while ((fault = fault_of(fd)) == 'w') {
+        snprintf(sign, sizeof sign, "%s.fault.waits", name);
+        REAL(mkdir)(sign, 0700);
+        usleep(10000);
+    }
     if (fault == 'e')
         return fail(EIO);
     if (fault == 'f' && fstat(fd, &status) == 0 && pos + (off_t)size > status.st_size) {

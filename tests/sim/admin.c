@@ -211,6 +211,13 @@ static bool is_slow(const struct world *world, int machine)
     return slow_us > 0;
 }
 
+/* The cluster does not wait for long for a broker with a blocked loop: see broker/quorum/quorum_fetch.c. */
+static bool is_blocked(const struct node *node)
+{
+    return node->quorum.unapplied_ms &&
+           env_now(node->runtime.env) >= node->quorum.unapplied_ms + UNAPPLIED_FETCH_DELAY_MS;
+}
+
 /*
  * Clients look for a new topic at once, and wherever they are: the controller waits for all living brokers.
  * One with slow links may have been out of service for that moment, and hears of it later.
@@ -226,7 +233,7 @@ static void check_spread(const struct admin *admin)
     }
     for (int i = 1; i <= world->plan.nodes; i++) {
         const struct node *node = broker_node(&world->machines[i]);
-        if (node && !is_slow(world, i) && image_broker_alive(latest, node->runtime.id) &&
+        if (node && !is_slow(world, i) && !is_blocked(node) && image_broker_alive(latest, node->runtime.id) &&
             node->runtime.state == NODE_RUNNING &&
             !image_topic(node->view.image, str_of(admin->subject->name)))
             world_fail(world, "A1", "%s serves clients and has not heard of %s, which has been created",

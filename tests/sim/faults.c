@@ -2,6 +2,7 @@
 #include "tests/sim/faults.h"
 
 #include "broker/txn/txn.h"
+#include "tests/sim/blocks.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"
 #include "tests/sim/late.h"
@@ -301,6 +302,7 @@ void faults_begin(struct world *world)
     world->fault.fire = on_fault;
     world->heal.fire = on_heal;
     late_begin(world);
+    blocks_begin(world);
     for (int i = 1; i <= world->machine_count; i++) {
         struct machine *machine = &world->machines[i];
         machine->on_end = on_end;

@@ -5,7 +5,7 @@
 
 enum { UNREAD_MAX = 10000 };
 enum { US_PER_MS = 1000, HOP_US = 100, HELD_UP_US = 20000 };
-enum { HELD_UP_PER_MILLE = 10, SKIPPED_PER_MILLE = 250, UNSETTLED_PER_MILLE = 100 };
+enum { LATE_PER_MILLE = 50, HELD_UP_PER_MILLE = 10, SKIPPED_PER_MILLE = 250, UNSETTLED_PER_MILLE = 100 };
 
 struct message {
     struct job *job;
@@ -70,6 +70,15 @@ static bool is_blocked(struct env *env)
     return !process_of(env)->dead && process_of(env)->world->now_us < loop_of(env)->blocked_until_us;
 }
 
+void sim_block_loop(struct process *process, int number, int64_t us)
+{
+    struct sim_loop *loop = &process->loops->at[number];
+    if (loop->paused || is_blocked(&loop->env.env))
+        return;
+    loop->blocked_us = process->world->now_us;
+    loop->held_until_us = loop->blocked_until_us = loop->blocked_us + us;
+}
+
 int64_t sim_busy_since_ms(struct env *env)
 {
     return is_blocked(env) ? (loop_of(env)->blocked_us - process_of(env)->machine->born_us) / US_PER_MS : -1;
@@ -83,6 +92,13 @@ void sim_pause_loops(struct loop_pause *pauses, size_t count, int64_t wait_ms)
         struct process *process = process_of(env);
         struct sim_loop *loop = loop_of(env);
         verify(process->current_loop == CONTROL_LOOP);
+
+        struct world *world = process->world;
+        bool may_block = world->plan.blocks && !process->dead;
+        if (may_block && wait_ms < 0)
+            world_fail(world, "E1", "%s waits for a data loop without a limit", process->machine->host);
+        if (may_block && !world->mended && world_chance(world, LATE_PER_MILLE))
+            sim_block_loop(process, loop_number_of(env), world_between(world, 1, HELD_UP_US));
 
         pauses[i].stopped = wait_ms < 0 || !is_blocked(env);
         if (!pauses[i].stopped && !loop->paused)

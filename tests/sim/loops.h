@@ -24,6 +24,8 @@ int sim_current_loop(struct env *env);
 struct process *process_of(struct env *env); /* Of any of its loops. */
 int loop_number_of(struct env *env);
 
+void sim_block_loop(struct process *process, int number, int64_t us); /* It runs nothing for so long. */
+
 /* Runs some of the data loops. */
 void sim_loops_run(struct process *process);
 void sim_deliver(struct process *process, int number); /* The messages for this loop that have arrived. */

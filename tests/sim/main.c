@@ -11,6 +11,7 @@
  * Each seed runs in a process of its own, so that a broken invariant in the code under test ends that one
  * alone.
  */
+#include "tests/sim/blocks.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"
 #include "tests/sim/faults.h"
@@ -263,6 +264,10 @@ static void run_trial(const struct trial *trial, bool trace, struct result *resu
     }
     if (world->plan.replicas > 2 && !scenario && world_draw(world, 4) == 0) {
         lose_joiner(world);
+        get_well(world);
+    }
+    if (world->plan.blocks) {
+        blocks_outlast_session(world, find_leader(world));
         get_well(world);
     }
     if (world_draw(world, 4) == 0 || scenario) { /* All that was promised comes back from the disks alone. */

@@ -209,6 +209,7 @@ static void draw_loops(struct plan *plan, struct prng of)
     plan->loops = forced_loops() ? forced_loops() : plan->loops;
     plan->uneven_loops = PICK(0, 0, 1);
     plan->fetchers = (int)PICK(1, 1, 1, 1, 1, 2, 8);
+    plan->blocks = PICK(0, 1) && plan->loops > 1;
 }
 
 static void draw_proofs(struct plan *plan, struct prng of)
@@ -384,6 +385,8 @@ void plan_print(const struct plan *plan, struct buf *out)
                    (long long)plan->retention_ms);
     if (plan->codec)
         buf_printf(out, "; codec=%d unpack=%lld", plan->codec, (long long)plan->unpack_max);
+    if (plan->blocks)
+        buf_printf(out, "; loops get blocked");
     if (plan->loops > 1 || plan->fetchers > 1)
         buf_printf(out, "; %d loops%s, %d fetchers", plan->loops, plan->uneven_loops ? " at first" : "",
                    plan->fetchers);

@@ -71,6 +71,7 @@ struct plan {
     int64_t unpack_max; /* Batches that unfold to more bytes are looked at by helpers. */
     int loops;          /* num.io.threads... */
     bool uneven_loops;  /* ...or each node changes their number now and then. */
+    bool blocks;        /* Data loops hang now and then: see blocks.h. */
     int fetchers;       /* num.replica.fetchers */
 
     int slice_max; /* Replicas that a node creates or deletes in one iteration; 0: the default. */
