@@ -29,7 +29,10 @@ static void on_deadline(struct timer *timer)
     bool unproved = conn_is_unproved(conn);
     if (!unproved && !conn->stream.head_size)
         return;
-    bool excused = unproved ? conn->waiting.next || conn->standing == CONN_WAITING
+    /* A TLS handshake has a timeout of its own. */
+    bool is_kept_waiting =
+        conn->waiting.next || conn->standing == CONN_WAITING || conn->stream.socket->handshaking;
+    bool excused = unproved ? is_kept_waiting
                             : conn->was_paused || conn->stream.moved - conn->due_moved >= FRAME_MOVED_MIN;
     if (excused) {
         conn->was_paused = conn->stream.paused && !conn->line.next;

@@ -30,7 +30,9 @@ struct fetcher {
     int64_t responded_ms;    /* When its last good response arrived; 0: none has. */
     struct reservation reservations[2]; /* For the requests in flight. */
     struct reservation settling;        /* For the response that is being appended. */
-    int64_t yields_until_ms;            /* It reserves nothing before this time. */
+    int64_t queued_ms, tried_ms; /* When it first and last tried to reserve in this turn; 0: it has not. */
+    int64_t turn_count;          /* Its reservations in this turn. */
+    int64_t yields_until_ms;     /* It reserves nothing before this time. */
 };
 
 struct partition_id {

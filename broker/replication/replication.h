@@ -35,6 +35,7 @@ struct replication {
     struct map fetchers;     /* Leader's id and a number -> struct fetcher. */
     int64_t missed_until_ms; /* No fetcher misses its leader after this. Atomic. */
     int64_t leaders_missed_until_ms[MISSED_LEADERS]; /* The same by the leader's id, modulo. Atomic. */
+    int64_t queued_ms, tried_ms; /* Of the fetcher that has waited longest for the throttle. Atomic. */
     struct mender mender;
 };
 

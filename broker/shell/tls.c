@@ -243,6 +243,11 @@ static void shake(struct tls_socket *self)
     update(self);
 }
 
+static void start_setup_timer(struct tls_socket *self)
+{
+    event_add(&self->timer, &(struct timeval){self->setup_ms / 1000, self->setup_ms % 1000 * 1000});
+}
+
 static void on_timer(evutil_socket_t fd, short what, void *context)
 {
     struct tls_socket *self = context;
@@ -263,6 +268,8 @@ static void on_turn(struct handshake *handshake)
 {
     struct tls_socket *self = container_of(handshake, struct tls_socket, handshake);
     verify(self->state < TLS_OPEN);
+    if (self->state == TLS_IDLE)
+        start_setup_timer(self);
     if (self->state == TLS_SHAKING || begin(self))
         shake(self);
     else
@@ -272,6 +279,8 @@ static void on_turn(struct handshake *handshake)
 static void await_turn(struct tls_socket *self)
 {
     enum handshake_queue queue = self->state == TLS_IDLE ? HANDSHAKES_NEW : HANDSHAKES_BEGUN;
+    if (self->state == TLS_IDLE) /* The wait behind other clients does not count against this one. */
+        event_del(&self->timer);
     handshakes_add(self->shell, self->internal ? HANDSHAKES_INTERNAL : queue, &self->handshake);
     update(self);
 }
@@ -448,11 +457,6 @@ static uint32_t tls_losses(struct socket *socket)
 {
     struct socket *below = own(socket)->below;
     return below->ops->losses ? below->ops->losses(below) : 0;
-}
-
-static void start_setup_timer(struct tls_socket *self)
-{
-    event_add(&self->timer, &(struct timeval){self->setup_ms / 1000, self->setup_ms % 1000 * 1000});
 }
 
 static void tls_move(struct socket *socket, struct env *to)

@@ -169,8 +169,9 @@ def test_a_replica_moves_to_another_disk_at_the_throttled_rate(clusters):
     assert time.monotonic() - begin > 1.4
 
 
-def test_throttled_partitions_take_turns(clusters):
-    cluster = clusters(replica_fetch_response_max_bytes=10000, min_insync_replicas=1)
+@pytest.mark.parametrize("loops", ["1", "4"])
+def test_throttled_partitions_take_turns(clusters, loops):
+    cluster = clusters(environment={"KAFKA_NUM_IO_THREADS": loops}, replica_fetch_response_max_bytes=10000, min_insync_replicas=1)
     cluster.cairn("kafka-topics", "--create", "--topic", "t", "--replica-assignment", ",".join(["1:2"] * 6))
     late = cluster.nodes[2]
     late.stop()
