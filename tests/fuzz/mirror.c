@@ -65,6 +65,7 @@ void fuzz_stale_note(const uint8_t *data, size_t size)
 
 static struct dream source; /* The lab knows no context. */
 static int64_t source_end;
+static bool is_compacted; /* And any delay may hide a tombstone. */
 
 static uint8_t choose(void)
 {
@@ -114,6 +115,15 @@ static void tell_configs(struct describe_configs_response *response)
     struct describe_configs_response_result *result = &response->results.items[0];
     result->resource_type = RESOURCE_TOPIC;
     result->resource_name = STR("t");
+    if (is_compacted) {
+        wire_array(&source.memory, &result->configs, describe_configs_response_config, 2);
+        result->configs.items[0].name = STR("cleanup.policy");
+        result->configs.items[0].value = STR("compact");
+        result->configs.items[1].name = STR("delete.retention.ms");
+        result->configs.items[1].value = STR("0");
+        return;
+    }
+
     int32_t count = choose() % 4;
     wire_array(&source.memory, &result->configs, describe_configs_response_config, count);
     for (int32_t i = 0; i < result->configs.count; i++) {
@@ -254,6 +264,7 @@ void fuzz_mirror(const uint8_t *data, size_t size)
         {STR("acl.sync.ms"), STR("500")}};
     source = (struct dream){.in = cursor_of(data, size)};
     source_end = 0;
+    is_compacted = size % 7 == 0;
     lab_begin_wild(size % 2 ? "offsets.topic.num.partitions=1\nnum.io.threads=2\n"
                             : "offsets.topic.num.partitions=1\nnum.io.threads=1\n",
                    answer);
