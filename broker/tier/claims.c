@@ -139,6 +139,39 @@ static enum err read_checkpoint(struct claims_visit *visit, int32_t broker_id)
     return err;
 }
 
+/* The cluster itself deletes a topic's objects at once. A copy that has deleted the topic could not. */
+static enum err look_for_deleted(struct claims_visit *visit, const struct checkpoint_partition *entry)
+{
+    struct tier_place place = visit->place;
+    char id[UUID_TEXT], key[STORE_KEY_MAX];
+    if (entry->state.head.generation != visit->generations.ids[0] ||
+        !map_get_str(&visit->deleted, str_of(uuid_print(entry->topic_id, id))))
+        return OK;
+
+    place.topic_id = entry->topic_id;
+    place.index = entry->index;
+    tier_key(&place, &entry->state.head, ".", key);
+    return visit->store->ops->list(visit->store, key, "", note_any, &visit->needs_deleted, &visit->why);
+}
+
+void claims_visit_compare(struct claims_visit *visit, const struct image *image)
+{
+    const struct config_set *set = image_config_set(image, RESOURCE_TIER_DELETED, STR(""));
+    const struct image_broker *broker;
+    const char *text;
+    struct str id;
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);)
+        vec_push(&visit->brokers, broker->info.id);
+
+    /* A topic that is tiered again has segments of its own. */
+    for (size_t at = 0; set && map_next_key(&set->values, &at, &id, &text);) {
+        struct uuid topic_id;
+        const struct topic *topic = uuid_parse(id, &topic_id) ? image_topic_by_id(image, topic_id) : NULL;
+        if (!topic || !image_config_set(image, RESOURCE_TIER, str_of(topic->name)))
+            map_put_str(&visit->deleted, id, visit);
+    }
+}
+
 /* Restarts raise a copy's metadata offset, but not the end of its remote segments. */
 bool claims_visit_is_ahead(const struct claims_visit *visit, const struct image *image)
 {
@@ -155,7 +188,7 @@ bool claims_visit_is_ahead(const struct claims_visit *visit, const struct image 
             entry->state.head.end > image_tier_state(image, str_of(topic->name), entry->index).head.end)
             return true;
     }
-    return visit->stamp.metadata_offset > image->next_offset;
+    return visit->needs_deleted || visit->stamp.metadata_offset > image->next_offset;
 }
 
 enum err claims_visit(struct claims_visit *visit)
@@ -169,6 +202,8 @@ enum err claims_visit(struct claims_visit *visit)
         err = look_for_objects(visit);
     for (size_t i = 0; !err && i < visit->brokers.count; i++)
         err = read_checkpoint(visit, visit->brokers.items[i]);
+    for (size_t i = 0; !err && !visit->needs_deleted && i < visit->partitions.count; i++)
+        err = look_for_deleted(visit, &visit->partitions.items[i]);
 
     for (int i = 1; !err && visit->watches_inherited && i < visit->generations.count; i++) {
         claims_key(visit, visit->generations.ids[i], NULL, prefix);
@@ -179,6 +214,7 @@ enum err claims_visit(struct claims_visit *visit)
 
 void claims_visit_free(struct claims_visit *visit)
 {
+    map_free(&visit->deleted);
     vec_free(&visit->brokers);
     vec_free(&visit->partitions);
     vec_free(&visit->listed);

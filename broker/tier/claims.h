@@ -25,11 +25,13 @@ struct claims_visit {
     bool watches_inherited;
     char newest_key[STORE_KEY_MAX]; /* Of the cluster's latest upload, to look for; empty: none. */
     VEC(int32_t) brokers;           /* Whose newest state checkpoints are read. */
+    struct map deleted;             /* Its keys are the topic ids whose objects the metadata has given up. */
 
     /* The result: */
     VEC(struct checkpoint_partition) partitions; /* Of those checkpoints. */
     struct checkpoint_stamp stamp;               /* Of the one with the latest metadata. */
     uint64_t rounds;                             /* Grows while those brokers write checkpoints. */
+    bool needs_deleted; /* They list a segment of one of those topics, and the store has it. */
     claim_list listed;
     struct tier_claim released;  /* The newest that is. */
     bool has_objects;            /* Of any of the generations. Known only with `newest_key`. */
@@ -44,6 +46,8 @@ void claims_key(const struct claims_visit *visit, uint64_t generation, const str
                 char key[STORE_KEY_MAX]);
 /* Writes, lists, and deletes the claims that the written one has outdated. */
 NODISCARD enum err claims_visit(struct claims_visit *visit);
+/* Before the visit: has it read the checkpoints that claims_visit_is_ahead() compares. */
+void claims_visit_compare(struct claims_visit *visit, const struct image *image);
 /* Do the checkpoints that were read show a history that has gone further than this metadata? */
 bool claims_visit_is_ahead(const struct claims_visit *visit, const struct image *image);
 void claims_visit_free(struct claims_visit *visit);

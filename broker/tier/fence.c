@@ -2,6 +2,7 @@
 #include "broker/metadata/mirrors.h"
 #include "broker/quorum/channel.h"
 #include "broker/tier/work.h"
+#include "common/bugs.h"
 
 #define DELETE_RESTORED "remote.log.storage.delete.restored.enable"
 
@@ -54,6 +55,8 @@ bool fence_has_lease(const struct tiers *tiers)
 
 bool fence_may_delete(const struct tiers *tiers)
 {
+    if (has_bug(BUG_SWEEP_UNFENCED)) /* The claims too would stop a broker whose metadata is outdated. */
+        return true;
     return fence_has_lease(tiers) && now_of(tiers) - tiers->fence.view.listed_ms < lease_ms(period_ms(tiers));
 }
 
@@ -392,10 +395,8 @@ static void start_visit(struct tiers *tiers)
     if (self->visit_searches)
         name_newest_upload(tiers, visit->newest_key);
 
-    const struct image_broker *broker;
-    bool compares = view->claim.number < 0 && !view->has_compared;
-    for (size_t at = 0; compares && map_next(&tiers->view->image->brokers, &at, &broker);)
-        vec_push(&visit->brokers, broker->info.id);
+    if (view->claim.number < 0 && !view->has_compared)
+        claims_visit_compare(visit, tiers->view->image);
 
     self->visit_claim = view->claim;
     self->visit_ms = now_of(tiers);

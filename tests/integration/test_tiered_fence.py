@@ -125,6 +125,30 @@ def test_a_backup_that_replaces_its_cluster_takes_a_new_generation(clusters, ori
     assert offsets(original.start(), "kept") == list(range(600))
 
 
+@pytest.mark.parametrize("deletes", [False, True])
+def test_without_claims_the_checkpoints_show_a_backup(clusters, deletes):
+    """As with a release that made none. The backup has no claim because it is taken while the store is away."""
+    original = clusters(1, start=False)
+    url, original.settings[URL] = original.settings[URL], "file:///dev/null/away"
+    original.start().tiered("kept")
+    assert original.nodes[1].stop() == 0
+    copy = copy_of(clusters, original)
+    original.settings[URL] = url
+    original.start().fill("kept")
+    original.wait_offloaded("kept")
+    assert original.nodes[1].stop() == 0
+    shutil.rmtree(next(original.store.glob("*/*/claims")))
+    before = original.objects_of_id("*", "log")
+
+    copy.start().create("to-raise-the-metadata-offset", 100)
+    if deletes:
+        copy.cairn("topic", "delete", "kept")
+    copy.settings.update({URL: url, "remote.log.upload.interval.ms": 60000})
+    copy.restart()
+    wait_problem(copy.nodes[1], "other_copy", "another copy of this cluster")
+    assert original.objects_of_id("*", "log") == before and not list(original.store.glob("*/*/claims"))
+
+
 def test_a_restored_cluster_deletes_nothing_of_a_source_that_runs(clusters, original):
     wait_for_cut(original.nodes[1])
     before = original.objects("kept", "*")
