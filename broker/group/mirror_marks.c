@@ -2,6 +2,7 @@
 #include "broker/group/mirror_marks.h"
 
 #include "broker/metadata/mirrors.h"
+#include "common/bugs.h"
 
 enum { MARK_BYTES = 192 }; /* With its place in the map, and without the group's id. */
 
@@ -89,7 +90,7 @@ void mirror_mark_own(struct group *group, struct str topic, int32_t partition)
     const struct image *image = coordinators_of(group->groups)->settings->image;
     const struct topic *known = image->mirror_count ? image_topic(image, topic) : NULL;
 
-    if (!is_mirrored(image, known))
+    if (!is_mirrored(image, known) || has_bug(BUG_RESET_UNMARKED))
         return;
 
     struct mirror_mark_key key = {str_of(group->id), known->id, partition};

@@ -7,6 +7,7 @@ from schemas import api_keys, call
 from test_mirror_sync import (ALL, AUTHORIZER, CLUSTER, DENY, DESCRIBE, GROUP, PREFIXED, TOPIC, acl, acls, add_acls, ask_coordinator, commit,
                               committed, mirror, own_configs, problem, remove_acls, rows, running, status, wait_for_offset,
                               wait_for_rounds, write)
+from test_share_dlq import configure, set_level, wait_for_failure
 
 SMALL = {"num_io_threads": 3, "offsets_topic_num_partitions": 1, "share_coordinator_state_topic_num_partitions": 1}
 SECURED = {"super_users": "User:ANONYMOUS", **SMALL, **AUTHORIZER}
@@ -212,6 +213,20 @@ def test_auto_creation_leaves_the_sources_names_to_the_mirror(clusters):
     wait_for(lambda: auto_create(target, "other") == 0, "a topic that the mirror does not select")
     target.cairn("mirror", "promote", "m", "--force")
     wait_for(lambda: auto_create(target, "t.unknown") == 0, "any topic after the promotion")
+
+
+def test_a_dead_letter_topic_is_created_only_if_the_source_has_none(clusters, foreign):
+    target = clusters(1, errors_deadletterqueue_auto_create_topics_enable="true", **SMALL)
+    set_level(target, 2)
+    mirror(target, foreign, ".*", **{"metadata.max.age.ms": 86400000})
+    wait_for(lambda: status(target)["synced"], "the first sync")
+    foreign.logs["dlq.theirs"] = Log()
+
+    configure(target, "dlq.theirs", "first").reject(1)
+    wait_for_failure(target.nodes[1], "first")
+    configure(target, "dlq.ours", "second").reject(1)
+    wait_for(lambda: "dlq.ours" in topics_of(target), "the dead-letter topic")
+    assert topics_of(target) == {"t", "dlq.ours"}
 
 
 @pytest.mark.parametrize("topics", [["t"], []])

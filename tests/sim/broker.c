@@ -1,5 +1,6 @@
 /* broker.c - see broker.h. */
 #include "tests/sim/broker.h"
+#include "tests/sim/mirror_groups.h"
 
 #include "broker/api/apis.h"
 #include "broker/node/data_loop.h"
@@ -105,6 +106,12 @@ static void put_settings(const struct machine *machine, struct buf *out)
                    "group.share.record.lock.duration.ms=%d\ngroup.share.partition.max.record.locks=100\n",
                    plan->replicas, plan->min_isr, (long long)plan->segment_bytes, plan->deliveries,
                    plan->lock_ms);
+    if (source_has_groups(machine->world))
+        buf_printf(
+            out,
+            "auto.create.topics.enable=true\nshare.coordinator.state.topic.num.partitions=1\n"
+            "share.coordinator.state.topic.replication.factor=%d\nshare.coordinator.state.topic.min.isr=%d\n",
+            plan->replicas, plan->min_isr);
     if (plan->dlq)
         buf_printf(out, "errors.deadletterqueue.auto.create.topics.enable=true\n");
     if (plan->scrub_ms)

@@ -4,6 +4,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/mirror.h"
+#include "tests/sim/mirror_groups.h"
 #include "tests/sim/tier.h"
 
 #include <stdio.h>
@@ -120,6 +121,8 @@ const struct role *client_role(const struct machine *machine)
     const struct plan *plan = &machine->world->plan;
     int client = machine->number - plan->nodes;
     int before_source = plan->clients - plan->source_brokers - client;
+    if (source_has_groups(machine->world) && before_source == 2)
+        return &mirror_groups_role;
     if (plan->source_brokers && before_source < 2)
         return before_source < 0 ? &source_broker_role
                : before_source   ? &mirror_admin_role

@@ -4,6 +4,7 @@
 
 #include "broker/net/header.h"
 #include "protocol/list_offsets.h"
+#include "tests/sim/mirror_groups.h"
 
 struct connection {
     struct stream stream;
@@ -73,9 +74,13 @@ static void api_versions(struct exchange *self, struct api_versions_response *re
                                                          {API_FETCH, 4, release->fetch},
                                                          {API_DESCRIBE_CONFIGS, 1, release->describe_configs},
                                                          {API_LIST_GROUPS, 0, release->has_ids ? 4 : 2},
-                                                         {API_DESCRIBE_ACLS, 1, release->has_ids ? 2 : 1}};
+                                                         {API_DESCRIBE_ACLS, 1, release->has_ids ? 2 : 1},
+                                                         {API_OFFSET_FETCH, 1, 5},
+                                                         {API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, 0}};
     wire_array(&self->arena, &response->api_keys, api_versions_response_api_key, countof(apis));
     memcpy(response->api_keys.items, apis, sizeof apis);
+    if (!source_has_groups(self->world))
+        response->api_keys.count -= 2;
 }
 
 static void describe_topic(struct exchange *self, struct str name, struct metadata_response_topic *out)
@@ -344,6 +349,10 @@ static void respond(struct exchange *self, int16_t key, const void *request, voi
     case API_OFFSET_FOR_LEADER_EPOCH: epoch_ends(self, request, response); break;
     case API_FETCH: fetch(self, request, response); break;
     case API_LIST_GROUPS:
+    case API_OFFSET_FETCH:
+    case API_DESCRIBE_SHARE_GROUP_OFFSETS:
+        source_groups_respond(&self->world->machines[self->broker], key, request, &self->arena, response);
+        break;
     case API_DESCRIBE_ACLS: break; /* It has none. */
     default: world_fail(self->world, "L1", "the mirror sends the source %s", wire_apis[key].name);
     }

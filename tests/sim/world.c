@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "tests/sim/mirror_groups.h"
+
 void world_init(struct world *world, const struct trial *trial, bool trace)
 {
     *world = (struct world){.prng = {trial->seed}, .trace = trace, .hash = 0xcbf29ce484222325};
@@ -16,6 +18,7 @@ void world_init(struct world *world, const struct trial *trial, bool trace)
         scenario_plan(&scenarios[trial->scenario], &world->plan);
     if (trial->seed & SEED_MIRROR)
         plan_add_mirror(&world->plan, &world->prng);
+    plan_add_source_groups(&world->plan, trial->seed);
     if (trial->seed & SEED_TIERED)
         plan_add_tiers(&world->plan, &world->prng);
     world->machine_count = world->plan.nodes + world->plan.clients;
