@@ -5,6 +5,7 @@
 #include "storage/log_dir.h"
 #include "storage/partition_metadata.h"
 #include "storage/plog.h"
+#include "storage/plog_empty.h"
 #include "storage/proof.h"
 #include "storage/scrub.h"
 #include "tests/fuzz/fuzz.h"
@@ -120,6 +121,28 @@ static bool has_legacy(const uint8_t *data, size_t size)
     return is_legacy(data + at, size - at);
 }
 
+struct download {
+    struct file file;
+    const uint8_t *data;
+};
+
+static const uint8_t *bytes_of(struct file *file)
+{
+    return container_of(file, struct download, file)->data;
+}
+
+/* The same bytes as a remote segment's. A response may become shorter, but never empty. */
+static void find_empty_batches(const uint8_t *data, size_t size)
+{
+    static const struct file_ops ops = {.bytes = bytes_of};
+    struct download download = {{.ops = &ops}, data};
+    struct plog_slice slice = {.file = &download.file, .size = (int32_t)size};
+
+    slice_find_empty(&slice);
+    verify((size_t)slice.size <= size);
+    verify(implies(size > 0, slice.size > 0));
+}
+
 /* The second start finds nothing more to mend. */
 void fuzz_log(const uint8_t *data, size_t size)
 {
@@ -130,6 +153,7 @@ void fuzz_log(const uint8_t *data, size_t size)
     verify(disk->ops->make_dir(disk, "/t-0") == OK);
     uint8_t *copy = data[0] & 1 ? fuzz_sign_all(data + 1, size - 1) : mem_copy(data + 1, size - 1);
     put_file(disk, "/t-0/00000000000000000000.log", copy, size - 1);
+    find_empty_batches(copy, size - 1);
     enum err err = open_log(disk, false, &log);
     verify(err ? err == ERR_UNSUPPORTED && has_legacy(copy, size - 1) : !is_legacy(copy, size - 1));
     if (!err) {
