@@ -108,7 +108,7 @@ def test_a_drain_fills_no_disk(clusters, layer, sizes, fits):
     cluster = clusters(nodes=2, start=False, disks=len(sizes), environment=layer, **SETTINGS)
     small = cluster.nodes[1]
     os.makedirs(small.directory)
-    for disk, size in zip(small.disks, sizes):
+    for disk, size in zip(small.disks, sizes, strict=True):
         break_disk(disk, "bounded %d" % size)
     cluster.start().place("t", ",".join(["2"] * 20))
     writer = Writer(cluster, "t")
@@ -119,5 +119,5 @@ def test_a_drain_fills_no_disk(clusters, layer, sizes, fits):
     said = cluster.cairn("rebalance", "--exclude-broker", 2, "--execute", status=0 if fits else 1)
     assert fits or "lacks disk space" in said
     assert brokers_of(cluster, "t") == {1 if fits else 2}
-    assert all(len(partitions_on(disk, "t")) / 2 <= 0.85 * size for disk, size in zip(small.disks, sizes))
+    assert all(len(partitions_on(disk, "t")) / 2 <= 0.85 * size for disk, size in zip(small.disks, sizes, strict=True))
     check_complete(cluster, "t", writer, 20)
