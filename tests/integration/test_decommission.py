@@ -103,7 +103,7 @@ def test_a_move_to_a_dead_broker_is_planned_again(clusters):
 
 
 @pytest.mark.parametrize("sizes, fits", [([11], False), ([14], True), ([2, 14], True), ([5, 10], True), ([4, 7], False)])
-def test_a_drain_fills_no_disk(clusters, layer, sizes, fits):
+def test_a_drain_fills_no_disk(clusters, layer, sizes, fits):  # noqa: F811
     """Twenty partitions of half a MiB go to a broker with disks of these sizes in MiB."""
     cluster = clusters(nodes=2, start=False, disks=len(sizes), environment=layer, **SETTINGS)
     small = cluster.nodes[1]
