@@ -400,7 +400,10 @@ static bool is_spread(struct quorum *quorum, int64_t offset)
         if (serves && id != quorum->runtime->id && (intptr_t)map_get_int(&quorum->known, id) - 1 < offset)
             return false;
     }
-    return !quorum->unapplied_ms || quorum->view->image->next_offset >= offset;
+
+    /* A stalled loop is not waited for: the responses to heartbeats may be queued behind this one. */
+    return !quorum->unapplied_ms || quorum->view->image->next_offset >= offset ||
+           loops_most_stalled(quorum->replicas->loops);
 }
 
 static void complete_waits(struct quorum *quorum)

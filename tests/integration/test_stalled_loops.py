@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from bad_disk import break_disk, failing_disks, mend_disk
-from clients import Writer, delete_records, describe_dirs, metric, produce, read_committed
+from clients import Writer, delete_records, describe_dirs, metric, produce, produce_frame, read_committed
 from cluster import GUARD_S, PATIENT, wait_for
 from mirror_tools import Mirror
 from schemas import call
@@ -184,6 +184,19 @@ def test_a_marker_that_hangs_stops_only_its_loop(begin):
         wait_for(lambda: stalled_seconds(node) > 0, "the stall to show")
         append(node, "other")
         assert list_offset(node, "slow", LATEST) == 1
+    assert len(read_committed(cluster, "slow", 1)) == 1
+
+
+def test_a_node_exits_without_a_loop_that_hangs_and_keeps_its_records(begin):
+    cluster = begin(nodes=1, **PATIENT)
+    node = cluster.nodes[1]
+    cluster.create("slow")
+    append(node, "slow")
+    with connected(node) as (send, _), hanging(node, "slow", lambda: send(produce_frame("slow", [(0, batch_of(b"x", 0))], 1))):
+        node.stop()
+    assert "without waiting for a stalled event loop" in node.log()
+    node.start()
+    cluster.wait_ready()
     assert len(read_committed(cluster, "slow", 1)) == 1
 
 
