@@ -215,6 +215,21 @@ void __wrap_partition_close_log(struct partition *partition)
     __real_partition_close_log(partition);
 }
 
+void __real_partition_retain(struct partition *partition);
+void __wrap_partition_retain(struct partition *partition);
+
+/* A data loop without followers commits a batch as it appends it, and may expire it in the same iteration. */
+void __wrap_partition_retain(struct partition *partition)
+{
+    struct process *process = process_of(partition->replicas->env);
+    int loop = process->current_loop;
+    process->current_loop = ENV_NO_LOOP;
+    if (loop > CONTROL_LOOP && partition->is_touched && !process->dead)
+        truth_watch(process->world, process->machine);
+    process->current_loop = loop;
+    __real_partition_retain(partition);
+}
+
 /* As a change of num.io.threads would, but at another time on each node. */
 static void resize_loops(struct broker *broker, int64_t now)
 {
