@@ -343,7 +343,8 @@ static void restore_without_one(struct world *world, int index, int64_t cut_ms)
     read_range(part->log, cut.kept.start, cut.kept.head.end, &batches);
     read_range(log, log->start_offset, log->end_offset, &batches);
     take_records(world, &batches, cut_ms, &found);
-    cr_assert(found.size == expected.size && memcmp(found.data, expected.data, found.size) == 0);
+    cr_assert(str_eq((struct str){(char *)found.data, (int32_t)found.size},
+                     (struct str){(char *)expected.data, (int32_t)expected.size}));
 
     buf_free(&batches);
     buf_free(&expected);
