@@ -31,19 +31,43 @@ static const struct config_set *made_by(const struct sync_task *task)
 bool sync_awaits_acls(const struct sync *sync, struct str topic)
 {
     const struct sync_task *task = &sync->tasks[SYNC_ACLS];
-    bool exposed = rules_of(task)->on && (rules_of(task)->open || made_by(task));
+    bool is_first_round = !task->good_round && task->failing_ms < 0;
+    bool exposed = rules_of(task)->on && (rules_of(task)->open || made_by(task) || is_first_round);
 
     return exposed && sync_is_enabled(task) && !map_get_str(&sync->guarded, topic);
 }
 
 /* ---- the facts ---- */
 
-/* What `promote --deny-writes` adds. Copied, it would keep producers from the promoted topic. */
-static bool is_promotion_deny(const struct acl *acl)
+/* What `promote --deny-writes` adds, and also what makes a topic read-only. */
+static bool denies_all_writes(const struct acl *acl)
 {
     return acl->resource == ACL_TOPIC && acl->pattern == ACL_LITERAL && !str_is(acl->name, "*") &&
            acl->permission == ACL_DENY && acl->operation == ACL_WRITE && str_is(acl->principal, "User:*") &&
            str_is(acl->host, "*");
+}
+
+/*
+ * Such a DENY is copied if it is older than the topic here. A later one may only stop the producers for the
+ * move, and would then keep them from the promoted topic.
+ */
+static bool takes_write_deny(struct sync_task *task, const struct acl *acl)
+{
+    struct mirrored_topic mirrored;
+
+    if (acls_has(&sync_image(task)->acls, acl))
+        return true;
+    if (!image_topic(sync_image(task), acl->name))
+        return mirror_state(sync_settings(task)) == MIRROR_MIRRORING &&
+               selection_has_topic(&task->sync->selection, acl->name);
+
+    if (sync_topic(task, acl->name, &mirrored) && !mirrored.promoting)
+        sync_problem(
+            task,
+            "the source's ACL DENY WRITE for User:* on topic %.*s is not copied, because it may only stop "
+            "producers for the move; add it here if the topic is to stay read-only after its promotion",
+            STR_ARG(acl->name));
+    return false;
 }
 
 static void list_acls(struct sync_task *task, const struct describe_acls_response_resource *resource,
@@ -76,7 +100,7 @@ static void list_acls(struct sync_task *task, const struct describe_acls_respons
                 "the source's DENY ACLs for %.*s have no effect here, where every principal is a User; "
                 "replace them at the source with ACLs for its members",
                 STR_ARG(acl.principal));
-        if (!is_promotion_deny(&acl))
+        if (!denies_all_writes(&acl) || takes_write_deny(task, &acl))
             vec_push(acls, acl);
     }
 }

@@ -4,8 +4,8 @@ import pytest
 from cluster import wait_for
 from mock_source import Log, MockSource, batch
 from schemas import api_keys, call
-from test_mirror_sync import (ALL, AUTHORIZER, CLUSTER, DENY, DESCRIBE, GROUP, PREFIXED, TOPIC, acl, acls, add_acls, ask_coordinator, commit,
-                              committed, mirror, own_configs, problem, remove_acls, rows, running, status, wait_for_offset,
+from test_mirror_sync import (ALL, AUTHORIZER, CLUSTER, DENY, DESCRIBE, GROUP, PREFIXED, TOPIC, WRITE, acl, acls, add_acls, ask_coordinator,
+                              commit, committed, mirror, own_configs, problem, remove_acls, rows, running, status, wait_for_offset,
                               wait_for_rounds, write)
 from test_share_dlq import configure, set_level, wait_for_failure
 
@@ -95,6 +95,22 @@ def test_promoted_topics_and_groups_keep_their_acls(clusters):
     expected = {reader, acl(TOPIC, "pay.in", "*"), acl(TOPIC, "pay.in", "eve", ALL, DENY)}
     wait_for(lambda: acls(target) == expected, "the topic's own ACLs in place of the prefixed ones")
     target.cairn("mirror", "delete", "m")
+    assert acls(target) == expected
+
+
+def test_a_read_only_topic_stays_so_and_one_that_is_stopped_for_the_move_does_not(clusters):
+    source, target = clusters(1, **SECURED), clusters(1, **SECURED)
+    for topic in "archive", "by-hand", "by-option":
+        source.create(topic)
+    expected = {acl(TOPIC, "*", "ann", WRITE), acl(TOPIC, "archive", "*", WRITE, DENY)}
+    add_acls(source, *expected)
+    mirror(target, source, ".*")
+    wait_for(lambda: len(topics_of(target)) == 3 and acls(target), "the topics and their ACLs")
+    assert acls(target) == expected
+
+    add_acls(source, acl(TOPIC, "by-hand", "*", WRITE, DENY))
+    problem(target, "on topic by-hand is not copied")
+    target.cairn("mirror", "promote", "m", "--deny-writes")
     assert acls(target) == expected
 
 
