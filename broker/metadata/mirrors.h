@@ -28,6 +28,8 @@ enum { MIRRORS_MAX = 16, MIRROR_NAME_MAX = 64, MIRROR_NOTE_MAX = 2048, MIRROR_NO
 /* Leader epochs of a source above this are refused, so that ours cannot overflow. */
 enum { MIRROR_EPOCH_MAX = 1 << 30 };
 
+#define MIRROR_CLIENT_ID "cairn-mirror" /* In its requests to the source. */
+
 #define MIRROR_KEY_ID "@id"
 #define MIRROR_KEY_STATE "@state"       /* A name of enum mirror_state. */
 #define MIRROR_KEY_REVISION "@revision" /* Changes with each MIRROR_ALTER, which so begins a new sync. */

@@ -85,7 +85,7 @@ struct mirror_copy {
     int64_t caught_up_ms; /* When the log last had all of the source's. */
     struct copy_delay delay;
     int64_t stale_end; /* Of the NOTE_STALE in the metadata; 0: there is none. */
-    struct empty_responses empty;
+    struct empty_responses empty, withheld;
     int64_t final_gap_end; /* The source has no batch from this log's end up to its own, here; 0: it has. */
     struct txn_search *search; /* The last one with this leader of the source; NULL: none. */
     struct empty_responses search_empty;
@@ -180,7 +180,8 @@ bool copy_is_overdue(const struct mirror_copy *copy); /* It may miss tombstones 
 bool copy_has_all_replicas(struct mirror_copy *copy);
 /* Up to which offset the batches of a response may be appended. The copy may have left its lane. */
 int64_t copy_append_limit(struct mirror_copy *copy, const struct fetch_response_partition *answer);
-void copy_take_nothing(struct mirror_copy *copy, int64_t source_end); /* A response had room for records. */
+/* A response had room for records. `withheld`: see source_withholds(). */
+void copy_take_nothing(struct mirror_copy *copy, int64_t source_end, bool withheld);
 bool copy_is_at_final_gap(const struct mirror_copy *copy); /* It lacks only offsets without records. */
 void copy_close_final_gap(struct mirror_copy *copy);       /* If there is one, and that is needed. */
 

@@ -114,7 +114,7 @@ static bool has_hanging_txn(const struct plog *log, const struct fetch_response_
 
 /* `is_first`: no partition before it in the response has records, so the source had room for some. */
 static void take_records(struct mirror_copy *copy, const struct fetch_response_partition *answer,
-                         bool is_first)
+                         bool is_first, bool withheld)
 {
     struct partition *partition = copy->partition;
     int64_t end = partition->log->end_offset;
@@ -125,7 +125,7 @@ static void take_records(struct mirror_copy *copy, const struct fetch_response_p
         return;
     copy_measure_delay(copy, answer->high_watermark);
     if (batches.size)
-        copy->final_gap_end = copy->empty.count = 0;
+        copy->final_gap_end = copy->empty.count = copy->withheld.count = 0;
     if (batches.size && copy->step == STEP_FETCH)
         batches.limit = copy_append_limit(copy, answer);
     if (!copy->lane)
@@ -155,11 +155,11 @@ static void take_records(struct mirror_copy *copy, const struct fetch_response_p
     if (copy->problem)
         copy_set_problem(copy, NULL);
     if (!batches.size && is_first)
-        copy_take_nothing(copy, answer->high_watermark);
+        copy_take_nothing(copy, answer->high_watermark, withheld);
 }
 
 static void take_partition(struct mirror_copy *copy, const struct fetch_response_partition *answer,
-                           bool is_first)
+                           bool is_first, bool withheld)
 {
     copy->round = 0;
     if (copy_is_stopped(copy) || copy->asked_end != copy->partition->log->end_offset)
@@ -172,7 +172,7 @@ static void take_partition(struct mirror_copy *copy, const struct fetch_response
     else if (answer->high_watermark < 0 || answer->log_start_offset > answer->high_watermark)
         copy_retry(copy, "the source does not tell the offsets of the partition");
     else
-        take_records(copy, answer, is_first);
+        take_records(copy, answer, is_first, withheld);
 }
 
 /* Yields the bytes of its records. */
@@ -188,7 +188,7 @@ static int64_t take_response(struct lane *lane, const struct fetch_response *res
                 copy_find(lane->copier, lane->round, topic->topic, topic->topic_id, answer->partition_index);
             bytes += answer->records.size > 0 ? answer->records.size : 0;
             if (copy)
-                take_partition(copy, answer, bytes == 0 && response->throttle_time_ms <= 0);
+                take_partition(copy, answer, bytes == 0, source_withholds(response));
         }
     }
     return bytes;

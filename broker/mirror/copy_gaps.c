@@ -4,8 +4,8 @@
  * TOMBSTONES. A copy that is more than delete.retention.ms behind may miss some. It goes on only once the
  * metadata says so (NOTE_STALE), and keeps all its records. Each replica repairs its log later: recopy.h.
  *
- * A FINAL GAP. A source that is only slow looks the same, and skipping its records would lose them. So this
- * log is taken to the source's end offset only when a promotion or that repair needs it.
+ * A FINAL GAP. A source that is only slow can look the same, and skipping its records would lose them. So
+ * this log is taken to the source's end offset only when a promotion or that repair needs it.
  */
 #include "broker/mirror/copy.h"
 
@@ -210,18 +210,20 @@ bool copy_is_at_final_gap(const struct mirror_copy *copy)
            copy->final_gap_end > log->end_offset && log->producers.open.count == 0;
 }
 
-void copy_take_nothing(struct mirror_copy *copy, int64_t source_end)
+void copy_take_nothing(struct mirror_copy *copy, int64_t source_end, bool withheld)
 {
     const struct plog *log = copy->partition->log;
     bool ends_in_gap =
         copy->step == STEP_COMPARE ? source_end >= log->end_offset : source_end > log->end_offset;
+    if (!ends_in_gap || !withheld)
+        copy->withheld.count = 0;
     if (!ends_in_gap) {
         copy->empty.count = 0;
         return;
     }
-    if (!empty_responses_add(&copy->empty, source_end, copier_now(copy->copier)))
+    if (!empty_responses_add(withheld ? &copy->withheld : &copy->empty, source_end, copier_now(copy->copier)))
         return;
-    if (!log->config.compact) {
+    if (withheld || !log->config.compact) {
         copy_set_problem(copy,
                          "the source sends no records below its high watermark; check its disks and remote "
                          "store. If compaction has removed them, produce one more record there");

@@ -200,7 +200,8 @@ bool copy_is_searching(const struct mirror_copy *copy)
     return copy->search && copy->search->phase != SEARCH_DONE;
 }
 
-static void take_answer(struct mirror_copy *copy, const struct fetch_response_partition *answer, int64_t now)
+static void take_answer(struct mirror_copy *copy, const struct fetch_response_partition *answer,
+                        bool withheld, int64_t now)
 {
     copy->round = 0;
     if (answer->error_code) {
@@ -210,8 +211,8 @@ static void take_answer(struct mirror_copy *copy, const struct fetch_response_pa
 
     int64_t offset = copy->search->next;
     bool is_empty = answer->records.size <= 0;
-    bool is_last =
-        is_empty && (copy->final_gap_end > 0 || empty_responses_add(&copy->search_empty, offset, now));
+    bool is_last = is_empty && !withheld &&
+                   (copy->final_gap_end > 0 || empty_responses_add(&copy->search_empty, offset, now));
     if (txn_search_take(copy->search, answer, is_last))
         copy->lane->progress_ms = now;
     else if (is_empty)
@@ -243,7 +244,7 @@ static void on_read(void *context, enum err err, void *body, struct arena *arena
     /* The mirror's own throttle may be lifted, so it is looked at before each round. */
     lane->next_ms = now + (response->throttle_time_ms > 0 ? wait_ms : 0);
     if (copy && copy_is_searching(copy))
-        take_answer(copy, &answer, now);
+        take_answer(copy, &answer, source_withholds(response), now);
     else
         lane->next_ms += EMPTY_PAUSE_MS;
     lane_end_call(lane);

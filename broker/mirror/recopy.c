@@ -205,7 +205,7 @@ static void on_records(void *context, enum err err, void *body, struct arena *ar
     }
 
     /* Only a later batch proves that records are gone, so those in a final gap stay. */
-    if (empty_responses_add(&self->empty, self->read.offset, now))
+    if (!source_withholds(response) && empty_responses_add(&self->empty, self->read.offset, now))
         self->read.offset = self->end;
     go_on_in(self, POLL_MS + self->wait_ms);
 }

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "broker/metadata/mirrors.h"
 #include "broker/net/login.h"
 #include "common/mem.h"
 #include "protocol/kafka_error.h"
@@ -293,7 +294,7 @@ static struct source_conn *conn_of(struct source *source, int64_t id)
     conn->timer.fire = on_timer;
     list_init(&conn->queue);
     take_versions(conn, NULL);
-    peer_init(&conn->peer, server->env, server->timers, &server->scratch, "", 0, "cairn-mirror");
+    peer_init(&conn->peer, server->env, server->timers, &server->scratch, "", 0, MIRROR_CLIENT_ID);
     conn->peer.remote = REMOTE_SOURCE;
     conn->peer.tls = source->access->tls;
     conn->peer.frame_max = SOURCE_FRAME_MAX;

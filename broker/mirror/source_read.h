@@ -39,9 +39,16 @@ bool source_next_batch(struct bytes *rest, int64_t limit, struct record_batch *b
 int64_t source_throttle(struct mirror *mirror, const struct fetch_response *response, int64_t now_ms);
 int32_t source_chunk_bytes(const struct mirror *mirror); /* What one request may ask for. */
 
+/* A partition without records in such a response may have some. A slow Cairn source responds so too. */
+static inline bool source_withholds(const struct fetch_response *response)
+{
+    return response->throttle_time_ms > 0;
+}
+
 /*
- * A response without records below the high watermark means that compaction has removed the last batches
- * (KAFKA-17076), or only that the source is slow. The protocol does not tell which, so it has to be repeated.
+ * Any other response without records below the high watermark means that compaction has removed the last
+ * batches (KAFKA-17076), or only that the source is slow. The protocol does not tell which, so it has to be
+ * repeated.
  */
 struct empty_responses {
     int64_t offset, since_ms;

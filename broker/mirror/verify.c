@@ -225,6 +225,9 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
         finish(self);
     else if (from >= theirs.high_watermark && from < response->start_offset)
         skip_to(self, response->start_offset);
+    else if (theirs.records.size <= 0 && from < theirs.high_watermark && source_withholds(body))
+        fail(self, KE_OFFSET_NOT_AVAILABLE,
+             STR("the source waits for its disk, its remote store or a quota"));
     else
         compare(self, &theirs);
 }

@@ -8,6 +8,7 @@ import time
 
 import pytest
 
+from bad_disk import break_disk, failing_disks, mend_disk
 from clients import delete_records
 from cluster import Cluster, wait_for
 from mirror_tools import Mirror, header, leader, offsets, stored
@@ -192,6 +193,35 @@ def test_final_gap_ends_a_transaction_and_is_not_reused(case, target, how):
     case.mirror.run("promote", *how)
     assert write(target, case.topic, b"own") == 9
     assert case.read() == [b"kept", b"own"]
+
+
+def test_a_source_that_waits_for_its_disk_has_no_final_gap(clusters, tmp_path):
+    source = clusters(1, disks=2, environment=failing_disks(str(tmp_path)), log_scrub_interval_ms=-1, num_io_threads=3)
+    target, node = clusters(1, num_io_threads=3), source.nodes[1]
+    source.place("first-disk", "1")
+    source.place("t", "1", "cleanup.policy=compact")
+    write(source, "t", b"a", b"b")
+    restart(source, "t", node)
+    break_disk(node.disks[1], "cold")
+    try:
+        mirror = Mirror(target, "m", source.bootstrap, "--topics", "t")
+        mirror.wait_for_state("t", "MIRRORING")
+        mirror.run("promote", "t", "--timeout", 0, status=1)
+        row = mirror.wait_for("t", "a problem or a skip", lambda row: row["end"] or "check its disks" in (row["problem"] or ""))
+        assert (row["end"], row["lag"]) == (0, 2)
+    finally:
+        mend_disk(node.disks[1])
+    mirror.wait_for_state("t", "STOPPED")
+    assert read_committed(target, "t") == [b"a", b"b"]
+
+
+def test_verify_does_not_take_withheld_records_for_a_final_gap(case):
+    case.copy([plain(0, b"kept")], COMPACTED, end=4)
+    case.mirror.run("promote")
+    assert case.verify()[0] == "equal"
+    fetch = case.source.fetch
+    case.source.fetch = lambda request: {**fetch(request), "throttle_time_ms": 1}
+    assert "unknown" in case.target.run("mirror", "verify", case.topic, "--timeout", 1).stdout
 
 
 # ---- verify ----

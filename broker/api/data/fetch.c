@@ -7,6 +7,7 @@
 #include "broker/api/common/quotas.h"
 #include "broker/api/data/fetch_posted.h"
 #include "broker/api/data/fetch_proofs.h"
+#include "broker/metadata/mirrors.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/ownership.h"
 
@@ -115,12 +116,25 @@ static bool same_topic(const struct part *a, const struct part *b)
            ((x.data == y.data && x.size == y.size) || str_eq(x, y));
 }
 
+/*
+ * A mirror takes empty responses below the high watermark for a gap that compaction has left, unless they are
+ * throttled. So it gets the shortest throttle time while its records wait for a disk or the remote store.
+ */
+static int32_t mirror_pause_ms(const struct request *request, const struct part *parts, int32_t count)
+{
+    for (int32_t i = 0; i < count && !parts[i].read.slice.size; i++)
+        if (!parts[i].read.error && (parts[i].read.cold || parts[i].read.remote))
+            return str_is(request->client_id, MIRROR_CLIENT_ID) ? 1 : 0;
+    return 0;
+}
+
 static void send(struct fetch_session *session, struct request *request, struct part *parts, int32_t count)
 {
     struct fetch_api *api = session->api;
     struct arena *arena = &request->arena;
     struct fetch_response *response = wire_new(arena, fetch_response);
     response->session_id = session->id;
+    response->throttle_time_ms = mirror_pause_ms(request, parts, count);
     wire_array(arena, &response->topics, fetch_response_topic, count);
     struct fetch_proofs *proofs = NULL;
     int32_t topics = 0;
