@@ -21,8 +21,8 @@
  *     running --stops in time--> paused --the control loop's iteration ends--> running
  *     running --does not--> late --reports--> paused and held --what was deferred has been tried--> running
  *
- * Several slow loops might never stop at the same time. So while a pause of all loops is due, one that was
- * late is held for the others, for up to twice as long as it took to stop.
+ * Several slow loops might never stop at the same time. So while a pause of all loops is due, those that
+ * were late are held together for the others. Each extends that by up to twice the time that it took to stop.
  *
  * INVARIANTS (loops_check). Only a loop that was late stays paused after the control loop's iteration. Jobs
  * are deferred only while a loop is late. OWNER: struct node.

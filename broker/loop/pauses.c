@@ -1,7 +1,7 @@
 /* pauses.c - how the control loop stops data loops, and goes on without those that are late; see loops.h. */
 #include "broker/loop/loops.h"
 
-enum { SINGLE_PAUSES_MAX = 2, WAIT_MS = 10, NO_LIMIT = -1, HOLD_MS_MAX = 2000, NS_PER_MS = 1000000 };
+enum { SINGLE_PAUSES_MAX = 2, WAIT_MS = 10, NO_LIMIT = -1, HOLD_MS_MAX = 10000, NS_PER_MS = 1000000 };
 
 /* A deferred timer is set to this time, which never comes. So its owner can move or cancel it as ever. */
 #define DEFERRED_MS (FOR_EVER_MS - 1)
@@ -54,6 +54,19 @@ static void retry_jobs(struct loop *loop)
     }
 }
 
+/* With a deadline each, some of many slow loops would always run again before the last one has stopped. */
+static void hold_together(struct loops *loops)
+{
+    int64_t until_ms = 0;
+    for (int number = 1; number <= loops->started; number++)
+        if (loops->at[number]->held_until_ms > until_ms)
+            until_ms = loops->at[number]->held_until_ms;
+
+    for (int number = 1; number <= loops->started; number++)
+        if (loops->at[number]->held_until_ms)
+            loops->at[number]->held_until_ms = until_ms;
+}
+
 static void on_stopped(struct job *job)
 {
     struct loop *loop = container_of(job, struct loop, stopped);
@@ -68,6 +81,7 @@ static void on_stopped(struct job *job)
         note_paused(loop, now_ns);
     loop->held_until_ms = now + (hold_ms < HOLD_MS_MAX ? hold_ms : HOLD_MS_MAX);
     loop->stalled_ms = 0;
+    hold_together(loops);
 
     loops->awaits_all = false;
     retry_timers(loops, now);
