@@ -318,8 +318,8 @@ static void on_timer(evutil_socket_t fd, short what, void *context)
     (void)fd;
     (void)what;
     keys->seen = now;
-    if (now != keys->read && now == before && loops_try_pause(&keys->node->loops, ALL_LOOPS))
-        renew(keys);
+    if (now != keys->read && now == before)
+        keys->node->auth.keys_changed = true; /* keys_settle() waits for loops that are late. */
     if (env_now(keys->node->runtime.env) - keys->reminded_ms >= REMIND_MS)
         remind(keys);
 }
