@@ -95,6 +95,21 @@ Test(fetch, a_follower_takes_its_session_with_it)
     lab_end();
 }
 
+Test(fetch, a_brokers_id_gives_a_bounded_number_of_sessions)
+{
+    int opened = 0;
+    begin_narrow();
+    do
+        fetch(13, (struct fetch_request){.replica_id = 1});
+    while (fetched.id && ++opened < 1000);
+    cr_assert(opened > 64 && opened < 200, "%d", opened);
+
+    lab_be("node"); /* This closes the connection. */
+    fetch(13, (struct fetch_request){.replica_id = -1});
+    cr_assert_neq(fetched.id, 0);
+    lab_end();
+}
+
 /* ---- who gets his turn ---- */
 
 enum { PARTITIONS = 3 };

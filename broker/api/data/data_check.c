@@ -19,7 +19,7 @@ void produce_api_check(const struct produce_api *api)
 void fetch_api_check(const struct fetch_api *api)
 {
     const struct fetch_sessions *sessions = api->sessions;
-    size_t slot_count = 0, cached_count = 0;
+    size_t slot_count = 0, cached_count = 0, shared_count = 0;
     list_each(&sessions->all, link) {
         const struct fetch_session *session = container_of(link, struct fetch_session, link);
         /* A session that is not cached ends with its request, and a request that waits has a timeout. */
@@ -31,12 +31,13 @@ void fetch_api_check(const struct fetch_api *api)
         verify(session->is_woken == (session->woken.next != NULL));
         slot_count += session->slots.count;
         cached_count += session->id != 0;
+        shared_count += session->shared_count != NULL;
     }
     verify(slot_count == sessions->slot_count);
     verify(cached_count == sessions->by_id.count);
     verify(cached_count == (size_t)sessions->cached);
     verify(slot_count == sessions->counted_slots);
-    verify(sessions->totals->cached >= sessions->cached);
+    verify(sessions->totals->cached >= (int64_t)(cached_count - shared_count));
     verify(list_empty(&api->findings) != timer_is_set(&api->finding_turn));
     record_searches_check(api);
 }

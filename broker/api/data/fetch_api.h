@@ -5,8 +5,11 @@
 #include "broker/api/common/api_common.h"
 #include "broker/api/data/search_records.h"
 
+enum { FOLLOWER_COUNTS = 251 };
+
 struct session_totals { /* Of the fetch sessions of all event loops. Atomic. */
     int64_t cached, slots;
+    int by_follower[FOLLOWER_COUNTS]; /* Sessions that count as one in `cached`, by broker id, modulo. */
 };
 
 struct fetch_api {

@@ -5,6 +5,7 @@
 #include "broker/api/data/fetch_proofs.h"
 
 enum { EVICT_AFTER_MS = 120000, ASK_EVERY_MS = 100 };
+enum { SHARED_MAX = 3 * DATA_LOOPS_MAX }; /* A follower's further sessions count one by one. */
 
 void fetch_slot_ready(struct slot *slot)
 {
@@ -61,7 +62,9 @@ void fetch_session_unlist(struct fetch_session *session)
         return;
     map_remove_int(&sessions->by_id, session->id);
     __atomic_sub_fetch(&sessions->cached, 1, __ATOMIC_RELAXED);
-    __atomic_sub_fetch(&sessions->totals->cached, 1, __ATOMIC_RELAXED);
+    if (!session->shared_count || __atomic_sub_fetch(session->shared_count, 1, __ATOMIC_RELAXED) == 0)
+        __atomic_sub_fetch(&sessions->totals->cached, 1, __ATOMIC_RELAXED);
+    session->shared_count = NULL;
     session->id = 0;
 }
 
@@ -198,7 +201,7 @@ static bool evict(struct eviction *eviction)
     struct fetch_api *api = eviction->api;
     struct fetch_session *session, *oldest = NULL;
     for (size_t at = 0; map_next(&api->sessions->by_id, &at, &session);)
-        if (session != eviction->spared && !session->request &&
+        if (session != eviction->spared && !session->request && !session->shared_count &&
             (!session->follower || eviction->followers_too) &&
             (!oldest || session->used_ms < oldest->used_ms))
             oldest = session;
@@ -265,19 +268,41 @@ bool fetch_session_fits(const struct fetch_session *session)
     return true;
 }
 
+/* Counts it with the other sessions of a registered broker. Yields their number with it; 0: it does not. */
+static int join_follower(struct fetch_session *session, int32_t broker_id)
+{
+    if (!session->follower || broker_id < 0 || !image_broker(session->api->view->image, broker_id))
+        return 0;
+
+    int *count = &session->api->sessions->totals->by_follower[broker_id % FOLLOWER_COUNTS];
+    int before = __atomic_load_n(count, __ATOMIC_RELAXED), after;
+    do {
+        if (before == SHARED_MAX)
+            return 0;
+        after = before + 1;
+    } while (!__atomic_compare_exchange(count, &before, &after, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
+
+    session->shared_count = count;
+    return after;
+}
+
 /* true: the totals count the session. */
-static bool make_room(const struct fetch_session *session)
+static bool make_room(struct fetch_session *session, int32_t broker_id)
 {
     struct fetch_api *api = session->api;
     int64_t *cached = &api->sessions->totals->cached;
     int64_t most = config_int(api->runtime->config, "max.incremental.fetch.session.cache.slots");
     struct eviction eviction = {
         .api = api, .for_follower = session->follower, .followers_too = session->follower};
+    if (most > 0 && join_follower(session, broker_id) > 1)
+        return true;
     if (__atomic_add_fetch(cached, 1, __ATOMIC_RELAXED) <= most || evict(&eviction))
         return true;
 
-    __atomic_sub_fetch(cached, 1, __ATOMIC_RELAXED);
     evict_elsewhere(eviction);
+    if (session->shared_count) /* Its other loops may have joined already. */
+        return true;
+    __atomic_sub_fetch(cached, 1, __ATOMIC_RELAXED);
     return false;
 }
 
@@ -294,7 +319,7 @@ struct fetch_session *fetch_session_new(struct fetch_api *api, const struct requ
     list_init(&session->ready);
     list_push(&api->sessions->all, &session->link);
     /* Only clients that go by topic ids get one to keep: names may change their meaning meanwhile. */
-    if (request->version >= 13 && asked->session_epoch == 0 && make_room(session)) {
+    if (request->version >= 13 && asked->session_epoch == 0 && make_room(session, fetch_replica(request))) {
         do
             session->id =
                 (int32_t)(prng_next(&api->runtime->prng) & INT32_MAX & ~(uint64_t)SESSION_LOOP_MASK) |

@@ -7,6 +7,7 @@
  *
  * The limits on sessions and their memory hold for all event loops together. A loop that has no session to
  * evict asks another one, and its client gets a session with a later request.
+ * A follower has sessions for each of its loops. They count as one, and are never evicted.
  *
  * OWNER: struct fetch_api. Only the files of Fetch look in here.
  */
@@ -52,6 +53,7 @@ struct fetch_session {
     bool look_again;             /* It was woken meanwhile. */
     struct request *request;     /* That waits; NULL: none. */
     bool follower;
+    int *shared_count;       /* In totals->by_follower; NULL: it counts by itself. */
     const struct conn *conn; /* Of a follower, who begins anew on the next one. */
     int64_t used_ms;
     int64_t expires_ms; /* When the request that waits gets its answer, whatever there is. */
