@@ -67,6 +67,7 @@ void lane_fail_round(struct lane *lane)
 void lane_end_call(struct lane *lane)
 {
     verify(lane->calls > 0);
+    lane_release(lane);
     if (--lane->calls == 0)
         lane_wake(lane, copier_now(lane->copier));
 }
@@ -132,6 +133,7 @@ void copier_free(struct copier *copier)
     for (size_t at = 0; map_next(&copier->lanes, &at, &lane);) {
         drop_copies(&lane->copies);
         count_lane(lane, false);
+        lane_release(lane);
         timer_cancel(timers, &lane->timer);
         mem_free(lane);
     }

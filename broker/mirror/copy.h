@@ -115,6 +115,9 @@ struct lane {
     int64_t asked_ms;    /* Of the last fetch. */
     int64_t next_ms;     /* No round begins before. */
     int64_t progress_ms; /* When a response last had records. */
+    int64_t reserved;    /* Bytes, for the fetch in flight. */
+    int64_t queued_ms;   /* Since when it waits to reserve, plus one; 0: it does not. */
+    bool got_nothing;    /* Its last fetch had no records. */
     bool searched;       /* The last round was one of searches, so the next one fetches. */
     bool counted;        /* In mirror->lane_count. */
 };
@@ -168,6 +171,13 @@ bool lane_fetch(struct lane *lane);
 
 /* Appends a batch of batch_is_filler(). false: the copy waits, retries or has failed. */
 bool copy_append_filler(struct mirror_copy *copy, const struct buf *batch);
+
+/* ---- copy_throttle.c ---- */
+
+bool lane_reserve(struct lane *lane, int64_t bytes, int64_t now); /* false: it is queued, and tries again. */
+void lane_release(struct lane *lane);                 /* After the response has been taken from the rate. */
+bool lane_keep_place(struct lane *lane, int64_t now); /* Of a queued lane. true: it is the first. */
+void lane_leave_queue(struct lane *lane);
 
 /* ---- copy_gaps.c ---- */
 

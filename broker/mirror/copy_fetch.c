@@ -11,6 +11,7 @@
 
 enum { FETCH_BY_NAME = 12, FETCH_BY_ID = 13 }; /* The highest versions used. */
 enum { WAIT_MS = 500, HELD_WAIT_MS = 5, BUSY_MS = 1000, COLD_MS = 10, THROTTLE_MS_MAX = 30000 };
+enum { RESERVED_WAIT_MS = 20, RESERVE_RETRY_MS = 10 };
 enum { BYTES_MIN = 1024, PARTITION_BYTES = 1 << 20, SMALL_RESPONSE = 64 * 1024, PARTITIONS_PER_MS = 100 };
 
 static struct mirror_copy *copy_of(struct list *link)
@@ -214,6 +215,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     }
     lane->progress_ms = INT64_MIN;
     int64_t bytes = take_response(lane, response, &partitions);
+    lane->got_nothing = bytes == 0;
     if (mirror->rate_limit >= 0)
         shared_rate_take(&mirror->rate, (double)bytes, now);
     lane->next_ms = now + (bytes < SMALL_RESPONSE ? partitions / PARTITIONS_PER_MS : 0);
@@ -253,12 +255,15 @@ static bool is_ready(struct mirror_copy *copy, int64_t now, bool *held)
     return ready;
 }
 
-static int32_t request_bytes(const struct mirror *mirror)
+static int32_t request_bytes(const struct mirror *mirror, bool reserves)
 {
     int64_t lanes = __atomic_load_n(&mirror->lane_count, __ATOMIC_RELAXED);
     int64_t bytes = mirror->fetch_bytes / (lanes > 4 ? lanes : 4);
-    if (mirror->rate_limit >= 0 && mirror->rate_limit / 4 / (lanes > 1 ? lanes : 1) < bytes)
-        bytes = mirror->rate_limit / 4 / (lanes > 1 ? lanes : 1);
+    int64_t saved = mirror->rate_limit / 4, share = saved / (lanes > 1 ? lanes : 1);
+    if (reserves && share < PARTITION_BYTES) /* Not all lanes can ask at once. */
+        share = saved < PARTITION_BYTES ? saved : PARTITION_BYTES;
+    if (mirror->rate_limit >= 0 && share < bytes)
+        bytes = share;
     return (int32_t)(bytes > BYTES_MIN ? bytes : BYTES_MIN);
 }
 
@@ -305,6 +310,33 @@ static int16_t put_partitions(struct lane *lane, int32_t count, struct arena *ar
     return version;
 }
 
+static bool expects_records(struct lane *lane)
+{
+    list_each(&lane->copies, link) {
+        const struct mirror_copy *copy = copy_of(link);
+        if (copy->round == lane->round &&
+            (copy->step == STEP_COMPARE || copy->partition->log->end_offset < copy->source_end))
+            return !lane->got_nothing;
+    }
+    return false;
+}
+
+/* false: the lane waits for its turn at the throttle. */
+static bool may_ask(struct lane *lane, int64_t now)
+{
+    const struct mirror *mirror = lane->copier->mirror;
+    if (mirror->rate_limit <= 0 || !expects_records(lane)) {
+        lane_leave_queue(lane);
+        return true;
+    }
+
+    int32_t bytes = request_bytes(mirror, true);
+    if (lane_reserve(lane, bytes > PARTITION_BYTES ? bytes : PARTITION_BYTES, now))
+        return true;
+    lane_wake(lane, now + RESERVE_RETRY_MS);
+    return false;
+}
+
 bool lane_fetch(struct lane *lane)
 {
     const struct mirror *mirror = lane->copier->mirror;
@@ -313,6 +345,8 @@ bool lane_fetch(struct lane *lane)
     int32_t count = 0;
     bool held = false;
     if (throttled_ms > 0) {
+        if (lane->queued_ms)
+            lane_keep_place(lane, now);
         lane_wake(lane, now + throttled_ms);
         return false;
     }
@@ -325,6 +359,8 @@ bool lane_fetch(struct lane *lane)
             copy_of(link)->round = lane->round;
             count++;
         }
+    if (!may_ask(lane, now))
+        return false;
     /* One that is held would otherwise wait for the long poll of the others. */
     int32_t wait_ms = !held ? WAIT_MS : now - lane->progress_ms < BUSY_MS ? HELD_WAIT_MS : WAIT_MS / 5;
     if (count == 0 && searched && lane_search(lane))
@@ -335,9 +371,9 @@ bool lane_fetch(struct lane *lane)
     }
     struct arena arena = {0};
     struct fetch_request *request = wire_new(&arena, fetch_request);
-    request->max_wait_ms = wait_ms;
+    request->max_wait_ms = lane->reserved && wait_ms > RESERVED_WAIT_MS ? RESERVED_WAIT_MS : wait_ms;
     request->min_bytes = 1;
-    request->max_bytes = request_bytes(mirror);
+    request->max_bytes = request_bytes(mirror, lane->reserved > 0);
     int16_t version = put_partitions(lane, count, &arena, request);
     lane->calls++;
     lane->asked_ms = now;

@@ -39,6 +39,9 @@ struct mirror {
     bool paused, may_truncate;
     int64_t rate_limit, fetch_bytes; /* The first is -1 without a limit. */
     struct shared_rate rate;
+    int64_t reserved;                           /* By all lanes: see copy_throttle.c. Atomic. */
+    _Atomic int64_t first_queued_ms;            /* Of the lane that has waited longest to reserve. */
+    _Atomic int64_t first_until_ms;             /* It loses its place at this time. */
     int lane_count;                             /* Source connections that fetch, on all loops. Atomic. */
     uint64_t bytes_copied;                      /* By this process. Atomic. */
     struct list copies;                         /* struct mirror_copy */

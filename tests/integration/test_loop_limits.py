@@ -16,6 +16,7 @@ import pytest
 from clients import dropped, metric, produce_frame, set_quota
 from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, wait_for
 from listener_tools import Connection
+from mirror_tools import Mirror
 from schemas import call
 from share_client import ShareConsumer, set_group
 from test_data_loops import by_loop, connected, connections_to, fetch_frame, loop_threads, produced
@@ -94,6 +95,30 @@ def test_the_fetch_session_cache_is_one_for_all_loops(clusters):
     assert [bool(open_session(node, [index])) for index in range(1, LOOPS)] == [True] * 2 + [False] * (LOOPS - 3)
     for index in range(LOOPS):
         wait_for(lambda index=index: open_session(node, [index], replica=2), "a follower to evict a consumer's session")
+
+
+def test_the_fetch_sessions_of_a_follower_count_as_one(clusters):
+    _, leader, follower = replicated(clusters, max_incremental_fetch_session_cache_slots=3)
+    assert [bool(open_session(leader, [index])) for index in range(3)] == [True, True, False]
+    follower.stop()
+    wait_for(lambda: open_session(leader, [0]), "the follower's slot")
+    assert not open_session(leader, [0])
+
+
+def test_a_mirror_exceeds_its_throttle_by_one_batch_and_not_by_one_for_each_loop(clusters):
+    source, target = (clusters(nodes=1, environment=loops(), **PATIENT) for _ in range(2))
+    source.create("t", partitions=LOOPS)
+    write(source.nodes[1], range(LOOPS), 900_000)
+    mirror = Mirror(target, "m", source.bootstrap, "--throttle", 1000)
+
+    def copied():
+        return sum(path.stat().st_size > 900_000 for path in pathlib.Path(target.nodes[1].disks[0]).glob("t-*/*.log"))
+
+    wait_for(copied, "the first batch")
+    target.wait_ready()
+    assert copied() == 1
+    mirror.run("alter", "--config", "mirror.replication.throttled.rate=3000000")
+    wait_for(lambda: copied() == LOOPS, "each loop to have its turn")
 
 
 @pytest.mark.parametrize("side", ["leader", "follower"])
