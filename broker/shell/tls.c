@@ -261,6 +261,10 @@ static void on_timer(evutil_socket_t fd, short what, void *context)
         fail(self, self->state == TLS_IDLE ? NULL : "the handshake timed out");
         return;
     }
+    if (self->state == TLS_OPEN && !(self->rest && (self->wanted & SOCKET_READ)))
+        return;
+    if (self->state == TLS_OPEN) /* Like a plain socket, it is reported until it is read. */
+        report_soon(self);
     report(self, SOCKET_READ);
 }
 

@@ -34,6 +34,7 @@ struct talker {
     size_t to_say, said, heard, piece;
     int wanted, calls;
     bool broken;
+    bool skips; /* It reads only at every third event. */
 };
 
 static struct {
@@ -119,7 +120,7 @@ static void on_ready(struct socket *socket, int events)
     uint8_t data[64 * KB] = {0};
     int64_t got = 1;
     talker->calls++;
-    if (events & SOCKET_READ) {
+    if ((events & SOCKET_READ) && (!talker->skips || talker->calls % 3 == 0)) {
         got = socket->ops->read(socket, data, talker->piece);
         talker->heard += got > 0 ? (size_t)got : 0;
     }
@@ -253,6 +254,18 @@ static void end(void)
 TestSuite(tls, .init = begin, .fini = end);
 
 /* ---- tests ---- */
+
+/* A follower's connection does this while request memory is full and it has buffered requests. */
+Test(tls, a_read_event_that_is_ignored_comes_again)
+{
+    connect_both();
+    world.talkers[0].skips = true;
+    world.talkers[0].piece = 100;
+    world.talkers[1].to_say = KB;
+    want(&world.talkers[1], SOCKET_READ | SOCKET_WRITE);
+    settle();
+    cr_assert_eq(world.talkers[0].heard, KB);
+}
 
 /* Both talk at once, in pieces of any size, and stop listening now and then. */
 Test(tls, nothing_that_has_come_waits_for_ever)
