@@ -32,16 +32,32 @@ static void again_in(struct registration *registration, int64_t ms)
               env_now(registration->runtime->env) + ms);
 }
 
-/* true: not all loops can be paused. The response counts as lost, and its request is sent again. */
-static bool retries_for_late_loop(struct registration *registration)
+/* true: not all loops can be paused. The timer fires when a late one has stopped. */
+static bool awaits_loops(struct registration *registration, struct timer *timer)
 {
-    if (loops_try_pause(registration->replicas->loops, ALL_LOOPS))
-        return false;
-    again_in(registration, SOON_MS);
-    return true;
+    return loops_defer_timer(registration->replicas->loops, ALL_LOOPS, timer);
+}
+
+static bool is_ending(const struct registration *registration)
+{
+    return registration->runtime->state == NODE_LEAVING || registration->runtime->state == NODE_STOPPED;
 }
 
 /* ---- registration ---- */
+
+static void on_accepted(struct timer *timer)
+{
+    struct registration *registration = container_of(timer, struct registration, accepted);
+    registration->registering = awaits_loops(registration, timer);
+    if (registration->registering || registration->runtime->state == NODE_STOPPED)
+        return;
+
+    registration->replicas->broker_epoch = registration->accepted_epoch;
+    registration->runtime->state = NODE_FENCED;
+    log_event(&registration->runtime->logger, LOG_INFO, "broker", "Successfully registered broker",
+              "epoch=%lld", (long long)registration->replicas->broker_epoch);
+    again_in(registration, 0);
+}
 
 static void on_registered(void *context, enum err err, void *body, struct arena *arena)
 {
@@ -50,13 +66,8 @@ static void on_registered(void *context, enum err err, void *body, struct arena 
     (void)arena;
     registration->registering = false;
     if (!err && response->error_code == KE_NONE) {
-        if (retries_for_late_loop(registration))
-            return;
-        registration->replicas->broker_epoch = response->broker_epoch;
-        registration->runtime->state = NODE_FENCED;
-        log_event(&registration->runtime->logger, LOG_INFO, "broker", "Successfully registered broker",
-                  "epoch=%lld", (long long)registration->replicas->broker_epoch);
-        again_in(registration, 0);
+        registration->accepted_epoch = response->broker_epoch;
+        on_accepted(&registration->accepted);
         return;
     }
     int64_t now = env_now(registration->runtime->env);
@@ -173,14 +184,38 @@ static void begin_service(struct registration *registration)
     if (registration->runtime->state != NODE_FENCED || !registration->runtime->published || !self ||
         self->fenced || self->epoch != registration->replicas->broker_epoch)
         return;
-    if (!loops_try_pause(registration->replicas->loops, ALL_LOOPS))
-        return; /* The next heartbeat comes here again. */
+    if (awaits_loops(registration, &registration->unfenced))
+        return;
     registration->runtime->state = NODE_RUNNING;
     log_event(&registration->runtime->logger, LOG_INFO, "broker",
               "The broker has been unfenced. Transitioning from RECOVERY to RUNNING", "epoch=%lld",
               (long long)registration->replicas->broker_epoch);
     registration->on_running(registration->owner);
     internal_growth_start(&registration->internal_growth);
+}
+
+static void on_unfenced(struct timer *timer)
+{
+    begin_service(container_of(timer, struct registration, unfenced));
+}
+
+static void on_rejected(struct timer *timer)
+{
+    struct registration *registration = container_of(timer, struct registration, rejected);
+    registration->reporting = awaits_loops(registration, timer);
+    if (registration->reporting || is_ending(registration))
+        return;
+
+    log_event(&registration->runtime->logger, LOG_WARN, "broker",
+              "the controller no longer accepts this broker's registration; registering again", "error=%s",
+              kafka_error_name(registration->rejection));
+    uint8_t random[16];
+    registration->runtime->env->ops->random(registration->runtime->env, random, sizeof random);
+    registration->runtime->incarnation = uuid_make(random);
+    registration->previous_epoch = registration->replicas->broker_epoch; /* It has not lost anything. */
+    registration->replicas->broker_epoch = -1;
+    registration->runtime->state = NODE_STARTING;
+    again_in(registration, SOON_MS);
 }
 
 static void on_reported(void *context, enum err err, void *body, struct arena *arena)
@@ -199,21 +234,15 @@ static void on_reported(void *context, enum err err, void *body, struct arena *a
             finish(registration);
             return;
         }
-        if (retries_for_late_loop(registration))
-            return;
-        log_event(&registration->runtime->logger, LOG_WARN, "broker",
-                  "the controller no longer accepts this broker's registration; registering again",
-                  "error=%s", kafka_error_name(error));
-        uint8_t random[16];
-        registration->runtime->env->ops->random(registration->runtime->env, random, sizeof random);
-        registration->runtime->incarnation = uuid_make(random);
-        registration->previous_epoch = registration->replicas->broker_epoch; /* It has not lost anything. */
-        registration->replicas->broker_epoch = -1;
-        registration->runtime->state = NODE_STARTING;
-    } else if (error) {
+        registration->rejection = error;
+        on_rejected(&registration->rejected);
+        return;
+    }
+    if (error) {
         again_in(registration, SOON_MS);
         return;
-    } else if (registration->runtime->state == NODE_LEAVING) {
+    }
+    if (registration->runtime->state == NODE_LEAVING) {
         if (response->should_shut_down && registration->may_leave(registration->owner, true))
             finish(registration);
     } else if (response->is_fenced) {
@@ -374,6 +403,9 @@ void lifecycle_start(struct registration *registration, bool trusted)
     registration->internal_growth = (struct internal_growth){
         .runtime = registration->runtime, .view = registration->view, .quorum = registration->quorum};
     registration->heartbeat.fire = on_timer;
+    registration->accepted.fire = on_accepted;
+    registration->rejected.fire = on_rejected;
+    registration->unfenced.fire = on_unfenced;
     registration->stalls =
         (struct stalls){.runtime = registration->runtime, .loops = registration->replicas->loops};
     if (registration->runtime->roles.broker)
@@ -409,7 +441,7 @@ void lifecycle_applied(struct registration *registration)
 
 void lifecycle_leave(struct registration *registration)
 {
-    if (registration->runtime->state == NODE_LEAVING || registration->runtime->state == NODE_STOPPED)
+    if (is_ending(registration))
         return;
     bool hand_over = registration->runtime->roles.broker && registration->runtime->state == NODE_RUNNING &&
                      config_bool(registration->runtime->config, "controlled.shutdown.enable");
@@ -424,6 +456,9 @@ void lifecycle_leave(struct registration *registration)
 void lifecycle_free(struct registration *registration)
 {
     timer_cancel(&registration->runtime->timers, &registration->heartbeat);
+    timer_cancel(&registration->runtime->timers, &registration->accepted);
+    timer_cancel(&registration->runtime->timers, &registration->rejected);
+    timer_cancel(&registration->runtime->timers, &registration->unfenced);
     timer_cancel(&registration->runtime->timers, &registration->internal_growth.timer);
     timer_cancel(&registration->runtime->timers, &registration->stalls.timer);
 }

@@ -30,6 +30,10 @@ struct registration {
     bool dirs_untold;    /* The next heartbeat tells again which replicas are offline. */
     struct stalls stalls;
     struct timer heartbeat;
+    /* These steps need all loops paused, and wait for late ones. */
+    struct timer accepted, rejected, unfenced;
+    int64_t accepted_epoch;
+    int16_t rejection;
     int64_t refusal_ms; /* A rejected registration is not logged again before this time. */
     int64_t leaving_ms; /* When it began to leave. */
     bool parting;       /* It may go; only its last words and its files are left. */

@@ -200,7 +200,7 @@ static void forget_question(struct quorum *quorum)
     bool asked = quorum->fetching || quorum->incoming;
     leader_probe_stop(quorum);
     quorum->fetching = NULL;
-    quorum->incoming = NULL;
+    snapshot_fetch_forget(quorum);
     quorum->portion = 0;
     /* An answer that is half here would be waited for, and on a narrow line the next ones would pile up. */
     for (size_t i = 0; asked && i < quorum->peers.count; i++)
@@ -500,6 +500,7 @@ static void tell_if_lost(struct quorum *quorum)
 void quorum_settle(struct quorum *quorum)
 {
     struct raft *raft = &quorum->raft;
+    snapshot_fetch_settle(quorum);
     quorum_scrub_settle(quorum);
     note_role(quorum);
     begin_epoch(quorum);

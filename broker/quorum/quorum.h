@@ -274,6 +274,8 @@ struct file *snapshot_open_part(struct quorum *quorum, struct metadata_snapshot 
 NODISCARD enum err snapshot_install(struct quorum *quorum, struct metadata_snapshot id, struct file *file);
 enum { SNAPSHOT_PART_MS = 10000 }; /* So long a piece may take. */
 void snapshot_fetch(struct quorum *quorum, struct metadata_snapshot id);
+void snapshot_fetch_settle(struct quorum *quorum); /* Installs a complete one, if all loops can be paused. */
+void snapshot_fetch_forget(struct quorum *quorum);
 void quorum_scrub_start(struct quorum *quorum);
 void quorum_scrub_stop(struct quorum *quorum);
 void quorum_scrub_settle(struct quorum *quorum);

@@ -495,6 +495,7 @@ void quorum_close(struct quorum *quorum)
     quorum_drop_fetches(quorum);
     leader_probe_stop(quorum);
     quorum_scrub_stop(quorum);
+    snapshot_fetch_forget(quorum);
     timer_cancel(&quorum->runtime->timers, &quorum->founding.timer);
     for (size_t i = 0; i < quorum->peers.count; i++) {
         peer_free(&quorum->peers.items[i]->peer);

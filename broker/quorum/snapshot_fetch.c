@@ -11,6 +11,7 @@ struct incoming {
     struct metadata_snapshot id;
     int64_t size; /* So much of it is here. */
     int64_t asked_ms;
+    bool complete; /* No request is in flight: it waits for late loops. */
 };
 
 static void fetch_part(struct incoming *incoming);
@@ -34,6 +35,39 @@ static void rest(struct quorum *quorum)
               env_now(quorum->runtime->env) + quorum->raft.config.fetch_ms / 4);
 }
 
+static void finish(struct quorum *quorum, enum err err)
+{
+    if (err)
+        log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
+                  "cannot fetch or install a metadata snapshot from the quorum leader", "error=\"%s\"",
+                  err_text(err));
+    if (err == ERR_IO)
+        dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
+    give_up(quorum);
+    if (err)
+        rest(quorum);
+}
+
+static bool role_has_changed(const struct quorum *quorum)
+{
+    return quorum->raft.durable.epoch != quorum->seen_epoch || quorum->raft.role != quorum->seen_role;
+}
+
+void snapshot_fetch_settle(struct quorum *quorum)
+{
+    struct incoming *incoming = quorum->incoming;
+    if (incoming && incoming->complete && !role_has_changed(quorum) &&
+        loops_try_pause(quorum->replicas->loops, ALL_LOOPS))
+        finish(quorum, snapshot_install(quorum, incoming->id, incoming->file));
+}
+
+void snapshot_fetch_forget(struct quorum *quorum)
+{
+    if (quorum->incoming && quorum->incoming->complete) /* Otherwise its response frees it. */
+        drop(quorum->incoming);
+    quorum->incoming = NULL;
+}
+
 static int16_t error_in(const struct fetch_snapshot_response *response)
 {
     if (response->error_code)
@@ -53,7 +87,7 @@ static void on_part(void *context, enum err err, void *body, struct arena *arena
         drop(incoming);
         return;
     }
-    if (quorum->raft.durable.epoch != quorum->seen_epoch || quorum->raft.role != quorum->seen_role) {
+    if (role_has_changed(quorum)) {
         give_up(quorum); /* The same, since a moment ago. */
         return;
     }
@@ -81,22 +115,11 @@ static void on_part(void *context, enum err err, void *body, struct arena *arena
         fetch_part(incoming);
         return;
     }
-    if (!err && !loops_try_pause(quorum->replicas->loops, ALL_LOOPS)) { /* It is fetched again. */
-        give_up(quorum);
-        quorum_pause_fetching(quorum);
-        return;
-    }
-    if (!err)
-        err = snapshot_install(quorum, incoming->id, incoming->file);
+    incoming->complete = !err;
     if (err)
-        log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
-                  "cannot fetch or install a metadata snapshot from the quorum leader", "error=\"%s\"",
-                  err_text(err));
-    if (err == ERR_IO)
-        dirs_metadata_failed(quorum->log_dirs, quorum->dir, err);
-    give_up(quorum);
-    if (err)
-        rest(quorum);
+        finish(quorum, err);
+    else
+        snapshot_fetch_settle(quorum);
 }
 
 static void fetch_part(struct incoming *incoming)

@@ -19,6 +19,8 @@
  *   mute   only sending a file fails
  *   no-sendfile  sendfile() answers EINVAL, as on some FUSE and network file systems
  *
+ * With BUSY_LOOPS=DIR in the environment, "tardy N" for DIR makes each iteration of a data loop take N ms.
+ *
  * Usage: LD_PRELOAD=bad_disk.so cairn server ...
  */
 #define _GNU_SOURCE
@@ -31,6 +33,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
+#include <sys/prctl.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -257,4 +261,15 @@ int fsync(int fd)
 int syncfs(int fd)
 {
     return sync_fails(fd) ? fail(EIO) : REAL(syncfs)(fd);
+}
+
+int epoll_wait(int fd, struct epoll_event *events, int most, int timeout)
+{
+    int count = REAL(epoll_wait)(fd, events, most, timeout);
+    const char *directory = getenv("BUSY_LOOPS");
+    char thread[16];
+    if (count >= 0 && directory && prctl(PR_GET_NAME, thread) == 0 && strstr(thread, "cairn-loop-") &&
+        fault_at(directory) == 't')
+        usleep((useconds_t)strtol(word + strlen("tardy"), NULL, 10) * 1000);
+    return count;
 }

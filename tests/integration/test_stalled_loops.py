@@ -2,6 +2,7 @@
 import contextlib
 import os
 import pathlib
+import signal
 import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -10,7 +11,7 @@ import pytest
 
 from bad_disk import break_disk, failing_disks, mend_disk
 from clients import Writer, delete_records, describe_dirs, metric, produce, produce_frame, read_committed
-from cluster import GUARD_S, PATIENT, wait_for
+from cluster import GUARD_S, PATIENT, OneController, wait_for
 from mirror_tools import Mirror
 from schemas import call
 from share_client import ACCEPT, ShareConsumer, set_group
@@ -224,3 +225,38 @@ def test_a_broker_fails_over_only_when_its_loop_has_hung_for_a_session(begin, is
 
     cluster.wait_in_sync("slow")
     assert {metric(each, "kafka_server_raftmetrics_current_epoch") for each in cluster.nodes.values()} == {epoch}
+
+
+@pytest.fixture
+def busy(request, tmp_path):
+    """A broker whose data loops are late for every pause, and its controller."""
+    failures, directory = request.session.testsfailed, str(tmp_path / "loops")
+    cluster = OneController(2, environment={**FOUR_LOOPS, **failing_disks(str(tmp_path)), "BUSY_LOOPS": directory},
+                            metadata_log_max_record_bytes_between_snapshots=3000, broker_heartbeat_interval_ms=200)
+    try:
+        cluster.start().place("t", ",".join(["1:2"] * LOOPS), "min.insync.replicas=1")
+        append(cluster.nodes[1], "t")
+        break_disk(directory, "tardy 40")
+        yield cluster, *cluster.nodes.values()
+    finally:
+        cluster.end(request.session.testsfailed > failures)
+
+
+def test_a_broker_with_busy_loops_registers_again(busy):
+    cluster, node, _ = busy
+    cluster.cairn("kafka-cluster", "unregister", "--id", node.id)
+    wait_for(lambda: node.log().count("Successfully registered") == 2, "the registration")
+    cluster.wait_in_sync("t")
+
+
+def test_a_broker_with_busy_loops_installs_a_snapshot(busy):
+    cluster, node, controller = busy
+    node.signal(signal.SIGSTOP)
+    wait_for(lambda: leaders(controller)["t"] == controller.id, "the broker to be fenced")
+    for topic in "abc":
+        written = controller.log().count("wrote a metadata snapshot")
+        cluster.place(topic, ",".join("2" * 100))
+        wait_for(lambda written=written: controller.log().count("wrote a metadata snapshot") > written, "a snapshot")
+    node.signal(signal.SIGCONT)
+    wait_for(lambda: "loaded a metadata snapshot fetched" in node.log(), "the snapshot to be installed")
+    cluster.wait_in_sync("t")
