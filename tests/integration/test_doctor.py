@@ -115,6 +115,7 @@ def test_a_dedicated_controller_is_named_as_not_checked(clusters):
     cluster.settings["controller.quorum.voters"] = "2@" + address
     controller.start(process_roles="controller", listeners="CONTROLLER://" + address)
     wait_for(broker.start(process_roles="broker", listeners="PLAINTEXT://" + broker.address).answers, "the broker")
+    wait_for(lambda: broker.get("/readyz", status=None).startswith("ok"), "the broker to be unfenced")
 
     gap, = json.loads(broker.get("/v1/doctor"))["unchecked"]
     assert "controller 2" in gap
