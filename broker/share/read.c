@@ -43,6 +43,9 @@ static enum err look(const struct read_result *read, int64_t reach, int32_t *loo
         bool hidden = batch.count == 0 || (batch.attributes & BATCH_CONTROL);
         any_shown |= !hidden;
         int64_t last = batch_last_offset(&batch);
+        if (!any_shown) /* Batches without records take none of the member's reach, or each would cost a read.
+                         */
+            reach = last + 1 > reach ? last + 1 : reach;
         vec_push(&sight->found, ((struct share_found){batch.base_offset, last, hidden}));
         vec_push(&sight->ends, (int32_t)(at + batch.size));
         vec_push(&sight->producers, batch.attributes & BATCH_TRANSACTIONAL ? batch.producer_id : -1);

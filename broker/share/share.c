@@ -228,7 +228,11 @@ static int64_t look(struct share *share, const struct share_want *want, const st
         from = found[0].first;
     }
     int64_t reach = share_reach(share, from, want->max_records);
-    for (size_t i = 0; i < count && found[i].first <= reach; i++) {
+    bool all_hidden = true; /* Such batches at the front are archived however far they reach. */
+    for (size_t i = 0; i < count; i++) {
+        all_hidden &= found[i].hidden;
+        if (found[i].first > reach && !all_hidden)
+            break;
         bool full = share->end - share->start >= share->limits.in_flight;
         if (found[i].last < from)
             continue;
