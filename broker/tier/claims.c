@@ -96,6 +96,37 @@ static bool note_inherited(void *context, const struct store_object *object)
     return true;
 }
 
+static bool note_first(void *context, const struct store_object *object)
+{
+    snprintf(context, STORE_KEY_MAX, "%s", object->key);
+    return false;
+}
+
+/* The inherited objects may be in use by their own generation, and by any other that has inherited them. */
+static enum err list_others(struct claims_visit *visit)
+{
+    struct store *store = visit->store;
+    char cluster[STORE_KEY_MAX], own[STORE_KEY_MAX], after[STORE_KEY_MAX] = "";
+    size_t size = text_join(cluster, sizeof cluster, str_of(visit->place.cluster), "/");
+    claims_key(visit, visit->generations.ids[0], NULL, own);
+
+    for (;;) {
+        char key[STORE_KEY_MAX] = "", prefix[STORE_KEY_MAX];
+        enum err err = store->ops->list(store, cluster, after, note_first, key, &visit->why);
+        if (err || !*key)
+            return err;
+
+        /* '0' follows '/', so the next listing skips the rest of this directory. */
+        struct str name = {key, (int32_t)(size + strcspn(key + size, "/"))};
+        text_join(after, sizeof after, name, key[name.size] ? "0" : "");
+        text_join(prefix, sizeof prefix, name, "/claims/");
+        if (key[name.size] && strcmp(prefix, own) != 0)
+            err = store->ops->list(store, prefix, "", note_inherited, visit, &visit->why);
+        if (err)
+            return err;
+    }
+}
+
 static bool note_any(void *context, const struct store_object *object)
 {
     (void)object;
@@ -193,7 +224,6 @@ bool claims_visit_is_ahead(const struct claims_visit *visit, const struct image 
 
 enum err claims_visit(struct claims_visit *visit)
 {
-    char prefix[STORE_KEY_MAX];
     visit->released = CLAIM_NONE;
     enum err err = visit->write.number >= 0 ? write_claim(visit) : OK;
     if (!err)
@@ -205,10 +235,8 @@ enum err claims_visit(struct claims_visit *visit)
     for (size_t i = 0; !err && !visit->needs_deleted && i < visit->partitions.count; i++)
         err = look_for_deleted(visit, &visit->partitions.items[i]);
 
-    for (int i = 1; !err && visit->watches_inherited && i < visit->generations.count; i++) {
-        claims_key(visit, visit->generations.ids[i], NULL, prefix);
-        err = visit->store->ops->list(visit->store, prefix, "", note_inherited, visit, &visit->why);
-    }
+    if (!err && visit->watches_inherited && visit->generations.count > 1)
+        err = list_others(visit);
     return err;
 }
 

@@ -36,7 +36,7 @@ struct claims_visit {
     struct tier_claim released;  /* The newest that is. */
     bool has_objects;            /* Of any of the generations. Known only with `newest_key`. */
     bool has_newest;             /* The store has `newest_key`. */
-    uint64_t inherited_sum;      /* Changes with each claim on an inherited generation. */
+    uint64_t inherited_sum;      /* Changes with each claim on another generation. */
     int64_t inherited_period_ms; /* The longest among those claims; 0: there are none. */
     struct buf why;
 };

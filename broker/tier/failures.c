@@ -61,6 +61,10 @@ void work_suspect(struct tier_work *work, const struct remote_segment *segment, 
 
 bool suspect_plan(struct tier_work *work, struct task *task)
 {
+    if (work->suspects_newest)
+        work_suspect(work, &work->partition->tier->state.head, -1);
+    work->suspects_newest = false;
+
     if (work->reported.segment.end > work->suspect.segment.end) {
         work->suspect = work->reported;
         work_forget_failure(work, TASK_SUSPECT);

@@ -174,6 +174,16 @@ static void watch_inherited(struct tiers *tiers)
         container_of(link, struct tier_work, in_all)->due_ms[TASK_EXPIRED] = now_of(tiers);
 }
 
+/* A store that lacked the claim may be an empty replacement, so each newest segment is looked for. */
+static void suspect_newest_segments(struct tiers *tiers)
+{
+    list_each(&tiers->all, link) {
+        struct tier_work *work = container_of(link, struct tier_work, in_all);
+        work->suspects_newest = true;
+        work->idle.holds = false;
+    }
+}
+
 static void take_listing(struct tiers *tiers)
 {
     struct fence *self = &tiers->fence;
@@ -193,12 +203,15 @@ static void take_listing(struct tiers *tiers)
     view->listed_ms = self->visit_ms;
 
     bool could_write = fence_may_write(tiers);
+    bool lacked_claim = view->state == FENCE_OTHER_STORE;
     view->state = judge(tiers);
     view->has_lease = view->state == FENCE_OWN && found.number > view->first_number;
     watch_inherited(tiers);
     if (could_write || !fence_may_write(tiers))
         return;
 
+    if (lacked_claim)
+        suspect_newest_segments(tiers);
     tiers_pass_now(tiers);
     checkpoints_refresh(tiers);
 }
@@ -228,9 +241,8 @@ static void describe_problem(const struct tiers *tiers, struct buf *out)
             "it, create an empty object %s%s in it",
             tiers->store->url, key, view->claim.number >= 0 ? "" : "first");
     else if (view->inherited_is_live)
-        buf_printf(out,
-                   "the cluster that this one was restored from is running, so its objects are not deleted. "
-                   "Stop it, or remove " DELETE_RESTORED);
+        buf_printf(out, "the cluster that this one was restored from is running, or another copy of it is, "
+                        "so its objects are not deleted. Stop that cluster, or remove " DELETE_RESTORED);
 }
 
 static void note_problem(struct tiers *tiers, bool is_news)

@@ -69,7 +69,8 @@ struct tier_work {
     struct tier_idle idle;
     struct coverage coverage;
     struct readback readback;
-    bool has_turn; /* It has waited for the copy quota, and goes before those that still do. */
+    bool has_turn;        /* It has waited for the copy quota, and goes before those that still do. */
+    bool suspects_newest; /* The store may have been replaced, so the newest segment is to be checked. */
     enum tier_task last_task;
     int64_t begun_ms; /* When last_task began. */
     struct tier_failure failures[TIER_TASKS];

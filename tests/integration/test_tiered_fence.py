@@ -164,6 +164,51 @@ def test_a_restored_cluster_deletes_nothing_of_a_source_that_runs(clusters, orig
     wait_for(lambda: not drill.objects("kept", "*"), "the expired objects of the source to go")
 
 
+def test_a_restored_cluster_deletes_nothing_that_another_running_copy_reads(clusters, original):
+    wait_for_cut(original.nodes[1])
+    before = original.objects("kept", "*")
+    assert original.nodes[1].stop() == 0
+    source = next(original.store.glob("*/*/claims")).parent
+    (source.parent / "0-notes.txt").write_text("Not a generation.")
+    successor, drill = beside(clusters, original), beside(clusters, original)
+    for cluster in successor, drill:
+        restore(cluster.nodes[1], "--new", "--from", source.name)
+
+    successor.start()
+    wait_for(lambda: len(list(original.store.glob("*/*/claims"))) == 2, "the successor's claim")
+    drill.settings["remote.log.storage.delete.restored.enable"] = "true"
+    drill.start().configure("kept", retention_ms=1)
+    wait_problem(drill.nodes[1], "source_running", "another copy of it")
+    wait_claims(successor, 20)  # Longer than the lease of the stopped source.
+    assert successor.objects("kept", "*") == before and offsets(successor, "kept") == list(range(300))
+
+    successor.nodes[1].kill()
+    wait_for(lambda: not drill.objects("kept", "*"), "the expired objects of the source to go")
+
+
+def test_doctor_names_what_an_empty_replacement_of_the_store_lacks(original):
+    node = original.nodes[1]
+    directory = next(original.store.glob("*/*/claims")).parents[1]
+    wait_for_cut(node)
+    for path in [*directory.rglob("*.log"), *directory.rglob("*.index")]:
+        path.unlink()
+
+    def lose_claims():
+        for path in directory.glob("*/claims/*"):
+            path.unlink(missing_ok=True)
+        return re.search(r"create an empty object (\S+)", " ".join(original.run("doctor").stdout.split()))
+
+    claim = original.store / wait_for(lose_claims, "the cure")[1]
+    claim.parent.mkdir(exist_ok=True)
+    claim.touch()
+    wait_for(lambda: "cairn_remote_lost_segment_partitions 2" in node.get("/metrics"), "both losses to show")
+    assert '"offset":300' in original.run("doctor").stdout
+
+    for topic in "kept", "other":
+        assert delete_records(node, topic, 300) == (0, 300)
+    wait_for(lambda: original.run("doctor").returncode == 0, "a healthy cluster")
+
+
 def test_a_broker_with_an_outdated_copy_of_the_store_keeps_its_segments(clusters, tmp_path):
     cluster = clusters(3)
     odd = cluster.nodes[1]
