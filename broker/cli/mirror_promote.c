@@ -159,6 +159,7 @@ static void report(struct promotion *self, struct table *table)
         table_int(table, warn_of(self, topic, NOTE_MISSING));
         table_int(table, warn_of(self, topic, NOTE_ABORTED));
         warn_of(self, topic, NOTE_GAP);
+        warn_of(self, topic, NOTE_STALE);
     }
 }
 

@@ -23,8 +23,9 @@ struct check { /* Of one partition. */
     struct run *run;
     const struct describe_mirrors_response_topic *topic;
     int32_t index, leader;
-    int64_t from, next; /* The offsets that were compared. */
-    int64_t end;        /* Fixed by the first response, so that it ends under load; -1 before. */
+    int32_t source_partitions; /* Of the topic. */
+    int64_t from, next;        /* The offsets that were compared. */
+    int64_t end;               /* Fixed by the first response, so that it ends under load; -1 before. */
     int64_t source_end, source_start;
     int64_t start, high_watermark; /* Of this cluster's log; -1: its leader is too old to tell. */
     int64_t skipped;               /* Offsets that are here, and below the source's log start offset. */
@@ -44,6 +45,9 @@ struct run {
     VEC(struct check) checks;
     int64_t timeout_ms; /* Without progress. */
     bool unreachable;   /* A partition has timed out: the others get one attempt. */
+    bool lists_topics;  /* No topic was named, and no leader has listed the source's yet. */
+    int32_t missing_topic_count;
+    struct str missing_topics;
 };
 
 static bool may_pass(int16_t error)
@@ -177,6 +181,14 @@ static void take_chunk(struct check *check, const struct verify_mirror_response 
     check->difference_offset = response->difference_offset;
     check->detail = arena_str(&check->run->arena, response->difference);
     take_keys(check, response->keys);
+
+    if (response->source_partitions > check->source_partitions)
+        check->source_partitions = response->source_partitions;
+    if (response->missing_topic_count >= 0) {
+        check->run->lists_topics = false;
+        check->run->missing_topic_count = response->missing_topic_count;
+        check->run->missing_topics = arena_str(&check->run->arena, response->missing_topics);
+    }
 }
 
 static void on_response(void *context, enum err err, void *body, struct arena *arena)
@@ -241,7 +253,8 @@ static void send_request(struct check *check)
     peer_call(client_poller(client, check->leader),
               &(struct call){on_response, check, API_VERIFY_MIRROR, 0, CHUNK_TIMEOUT_MS},
               &(struct verify_mirror_request){check->run->name, check->topic->topic_id, check->index,
-                                              check->next, check->end, check->unmatched.count > 0});
+                                              check->next, check->end, check->unmatched.count > 0,
+                                              check->run->lists_topics});
 }
 
 static void run_checks(struct run *run)
@@ -313,6 +326,7 @@ static bool choose_partitions(struct run *run, const struct args *args, const st
                                                    .source_end = -1,
                                                    .difference_offset = -1}));
     }
+    run->lists_topics = !named.count;
     map_free(&named);
     return known;
 }
@@ -335,12 +349,37 @@ static void tell_unexamined(const struct check *check)
                 TERMINAL_ARG(check->topic->name), check->index);
 }
 
+/* true: the source has topics or partitions that the mirror lacks. */
+static bool tell_missing(const struct run *run)
+{
+    bool missing = run->missing_topic_count > 0;
+    if (run->lists_topics)
+        fprintf(stderr, "cairn: not examined: whether the source has topics that the mirror lacks\n");
+    if (missing)
+        fprintf(stderr,
+                "cairn: the mirror lacks %d of the source's topics that it selects, including %.*s. See "
+                "`cairn mirror describe`; a mirror that is PAUSED or STOPPED takes no new topics\n",
+                run->missing_topic_count, TERMINAL_ARG(run->missing_topics));
+
+    for (size_t i = 0; i < run->checks.count; i++) {
+        const struct check *check = &run->checks.items[i];
+        if (check->index > 0 || check->source_partitions <= check->topic->partition_count)
+            continue;
+
+        missing = true;
+        fprintf(stderr, "cairn: %.*s: partitions %d-%d were not compared, because only the source has them\n",
+                TERMINAL_ARG(check->topic->name), check->topic->partition_count,
+                check->source_partitions - 1);
+    }
+    return missing;
+}
+
 /* false: some partition differs or could not be compared. */
 static bool report(const struct run *run, const struct args *args)
 {
     struct table table =
         table_of(args, "topic partition result from to records only_here only_source not_copied");
-    bool equal = true;
+    bool equal = !tell_missing(run);
     for (size_t i = 0; i < run->checks.count; i++) {
         const struct check *check = &run->checks.items[i];
         bool differs = check->difference_offset >= 0;

@@ -19,7 +19,8 @@ static void take_partition(struct mirror_copy *copy, const struct metadata_respo
         !uuid_eq(copy->source_id, topic->topic_id) && !has_bug(BUG_SOURCE_UNCHECKED)) {
         copy_fail(copy,
                   "the topic was deleted and created again at the source (id %s, was %s); promote it with "
-                  "--force to keep the old records, or delete it here to copy the new ones",
+                  "--force to keep the old records, or delete it here to copy the new ones (with a new "
+                  "mirror, if this one is STOPPED)",
                   uuid_print(topic->topic_id, theirs), uuid_print(copy->source_id, ours));
     } else if (!source_knows_broker(copy->copier->source, partition->leader_id)) {
         copy_retry(copy, "the partition has no leader at the source");

@@ -10,6 +10,17 @@ enum { EMPTY_MS = 5000, EMPTY_COUNT = 8 };
 
 /* ---- requests ---- */
 
+void source_ask_topics(struct source *source, struct call call)
+{
+    struct arena arena = {0};
+    struct metadata_request *request = wire_new(&arena, metadata_request);
+    request->allow_auto_topic_creation = false;
+    request->topics.count = -1;
+
+    call = (struct call){call.on_reply, call.context, API_METADATA, METADATA_MAX, SOURCE_TIMEOUT_MS};
+    source_call(source, SOURCE_ANY, &call, METADATA_MIN, &arena, request);
+}
+
 void source_ask_leader(struct source *source, struct str topic, struct call call)
 {
     struct arena arena = {0};

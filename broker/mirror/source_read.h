@@ -15,6 +15,7 @@ struct source_read {
 };
 
 /* Each of these takes only the callback and its context from `call`. */
+void source_ask_topics(struct source *source, struct call call);
 void source_ask_leader(struct source *source, struct str topic, struct call call);
 void source_ask_start(struct source *source, const struct source_read *read, struct call call);
 void source_ask_records(struct source *source, const struct source_read *read, struct call call);

@@ -138,10 +138,17 @@ static void on_updated(struct sync_task *task, void *item, const void *body)
                    kafka_error_name(response->error_code));
     if (response->metadata_offset > task->metadata_offset)
         task->metadata_offset = response->metadata_offset;
-    for (int32_t i = 0; i < response->refusals.count; i++)
+    for (int32_t i = 0; i < response->refusals.count; i++) {
+        struct mirrored_topic mirrored;
         sync_problem(task, "topic %.*s cannot be made like the source's: %.*s",
                      STR_ARG(response->refusals.items[i].topic),
                      STR_ARG(response->refusals.items[i].message));
+
+        /* A planned promotion waits, since the old configs may delete records that the source keeps. */
+        if (task->job == SYNC_CONFIGS && sync_topic(task, response->refusals.items[i].topic, &mirrored) &&
+            mirrored.promoting)
+            task->source_failed = true;
+    }
     for (int32_t i = 0; i < response->group_refusals.count; i++)
         sync_problem(task, "%.*s", STR_ARG(response->group_refusals.items[i]));
 }

@@ -310,7 +310,7 @@ static void consider_own(struct sync_task *task, const struct topic *own)
         sync_problem(
             task,
             "topic %s was deleted and created again at the source; promote it with --force to keep the "
-            "old records, or delete it here to copy the new ones",
+            "old records, or delete it here to copy the new ones (with a new mirror, if this one is STOPPED)",
             own->name);
     } else if (source->partition_count > own->partition_count && !mirrored.detached_epoch) {
         add_item(task, source, own);

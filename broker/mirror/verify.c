@@ -1,13 +1,14 @@
 /* verify.c - see verify.h. */
 #include "broker/mirror/verify.h"
 
+#include "broker/mirror/selection.h"
 #include "broker/mirror/source_read.h"
 #include "broker/mirror/verify_compare.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/tiered.h"
 #include "protocol/kafka_error.h"
 
-enum { BUSY_MS = 50, COLD_MS = 10, SOURCE_WAIT_MS = 2000 };
+enum { BUSY_MS = 50, COLD_MS = 10, SOURCE_WAIT_MS = 2000, NAMED_TOPICS_MAX = 20 };
 
 #define SOURCE_ENDS "the source's log ends before this offset: it has lost records that were copied"
 
@@ -240,7 +241,11 @@ static void on_metadata(void *context, enum err err, void *body, struct arena *a
         return;
 
     struct source_leader leader = source_leader_in(self->mirror->verifier, self->mirror, &self->read, body);
+    const struct metadata_response *theirs = body;
     self->read.route.broker_id = leader.broker_id;
+    if (!leader.error)
+        self->response->source_partitions = theirs->topics.items[0].partitions.count;
+
     if (leader.error == KE_INCONSISTENT_TOPIC_ID)
         differ(self, self->read.offset, leader.why);
     else if (leader.error)
@@ -248,6 +253,45 @@ static void on_metadata(void *context, enum err err, void *body, struct arena *a
     else
         source_ask_records(self->mirror->verifier, &self->read,
                            (struct call){.on_reply = on_fetched, .context = self});
+}
+
+static void put_missing_topics(struct verification *self, const struct metadata_response *theirs)
+{
+    const struct image *image = self->mirrors->view->image;
+    const struct config_set *settings = image_mirror(image, self->asked->name);
+    struct verify_mirror_response *response = self->response;
+    struct selection selection = {0};
+    if (!settings)
+        return;
+
+    selection_set(&selection, settings);
+    response->missing_topic_count = 0;
+    for (int32_t i = 0; i < theirs->topics.count; i++) {
+        struct str name = theirs->topics.items[i].name;
+        if (name.size <= 0 || topic_name_fault(name) || theirs->topics.items[i].is_internal ||
+            !selection_has_topic(&selection, name) ||
+            (image_topic(image, name) && str_is(self->asked->name, image_mirrored_topic(image, name).mirror)))
+            continue;
+
+        if (++response->missing_topic_count == 1)
+            response->missing_topics = arena_str(&self->request->arena, name);
+        else if (response->missing_topic_count <= NAMED_TOPICS_MAX)
+            response->missing_topics = arena_printf(&self->request->arena, "%.*s, %.*s",
+                                                    STR_ARG(response->missing_topics), STR_ARG(name));
+    }
+    selection_free(&selection);
+}
+
+static void on_topics(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct verification *self = context;
+    (void)arena;
+    if (is_failed_call(self, err))
+        return;
+
+    put_missing_topics(self, body);
+    source_ask_leader(self->mirror->verifier, self->read.topic,
+                      (struct call){.on_reply = on_metadata, .context = self});
 }
 
 /* ---- the request ---- */
@@ -315,8 +359,11 @@ static void begin_chunk(struct verification *self, struct partition *partition)
                                            .lists_keys = self->asked->lists_keys};
     if (!self->mirror->verifier)
         self->mirror->verifier = source_new(self->request->server, self->mirror->access);
-    source_ask_leader(self->mirror->verifier, self->read.topic,
-                      (struct call){.on_reply = on_metadata, .context = self});
+    if (self->asked->lists_topics)
+        source_ask_topics(self->mirror->verifier, (struct call){.on_reply = on_topics, .context = self});
+    else
+        source_ask_leader(self->mirror->verifier, self->read.topic,
+                          (struct call){.on_reply = on_metadata, .context = self});
 }
 
 static void begin(struct verification *self, struct partition *partition, const struct mirrored_topic *topic)

@@ -134,7 +134,8 @@ def test_a_failover_during_the_second_reading_has_all_keys(case, target):
     case.wait_stable()
     assert "keys that the source has deleted" in target.run("doctor").stdout
     assert 'cairn_mirror_troubled_partitions{mirror="%s"} 1' % case.topic in leader(target, case.topic)[0].get("/metrics")
-    case.mirror.run("promote", "--force")
+    promoted = target.run("mirror", "promote", case.mirror.name, "--force")
+    assert promoted.returncode == 0 and "offsets 0-2 may have keys" in promoted.stderr
     assert case.read() == [b"0", b"1", b"2", b"new"]
     case.log.read = read
     assert "offset 0: this cluster has a key that the source has deleted" in case.verify()[1]

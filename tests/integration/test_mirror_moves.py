@@ -4,8 +4,8 @@ import pytest
 from cluster import wait_for
 from mock_source import Log, MockSource, batch
 from schemas import api_keys, call
-from test_mirror_sync import (ALL, AUTHORIZER, CLUSTER, DENY, DESCRIBE, GROUP, PREFIXED, TOPIC, WRITE, acl, acls, add_acls, ask_coordinator,
-                              commit, committed, mirror, own_configs, problem, remove_acls, rows, running, status, wait_for_offset,
+from test_mirror_sync import (ALL, AUTHORIZER, CLUSTER, DENY, DESCRIBE, GROUP, PREFIXED, TOPIC, WRITE, acl, acls, add_acls, add_partitions,
+                              ask_coordinator, commit, committed, mirror, own_configs, problem, remove_acls, rows, running, status, wait_for_offset,
                               wait_for_rounds, write)
 from test_share_dlq import configure, set_level, wait_for_failure
 
@@ -297,3 +297,40 @@ def test_values_outside_kafkas_ranges_keep_their_meaning(clusters, foreign):
     assert status(target)["problems"] == []
     assert own_configs(target, "t") == {name: ours for name, (_, ours) in values.items() if ours is not None}
     wait_for(lambda: rows(target, "t")[0]["end"] == 1, "the record")
+
+
+def test_a_group_that_moves_topic_by_topic_gets_the_offsets_of_those_that_it_does_not_read_here(clusters):
+    source, target = clusters(1, **SMALL), clusters(1, **SMALL)
+    for topic in "first", "second":
+        source.create(topic)
+        write(source, topic, 10)
+    mirror(target, source, ".*")
+    wait_for(lambda: len(topics_of(target)) == 2, "the topics")
+    ask_coordinator(target, "consumer_group_heartbeat", 1, "app", member_id="moved", member_epoch=0, rebalance_timeout_ms=60000,
+                    subscribed_topic_names=["first"], topic_partitions=[])
+
+    commit(source, "app", "first", 3)
+    commit(source, "app", "second", 6)
+    target.cairn("mirror", "promote", "m")
+    assert [committed(target, "app", topic)[0] for topic in ("first", "second")] == [-1, 6]
+
+
+def test_verify_names_topics_and_partitions_that_only_the_source_has(clusters):
+    source, target = clusters(1, **SMALL), clusters(1, **SMALL)
+    for topic in "t1", "unselected":
+        source.create(topic)
+    mirror(target, source, "t.")
+    target.cairn("mirror", "promote", "m")
+    whole = target.run("mirror", "verify", "m")
+    assert (whole.returncode, whole.stderr) == (0, "")
+
+    for topic in "t2", "t3":
+        source.create(topic)
+    target.create("t3")
+    whole = target.run("mirror", "verify", "m")
+    assert whole.returncode == 1 and all(word in whole.stderr for word in ("lacks 2 of", "t2", "t3"))
+    target.cairn("mirror", "verify", "m", "t1")
+
+    assert add_partitions(source, "t1", 3) == 0
+    wait_for(lambda: "t1: partitions 1-2 were not compared" in target.run("mirror", "verify", "m", "t1").stderr, "the partitions")
+    target.cairn("mirror", "verify", "m", "t1", status=1)

@@ -2,6 +2,7 @@
 import pytest
 
 from mirror_tools import Mirror
+from test_mirror_sync import own_configs, problem
 from tiered_tools import EARLIEST, shared
 
 
@@ -35,3 +36,17 @@ def test_remote_records_are_kept_and_compared_before_and_after_the_promotion(sou
     target.fill("t")
     target.wait_offloaded("t", 600)
     assert verified() == ("equal", 0, 300, 300)
+
+
+def test_a_planned_promotion_waits_for_configs_that_a_tiered_topic_refuses(source, target):
+    source.create("t")
+    mirror = Mirror(target, "m", source.bootstrap)
+    mirror.wait_for_state("t", "MIRRORING")
+    target.configure("t", remote_storage_enable="true")
+    source.configure("t", cleanup_policy="compact")
+    mirror.run("promote", "t", "--timeout", "0", status=1)
+    problem(target, "waits for its configs")
+
+    target.configure("t", remote_storage_enable="false", remote_log_delete_on_disable="true")
+    mirror.run("promote", "t")
+    assert own_configs(target, "t")["cleanup.policy"] == "compact"

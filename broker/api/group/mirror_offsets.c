@@ -2,7 +2,7 @@
  * mirror_offsets.c - CommitMirrorOffsets: the source's group offsets, from the sync broker of a mirror.
  *
  * The sender may be outdated, so the coordinator decides. It writes only for topics that are not promoted and
- * for groups without members. A group may have moved here before the promotion and be empty for a moment, so
+ * that no member here reads. A group may have moved here before the promotion and be empty for a moment, so
  * an offset is lowered only if the group has moved at the source, or has never had members here. What
  * clients have committed or deleted here is kept by group/mirror_marks.h.
  */
@@ -130,14 +130,17 @@ static void renew(const struct delivery *self, struct group *group, const struct
 }
 
 static int16_t take_unless_own(const struct delivery *self, struct group *group,
+                               const struct read_topics *read,
                                struct commit_mirror_offsets_request_offset sent)
 {
     struct mirror_mark_key key = {str_of(group->id), sent.topic_id, sent.index};
     const struct topic *topic = mirrored_partition(self, sent.topic_id, sent.index);
     const mirror_mark *mark = topic ? mirror_mark_find(group->groups, key) : NULL;
+    /* Members without any known subscription may read every topic. */
+    bool is_unread = topic && read->names.count > 0 && !topic_is_read(read, str_of(topic->name));
 
     if (!mark)
-        return takes_offsets(group) ? take_offset(self, group, &sent) : KE_NONE;
+        return takes_offsets(group) || is_unread ? take_offset(self, group, &sent) : KE_NONE;
     if (coordinator_batch_is_full(group->groups->shard))
         return KE_INVALID_COMMIT_OFFSET_SIZE;
 
@@ -171,8 +174,13 @@ static int16_t take_group(struct delivery *self, const struct commit_mirror_offs
         return KE_COORDINATOR_NOT_AVAILABLE;
     use_shard(self, groups->shard);
     group = group_make(groups, sent->group_id);
+
+    struct read_topics read = {0};
+    group_add_topics(group, &read);
     for (int32_t i = 0; i < sent->offsets.count && !error; i++)
-        error = take_unless_own(self, group, sent->offsets.items[i]);
+        error = take_unless_own(self, group, &read, sent->offsets.items[i]);
+    map_free(&read.names);
+
     if (!error && !takes_offsets(group))
         error = KE_NON_EMPTY_GROUP;
     group_drop_if_new(group);
