@@ -50,7 +50,6 @@ static bool write_properties(const struct dev *dev, int id, const char *path)
         return errno == EEXIST; /* Somebody may have changed it: it stays. */
     char data[LOCAL_PATH];
     local_full_path(dev->dir, id, "data", data);
-    int replicas = dev->nodes < 3 ? dev->nodes : 3;
     fprintf(file,
             "# Node %d of a cluster created by `cairn dev`.\n"
             "node.id=%d\n"
@@ -66,11 +65,10 @@ static bool write_properties(const struct dev *dev, int id, const char *path)
     fprintf(file, "admin.listeners=http://%s:%d\nadmin.access=full\n", dev->host,
             dev->port + ADMIN_PORT + id - 1);
     fprintf(file, "log.dirs=%s\n", data);
-    fprintf(file, "default.replication.factor=%d\nmin.insync.replicas=%d\n", replicas, replicas > 2 ? 2 : 1);
-    fprintf(file, "offsets.topic.replication.factor=%d\ntransaction.state.log.replication.factor=%d\n",
-            replicas, replicas);
-    fprintf(file, "transaction.state.log.min.isr=%d\ngroup.initial.rebalance.delay.ms=0\n",
-            replicas > 2 ? 2 : 1);
+    struct buf replication = {0};
+    dev_replication_lines(dev->nodes, &replication);
+    fprintf(file, "%sgroup.initial.rebalance.delay.ms=0\n", (char *)replication.data);
+    buf_free(&replication);
     if (dev->tiered) {
         local_store_url(dev->dir, data);
         fprintf(file, "remote.log.storage.system.enable=true\nremote.log.storage.url=%s\n", data);

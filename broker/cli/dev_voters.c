@@ -15,6 +15,31 @@ void dev_voters_line(const struct dev_voters *voters, int count, struct buf *out
     buf_printf(out, "\n");
 }
 
+void dev_replication_lines(int nodes, struct buf *out)
+{
+    int replicas = nodes < 3 ? nodes : 3, min_isr = replicas > 2 ? 2 : 1;
+    buf_printf(out, "default.replication.factor=%d\nmin.insync.replicas=%d\n", replicas, min_isr);
+    buf_printf(out, "offsets.topic.replication.factor=%d\ntransaction.state.log.replication.factor=%d\n",
+               replicas, replicas);
+    buf_printf(out, "transaction.state.log.min.isr=%d\n", min_isr);
+}
+
+/* Appends `text`, and replaces the replication configs of a single node unless the user has changed them. */
+static void put_with_replication(const char *text, int nodes, struct buf *out)
+{
+    struct buf single = {0};
+    dev_replication_lines(1, &single);
+    const char *found = strstr(text, (char *)single.data);
+    if (found) {
+        buf_printf(out, "%.*s", (int)(found - text), text);
+        dev_replication_lines(nodes, out);
+        text = found + single.size;
+    }
+
+    buf_printf(out, "%s", text);
+    buf_free(&single);
+}
+
 /* Reads the file into `text`, and returns what dev_voters_listed() does. `found` is the line in `text`. */
 static int find_line(const struct dev_voters *voters, int id, struct buf *text, struct str *found)
 {
@@ -56,7 +81,7 @@ bool dev_voters_rewrite(const struct dev_voters *voters, int id)
     if (count > 0 && count < voters->nodes) {
         buf_printf(&changed, "%.*s", (int)(line.data - (char *)text.data), (char *)text.data);
         dev_voters_line(voters, voters->nodes, &changed);
-        buf_printf(&changed, "%s", line.data + line.size);
+        put_with_replication(line.data + line.size, voters->nodes, &changed);
         err = plog_write_safely(&shell_disk, path, changed.data, changed.size);
     }
     if (err)

@@ -12,6 +12,8 @@ struct dev_voters {
 
 /* Appends the line of controller.quorum.voters for the first `count` nodes, between two line feeds. */
 void dev_voters_line(const struct dev_voters *voters, int count, struct buf *out);
+/* Appends the replication factors and minimum ISR sizes for a cluster of that many nodes. */
+void dev_replication_lines(int nodes, struct buf *out);
 /* How many voters the node's file lists. 0: it has no file, or the user has changed that line. */
 int dev_voters_listed(const struct dev_voters *voters, int id);
 
