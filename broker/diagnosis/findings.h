@@ -52,6 +52,8 @@ struct diagnosis { /* All zero at first. */
     VEC(struct str) unchecked; /* "WHAT: WHY" */
     size_t transient;          /* How many of the findings are normal for a moment after a restart. */
     bool has_hidden_topics;
+    bool has_authorizer;             /* Some broker has one. */
+    VEC(int32_t) without_authorizer; /* Brokers that have not been reported for it yet. */
     struct diagnosed_txns txns;
 
     /* For diagnose_partition_totals(). */
@@ -67,6 +69,7 @@ struct diagnosed_partition {
     int32_t index, leader;
     const int32_t *replicas, *isr;
     int32_t replica_count, isr_count;
+    int32_t adding_count; /* How many of the replicas a reassignment is adding. */
 };
 
 struct lag { /* Of the partition in which a group is furthest behind. */

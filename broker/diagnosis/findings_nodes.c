@@ -45,6 +45,25 @@ static void note_coordinators(struct diagnosis *diagnosis, const struct describe
     txns->any_open |= node->open_txns.count > 0;
 }
 
+static void compare_authorizers(struct diagnosis *diagnosis, int32_t broker, bool has_authorizer)
+{
+    diagnosis->has_authorizer |= has_authorizer;
+    if (!has_authorizer)
+        vec_push(&diagnosis->without_authorizer, broker);
+    if (!diagnosis->has_authorizer)
+        return;
+
+    for (size_t i = 0; i < diagnosis->without_authorizer.count; i++) {
+        int32_t id = diagnosis->without_authorizer.items[i];
+        diagnosis_add(
+            diagnosis, TEXT("broker %d has no authorizer, but other brokers have one", id),
+            "It ignores all ACLs: every client that can connect may read and write its partitions.",
+            TEXT("set authorizer.class.name and super.users on broker %d as on the others, and restart it",
+                 id));
+    }
+    diagnosis->without_authorizer.count = 0;
+}
+
 void diagnose_node(struct diagnosis *diagnosis, int32_t broker, const struct describe_node_response *node)
 {
     if (!node || node->error_code) {
@@ -63,6 +82,7 @@ void diagnose_node(struct diagnosis *diagnosis, int32_t broker, const struct des
     }
 
     diagnose_controller(diagnosis, broker, node);
+    compare_authorizers(diagnosis, broker, node->has_authorizer);
     note_coordinators(diagnosis, node);
     if (node->corrupt_logs > 0)
         diagnosis_add(

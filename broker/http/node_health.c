@@ -108,6 +108,7 @@ void node_health_describe(const struct admin *admin, struct arena *arena,
                           struct describe_node_response *response)
 {
     response->has_health = true;
+    response->has_authorizer = admin->view->acl_rules.on;
     response->config_is_outdated = founding_config_is_outdated(admin->quorum);
     response->has_conflict = founding_has_conflict(admin->quorum);
     response->awaits_store = health_awaits_store(admin);
