@@ -76,6 +76,15 @@ def test_after_gaps_downloads_nothing(target):
     check_goes_on(target, range(base_of(after), 600))
 
 
+def test_a_generation_without_checkpoints_is_reported(target):
+    generation = target.objects_of_id("*", "log")[0].parents[2]
+    shutil.copytree(generation, generation.with_name("f" * 16), ignore=shutil.ignore_patterns("checkpoints"))
+
+    missing, = restore(target.nodes[1], "--dry-run")["missing"]
+    assert "f" * 16 + "/ has segments but no intact metadata checkpoint" in missing
+    assert restore(target.nodes[1], "--dry-run", "--from", generation.name)["missing"] == []
+
+
 def test_a_dry_run_names_what_it_has_not_examined(target):
     report = restore(target.nodes[1], "--dry-run")
     contents, directories = report["not_examined"]

@@ -281,6 +281,42 @@ static void note_others(const source_list *sources, struct restore_source *chose
     }
 }
 
+static bool find_segment(void *context, const struct store_object *object)
+{
+    bool *found = context;
+    *found = text_ends_with(object->key, ".log");
+    return !*found;
+}
+
+/* Such a generation may be the newer one, and an incomplete copy of the store has lost its checkpoints. */
+static bool note_unrestorable(struct restore *restore, const struct restore_source *other,
+                              struct restore_source *chosen)
+{
+    struct tier_generations inherited = image_tier_generations(chosen->metadata->image);
+    char prefix[STORE_KEY_MAX];
+    struct buf why = {0};
+    bool has_segment = false;
+
+    if (other->metadata || !restore_source_is_wanted(restore, other->cluster, other->generation))
+        return true;
+    for (int i = 0; i < inherited.count; i++)
+        if (inherited.ids[i] == other->generation)
+            return true;
+
+    snprintf(prefix, sizeof prefix, "%s/%016llx/", other->cluster, (unsigned long long)other->generation);
+    enum err err = restore->store->ops->list(restore->store, prefix, "", find_segment, &has_segment, &why);
+    if (has_segment)
+        findings_differ(&chosen->findings,
+                        RESTORE_MISSING
+                        "%s has segments but no intact metadata checkpoint, so its records are "
+                        "not restored. If it is the newer generation, put its checkpoints back",
+                        prefix);
+
+    bool good = !err || restore_store_failed(restore, err, &why);
+    buf_free(&why);
+    return good;
+}
+
 bool restore_source_choose(struct restore *restore, struct restore_source *source)
 {
     source_list sources = {0};
@@ -302,6 +338,8 @@ bool restore_source_choose(struct restore *restore, struct restore_source *sourc
     if (good && candidates != 1)
         refuse_choice(restore, &sources, candidates);
     good &= candidates == 1;
+    for (size_t i = 0; good && i < sources.count; i++)
+        good = note_unrestorable(restore, &sources.items[i], chosen);
     if (good) {
         note_others(&sources, chosen);
         *source = *chosen;
