@@ -42,7 +42,6 @@ struct doctor {
     struct map reachable;   /* The set of brokers that respond at their advertised address. */
     int32_t unread_configs; /* Topics whose min.insync.replicas is not known. */
     int16_t config_error;
-    struct map adding; /* "TOPIC/N" -> how many replicas a reassignment is adding. */
 };
 
 #define TEXT(doctor, ...) arena_printf(&(doctor)->arena, __VA_ARGS__)
@@ -171,34 +170,6 @@ static void take_min_insync(struct doctor *doctor, struct str topic)
     map_put_str(&doctor->min_insync, topic, (void *)(intptr_t)(value + 1));
 }
 
-static struct str partition_key(struct doctor *doctor, struct str topic, int32_t index)
-{
-    return TEXT(doctor, "%.*s/%d", STR_ARG(topic), index);
-}
-
-/* Without a response, all replicas count, which can only add findings. */
-static void take_reassignments(struct doctor *doctor)
-{
-    struct list_partition_reassignments_request *request =
-        wire_new(&doctor->arena, list_partition_reassignments_request);
-    void *body;
-    request->topics.count = -1;
-    request->timeout_ms = REACH_MS;
-    if (client_ask(doctor->client, ANY_BROKER, API_LIST_PARTITION_REASSIGNMENTS, 0, request, &doctor->arena,
-                   &body))
-        return;
-
-    const struct list_partition_reassignments_response *response = body;
-    for (int32_t t = 0; t < response->topics.count; t++)
-        for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
-            const struct list_partition_reassignments_response_partition *move =
-                &response->topics.items[t].partitions.items[p];
-            struct str key = partition_key(doctor, response->topics.items[t].name, move->partition_index);
-            if (move->adding_replicas.count > 0)
-                map_put_str(&doctor->adding, key, (void *)(intptr_t)move->adding_replicas.count);
-        }
-}
-
 static void visit_topic(void *context, const struct describe_topic_partitions_response_topic *topic)
 {
     struct doctor *doctor = context;
@@ -209,8 +180,6 @@ static void visit_topic(void *context, const struct describe_topic_partitions_re
     for (int32_t i = 0; i < topic->partitions.count; i++) {
         const struct describe_topic_partitions_response_partition *p = &topic->partitions.items[i];
         readable &= map_get_int(&doctor->reachable, p->leader_id) != NULL;
-        intptr_t adding =
-            (intptr_t)map_get_str(&doctor->adding, partition_key(doctor, topic->name, p->partition_index));
         diagnose_partition(&doctor->diagnosis,
                            &(struct diagnosed_partition){.topic = topic->name,
                                                          .is_internal = topic->is_internal,
@@ -219,7 +188,6 @@ static void visit_topic(void *context, const struct describe_topic_partitions_re
                                                          .leader = p->leader_id,
                                                          .replicas = p->replica_nodes.items,
                                                          .replica_count = p->replica_nodes.count,
-                                                         .adding_count = (int32_t)adding,
                                                          .isr = p->isr_nodes.items,
                                                          .isr_count = p->isr_nodes.count});
     }
@@ -361,8 +329,6 @@ static void examine(struct doctor *doctor)
     call_brokers(doctor);
     bool has_controller = check_quorum(doctor);
     check_brokers(doctor);
-    if (has_controller)
-        take_reassignments(doctor);
     check_partitions(doctor);
     check_mirrors(doctor);
     check_machines(doctor);
@@ -374,7 +340,6 @@ static void forget(struct doctor *doctor)
 {
     diagnosis_free(&doctor->diagnosis);
     map_free(&doctor->min_insync);
-    map_free(&doctor->adding);
     map_free(&doctor->readable);
     map_free(&doctor->reachable);
     arena_free(&doctor->arena);

@@ -188,8 +188,7 @@ void diagnose_partition(struct diagnosis *diagnosis, const struct diagnosed_part
     int32_t replicas = partition->replica_count;
     if (partition->leader < 0)
         count_one(diagnosis, &diagnosis->offline, partition);
-    else if (partition->isr_count < partition->min_isr &&
-             partition->isr_count < replicas - partition->adding_count)
+    else if (partition->isr_count < partition->min_isr && partition->isr_count < replicas)
         count_one(diagnosis, &diagnosis->unwritable, partition);
     for (int32_t i = 0; i < replicas; i++)
         if (!includes(partition->isr, partition->isr_count, partition->replicas[i]))
@@ -198,7 +197,7 @@ void diagnose_partition(struct diagnosis *diagnosis, const struct diagnosed_part
     diagnosis->moved += partition->leader >= 0 && replicas > 0 &&
                         partition->leader != partition->replicas[0] &&
                         includes(partition->isr, partition->isr_count, partition->replicas[0]);
-    if (partition->index == 0 && !partition->adding_count && replicas > 1 && partition->min_isr >= replicas)
+    if (partition->index == 0 && replicas > 1 && partition->min_isr >= replicas)
         report_no_spare_replica(diagnosis, partition);
 }
 

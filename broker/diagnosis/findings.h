@@ -69,7 +69,6 @@ struct diagnosed_partition {
     int32_t index, leader;
     const int32_t *replicas, *isr;
     int32_t replica_count, isr_count;
-    int32_t adding_count; /* How many of the replicas a reassignment is adding. */
 };
 
 struct lag { /* Of the partition in which a group is furthest behind. */

@@ -76,10 +76,10 @@ void admin_on_record(struct admin *admin, const struct meta_record *record); /* 
 void admin_on_leader(struct admin *admin, int32_t id, int32_t epoch);        /* Of the quorum. */
 
 /* min.insync.replicas counts for no more than the replicas there are, as in Kafka's
- * Partition.effectiveMinIsr, but without those that a reassignment is adding. */
+ * Partition.effectiveMinIsr. */
 static inline int32_t effective_min_isr(const struct partition *partition)
 {
-    int32_t replicas = partition->state.replicas.count - partition->state.adding.count;
+    int32_t replicas = partition->state.replicas.count;
     return partition->isr.min < replicas ? partition->isr.min : replicas;
 }
 

@@ -26,8 +26,7 @@ static struct partition_health partition_health(const struct cluster_view *view)
             health.offline += partition->leader < 0;
             health.under_replicated += lacks_replica;
             health.under_min_isr +=
-                partition->leader >= 0 &&
-                partition->isr.count < partition->replicas.count - partition->adding.count &&
+                partition->leader >= 0 && lacks_replica &&
                 partition->isr.count <
                     topic_setting_int(&view->settings, str_of(topic->name), "min.insync.replicas");
         }

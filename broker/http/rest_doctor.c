@@ -181,7 +181,6 @@ static void check_partitions(struct rest_call *call, struct examination *examina
             facts.replica_count = partition->replicas.count;
             facts.isr = partition->isr.ids;
             facts.isr_count = partition->isr.count;
-            facts.adding_count = partition->adding.count;
             diagnose_partition(&examination->diagnosis, &facts);
         }
     }

@@ -29,7 +29,6 @@ void isr_set(struct isr *isr, const struct meta_partition *state, int32_t self, 
     isr->count = 0;
     isr->proposing = isr->unsure = false;
     isr->outsiders = state->eligible.count > 0;
-    isr->adding = state->adding.count;
     for (int32_t i = 0; i < state->replicas.count; i++) {
         int32_t id = state->replicas.ids[i];
         if (id == self)
@@ -127,8 +126,7 @@ int32_t isr_size(const struct isr *isr)
 
 bool isr_suffices(const struct isr *isr)
 {
-    int32_t replicas = isr->count + 1 - isr->adding;
-    int32_t least = isr->min < replicas ? isr->min : replicas;
+    int32_t least = isr->min < isr->count + 1 ? isr->min : isr->count + 1;
     return isr_size(isr) >= least && !isr->outsiders;
 }
 

@@ -39,7 +39,6 @@ struct isr {
     int32_t self;
     int32_t min; /* min.insync.replicas, never more than there are replicas. */
     int32_t count;
-    int32_t adding; /* Replicas that a reassignment is adding. They do not raise the minimum. */
     struct follower followers[REPLICAS_MAX]; /* All replicas but the leader. */
     int64_t high_watermark;
     int64_t epoch_start; /* The leader's first offset. */

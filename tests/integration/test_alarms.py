@@ -39,29 +39,6 @@ def test_min_isr_counts_for_no_more_than_the_replicas(clusters):
     assert "underminisrpartitioncount 1\n" in cluster.nodes[1].get("/metrics")
 
 
-def test_replicas_that_are_being_added_do_not_raise_min_isr(clusters):
-    cluster = clusters(min_insync_replicas=2, num_io_threads=4, **PATIENT)
-    cluster.place("one", "1")
-    cluster.place("two", "1:3")
-    cluster.nodes[3].stop()
-    cluster.cairn("produce", "one", text=("x" * 9999 + "\n") * 500)
-    cluster.cairn("config", "set", "follower.replication.throttled.replicas=*", "--topic", "one")
-    cluster.cairn("config", "set", "follower.replication.throttled.rate=1000", "--broker", 2)
-    cluster.move("one", 2)
-    wait_for(lambda: len(cluster.partition("one")["replicas"]) == 2, "the reassignment to begin")
-
-    cluster.cairn("produce", "one", "--acks", "all", text="a\n")
-    assert cluster.cairn("consume", "one", "--from", 500, "--until-end") == "a\n"
-    assert "underminisrpartitioncount 1\n" in cluster.nodes[1].get("/metrics")
-    findings = cluster.run("doctor").stdout
-    assert "1 partitions are under min ISR, for example two-0" in findings and "topic one needs" not in findings
-
-    assert cluster.partition("one")["isr"] == [1]
-    cluster.cairn("config", "unset", "follower.replication.throttled.replicas", "--topic", "one")
-    wait_for(lambda: cluster.partition("one")["replicas"] == [2], "the reassignment to end")
-    assert cluster.cairn("consume", "one", "--from", 500, "--until-end") == "a\n"
-
-
 def test_doctor_names_the_brokers_that_ignore_acls(clusters):
     cluster = clusters(start=False, num_io_threads=4, **PATIENT)
     cluster.nodes[1].start()

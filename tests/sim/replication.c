@@ -69,7 +69,7 @@ static bool has_enough(const struct look *look)
     int32_t least = plan->min_isr;
     if (plan->uneven && look->machine->number % 2 && !topic_is_internal(str_of(look->history->topic)))
         least++;
-    return (state->isr.count >= least || state->isr.count >= state->replicas.count - state->adding.count) &&
+    return (state->isr.count >= least || state->isr.count == state->replicas.count) &&
            state->eligible.count == 0;
 }
 
