@@ -241,7 +241,7 @@ void diagnose_partition_totals(struct diagnosis *diagnosis)
             "Produce and fetch requests fail: no replica that has all committed records is online.",
             STR("start the brokers that are down; `cairn topic describe` shows the eligible leader replicas "
                 "(ELIGIBLE). To accept data loss instead: cairn kafka-leader-election --election-type "
-                "unclean"));
+                "unclean --topic TOPIC --partition N"));
     if (diagnosis->unwritable.count)
         diagnosis_add_transient(
             diagnosis,

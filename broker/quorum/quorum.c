@@ -456,8 +456,10 @@ static const char *why_lost(const struct quorum *quorum)
                "cluster all the same, set controller.quorum.formation.wait.ms=0";
     if (quorum->runtime->roles.controller && !quorum->raft.voters.count &&
         !quorum->replicas->partitions.count)
-        return "the metadata quorum has no known leader; to form a new quorum, set controller.quorum.voters "
-               "or run `kafka-storage format` with --standalone or --initial-controllers";
+        return "the metadata quorum has no known leader. If this node joins a cluster or replaces one of its "
+               "nodes, start the other controllers and check controller.quorum.bootstrap.servers. Only for a "
+               "new cluster, set controller.quorum.voters or run `kafka-storage format` with --standalone or "
+               "--initial-controllers";
     if (quorum->raft.durable.lost_vote)
         return "the metadata quorum has no known leader, and this node cannot vote until it has heard from "
                "all other voters. If a voter is permanently lost and the rest are not a majority: stop this "
