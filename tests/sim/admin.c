@@ -211,11 +211,18 @@ static bool is_slow(const struct world *world, int machine)
     return slow_us > 0;
 }
 
-/* The cluster does not wait for long for a broker with a blocked loop: see broker/quorum/quorum_fetch.c. */
+/*
+ * The cluster does not wait for long for a broker with a blocked loop (broker/quorum/quorum_fetch.c), and the
+ * controller not at all for a loop of its own node that had stalled before the change
+ * (broker/quorum/quorum.c).
+ */
 static bool is_blocked(const struct node *node)
 {
-    return node->quorum.unapplied_ms &&
-           env_now(node->runtime.env) >= node->quorum.unapplied_ms + UNAPPLIED_FETCH_DELAY_MS;
+    if (!node->quorum.unapplied_ms)
+        return false;
+
+    return env_now(node->runtime.env) >= node->quorum.unapplied_ms + UNAPPLIED_FETCH_DELAY_MS ||
+           (node->quorum.raft.role == RAFT_LEADER && loops_most_stalled(&node->loops));
 }
 
 /*
