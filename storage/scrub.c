@@ -132,6 +132,8 @@ bool scrub_next(struct scrub *scrub, struct plog *log, const struct rot **found)
 static bool is_in_order(struct scrub *scrub, const struct record_batch *batch)
 {
     int32_t epoch = epochs_at(&scrub->epochs, batch_last_offset(batch));
+    if (has_bug(BUG_GAP_IS_CORRUPT) && batch->base_offset > scrub->at.offset)
+        return false;
     if (batch->base_offset >= scrub->at.offset)
         return batch_next_offset(batch) <= scrub->end && (epoch < 0 || epoch == batch->leader_epoch);
     if (scrub->before.offset < scrub->at.offset)

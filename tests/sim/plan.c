@@ -414,6 +414,8 @@ bool plan_may_break(uint64_t seed, const char *invariant)
         return plan.late_seed != 0;
     if (strcmp(invariant, "I5") == 0 || strcmp(invariant, "S9") == 0)
         return plan.truncation_seed != 0;
+    if (strcmp(invariant, "S6") == 0)
+        return plan.compact && plan.scrub_ms > 0;
     if (strcmp(invariant, "N1") == 0)
         return plan.searches && plan.copiers > 0;
     if (strcmp(invariant, "N2") == 0)
