@@ -271,6 +271,8 @@ static bool take_indexes(struct segment *segment, const struct buf *index, const
     bool has_digest = read_digest(segment, &digest);
     if (has_digest && digest.indexes_crc != digest_sum(index, times))
         return false;
+    if (index->size % INDEX_ENTRY || times->size % TIME_ENTRY) /* It was truncated. */
+        return false;
     segment->next = has_digest ? digest.next : -1;
     bool fits = parse_index(segment, index), timed = parse_times(segment, times);
     enum err err = read_first_timestamp(segment);

@@ -196,6 +196,36 @@ Test(retention, looks_into_the_log_before_it_believes_an_index)
     memory_disk_free(&world.disk);
 }
 
+Test(retention, rebuilds_a_time_index_that_ends_inside_an_entry)
+{
+    struct world world = {0};
+    struct disk *disk = &world.disk.disk;
+    open_log(&world);
+    world.log->config.index_interval_bytes = 1;
+    for (int i = 0; i < 5; i++)
+        append(world.log, NOW + i, 10, 0);
+    cr_assert_eq(plog_roll(world.log), OK);
+    append(world.log, NOW + 5, 10, 0);
+    struct plog_config config = world.log->config;
+    cr_assert_eq(plog_save(world.log), OK);
+    plog_close(world.log);
+
+    struct file *file;
+    cr_assert_eq(disk->ops->remove(disk, "t-0/00000000000000000000.digest"), OK);
+    cr_assert_eq(disk->ops->open(disk, "t-0/00000000000000000000.timeindex", 0, &file), OK);
+    cr_assert_gt(file->ops->size(file), 24);
+    cr_assert_eq(file->ops->truncate(file, 18), OK);
+    file_unref(file);
+
+    struct plog_time found;
+    struct plog_how how = {.disk = disk, .logger = &quiet, .dir = "t-0", .config = &config, .clean = true};
+    cr_assert_eq(plog_open(&how, &world.log), OK);
+    cr_assert_eq(plog_find_time(world.log, NOW + 3, INT64_MAX, &found), OK);
+    cr_expect_eq(found.offset, 3);
+    plog_close(world.log);
+    memory_disk_free(&world.disk);
+}
+
 /* Kafka's cleaner leaves such. */
 Test(retention, an_empty_segment_protects_nothing_behind_it)
 {
