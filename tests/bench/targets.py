@@ -47,7 +47,8 @@ WAKING = ("Four processes wake each other: a record goes to the leader and to tw
           "Small records travel with their answer instead of by sendfile(). Polling before sleeping cost CPU time "
           "and gained nothing on two cores.")
 TRIED = {
-    "S1": "A new cluster waits for its disk some twenty times, one after the other: for its identity, two votes and the first "
+    "S1": "An empty node first waits controller.quorum.formation.wait.ms (250) for an existing cluster to contact it. "
+          "A new cluster waits for its disk some twenty times, one after the other: for its identity, two votes and the first "
           "records. Not tried: to sync the identity and the votes together.",
     "M1": "The loop sets a timer of the kernel only when a deadline comes nearer; that gained nothing. "
           "A follower's fetch looks only at partitions with news. Each node still looks at all of them once a second.",
