@@ -22,9 +22,8 @@
 
 #define TIER_KEY_GENERATION "generation" /* 16 hex digits. */
 #define TIER_KEY_INHERITED "inherited"   /* The generations that a restore took segments from, by commas. */
-#define TIER_KEY_RESTORED                                                                          \
-    "restored.ms"              /* When the plan of the restore that began the generation was made. \
-                                */
+/* When the plan of the restore that began the generation was made. */
+#define TIER_KEY_RESTORED "restored.ms"
 #define TIER_KEY_FIRST "first" /* The generation that the nodes began with, if they have taken another. */
 
 enum { CAIRN_TIERS = 2 }; /* The level of cairn.version that has tiered storage. */

@@ -88,9 +88,9 @@ struct tiers {
     int64_t problem_ms; /* Since when tasks have failed. */
     int64_t complain_ms;
     bool store_is_used; /* The metadata has had a remote segment. */
+    bool is_stopping;   /* A controlled shutdown has begun. */
     struct tier_probe probe;
     struct fence fence;
-    bool is_stopping;      /* A controlled shutdown has begun. */
     struct list readbacks; /* struct tier_work */
     struct tier_slots readback_slots;
 
