@@ -1,6 +1,6 @@
 /* search.c - the parameters of a search over HTTP, and the batches that it reads. */
-#include "broker/http/records_cursor.h"
-#include "broker/http/records_json.h"
+#include "broker/http/routes/records_cursor.h"
+#include "broker/http/routes/records_json.h"
 #include "broker/sasl/jwt.h"
 #include "common/check.h"
 #include "storage/slice_search.h"

@@ -32,9 +32,10 @@ CLUSTER = DATA | broker("cluster", "loop", "net", "replica", "sasl")
 QUORUM = CLUSTER | {"raft"} | broker("controller", "quorum")
 PARTS = QUORUM | broker("coordinator", "group", "lifecycle", "mirror", "quota", "replication", "share", "telemetry",
                         "tier", "txn")
+HTTP = PARTS | broker("diagnosis", "http", "operations")
 FAMILIES = broker("api/admin", "api/data", "api/group", "api/security", "api/share", "api/txn")
 # The commands see the formats and the pure algorithms of the broker, and no component of a node.
-CLIENT = DATA | broker("client", "config", "group", "net", "sasl", "shell")
+CLIENT = DATA | broker("client", "config", "group", "net", "operations", "sasl", "shell")
 CLI = CLIENT | broker("cli", "cluster", "controller", "diagnosis", "server")
 MAY_SEE = {
     "common": set(),
@@ -63,11 +64,14 @@ MAY_SEE = {
     "broker/lifecycle": QUORUM,
     "broker/tier": QUORUM | broker("coordinator", "group"),
     "broker/mirror": QUORUM | broker("coordinator"),
-    "broker/http": PARTS | broker("diagnosis"),
+    "broker/operations": DATA | broker("group", "sasl"),
+    "broker/http": HTTP,
+    "broker/http/metrics": HTTP,
+    "broker/http/routes": HTTP,
     "broker/api/common": PARTS,
     **{family: PARTS | broker("api/common") for family in FAMILIES},
     "broker/api": PARTS | broker("api/common") | FAMILIES,
-    "broker/node": PARTS | broker("api", "api/common", "http"),
+    "broker/node": PARTS | broker("api", "api/common", "http", "http/metrics", "http/routes"),
     "broker/server": CLUSTER | broker("config", "http", "node", "shell"),
     "broker/client": CLIENT,
     "broker/cli": CLI,

@@ -1,0 +1,16 @@
+/*
+ * records_json.h - records as the HTTP API shows them: text as a string, other bytes as {"base64": "..."}.
+ *
+ * TEXT is UTF-8 without control characters other than tab, line feed, carriage return and escape. PURE.
+ */
+#ifndef BROKER_HTTP_ROUTES_RECORDS_JSON_H
+#define BROKER_HTTP_ROUTES_RECORDS_JSON_H
+
+#include "common/buf.h"
+#include "messages.h"
+
+/* Appends one JSON object. */
+void records_json_put(struct buf *out, int32_t partition,
+                      const struct search_records_response_record *record);
+
+#endif

@@ -1,0 +1,77 @@
+/*
+ * records_page.h - one page of records from some partitions of a topic, merged by timestamp.
+ *
+ *     locate --> search --> search ... --> `on_page`
+ *
+ * `locate` gets the partitions' offsets. Each round of `search` sends SearchRecords for partitions that have
+ * no record waiting, and then takes records while the first of all partitions is known. When the time is
+ * over, those that wait are taken as they are. A partition that fails is tried again for `retry_ms`, from
+ * `locate`. Read on the topic is checked before each round.
+ *
+ * LIMITS. A round has at most 64 requests, and about 2 MiB of responses plus one record for each.
+ * INVARIANT. A position never passes a matching record that is in no page.
+ *
+ * OWNER: the call, as its `state`.
+ */
+#ifndef BROKER_HTTP_ROUTES_RECORDS_PAGE_H
+#define BROKER_HTTP_ROUTES_RECORDS_PAGE_H
+
+#include "broker/http/routes/records_cursor.h"
+#include "broker/http/routes/records_offsets.h"
+#include "protocol/record_filter.h"
+
+struct page_record {
+    int64_t offset, timestamp;
+    size_t pos, size; /* In `json`. */
+};
+
+struct page_partition {
+    int64_t position;   /* As in a cursor; past the records that wait. */
+    int64_t start, end; /* Of the log. -1: not known. */
+    int16_t error;      /* Of the last attempt. */
+    bool is_given_up;   /* For this page. */
+    struct records_offset earliest, latest, by_time;
+    struct rest_answer *answer;
+    VEC(struct page_record) waiting; /* From `taken` on. */
+    size_t taken;
+    struct buf json;
+};
+
+struct records_page {
+    /* Set by the owner: */
+    struct uuid topic_id;
+    struct record_filter filter;
+    struct records_from from;
+    bool backwards, whole_topic, read_committed;
+    int32_t max_field_bytes;
+    int32_t first; /* The partition of partitions.items[0]. */
+    VEC(struct page_partition) partitions;
+    int64_t limit, deadline_ms, retry_ms;
+    rest_step *on_page;
+
+    /* The result: */
+    int64_t count, scanned_records, scanned_bytes;
+    int64_t throttled_until_ms;
+    struct buf json; /* The records, with commas between them. */
+
+    /* Private. */
+    int64_t first_error_ms;
+    size_t turn; /* The next round begins with this partition. */
+    int rounds;
+};
+
+void records_page_add(struct records_page *page, int64_t position); /* The next partition. */
+void records_page_begin(struct rest_call *call);
+void records_page_free(struct rest_call *call);
+/* NULL: the principal may not read it or it does not exist, and the call has ended. */
+const struct topic *records_page_topic(struct rest_call *call);
+
+/* After a page: */
+int64_t records_page_remaining(const struct records_page *page);
+bool records_page_is_complete(const struct records_page *page);
+/* If only failed partitions are left and it has made no progress, ends the call with the first error. */
+void records_page_require_progress(struct rest_call *call);
+void records_page_put(struct rest_call *call, const struct records_cursor *next); /* Into call->out. */
+void records_page_cursor(const struct records_page *page, struct records_cursor *cursor);
+
+#endif

@@ -1,0 +1,141 @@
+/*
+ * rest_groups.h - the steps that the routes about groups share.
+ *
+ * A call's state begins with a struct group_query, and its on_free calls group_query_free(). Each step adds
+ * to the groups in it, and then runs `next`:
+ *
+ *   list or find_one  ->  describe (part of find_one)  ->  find_lags  ->  find_ages
+ *
+ * A topic that the principal may not describe is left out everywhere. A broker that has not responded is not
+ * asked again in the same call, and what it knows is -1.
+ */
+#ifndef BROKER_HTTP_ROUTES_REST_GROUPS_H
+#define BROKER_HTTP_ROUTES_REST_GROUPS_H
+
+#include "broker/http/routes/rest_cluster.h"
+
+enum {
+    GROUP_AGES_MAX = 256, /* Partitions in which one call reads a record. */
+    GROUP_OFFSETS_MAX =
+        200000, /* Of several groups whose lag one call finds: it sorts them on the control loop. */
+};
+
+enum group_type {
+    GROUP_TYPE_CLASSIC,
+    GROUP_TYPE_CONSUMER,
+    GROUP_TYPE_SHARE,
+    GROUP_TYPE_STREAMS,
+    GROUP_TYPES
+};
+extern const char *const group_type_names[GROUP_TYPES];
+
+struct topic_partition_id {
+    struct str topic;
+    int32_t index;
+};
+
+/* For qsort() and bsearch(), also of structs that begin with one. */
+int compare_partition_ids(const void *a, const void *b);
+
+struct group_partition { /* -1: not known. */
+    struct topic_partition_id id;
+    int64_t committed, end, lag;
+    int64_t age_ms; /* Of the first record that is not consumed. */
+};
+
+struct group_assignment {
+    struct topic_partition_id id;
+    int32_t member; /* Its index. */
+};
+
+struct described_member {
+    struct str id, instance_id, client_id, host;
+};
+
+struct described_group {
+    struct str id, state, protocol_type;
+    enum group_type type;
+    int32_t coordinator;
+
+    bool is_described;
+    struct str assignor, rebalances; /* The latter: "MS REASON", a line each; or null. */
+    int32_t epoch;
+    VEC(struct described_member) members;
+    VEC(struct group_assignment) assignments; /* By partition, then member. */
+    VEC(struct group_partition) partitions;   /* Assigned or with an offset; sorted. */
+};
+
+struct offset_lookup {
+    struct topic_partition_id id;
+    int64_t offset; /* -1: not known, or there is no such record. */
+    int16_t error;
+};
+
+struct offset_lookups {
+    struct offset_lookup *items; /* Sorted; each partition once. */
+    size_t count;
+    struct rest_answer **answers;
+    size_t answer_count;
+};
+
+struct group_request { /* That is under way. */
+    struct rest_answer *answer;
+    int16_t key;
+    struct group_partition *partition; /* Of a search. */
+};
+
+struct group_query {
+    VEC(struct described_group) list; /* By id. */
+    VEC(int32_t) unreachable;
+
+    /* Private. */
+    rest_step *next, *found;
+    VEC(struct group_request) requests;
+    struct offset_lookups ends;
+    struct {
+        size_t sent, taken; /* Of `requests`. */
+        int64_t deadline_ms;
+    } ages;
+    int retries;
+    bool is_asked_again;
+};
+
+void group_query_free(struct rest_call *call);
+void described_group_free(struct described_group *group);
+void rest_put_group_identity(struct json_out *out, const struct described_group *group);
+/* The sum over its committed offsets, in one topic or (null) in all. -1: it has none, or one is not known. */
+int64_t group_lag(const struct described_group *group, struct str topic);
+
+/* ---- rest_groups_describe.c ---- */
+void group_query_list(struct rest_call *call, rest_step *next); /* All that the principal may describe. */
+void group_query_describe(struct rest_call *call, rest_step *next);
+/* Adds the group of the path with its coordinator; -1: the cluster has no groups yet, and `create` is false.
+ */
+void group_query_find_coordinator(struct rest_call *call, bool create, rest_step *next);
+/* Adds the group of the path and describes it. Without `is_described` it does not exist. */
+void group_query_find_one(struct rest_call *call, rest_step *next);
+/* true: the coordinator has moved or is loading, and `again` will run; or the call has ended with 503. */
+bool group_query_retry(struct rest_call *call, const struct rest_answer *answer, int16_t error,
+                       rest_step *again);
+/* Like rest_ask(). NULL: the broker is among the unreachable ones. */
+struct rest_answer *group_query_ask(struct rest_call *call, int32_t broker, int16_t key, int16_t version,
+                                    const void *request);
+void *group_query_take(struct rest_call *call, const struct rest_answer *answer); /* Its response, or NULL. */
+
+/* ---- rest_groups_members.c: from the responses of coordinators ---- */
+/* Returns the last error of a group in it, other than GROUP_ID_NOT_FOUND and UNSUPPORTED_VERSION. */
+int16_t group_query_take_response(struct rest_call *call, int16_t key, const void *response);
+void group_sort_partitions(struct described_group *group); /* After all responses. */
+
+/* ---- rest_groups_lag.c ---- */
+size_t group_query_count_offsets(const struct group_query *query); /* Assigned or committed, of all groups. */
+void group_query_find_lags(struct rest_call *call, rest_step *next);
+void group_query_find_ages(struct rest_call *call, rest_step *next);
+/* ListOffsets at the leaders. The caller has set `items` and `count`. */
+void offset_lookups_ask(struct rest_call *call, struct offset_lookups *lookups, int64_t timestamp);
+void offset_lookups_take(struct rest_call *call, struct offset_lookups *lookups);
+
+/* ---- the handlers ---- */
+rest_step rest_list_groups, rest_reset_offsets;
+
+#endif

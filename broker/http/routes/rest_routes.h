@@ -1,0 +1,17 @@
+/* rest_routes.h - the tables of the HTTP API's routes. Each route is described in a file of openapi/. */
+#ifndef BROKER_HTTP_ROUTES_REST_ROUTES_H
+#define BROKER_HTTP_ROUTES_REST_ROUTES_H
+
+#include "broker/http/rest.h"
+
+/* Topics, configs, reassignments, ACLs, users and quotas. */
+extern const struct rest_route rest_topic_routes[], rest_config_routes[], rest_reassignment_routes[],
+    rest_acl_routes[], rest_user_routes[], rest_quota_routes[];
+
+/* Brokers, the quorum, groups and diagnosis. */
+extern const struct rest_route rest_cluster_routes[], rest_group_routes[];
+
+/* Records. */
+extern const struct rest_route rest_records_routes[], rest_produce_routes[];
+
+#endif

@@ -1,0 +1,184 @@
+/* rest_topics_usage.c - the offsets and sizes of partitions, from all brokers; see rest_topics.h. */
+#include "broker/http/admin.h"
+#include "broker/http/routes/rest_topics.h"
+#include "messages.h"
+#include "protocol/list_offsets.h"
+
+enum { SIZES = USAGE_OFFSETS };
+
+struct usage_answer {
+    struct usage_answer *next;
+    const struct rest_answer *answer;
+    int kind; /* An enum usage_offset, or SIZES. */
+};
+
+static void prepare(struct arena *arena, struct topic_usage *usage)
+{
+    if (usage->partitions)
+        return;
+    usage->partitions = arena_alloc(arena, (size_t)usage->count * sizeof *usage->partitions);
+    for (int32_t i = 0; i < usage->count; i++) {
+        int32_t count = usage->topic->partitions[usage->first + i].replicas.count;
+        struct replica_usage *replicas = arena_alloc(arena, (size_t)count * sizeof *replicas);
+        for (int32_t r = 0; r < count; r++)
+            replicas[r] = (struct replica_usage){-1, STR_NULL};
+        usage->partitions[i] = (struct partition_usage){{-1, -1, -1}, replicas};
+    }
+}
+
+static void keep(struct rest_call *call, struct usage_query *query, int kind,
+                 const struct rest_answer *answer)
+{
+    struct usage_answer *kept = arena_alloc(&call->arena, sizeof *kept);
+    *kept = (struct usage_answer){query->answers, answer, kind};
+    query->answers = kept;
+}
+
+static void ask_leader(struct rest_call *call, struct usage_query *query, int32_t broker,
+                       enum usage_offset kind)
+{
+    struct arena arena = {0};
+    struct list_offsets_request request = {
+        .replica_id = -1, .isolation_level = (int8_t)(kind == USAGE_STABLE), .timeout_ms = REST_USAGE_MS};
+    wire_array(&arena, &request.topics, list_offsets_request_topic, (int32_t)query->count);
+    request.topics.count = 0;
+    for (size_t t = 0; t < query->count; t++) {
+        const struct topic_usage *usage = &query->topics[t];
+        struct list_offsets_request_topic *asked = &request.topics.items[request.topics.count];
+        asked->name = str_of(usage->topic->name);
+        wire_array(&arena, &asked->partitions, list_offsets_request_partition, usage->count);
+        asked->partitions.count = 0;
+        for (int32_t i = usage->first; i < usage->first + usage->count; i++)
+            if (usage->topic->partitions[i].leader == broker)
+                asked->partitions.items[asked->partitions.count++] = (struct list_offsets_request_partition){
+                    i, -1, kind == USAGE_START ? OFFSET_EARLIEST : OFFSET_LATEST};
+        request.topics.count += asked->partitions.count > 0;
+    }
+    if (request.topics.count > 0)
+        keep(call, query, (int)kind, rest_ask(call, broker, API_LIST_OFFSETS, 7, &request));
+    arena_free(&arena);
+}
+
+void usage_ask_offsets(struct rest_call *call, struct usage_query *query)
+{
+    const struct image_broker *broker;
+    call->timeout_ms = REST_USAGE_MS;
+    for (size_t t = 0; t < query->count; t++)
+        prepare(&call->arena, &query->topics[t]);
+    /* In this order, so that start <= last stable offset <= end while records arrive. */
+    for (size_t at = 0; map_next(&call->admin->view->image->brokers, &at, &broker);)
+        for (enum usage_offset kind = USAGE_START; kind < USAGE_OFFSETS; kind++)
+            if (kind != USAGE_STABLE || query->wants_stable)
+                ask_leader(call, query, broker->info.id, kind);
+}
+
+static void ask_replicas(struct rest_call *call, struct usage_query *query, int32_t broker)
+{
+    struct arena arena = {0};
+    struct describe_log_dirs_request request = {0};
+    wire_array(&arena, &request.topics, describe_log_dirs_request_topic, (int32_t)query->count);
+    request.topics.count = 0;
+    for (size_t t = 0; t < query->count; t++) {
+        const struct topic_usage *usage = &query->topics[t];
+        int32_t *indexes = arena_alloc(&arena, (size_t)usage->count * sizeof *indexes), count = 0;
+        for (int32_t i = usage->first; i < usage->first + usage->count; i++)
+            if (ids_has(&usage->topic->partitions[i].replicas, broker))
+                indexes[count++] = i;
+        if (count > 0)
+            request.topics.items[request.topics.count++] =
+                (struct describe_log_dirs_request_topic){str_of(usage->topic->name), {indexes, count}};
+    }
+    if (request.topics.count > 0)
+        keep(call, query, SIZES, rest_ask(call, broker, API_DESCRIBE_LOG_DIRS, 4, &request));
+    arena_free(&arena);
+}
+
+void usage_ask_sizes(struct rest_call *call, struct usage_query *query)
+{
+    const struct image_broker *broker;
+    call->timeout_ms = REST_USAGE_MS;
+    for (size_t t = 0; t < query->count; t++)
+        prepare(&call->arena, &query->topics[t]);
+    if (!rest_may(call, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME, true))
+        return;
+    for (size_t at = 0; map_next(&call->admin->view->image->brokers, &at, &broker);)
+        ask_replicas(call, query, broker->info.id);
+}
+
+/* ---- the responses ---- */
+
+static struct partition_usage *partition_of(const struct topic_usage *usage, int32_t index)
+{
+    return usage && index >= usage->first && index - usage->first < usage->count
+               ? &usage->partitions[index - usage->first]
+               : NULL;
+}
+
+static void take_offsets(const struct map *by_name, const struct list_offsets_response *response, int kind)
+{
+    for (int32_t t = 0; t < response->topics.count; t++) {
+        const struct list_offsets_response_topic *topic = &response->topics.items[t];
+        const struct topic_usage *usage = map_get_str(by_name, topic->name);
+        for (int32_t p = 0; p < topic->partitions.count; p++) {
+            const struct list_offsets_response_partition *found = &topic->partitions.items[p];
+            struct partition_usage *partition = partition_of(usage, found->partition_index);
+            if (partition && !found->error_code)
+                partition->offsets[kind] = found->offset;
+        }
+    }
+}
+
+static void take_sizes(const struct map *by_name, const struct describe_log_dirs_response_result *dir,
+                       int32_t broker)
+{
+    for (int32_t t = 0; t < dir->topics.count; t++) {
+        const struct describe_log_dirs_response_topic *topic = &dir->topics.items[t];
+        const struct topic_usage *usage = map_get_str(by_name, topic->name);
+        for (int32_t p = 0; p < topic->partitions.count; p++) {
+            const struct describe_log_dirs_response_partition *found = &topic->partitions.items[p];
+            struct partition_usage *partition = partition_of(usage, found->partition_index);
+            if (!partition || found->is_future_key)
+                continue;
+            const struct id_list *replicas = &usage->topic->partitions[found->partition_index].replicas;
+            for (int32_t r = 0; r < replicas->count; r++)
+                if (replicas->ids[r] == broker)
+                    partition->replicas[r] = (struct replica_usage){found->partition_size, dir->log_dir};
+        }
+    }
+}
+
+/* A sum with an unknown part is unknown. */
+static int64_t add_known(int64_t sum, int64_t part)
+{
+    return sum < 0 || part < 0 ? -1 : sum_capped(sum, part);
+}
+
+static void add_up(struct topic_usage *usage)
+{
+    usage->bytes = usage->records = 0;
+    for (int32_t i = 0; i < usage->count; i++) {
+        const struct partition_usage *partition = &usage->partitions[i];
+        int64_t start = partition->offsets[USAGE_START], end = partition->offsets[USAGE_END];
+        usage->records = add_known(usage->records, start < 0 || end < 0 ? -1 : end - start);
+        for (int32_t r = 0; r < usage->topic->partitions[usage->first + i].replicas.count; r++)
+            usage->bytes = add_known(usage->bytes, partition->replicas[r].bytes);
+    }
+}
+
+void usage_collect(struct usage_query *query)
+{
+    struct map by_name = {0};
+    for (size_t t = 0; t < query->count; t++)
+        map_put_str(&by_name, str_of(query->topics[t].topic->name), &query->topics[t]);
+    for (const struct usage_answer *kept = query->answers; kept; kept = kept->next) {
+        const struct describe_log_dirs_response *dirs = kept->kind == SIZES ? kept->answer->response : NULL;
+        for (int32_t d = 0; dirs && d < dirs->results.count; d++)
+            take_sizes(&by_name, &dirs->results.items[d], kept->answer->broker);
+        if (kept->kind != SIZES && kept->answer->response)
+            take_offsets(&by_name, kept->answer->response, kept->kind);
+    }
+    query->answers = NULL;
+    map_free(&by_name);
+    for (size_t t = 0; t < query->count; t++)
+        add_up(&query->topics[t]);
+}
