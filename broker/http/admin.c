@@ -30,8 +30,9 @@ static void on_ready(struct http_conn *conn, const struct http_request *request)
 
 static void on_metrics(struct http_conn *conn, const struct http_request *request)
 {
+    struct admin *admin = conn->http->owner;
     (void)request;
-    metrics_answer(conn->http->owner, conn);
+    admin->answer_metrics(admin, conn);
 }
 
 static void on_openapi(struct http_conn *conn, const struct http_request *request)
@@ -169,7 +170,7 @@ static void answer(struct http_conn *conn, const struct session *session)
         /* A probe must not fail because somebody else does not read. */
         if (is_plain_get(conn) && (route->audience == PROBES || !http_puts_off(conn)))
             route->answer(conn, &conn->request);
-    } else if (!rest_has_path(conn->request.path)) {
+    } else if (!rest_has_path(admin->routes, conn->request.path)) {
         if (admin->full || is_plain_get(conn))
             answer_unknown(conn);
     } else if (!admin->full) {

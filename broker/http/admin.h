@@ -45,6 +45,8 @@ struct admin {
     struct telemetry *telemetry;
     struct tiers *tiers;
     struct mirrors *mirrors;
+    const struct rest_route *const *routes; /* The tables of the HTTP API, up to a NULL. */
+    void (*answer_metrics)(struct admin *admin, struct http_conn *conn);
 
     bool full;        /* admin.access */
     bool keeps_login; /* This process has required one. Removing a listener must not open the API to
@@ -68,7 +70,8 @@ struct admin {
     bool rejoined_isr;      /* /readyz?isr has succeeded once in this process. */
 };
 
-struct admin *admin_new(const struct admin *wired); /* `wired` has the pointers to components, and no more. */
+/* `wired` has the pointers to components and handlers, and no more. */
+struct admin *admin_new(const struct admin *wired);
 void admin_free(struct admin *admin);
 void admin_settle(struct admin *admin); /* At the end of each turn. */
 
@@ -101,29 +104,6 @@ void status_print_groups(const struct survey *survey, const struct http_conn *co
 /* ---- page.c ---- */
 bool page_exists(struct str path); /* Is it a file of the console? */
 void page_answer(struct http_conn *conn);
-
-/* ---- metrics.c ---- */
-void metrics_answer(struct admin *admin, struct http_conn *conn); /* Takes a few turns. */
-
-/* ---- metrics_groups.c ---- */
-void metrics_of_groups(const struct survey *survey, bool by_partition, struct buf *out);
-
-/* ---- metrics_clients.c ---- */
-/* What clients have sent of themselves; see telemetry/telemetry.h. */
-void metrics_of_clients(struct admin *admin, struct buf *out);
-
-/* ---- metrics_quorum.c, metrics_dirs.c, metrics_mirrors.c, metrics_tiers.c, metrics_dlq.c ---- */
-void metrics_of_mirrors(const struct admin *admin, struct buf *out);
-void metrics_of_tiers(const struct admin *admin, struct buf *out);
-void metrics_of_dlq(const struct admin *admin, struct buf *out);
-void metrics_of_quorum(const struct admin *admin, struct buf *out);
-void metrics_of_dirs(const struct admin *admin, struct buf *out);
-
-/* ---- metrics_node.c ---- */
-/* What is told of the node as a whole, and by one broker for all of them. */
-void metrics_of_node(struct admin *admin, struct buf *out);
-/* Does this broker tell what nobody is in charge of? Who adds up what all tell must find it once. */
-bool metrics_for_all(const struct admin *admin);
 
 void admin_check(const struct admin *admin); /* Its invariants; see node_check(). */
 

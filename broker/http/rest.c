@@ -245,7 +245,8 @@ void rest_dispatch(struct rest *rest, struct rest_client *client, const struct r
     call->query = arena_str(&call->arena, request->query);
     client->call = call;
     list_push(&rest->calls, &call->link);
-    const struct rest_route *route = rest_find_route(request->method, request->path, call->params, &allow);
+    const struct rest_route *route =
+        rest_find_route(rest->admin->routes, request->method, request->path, call->params, &allow);
     if (!route) {
         text_join(client->allow, sizeof client->allow, (struct str){(char *)allow.data, (int32_t)allow.size},
                   "");

@@ -22,6 +22,7 @@
 struct admin;
 struct json_t;
 struct rest_call;
+struct rest_route;
 
 enum {
     REST_ANY_BROKER = -2,
@@ -63,7 +64,7 @@ void rest_free(struct rest *rest);
 void rest_settle(struct rest *rest); /* At the end of each iteration. */
 void rest_check(const struct rest *rest);
 bool rest_is_supported_by(const struct meta_broker *broker); /* Does it know the private requests? */
-bool rest_has_path(struct str path);                         /* With any method. */
+bool rest_has_path(const struct rest_route *const *tables, struct str path); /* With any method. */
 /* The path is one that it has. Responds before it returns, or later. */
 void rest_dispatch(struct rest *rest, struct rest_client *client, const struct rest_request *request);
 void rest_client_gone(struct rest_client *client); /* Cancels its call, if there is one. */
@@ -74,7 +75,7 @@ void rest_put_error(struct buf *out, const char *code, struct str message);
 
 typedef void rest_step(struct rest_call *call);
 
-struct rest_route {     /* A table of them ends with a NULL method; see rest_routes.c. */
+struct rest_route {     /* A table of them ends with a NULL method; see routes/rest_routes.h. */
     const char *method; /* "GET" */
     const char *path;   /* "/v1/topics/{topic}/configs" */
     rest_step *handler;
@@ -185,12 +186,14 @@ int64_t rest_value_int(struct rest_call *call, const struct json_t *value, const
 /* Rejects a member that is not in `names`, a list with commas, and a value that is no object. */
 void rest_allow_members(struct rest_call *call, struct json_t *object, const char *names);
 
-/* ---- between rest.c, rest_reply.c and rest_routes.c ---- */
+/* ---- between rest.c, rest_reply.c and rest_paths.c ---- */
 
 struct rest_client *rest_end(struct rest_call *call); /* Returns the client that it had. */
 /* NULL: none has both; `allow` (may be NULL) then lists the methods of the path. */
-const struct rest_route *rest_find_route(struct str method, struct str path,
-                                         struct str params[REST_PARAMS_MAX], struct buf *allow);
-const struct rest_route *rest_route_at(size_t index); /* Of all tables. NULL: there are no more. */
+const struct rest_route *rest_find_route(const struct rest_route *const *tables, struct str method,
+                                         struct str path, struct str params[REST_PARAMS_MAX],
+                                         struct buf *allow);
+/* Of all tables. NULL: there are no more. */
+const struct rest_route *rest_route_at(const struct rest_route *const *tables, size_t index);
 
 #endif

@@ -10,6 +10,8 @@
 #include "broker/cluster/scram_fallback.h"
 #include "broker/group/group.h"
 #include "broker/http/admin.h"
+#include "broker/http/metrics/metrics.h"
+#include "broker/http/routes/rest_routes.h"
 #include "broker/mirror/names.h"
 #include "broker/net/migration.h"
 #include "broker/node/data_loop.h"
@@ -267,7 +269,9 @@ static struct admin *new_admin(struct node *node)
                                      .coordinators = &node->coordinators,
                                      .telemetry = &node->telemetry,
                                      .tiers = &node->tiers,
-                                     .mirrors = &node->mirrors});
+                                     .mirrors = &node->mirrors,
+                                     .routes = rest_route_tables,
+                                     .answer_metrics = metrics_answer});
 }
 
 static enum err check_config(struct node *node, struct buf *why)

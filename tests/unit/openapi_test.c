@@ -1,7 +1,7 @@
 /* openapi_test.c - the OpenAPI file is consistent, and describes exactly the routes that there are. */
 #include "broker/http/openapi.h"
 
-#include "broker/http/rest.h"
+#include "broker/http/routes/rest_routes.h"
 
 #include <criterion/criterion.h>
 #include <jansson.h>
@@ -80,7 +80,7 @@ static void check_path_parameters(const char *path, const json_t *operation)
 static bool has_route(const char *method, const char *path)
 {
     const struct rest_route *route;
-    for (size_t i = 0; (route = rest_route_at(i)); i++)
+    for (size_t i = 0; (route = rest_route_at(rest_route_tables, i)); i++)
         if (strcasecmp(route->method, method) == 0 && strcmp(route->path, path) == 0)
             return true;
     return false;
@@ -111,7 +111,7 @@ Test(openapi, operations_equal_the_route_tables)
             routed += has_route(method, path);
         }
     }
-    cr_assert_not_null(rest_route_at(routed - 1));
-    cr_assert_null(rest_route_at(routed), "a route is missing from broker/http/openapi/");
+    cr_assert_not_null(rest_route_at(rest_route_tables, routed - 1));
+    cr_assert_null(rest_route_at(rest_route_tables, routed), "a route is missing from broker/http/openapi/");
     json_decref(ids);
 }

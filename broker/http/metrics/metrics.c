@@ -5,7 +5,7 @@
  * small pieces, a turn of the node for each. Every metric has a buffer of its own meanwhile. One answer is
  * made at a time, for they can be large.
  */
-#include "broker/http/admin.h"
+#include "broker/http/metrics/metrics.h"
 #include "broker/replica/ownership.h"
 #include "broker/telemetry/exposition.h"
 

@@ -1,6 +1,6 @@
 /* metrics_clients.c - what clients say of themselves (KIP-714), under the names that they use; see admin.h.
  */
-#include "broker/http/admin.h"
+#include "broker/http/metrics/metrics.h"
 #include "broker/telemetry/exposition.h"
 
 struct family { /* All of one metric. */

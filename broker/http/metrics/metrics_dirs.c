@@ -1,5 +1,5 @@
 /* metrics_dirs.c - the size and free space of the file system under each log directory. */
-#include "broker/http/admin.h"
+#include "broker/http/metrics/metrics.h"
 #include "broker/telemetry/exposition.h"
 
 #define SIZE_NAME "cairn_log_directory_size_bytes"

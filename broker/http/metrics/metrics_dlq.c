@@ -1,5 +1,5 @@
 /* metrics_dlq.c - what share groups write to their dead-letter topics; see admin.h. */
-#include "broker/http/admin.h"
+#include "broker/http/metrics/metrics.h"
 #include "broker/share/dlq.h"
 #include "broker/telemetry/exposition.h"
 

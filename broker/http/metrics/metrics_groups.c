@@ -1,5 +1,5 @@
 /* metrics_groups.c - how far consumer groups are, as kafka_exporter tells it; see admin.h. */
-#include "broker/http/admin.h"
+#include "broker/http/metrics/metrics.h"
 #include "broker/telemetry/exposition.h"
 
 enum figure { OFFSET, LAG, OFFSET_SUM, LAG_SUM, MEMBERS, FIGURES };

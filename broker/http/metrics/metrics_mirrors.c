@@ -4,7 +4,7 @@
  * Lag is reported by topic, so the series do not grow with the partitions. A lag that is not known has no
  * series in records, so that it is not taken for 0.
  */
-#include "broker/http/admin.h"
+#include "broker/http/metrics/metrics.h"
 #include "broker/mirror/mirrors.h"
 #include "broker/telemetry/exposition.h"
 

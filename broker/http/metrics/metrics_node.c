@@ -1,5 +1,5 @@
 /* metrics_node.c - numbers of a node as a whole, and of the cluster; see admin.h. */
-#include "broker/http/admin.h"
+#include "broker/http/metrics/metrics.h"
 #include "broker/http/metrics_loops.h"
 #include "broker/http/node_health.h"
 #include "broker/telemetry/exposition.h"

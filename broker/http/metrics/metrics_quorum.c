@@ -1,5 +1,5 @@
 /* metrics_quorum.c - Kafka's raft-metrics and raft-channel-metrics, under the names of Strimzi's boards. */
-#include "broker/http/admin.h"
+#include "broker/http/metrics/metrics.h"
 #include "broker/telemetry/exposition.h"
 
 static void put_gauge(struct buf *out, const char *name, const char *help, double value)

@@ -3,7 +3,7 @@
  *
  * Only tiered topics have series of their own. The series without a topic is the broker's total.
  */
-#include "broker/http/admin.h"
+#include "broker/http/metrics/metrics.h"
 #include "broker/replica/ownership.h"
 #include "broker/telemetry/exposition.h"
 
