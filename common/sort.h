@@ -12,6 +12,11 @@
 
 typedef int (*sort_compare)(const void *, const void *);
 
+static inline int compare_ints(int64_t a, int64_t b)
+{
+    return (a > b) - (a < b);
+}
+
 static inline void sort_items(void *items, int64_t count, size_t size, sort_compare compare)
 {
     if (count > 1)

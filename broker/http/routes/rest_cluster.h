@@ -9,6 +9,7 @@
 
 #include "broker/diagnosis/mirror_merge.h"
 #include "broker/http/admin.h"
+#include "common/sort.h"
 #include "messages.h"
 
 enum {
@@ -32,11 +33,6 @@ void rest_put_thousands(struct rest_call *call, const char *key, int64_t value);
 
 /* Of an answer to DescribeNode. NULL: there is none, or it has an error. */
 const struct describe_node_response *described_node(const struct rest_answer *answer);
-
-static inline int compare_ints(int64_t a, int64_t b)
-{
-    return (a > b) - (a < b);
-}
 
 /* ---- rest_brokers_history.c ---- */
 /* The member "history", from answers to DescribeNode. */

@@ -13,6 +13,7 @@
 #define BROKER_HTTP_ROUTES_REST_GROUPS_H
 
 #include "broker/http/routes/rest_cluster.h"
+#include "broker/operations/offsets.h"
 
 enum {
     GROUP_AGES_MAX = 256, /* Partitions in which one call reads a record. */
@@ -28,14 +29,6 @@ enum group_type {
     GROUP_TYPES
 };
 extern const char *const group_type_names[GROUP_TYPES];
-
-struct topic_partition_id {
-    struct str topic;
-    int32_t index;
-};
-
-/* For qsort() and bsearch(), also of structs that begin with one. */
-int compare_partition_ids(const void *a, const void *b);
 
 struct group_partition { /* -1: not known. */
     struct topic_partition_id id;
@@ -63,12 +56,6 @@ struct described_group {
     VEC(struct described_member) members;
     VEC(struct group_assignment) assignments; /* By partition, then member. */
     VEC(struct group_partition) partitions;   /* Assigned or with an offset; sorted. */
-};
-
-struct offset_lookup {
-    struct topic_partition_id id;
-    int64_t offset; /* -1: not known, or there is no such record. */
-    int16_t error;
 };
 
 struct offset_lookups {

@@ -5,13 +5,6 @@
 
 #include <stdlib.h>
 
-int compare_partition_ids(const void *a, const void *b)
-{
-    const struct topic_partition_id *one = a, *other = b;
-    int order = str_cmp(one->topic, other->topic);
-    return order ? order : compare_ints(one->index, other->index);
-}
-
 static int has_id(const void *id, const void *group)
 {
     return str_cmp(*(const struct str *)id, ((const struct described_group *)group)->id);
