@@ -6,7 +6,7 @@
  *
  * A provider is one mechanism, set up for one listener or for one login. An exchange is one authentication:
  *
- *     begin --step--> CONTINUE --step--> ... --step--> DONE or FAILED
+ *     begin --step--> CONTINUE --step--> ... --step--> DONE, FAILED or UNAVAILABLE
  *
  * THREAD: providers are opened and closed on the control loop. A server's exchanges run there too. A client's
  * run on any loop, several at once.
@@ -21,7 +21,13 @@ struct jaas;
 struct logger;
 struct timers;
 
-enum sasl_outcome { SASL_CONTINUE, SASL_DONE, SASL_FAILED };
+enum sasl_outcome {
+    SASL_CONTINUE,
+    SASL_DONE,
+    SASL_FAILED,
+    /* A server cannot check the credential yet. Clients give up after a failure, so they must not get one. */
+    SASL_UNAVAILABLE,
+};
 
 /* The result of a step. Its texts are borrowed for the callback. */
 struct sasl_step {
@@ -35,13 +41,13 @@ struct sasl_step {
     struct str user;    /* Server: the principal's name; with SASL_FAILED the claimed one, if known. */
     int64_t expires_ms; /* Server, SASL_DONE: when the credential expires, since 1970; 0: never. */
     struct str message; /* Server, SASL_FAILED: the error message for the client. */
-    struct str reason;  /* SASL_FAILED: what went wrong, for the log. It holds no secret. */
+    struct str reason;  /* SASL_FAILED, SASL_UNAVAILABLE: why, for the log. It holds no secret. */
 };
 
 struct sasl_exchange {
     /*
      * Takes the other side's token; a client's first step gets an empty one. Calls on_step() once, before it
-     * returns or later on the same loop. on_step() may call close(). No step follows DONE or FAILED.
+     * returns or later on the same loop. on_step() may call close(). A step follows only CONTINUE.
      */
     void (*step)(struct sasl_exchange *exchange, struct str token);
     void (*close)(struct sasl_exchange *exchange); /* At any time. on_step() is not called after it. */
@@ -57,6 +63,8 @@ struct sasl_provider {
     struct sasl_exchange *(*begin)(struct sasl_provider *provider, struct env *env, const char *host);
     /* Its exchanges are closed by then, but their jobs may still be running. */
     void (*close)(struct sasl_provider *provider);
+    /* Of a server, and may be NULL. true: it can accept no credential at all, and `why` gets the reason. */
+    bool (*is_unavailable)(const struct sasl_provider *provider, struct buf *why);
     const char *user; /* Of a client: as whom it logs in, for messages. */
 };
 
