@@ -523,7 +523,7 @@ const struct option broker_options[] = {
     {.name = "admin.access", .type = OPTION_STRING, .scope = OPTION_STATIC, .value = "read-only", .choices = "read-only|full",
      .doc = "What admin.listeners offers. read-only: status and metrics, without a login. full: also records and changes, with a login if the cluster has authentication, and by the principal's ACLs."},
     {.name = "admin.advertised.url", .type = OPTION_STRING, .scope = OPTION_STATIC, .value = "",
-     .doc = "The URL by which browsers reach this node's console, such as https://kafka-1.example.com:9644. The default is the first of admin.listeners, with the advertised host if that binds all addresses. Used with admin.access=full."},
+     .doc = "The URL by which browsers reach this node's console, such as https://kafka-1.example.com:9644, or https://example.com/kafka behind a proxy. The default is the first of admin.listeners, with the advertised host if that binds all addresses. Used with admin.access=full."},
     {.name = "admin.allowed.hosts", .type = OPTION_LIST, .scope = OPTION_STATIC, .value = "",
      .doc = "Further names that the Host header may have with admin.access=full, such as that of a load balancer. IP addresses, localhost and the node's own and advertised names are always allowed."},
     {.name = "admin.session.timeout.ms", .type = OPTION_LONG, .scope = OPTION_STATIC, .value = "28800000", .min = 1, .max = INT32_MAX,

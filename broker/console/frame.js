@@ -44,7 +44,7 @@ function connectionNotice() {
     return session.failedNode !== null && notice("info",
         h("strong", null, `Node ${session.failedNode} stopped responding. `),
         `The console continues on node ${session.info?.node}. To reload the page, use `,
-        h("a", { href: `${session.origin}/${location.hash}` }, session.origin), ".");
+        h("a", { href: `${session.url}/${location.hash}` }, session.url), ".");
 }
 
 function readOnlyNotice() {

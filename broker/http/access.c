@@ -104,11 +104,12 @@ enum err access_check_config(const struct config *config, struct buf *why)
     struct origin origin;
     struct authority authority;
     struct str item;
-    if (*url && !origin_parse(str_of(url), &origin)) {
-        buf_printf(
-            why,
-            "admin.advertised.url: '%s' is not http://HOST[:PORT] or https://HOST[:PORT]; leave out any path",
-            url);
+    struct str path;
+    if (*url && !origin_parse_url(str_of(url), &origin, &path)) {
+        buf_printf(why,
+                   "admin.advertised.url: '%s' is not http[s]://HOST[:PORT][/PATH]; a path has at most %d "
+                   "letters, digits and /.-_~",
+                   url, ORIGIN_PATH_MAX);
         return ERR_INVALID;
     }
     for (const char *at = config_text(config, "admin.allowed.hosts"); list_next(&at, &item);)

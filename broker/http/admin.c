@@ -211,9 +211,26 @@ static void admit(struct http_conn *conn)
     }
 }
 
+/* A proxy that serves the console under the path of admin.advertised.url may or may not remove that path. */
+static struct str without_proxy_path(const struct admin *admin, struct str path)
+{
+    struct str url = str_of(config_text(admin->runtime->config, "admin.advertised.url")), prefix;
+    struct origin origin;
+    if (!admin->full || !origin_parse_url(url, &origin, &prefix) || path.size <= prefix.size ||
+        path.data[prefix.size] != '/' || !str_eq((struct str){path.data, prefix.size}, prefix))
+        return path;
+
+    bool is_own = page_exists(path) || find_route(path) || str_is(path, "/v1/session") ||
+                  rest_has_path(admin->routes, path);
+    return is_own ? path : (struct str){path.data + prefix.size, path.size - prefix.size};
+}
+
 static void on_request(struct http_conn *conn, const struct http_request *request)
 {
     const struct admin *admin = conn->http->owner;
+    verify(request == &conn->request);
+    conn->request.path = without_proxy_path(admin, request->path);
+
     const struct route *route = find_route(request->path);
     if (route && route->audience != USERS) {
         answer(conn, NULL);

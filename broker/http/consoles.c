@@ -14,7 +14,7 @@ struct console {
     int64_t asked_ms;
     struct peer *peer; /* While it is asked, and until the timer has fired. */
     bool is_asked;
-    char url[ORIGIN_MAX]; /* Empty: it has none. */
+    char url[ORIGIN_URL_MAX]; /* Empty: it has none. */
 };
 
 struct console_wait {
@@ -61,15 +61,19 @@ static bool derive_url(const struct admin *admin, struct buf *url)
     return true;
 }
 
-static void set_url(char url[ORIGIN_MAX], struct str text)
+static void set_url(char url[ORIGIN_URL_MAX], struct str text)
 {
     struct origin origin;
+    struct str path;
     *url = '\0';
-    if (origin_parse(text, &origin))
-        origin_print(&origin, url);
+    if (!origin_parse_url(text, &origin, &path))
+        return;
+
+    origin_print(&origin, url);
+    text_join(url + strlen(url), ORIGIN_PATH_MAX + 1, path, "");
 }
 
-static void own_url(const struct admin *admin, char url[ORIGIN_MAX])
+static void own_url(const struct admin *admin, char url[ORIGIN_URL_MAX])
 {
     struct buf derived = {0};
     set_url(url, admin->full ? str_of(config_text(admin->runtime->config, "admin.advertised.url")) : STR(""));
@@ -80,7 +84,7 @@ static void own_url(const struct admin *admin, char url[ORIGIN_MAX])
 
 struct str consoles_describe(struct consoles *consoles, struct arena *arena)
 {
-    char url[ORIGIN_MAX];
+    char url[ORIGIN_URL_MAX];
     own_url(consoles->admin, url);
     consoles_refresh(consoles);
     return *url ? arena_str(arena, str_of(url)) : STR_NULL;
@@ -231,7 +235,8 @@ static bool is_localhost(struct str host)
 static bool is_origin_of(const char *url, const struct origin *origin)
 {
     struct origin console;
-    if (!origin_parse(str_of(url), &console))
+    struct str path;
+    if (!origin_parse_url(str_of(url), &console, &path))
         return false;
     if (is_localhost(console.authority.host) && is_localhost(origin->authority.host))
         console.authority.host = origin->authority.host;
@@ -241,7 +246,7 @@ static bool is_origin_of(const char *url, const struct origin *origin)
 bool consoles_have(const struct consoles *consoles, const struct origin *origin)
 {
     const struct console *console;
-    char url[ORIGIN_MAX];
+    char url[ORIGIN_URL_MAX];
     for (size_t at = 0; (console = next_console(consoles, &at));)
         if (is_origin_of(console->url, origin))
             return true;
@@ -268,9 +273,12 @@ void consoles_put_sources(const struct consoles *consoles, struct buf *out)
     enum { SOURCES_SIZE_MAX = 2048 };
     const struct console *console;
     size_t end = out->size + SOURCES_SIZE_MAX;
-    for (size_t at = 0; out->size < end && (console = next_console(consoles, &at));)
-        if (!strpbrk(console->url, "[_"))
-            buf_printf(out, " %s", console->url);
+    for (size_t at = 0; out->size < end && (console = next_console(consoles, &at));) {
+        const char *host = strchr(console->url, '/') + 2;
+        size_t size = strcspn(host, "/[_");
+        if (host[size] == '/' || !host[size])
+            buf_printf(out, " %.*s", (int)(host + size - console->url), console->url);
+    }
 }
 
 struct consoles *consoles_new(struct admin *admin)

@@ -5,7 +5,7 @@
  * registrations, and only when it gets an HTTP request or is asked itself. So the other nodes know a page's
  * origin before the node that served it is killed. Nothing is asked without admin.access=full.
  *
- * INVARIANTS. Every URL here has passed origin_parse(). OWNER: struct admin.
+ * INVARIANTS. Every URL here has passed origin_parse_url(). OWNER: struct admin.
  */
 #ifndef BROKER_HTTP_CONSOLES_H
 #define BROKER_HTTP_CONSOLES_H

@@ -11,10 +11,10 @@
 
 static bool is_listed(const char *list, struct str host)
 {
-    struct str item;
+    struct str item, path;
     struct origin origin;
     while (list && list_next(&list, &item)) {
-        struct str name = origin_parse(item, &origin) ? origin.authority.host : item;
+        struct str name = origin_parse_url(item, &origin, &path) ? origin.authority.host : item;
         if (name.size == host.size && strncasecmp(name.data, host.data, (size_t)host.size) == 0)
             return true;
     }
@@ -46,9 +46,15 @@ static bool is_from_other_site(const struct http_request *request)
            !str_is(request->fetch_site, "none");
 }
 
-/* A proxy may end TLS, so the scheme is left to Sec-Fetch-Site. */
+/*
+ * A proxy may end TLS and replace Host, so Sec-Fetch-Site decides where a browser sends it. That is only to
+ * localhost and over TLS, where no other site can point its name at the proxy.
+ */
 static bool is_same_origin(const struct http_request *request, const struct origin *origin)
 {
+    if (str_is(request->fetch_site, "same-origin"))
+        return true;
+
     struct origin target = {.tls = origin->tls};
     if (is_from_other_site(request) || !authority_parse(request->host, &target.authority))
         return false;
@@ -129,6 +135,6 @@ bool guards_admit_site(struct http_conn *conn)
         return allow_origin(conn, &origin) && admit_content(conn);
     access_fail(conn, 403, "CROSS_SITE_REQUEST",
                 "the request comes from a page that is not a console of this cluster; behind a proxy, set "
-                "admin.advertised.url");
+                "admin.advertised.url to the URL in the browser's address bar");
     return false;
 }

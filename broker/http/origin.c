@@ -5,6 +5,8 @@
 
 #include <stdio.h>
 
+#define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_"
+
 enum { NAME_SIZE_MAX = 255 };
 
 static bool consists_of(struct str text, const char *letters)
@@ -43,7 +45,7 @@ bool authority_parse(struct str text, struct authority *authority)
         return false;
     return bracketed ? consists_of(host, "0123456789abcdefABCDEF:.") &&
                            memchr(host.data, ':', (size_t)host.size) && address_parse(host).size > 0
-                     : consists_of(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_");
+                     : consists_of(host, NAME_LETTERS);
 }
 
 bool origin_parse(struct str text, struct origin *origin)
@@ -57,6 +59,29 @@ bool origin_parse(struct str text, struct origin *origin)
     if (origin->authority.port == 0)
         origin->authority.port = origin->tls ? 443 : 80;
     return true;
+}
+
+static bool is_plain_path(struct str path)
+{
+    for (int32_t i = 0; i < path.size; i++)
+        if (path.data[i] == '/' && (i + 1 == path.size || path.data[i + 1] == '/' || path.data[i + 1] == '.'))
+            return false;
+
+    return path.size <= ORIGIN_PATH_MAX && consists_of(path, NAME_LETTERS "~/");
+}
+
+bool origin_parse_url(struct str text, struct origin *origin, struct str *path)
+{
+    int32_t begin = sizeof "https://" - 1;
+    while (begin < text.size && text.data[begin] != '/')
+        begin++;
+
+    *path = STR("");
+    if (begin >= text.size - 1)
+        return origin_parse(text, origin);
+
+    *path = (struct str){text.data + begin, text.size - begin - (text.data[text.size - 1] == '/')};
+    return is_plain_path(*path) && origin_parse((struct str){text.data, begin}, origin);
 }
 
 bool origin_eq(const struct origin *a, const struct origin *b)

@@ -219,8 +219,28 @@ static void require_brokers(struct rest_call *call)
                       CAIRN_HTTP_API, broker->info.id);
 }
 
+/*
+ * Browsers and proxies resolve the dots and slashes of a name in a path, even escaped ones, which would turn
+ * a request for the group "../topics/t" into one for a topic. So "-" stands for a name that begins the query.
+ */
+static void take_name_from_query(struct rest_call *call)
+{
+    const struct str key = STR("pathName=");
+    struct str query = call->query;
+    if (!str_is(call->params[0], "-") || query.size <= key.size ||
+        !str_eq((struct str){query.data, key.size}, key))
+        return;
+
+    const char *name = query.data + key.size;
+    call->params[0] = (struct str){name, (int32_t)strcspn(name, "&")};
+    call->query = str_of(name + call->params[0].size);
+    if (str_empty(call->params[0]))
+        rest_fail(call, 400, "INVALID_REQUEST", "pathName is empty");
+}
+
 static void read_params(struct rest_call *call)
 {
+    take_name_from_query(call);
     for (int i = 0; i < REST_PARAMS_MAX && call->params[i].size >= 0; i++)
         if (!rest_decode(&call->arena, call->params[i], false, &call->params[i]) ||
             !wire_take_text(&call->arena, &call->params[i]))

@@ -57,8 +57,12 @@ void fuzz_origin(const uint8_t *data, size_t size)
 {
     struct origin origin, again;
     char text[ORIGIN_MAX];
-    if (size > HTTP_HEAD_MAX || !origin_parse((struct str){(const char *)data, (int32_t)size}, &origin))
+    struct str path;
+    if (size > HTTP_HEAD_MAX ||
+        !origin_parse_url((struct str){(const char *)data, (int32_t)size}, &origin, &path))
         return;
+    verify(path.size <= ORIGIN_PATH_MAX);
+    verify(path.size == 0 || (path.data[0] == '/' && path.data[path.size - 1] != '/'));
     origin_print(&origin, text);
     verify(text[strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789.-_:/[]")] == '\0');
     verify(origin_parse(str_of(text), &again) && origin_eq(&origin, &again));

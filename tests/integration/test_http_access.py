@@ -112,7 +112,7 @@ def test_a_login_is_required_when_only_another_broker_has_authentication(cluster
     api.get("/v1/topics", 401)
 
 
-@pytest.mark.parametrize("setting", ["admin.advertised.url=http://a.example/path", "admin.advertised.url=a.example",
+@pytest.mark.parametrize("setting", ["admin.advertised.url=http://a.example/path?query", "admin.advertised.url=a.example",
                                      "admin.advertised.url=http://a;script-src", "admin.allowed.hosts=*.example"])
 def test_a_malformed_setting_stops_the_start(clusters: Any, setting: str) -> None:
     name, value = setting.split("=")

@@ -35,20 +35,33 @@ export function asApiError(error) {
  */
 export function pathOf(route, params = {}) {
     let path = route.split(" ")[1];
-    const query = new URLSearchParams();
+    const query = [];
     for (const [name, value] of Object.entries(params)) {
         if (path.includes(`{${name}}`)) {
-            path = path.replace(`{${name}}`, encodeURIComponent(value));
+            // A browser or a proxy would resolve the dots and slashes of such a name, and reach another route.
+            const isPathLike = /[/\\]|^\.\.?$/.test(value);
+            path = path.replace(`{${name}}`, isPathLike ? "-" : encodeURIComponent(value));
+            if (isPathLike) {
+                query.unshift(`pathName=${encodeURIComponent(value)}`);
+            }
         } else if (value !== undefined && (value !== "" || !route.startsWith("GET"))) {
-            query.set(name, value);
+            query.push(String(new URLSearchParams({ [name]: value })));
         }
     }
-    return query.size ? `${path}?${query}` : path;
+    return query.length ? `${path}?${query.join("&")}` : path;
+}
+
+/**
+ * A node's errors are JSON or plain text.
+ * @param {Response} response
+ */
+function isProxyError(response) {
+    return !response.ok && Boolean(response.headers.get("Content-Type")?.startsWith("text/html"));
 }
 
 /** @param {Response} response */
 async function errorOf(response) {
-    const text = await response.text();
+    const text = isProxyError(response) ? `A proxy has refused the request: ${response.status} ${response.statusText}` : await response.text();
     try {
         const { code, message } = JSON.parse(text).error;
         return new ApiError(response.status, code, message);
@@ -66,24 +79,24 @@ async function errorOf(response) {
  */
 async function request(route, options) {
     const [method] = route.split(" ");
-    const { origin } = session;
-    const response = await fetch(origin + pathOf(route, options.params), {
+    const { url } = session;
+    const response = await fetch(url + pathOf(route, options.params), {
         method,
         headers: { ...credentials(), ...(method === "GET" ? {} : { "Content-Type": "application/json" }), ...options.headers },
         body: options.body === undefined ? null : JSON.stringify(options.body),
         signal: AbortSignal.any([session.onNode.signal, ...(options.signal ? [options.signal] : [])]),
         cache: "no-store",
-    }).catch(() => null);
+    }).then(received => (isProxyError(received) && received.status >= 502 ? null : received), () => null);
     options.signal?.throwIfAborted();
     if (!response || response.status === 401) {
         await probe();
     }
-    if (!response && method === "GET" && origin !== session.origin) {
+    if (!response && method === "GET" && url !== session.url) {
         return request(route, options);
     }
     if (!response) {
         const advice = method === "GET" ? "" : " The change may have been made: check before you repeat it.";
-        throw new ApiError(0, "", `No response from ${origin}.${advice}`);
+        throw new ApiError(0, "", `No response from ${url}.${advice}`);
     }
     if (!response.ok) {
         throw await errorOf(response);

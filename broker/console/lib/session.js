@@ -1,14 +1,18 @@
 // Who is logged in, which node the console talks to, and the move to another node when that one fails.
 import { redraw } from "./redraw.js";
 
-const TOKEN_KEY = "cairn.token";
+/** Empty, unless a proxy serves the console under a path. */
+const PAGE_PATH = location.pathname.replace(/\/[^/]*$/, "");
+const PAGE_URL = location.origin + PAGE_PATH;
+/** Another path of the same site may lead to another cluster, which must not get this token. */
+const TOKEN_KEY = `cairn.token${PAGE_PATH}`;
 const PROBE_INTERVAL_MS = 2000;
 const PROBE_TIMEOUT_MS = 4000;
 
 export const session = {
     /** @type {Api.Routes["GET /v1/session"]["response"] | null} */
     info: null,
-    origin: location.origin,
+    url: PAGE_URL,
     token: sessionStorage.getItem(TOKEN_KEY),
     /** @type {number | null} The node that served the page, after the console has left it. */
     failedNode: null,
@@ -41,11 +45,11 @@ export function needsLogin() {
     return Boolean(session.info?.loginRequired && !session.info.principal);
 }
 
-/** @param {string} origin */
-async function describeSession(origin) {
+/** @param {string} url */
+async function describeSession(url) {
     try {
         const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
-        const response = await fetch(`${origin}/v1/session`, { headers: credentials(), signal, cache: "no-store" });
+        const response = await fetch(`${url}/v1/session`, { headers: credentials(), signal, cache: "no-store" });
         return response.ok ? /** @type {NonNullable<typeof session.info>} */ (await response.json()) : null;
     } catch {
         return null;
@@ -55,20 +59,20 @@ async function describeSession(origin) {
 /** The current node first, then the one that served the page, then the others. */
 function candidates() {
     const others = (session.info?.consoles ?? []).filter(other => URL.canParse(other.url));
-    return new Set([session.origin, location.origin, ...others.map(other => new URL(other.url).origin)]);
+    return new Set([session.url, PAGE_URL, ...others.map(other => other.url)]);
 }
 
 async function findNode() {
     const token = session.token;
-    for (const origin of candidates()) {
-        const info = await describeSession(origin);
+    for (const url of candidates()) {
+        const info = await describeSession(url);
         // Another node is of use only if it offers as much as the one before.
-        if (!info || (origin !== session.origin && info.access !== session.info?.access)) {
+        if (!info || (url !== session.url && info.access !== session.info?.access)) {
             continue;
         }
-        if (origin !== session.origin) {
-            session.failedNode = origin === location.origin ? null : session.failedNode ?? session.info?.node ?? null;
-            session.origin = origin;
+        if (url !== session.url) {
+            session.failedNode = url === PAGE_URL ? null : session.failedNode ?? session.info?.node ?? null;
+            session.url = url;
             session.onNode.abort();
             session.onNode = new AbortController();
         }
