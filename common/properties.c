@@ -2,69 +2,12 @@
 #include "common/properties.h"
 
 #include "common/check.h"
+#include "common/encoding.h"
 #include "common/utf8.h"
 
 #include <ctype.h>
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
-
 /* ---- encodings ---- */
-
-struct encoding {
-    int32_t unit_size; /* 1: UTF-8 or ISO 8859-1. */
-    bool big_endian;
-};
-
-static uint32_t unit_at(const char *at, struct encoding encoding)
-{
-    uint32_t unit = 0;
-    for (int32_t i = 0; i < encoding.unit_size; i++)
-        unit = unit << 8 | (uint8_t)at[encoding.big_endian ? i : encoding.unit_size - 1 - i];
-    return unit;
-}
-
-static bool is_ascii_text(uint32_t unit)
-{
-    return unit < 0x7f && (unit >= ' ' || unit == '\t' || unit == '\n' || unit == '\r');
-}
-
-/* A wide encoding starts with a byte order mark, or with two ASCII characters. */
-static struct encoding detect_encoding(struct str file)
-{
-    static const struct encoding wide[] = {{4, false}, {4, true}, {2, false}, {2, true}};
-    for (size_t i = 0; i < countof(wide); i++) {
-        int32_t size = wide[i].unit_size;
-        uint32_t first = file.size >= size ? unit_at(file.data, wide[i]) : 0;
-        if (first == 0xfeff || (file.size >= 2 * size && is_ascii_text(first) &&
-                                is_ascii_text(unit_at(file.data + size, wide[i]))))
-            return wide[i];
-    }
-    return (struct encoding){1, false};
-}
-
-static bool is_surrogate_pair(uint32_t high, uint32_t low)
-{
-    return high >= 0xd800 && high < 0xdc00 && low >= 0xdc00 && low < 0xe000;
-}
-
-static uint32_t join_surrogates(uint32_t high, uint32_t low)
-{
-    return 0x10000 + ((high & 0x3ff) << 10 | (low & 0x3ff));
-}
-
-static void decode_wide(struct str file, struct encoding encoding, struct buf *out)
-{
-    int32_t size = encoding.unit_size;
-    for (int32_t pos = 0; file.size - pos >= size; pos += size) {
-        uint32_t code = unit_at(file.data + pos, encoding);
-        uint32_t next = file.size - pos >= 2 * size ? unit_at(file.data + pos + size, encoding) : 0;
-        if (is_surrogate_pair(code, next)) {
-            code = join_surrogates(code, next);
-            pos += size;
-        }
-        utf8_put(out, code <= 0x10ffff ? code : '?');
-    }
-}
 
 static void decode_bytes(struct str file, struct buf *out)
 {
@@ -80,10 +23,10 @@ static void decode_bytes(struct str file, struct buf *out)
 
 void properties_init(struct properties *reader, struct str file)
 {
-    struct encoding encoding = detect_encoding(file);
+    struct encoding encoding = encoding_detect(file, ENCODING_TWO_ASCII);
     *reader = (struct properties){.line = 1};
     if (encoding.unit_size > 1)
-        decode_wide(file, encoding, &reader->text);
+        encoding_decode(file, encoding, &reader->text);
     else
         decode_bytes(file, &reader->text);
     buf_put_u8(&reader->text, 0);
@@ -109,8 +52,8 @@ static struct str take_line(struct properties *reader)
 {
     verify(reader->pos < reader->text.size);
     const char *text = (const char *)reader->text.data, *start = text + reader->pos;
-    if (strncmp(start, BYTE_ORDER_MARK, 3) == 0) /* Not only in line 1: files get concatenated. */
-        start += 3;
+    /* A mark is not only in line 1: files get concatenated. */
+    start = encoding_skip_mark((struct str){start, (int32_t)(reader->text.size - reader->pos)}).data;
     start = skip_blanks(start);
     const char *end = start + strcspn(start, "\r\n");
     reader->pos = (size_t)(end - text) + (*end != '\0') + (end[0] == '\r' && end[1] == '\n');
@@ -170,8 +113,8 @@ static const char *read_escape(const char *at, struct buf *out)
     static const char letters[] = "tnrf", meanings[] = "\t\n\r\f";
     uint32_t high, low;
     if (read_code_unit(at, &high)) {
-        bool pair = read_code_unit(at + 6, &low) && is_surrogate_pair(high, low);
-        utf8_put(out, pair ? join_surrogates(high, low) : high);
+        uint32_t pair = read_code_unit(at + 6, &low) ? encoding_join_surrogates(high, low) : 0;
+        utf8_put(out, pair ? pair : high);
         return at + (pair ? 12 : 6);
     }
     if (!at[1])
@@ -242,7 +185,8 @@ static enum err check_nul(struct properties *reader, struct buf *why)
         end--;
     if (end == pos)
         return OK;
-    if (end - pos > 3 && is_ascii_text(text[pos + 1]) && !text[pos + 2] && is_ascii_text(text[pos + 3]))
+    if (end - pos > 3 && encoding_is_ascii_text(text[pos + 1]) && !text[pos + 2] &&
+        encoding_is_ascii_text(text[pos + 3]))
         buf_printf(why, "line %d: the encoding changes to UTF-16 here, as happens with PowerShell's >>",
                    reader->line);
     else
@@ -258,8 +202,8 @@ static enum err check_wide(struct str file, struct encoding encoding, struct buf
     if (encoding.unit_size == 1)
         return OK;
     for (int32_t pos = 0; file.size - pos >= encoding.unit_size; pos += encoding.unit_size)
-        line += unit_at(file.data + pos, encoding) == '\n';
-    while (tail < file.size && is_ascii_text((uint8_t)file.data[file.size - 1 - tail]))
+        line += encoding_unit(file.data + pos, encoding) == '\n';
+    while (tail < file.size && encoding_is_ascii_text((uint8_t)file.data[file.size - 1 - tail]))
         tail++;
     if (file.size % encoding.unit_size == 0 && (tail < 8 || file.data[file.size - 1] != '\n'))
         return OK;
@@ -276,5 +220,5 @@ enum err properties_check(struct str file, struct buf *why)
     properties_init(&reader, file);
     enum err err = check_nul(&reader, why);
     properties_deinit(&reader);
-    return err ? err : check_wide(file, detect_encoding(file), why);
+    return err ? err : check_wide(file, encoding_detect(file, ENCODING_TWO_ASCII), why);
 }

@@ -2,6 +2,8 @@
 #define _GNU_SOURCE
 #include "broker/client/when.h"
 
+#include "common/date.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -41,19 +43,45 @@ const char *when_print(int64_t wall_ms, char text[WHEN_TEXT])
     return text;
 }
 
-static bool parse_date(const char *text, int64_t *ms)
+static int64_t local_offset_ms_at(int64_t utc_ms)
 {
-    static const char *const formats[] = {"%Y-%m-%dT%H:%M:%S", "%Y-%m-%dT%H:%M", "%Y-%m-%d"};
-    for (int i = 0; i < 3; i++) {
-        struct tm time = {.tm_isdst = -1};
-        const char *rest = strptime(text, formats[i], &time);
-        if (!rest || (*rest && strcmp(rest, "Z") != 0))
-            continue;
-        time_t seconds = *rest ? timegm(&time) : mktime(&time);
-        *ms = (int64_t)seconds * 1000;
-        return true;
+    time_t seconds = (time_t)(utc_ms / 1000);
+    struct tm local;
+    return localtime_r(&seconds, &local) ? (int64_t)local.tm_gmtoff * 1000 : 0;
+}
+
+static _Noreturn void refuse(const char *option, const char *text, const char *why)
+{
+    fprintf(stderr, "cairn: %s %s: %s\n", option, text, why);
+    exit(2);
+}
+
+/* Returns false if the text does not have the form of a time. A time that does not exist ends the process. */
+static bool parse_date(const char *option, const char *text, int64_t *ms)
+{
+    struct date date;
+    switch (date_parse(str_of(text), &date)) {
+    case DATE_MALFORMED: return false;
+    case DATE_NO_SUCH_DAY: refuse(option, text, "this day does not exist; expected YEAR-MONTH-DAY");
+    case DATE_NO_SUCH_TIME: refuse(option, text, "this time does not exist; expected 00:00:00 to 23:59:59");
+    case DATE_OK: break;
     }
-    return false;
+
+    *ms = date.ms;
+    int count = date.has_zone ? 1 : date_in_zone(date.ms, local_offset_ms_at, ms);
+    if (!strchr(text, ':')) /* A day begins with its first instant, even where the clocks skip midnight. */
+        return true;
+
+    if (count == 0)
+        refuse(option, text,
+               "this local time does not exist, because the clocks skip it for daylight saving time; give "
+               "another time, or add a zone such as Z or +01:00");
+    if (count == 2)
+        fprintf(stderr,
+                "cairn: warning: %s %s: this local time occurs twice, because daylight saving time ends; the "
+                "first is used. Add a zone such as +01:00 to choose\n",
+                option, text);
+    return true;
 }
 
 static bool parse_number(const char *text, int64_t *value)
@@ -81,12 +109,13 @@ struct when when_parse(const char *option, const char *text, int64_t now_ms)
         when.value = now_ms > when.value ? now_ms - when.value : 0;
         return when;
     }
-    if (parse_date(text, &when.value) && when.value >= 0)
+    if (parse_date(option, text, &when.value) && when.value >= 0)
         return when;
     fprintf(
         stderr,
         "cairn: %s %s: expected earliest, latest, an offset, -100 (the last 100 records), -15m (the last 15\n"
-        "minutes; s, m, h, d), @MILLISECONDS or a time such as 2026-01-31T12:30\n",
+        "minutes; s, m, h, d), @MILLISECONDS or a time such as 2026-01-31T12:30 or "
+        "2026-01-31T12:30:05+01:00\n",
         option, text);
     exit(2);
 }

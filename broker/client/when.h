@@ -6,7 +6,7 @@
  *   -100                  the last hundred records of each partition
  *   -15m                  the last 15 minutes (s, m, h, d)
  *   @1767225600000        milliseconds since 1970
- *   2026-01-31            and 2026-01-31T12:30[:05][Z]; without Z in local time
+ *   2026-01-31            and the other forms of common/date.h; without a zone in local time
  */
 #ifndef BROKER_CLIENT_WHEN_H
 #define BROKER_CLIENT_WHEN_H

@@ -8,6 +8,9 @@
 #define _GNU_SOURCE
 #include "broker/shell/s3.h"
 
+#include "common/date.h"
+#include "common/properties.h"
+
 #include <jansson.h>
 #include <openssl/crypto.h>
 #include <time.h>
@@ -264,32 +267,18 @@ static bool copy_key(char *out, size_t room, const char *text)
     return text_join(out, room, (struct str){text, (int32_t)size}, "") == size && is_one_line(out);
 }
 
-/* RFC 3339. */
-static bool parse_time(const char *text, int64_t *ms)
-{
-    struct tm time = {0}, zone = {0};
-    const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &time);
-    if (!rest)
-        return false;
-    rest += strspn(rest, ".0123456789");
-    bool has_offset = *rest == '+' || *rest == '-';
-    if (has_offset && !strptime(rest + 1, "%H:%M", &zone))
-        return false;
-    *ms = ((int64_t)timegm(&time) - (*rest == '-' ? -60 : 60) * (zone.tm_hour * 60 + zone.tm_min)) * 1000;
-    return true;
-}
-
 static enum err take_keys(const struct fetch *fetch, struct s3_keys *keys, int64_t *expire_ms)
 {
-    *expire_ms = INT64_MAX;
+    struct date expiry = {.ms = INT64_MAX};
     if (!fetch->id || !fetch->secret)
         return fail(fetch, "the response has no AccessKeyId and SecretAccessKey");
     if (!copy_key(keys->id, sizeof keys->id, fetch->id) ||
         !copy_key(keys->secret, sizeof keys->secret, fetch->secret) ||
         !copy_key(keys->token, sizeof keys->token, fetch->token))
         return fail(fetch, "a key or token is too long, or has a character that is not printable ASCII");
-    if (fetch->expiration && !parse_time(fetch->expiration, expire_ms))
+    if (fetch->expiration && date_parse(properties_trim(str_of(fetch->expiration)), &expiry) != DATE_OK)
         return fail(fetch, "the Expiration in the response is not a time");
+    *expire_ms = expiry.ms;
     return OK;
 }
 

@@ -2,7 +2,7 @@
 #include "broker/shell/s3.h"
 
 #include "broker/shell/file_cache.h"
-#include "common/utf8.h"
+#include "common/encoding.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -45,13 +45,8 @@ static struct str cut(struct str *rest, char separator)
 /* Editors write a byte order mark and CR, PowerShell writes UTF-16, and web pages have no-break spaces. */
 static void normalize(const struct buf *raw, struct buf *out)
 {
-    bool little = raw->size >= 2 && memcmp(raw->data, "\xff\xfe", 2) == 0;
-    bool big = raw->size >= 2 && memcmp(raw->data, "\xfe\xff", 2) == 0;
-    size_t mark = raw->size >= 3 && memcmp(raw->data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-    for (size_t i = 2; (little || big) && i + 1 < raw->size; i += 2)
-        utf8_put(out, (uint32_t)raw->data[i + little] << 8 | raw->data[i + big]);
-    if (!little && !big && raw->size > mark)
-        buf_put(out, raw->data + mark, raw->size - mark);
+    struct str bytes = {(const char *)raw->data, (int32_t)raw->size};
+    encoding_decode(bytes, encoding_detect(bytes, ENCODING_TWO_ASCII), out);
     for (size_t i = 0; i < out->size; i++) {
         if (out->data[i] == '\r')
             out->data[i] = '\n';

@@ -39,6 +39,9 @@ void fuzz_pattern(const uint8_t *data, size_t size);
 void fuzz_properties(const uint8_t *data, size_t size);
 /* variables.c */
 void fuzz_variables(const uint8_t *data, size_t size);
+/* input.c */
+void fuzz_date(const uint8_t *data, size_t size);
+void fuzz_encoding(const uint8_t *data, size_t size);
 /* net.c */
 void fuzz_frames(const uint8_t *data, size_t size);
 void fuzz_follow(const uint8_t *data, size_t size);

@@ -32,6 +32,8 @@ const struct fuzz_target fuzz_targets[] = {
     {"node", fuzz_node},       /* Requests of all kinds to a living node, one after the other. */
     {"answers", fuzz_answers}, /* A broker whose controller and colleagues say anything. */
     {"mirror", fuzz_mirror},   /* A mirror whose source cluster says anything. */
+    {"date", fuzz_date},
+    {"encoding", fuzz_encoding},
     {"mirror_settings", fuzz_mirror_settings},
     {"tier_index", fuzz_tier_index},   /* The index object of a remote segment, past its checksum. */
     {"tier_state", fuzz_tier_state},   /* A partition's remote segments in the metadata. */

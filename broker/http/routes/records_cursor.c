@@ -3,6 +3,7 @@
 
 #include "broker/sasl/jwt.h"
 #include "common/cursor.h"
+#include "common/date.h"
 
 enum { VERSION = 1, FLAG_BACKWARDS = 1, FLAG_WHOLE_TOPIC = 2 };
 enum { MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS, DAY_MS = 24 * HOUR_MS };
@@ -15,64 +16,20 @@ static char skip(struct cursor *in, const char *characters)
     return cursor_left(in) && *in->at && strchr(characters, *in->at) ? (char)*in->at++ : 0;
 }
 
-/* `digits` of them, or with 0 all that there are. */
-static int64_t read_number(struct cursor *in, int digits, int64_t max)
+static int64_t read_number(struct cursor *in, int64_t max)
 {
     int64_t value = 0;
     int count = 0;
-    for (char digit; (!digits || count < digits) && (digit = skip(in, "0123456789")); count++)
+    for (char digit; (digit = skip(in, "0123456789")); count++)
         in->bad |=
             __builtin_mul_overflow(value, 10, &value) || __builtin_add_overflow(value, digit - '0', &value);
-    in->bad |= count == 0 || count < digits || value > max;
+    in->bad |= count == 0 || value > max;
     return in->bad ? 0 : value;
-}
-
-static int64_t read_date(struct cursor *in)
-{
-    static const int days_before[] = {0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365};
-    int64_t year = read_number(in, 4, 9999);
-    in->bad |= !skip(in, "-");
-    int64_t month = read_number(in, 2, 12);
-    in->bad |= !skip(in, "-");
-    int64_t day = read_number(in, 2, 31);
-    bool is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    in->bad |= year < 1 || month < 1 || day < 1 ||
-               day > days_before[month] - days_before[month - 1] + (is_leap && month == 2);
-    if (in->bad)
-        return 0;
-    int64_t leap_days = (year - 1) / 4 - (year - 1) / 100 + (year - 1) / 400 - 477; /* Since 1970. */
-    return ((year - 1970) * 365 + leap_days + days_before[month - 1] + (is_leap && month > 2) + day - 1) *
-           DAY_MS;
-}
-
-static int64_t read_hours_and_minutes(struct cursor *in)
-{
-    int64_t hours = read_number(in, 2, 23);
-    in->bad |= !skip(in, ":");
-    return hours * HOUR_MS + read_number(in, 2, 59) * MINUTE_MS;
-}
-
-static int64_t read_time_of_day(struct cursor *in)
-{
-    int64_t ms = read_hours_and_minutes(in);
-    if (skip(in, ":")) {
-        ms += read_number(in, 2, 59) * 1000;
-        if (skip(in, ".")) {
-            ms += read_number(in, 1, 9) * 100;
-            char digit;
-            for (int64_t unit = 10; (digit = skip(in, "0123456789")); unit /= 10)
-                ms += (digit - '0') * unit;
-        }
-    }
-    char zone = skip(in, "Zz+- "); /* A plus sign that was not escaped arrives as a space. */
-    if (!zone || zone == 'Z' || zone == 'z')
-        return ms;
-    return zone == '-' ? ms + read_hours_and_minutes(in) : ms - read_hours_and_minutes(in);
 }
 
 static int64_t read_duration(struct cursor *in)
 {
-    int64_t count = read_number(in, 0, INT64_MAX / DAY_MS);
+    int64_t count = read_number(in, INT64_MAX / DAY_MS);
     char unit = skip(in, "smhd");
     in->bad |= !unit;
     return count * (unit == 's' ? 1000 : unit == 'm' ? MINUTE_MS : unit == 'h' ? HOUR_MS : DAY_MS);
@@ -81,20 +38,21 @@ static int64_t read_duration(struct cursor *in)
 bool records_from_parse(struct str text, int64_t now_ms, struct records_from *from)
 {
     struct cursor in = cursor_of(text.data, text.size > 0 ? (size_t)text.size : 0);
+    struct date date;
     if (str_is(text, "earliest") || str_is(text, "latest")) {
         *from = (struct records_from){str_is(text, "latest") ? FROM_LATEST : FROM_EARLIEST, 0};
         return true;
     }
     *from = (struct records_from){FROM_TIME, 0};
     if (skip(&in, "@")) {
-        from->value = read_number(&in, 0, INT64_MAX);
+        from->value = read_number(&in, INT64_MAX);
     } else if (skip(&in, "-")) {
         from->value = now_ms - read_duration(&in);
-    } else if (text.size > 4 && text.data[4] == '-') {
-        from->value = read_date(&in);
-        from->value += skip(&in, "Tt ") ? read_time_of_day(&in) : 0;
+    } else if (date_parse_query(text, &date) == DATE_OK) {
+        from->value = date.ms;
+        in.at += text.size;
     } else {
-        *from = (struct records_from){FROM_OFFSET, read_number(&in, 0, INT64_MAX)};
+        *from = (struct records_from){FROM_OFFSET, read_number(&in, INT64_MAX)};
     }
     from->value = from->value < 0 ? 0 : from->value;
     return !in.bad && cursor_left(&in) == 0;
