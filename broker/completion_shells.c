@@ -5,7 +5,7 @@
  * and offer its options and operands. Names from the cluster are offered only if they have no special
  * characters.
  */
-#include "broker/cli/completion_shells.h"
+#include "broker/completion_shells.h"
 
 #include "common/config.h"
 

@@ -2,8 +2,8 @@
  * completion_shells.h - the completion scripts for zsh and fish, and the parts that they share with the
  * script for bash. Everything is derived from the command table and printed on stdout.
  */
-#ifndef BROKER_CLI_COMPLETION_SHELLS_H
-#define BROKER_CLI_COMPLETION_SHELLS_H
+#ifndef BROKER_COMPLETION_SHELLS_H
+#define BROKER_COMPLETION_SHELLS_H
 
 #include "broker/cli/cli.h"
 #include "common/str.h"

@@ -5,7 +5,7 @@
  * It is made from the table of commands, whose usage texts say what may follow.
  */
 #include "broker/cli/cli.h"
-#include "broker/cli/completion_shells.h"
+#include "broker/completion_shells.h"
 
 #include <stdio.h>
 #include <string.h>
