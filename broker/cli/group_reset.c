@@ -1,10 +1,13 @@
 /* group_reset.c - `cairn group reset-offsets`. */
+#include "broker/acl/acl.h"
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
 #include "broker/cli/group_view.h"
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
 #include "broker/client/routes.h"
+#include "broker/client/terminal.h"
+#include "broker/operations/reset.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,87 +21,122 @@ static const struct offset_fetch_response_group *fetch_offsets(struct group_view
     return offsets;
 }
 
-static int move_shared(struct group_view *view, const struct routed_topic *topic, const int64_t *places)
+/* The coordinator would commit the other topics if it refused one, so this ends the command first. */
+static void require_read(struct group_view *view, const char *topic)
 {
-    struct alter_share_group_offsets_request *request =
-        wire_new(&view->arena, alter_share_group_offsets_request);
-    request->group_id = str_of(view->name);
-    wire_array(&view->arena, &request->topics, alter_share_group_offsets_request_topic, 1);
-    request->topics.items[0].topic_name = str_of(topic->name);
-    wire_array(&view->arena, &request->topics.items[0].partitions,
-               alter_share_group_offsets_request_partition, topic->count);
-    for (int32_t p = 0; p < topic->count; p++) {
-        request->topics.items[0].partitions.items[p].partition_index = p;
-        request->topics.items[0].partitions.items[p].start_offset = places[p];
-    }
-    const struct alter_share_group_offsets_response *response = client_must_ask(
-        view->client, view->coordinator, API_ALTER_SHARE_GROUP_OFFSETS, 0, request, &view->arena);
-    int16_t error = response->error_code;
-    for (int32_t t = 0; t < response->responses.count; t++)
-        for (int32_t p = 0; !error && p < response->responses.items[t].partitions.count; p++)
-            error = response->responses.items[t].partitions.items[p].error_code;
-    return client_complain("cannot reset the offsets of group", str_of(view->name), error, STR_NULL);
+    struct metadata_request *request = wire_new(&view->arena, metadata_request);
+    wire_array(&view->arena, &request->topics, metadata_request_topic, 1);
+    request->topics.items[0].name = str_of(topic);
+    request->allow_auto_topic_creation = false;
+    request->include_topic_authorized_operations = true;
+
+    const struct metadata_response *response =
+        client_must_ask(view->client, view->coordinator, API_METADATA, 12, request, &view->arena);
+    int32_t allowed = client_first(response->topics)->topic_authorized_operations;
+    if (allowed >= 0 && !(allowed & 1 << ACL_READ))
+        exit(client_complain("topic", str_of(topic), KE_TOPIC_AUTHORIZATION_FAILED,
+                             STR("a reset needs Read on each topic; nothing was changed")));
 }
 
-static int commit(struct group_view *view, const struct routed_topic *topic, const int64_t *places)
+static void warn_if_moved(const struct reset_partition *partition, const char *to)
 {
-    struct offset_commit_request *request = wire_new(&view->arena, offset_commit_request);
-    request->group_id = str_of(view->name);
-    wire_array(&view->arena, &request->topics, offset_commit_request_topic, 1);
-    request->topics.items[0].name = str_of(topic->name);
-    wire_array(&view->arena, &request->topics.items[0].partitions, offset_commit_request_partition,
-               topic->count);
-    for (int32_t p = 0; p < topic->count; p++) {
-        request->topics.items[0].partitions.items[p].partition_index = p;
-        request->topics.items[0].partitions.items[p].committed_offset = places[p];
+    static const char *const reasons[] = {
+        [RESET_BEFORE_START] = "is before the first offset; using the start",
+        [RESET_AFTER_END] = "is beyond the last offset; using the end",
+        [RESET_NO_LATER_RECORD] = "is later than every record; using the end",
+    };
+    if (partition->outcome == RESET_AS_ASKED)
+        return;
+
+    fprintf(stderr, "cairn: warning: %.*s-%d: --to %s %s, offset %lld%s\n", STR_ARG(partition->id.topic),
+            partition->id.index, to, reasons[partition->outcome], (long long)partition->offset,
+            partition->outcome == RESET_AFTER_END ? " (write a timestamp as @MILLISECONDS)" : "");
+}
+
+static void print_plan(struct table *table, const char *group, const struct reset *plan)
+{
+    for (size_t i = 0; i < plan->partitions.count; i++) {
+        const struct reset_partition *partition = &plan->partitions.items[i];
+        table_text(table, str_of(group));
+        table_text(table, partition->id.topic);
+        table_int(table, partition->id.index);
+        table_int(table, partition->committed);
+        table_int(table, partition->offset);
     }
-    const struct offset_commit_response *response =
-        client_must_ask(view->client, view->coordinator, API_OFFSET_COMMIT, 9, request, &view->arena);
-    const struct offset_commit_response_topic *moved = client_first(response->topics);
-    for (int32_t p = 0; p < moved->partitions.count; p++)
-        if (moved->partitions.items[p].error_code)
-            return client_complain("cannot reset the offsets of group", str_of(view->name),
-                                   moved->partitions.items[p].error_code,
-                                   STR("offsets can be reset only while the group has no active members"));
-    return 0;
+    table_print(table);
+}
+
+static int commit(struct group_view *view, const struct reset *plan)
+{
+    struct reset_commit made = reset_commit(plan, str_of(view->name), view->shared, &view->arena);
+    const void *response =
+        client_must_ask(view->client, view->coordinator, made.key, made.version, made.request, &view->arena);
+
+    struct str why;
+    int16_t error = reset_commit_error(view->shared, response, &why);
+    if (reset_error_means_members(error))
+        why = STR("offsets can be reset only while the group has no active members");
+    return client_complain("cannot reset the offsets of group", str_of(view->name), error, why);
+}
+
+static bool has_members(const struct group_view *view)
+{
+    if (view->shared)
+        return view->member_count > 0;
+
+    struct group_view other;
+    if (group_view_look(&other, view->client, view->name) == KE_GROUP_ID_NOT_FOUND) {
+        group_view_free(&other);
+        group_view_look_streams(&other, view->client, view->name);
+    }
+    group_view_free(&other);
+    return other.member_count > 0;
 }
 
 int cli_group_reset(const struct args *args)
 {
-    struct client *client = client_open(args);
-    struct routes routes;
-    struct table table = table_of(args, "group topic partition committed new");
     const char *name, *to = arg_text(args, "--to", NULL);
     bool execute = arg_flag(args, "--execute");
-    int status = 0;
     if (!to || !arg_text(args, "--topic", NULL)) {
         fprintf(stderr, "cairn: --topic and --to are required\n");
         return 2;
     }
+
+    struct table table = table_of(args, "group topic partition committed new");
+    struct client *client = client_open(args);
     struct when when = when_parse("--to", to, env_wall(&client->shell.env));
+    struct group_view view;
+    group_view_look_shared(&view, client, arg_operand(args, &(int){0}));
+    const struct offset_fetch_response_group *offsets = fetch_offsets(&view);
+
+    struct routes routes;
+    struct reset plan = {0};
     routes_init(&routes, client);
-    struct group_view group, *view = &group;
-    group_view_look_shared(view, client,
-                           arg_operand(args, &(int){0})); /* If it is none, `shared` is false. */
-    const struct offset_fetch_response_group *offsets = fetch_offsets(view);
     for (int at = 0; (name = arg_next(args, "--topic", &at));) {
-        struct routed_topic *topic = routes_find(&routes, name, false);
-        int64_t *places = arena_alloc(&view->arena, ((size_t)topic->count + 1) * sizeof *places);
-        routes_places(&routes, topic, when, places);
-        for (int32_t p = 0; p < topic->count; p++) {
-            table_text(&table, str_of(view->name));
-            table_text(&table, str_of(name));
-            table_int(&table, p);
-            table_int(&table, cluster_committed(offsets, str_of(name), p));
-            table_int(&table, places[p]);
-        }
+        if (map_get_str(&routes.topics, str_of(name)))
+            continue;
+        routes_plan(&routes, routes_find(&routes, name, false), when, &plan);
         if (execute)
-            status |= (view->shared ? move_shared : commit)(view, topic, places);
+            require_read(&view, name);
     }
-    table_print(&table);
+    for (size_t i = 0; i < plan.partitions.count; i++) {
+        struct reset_partition *partition = &plan.partitions.items[i];
+        partition->committed = cluster_committed(offsets, partition->id.topic, partition->id.index);
+        warn_if_moved(partition, to);
+    }
+
+    int status = execute ? commit(&view, &plan) : 0;
+    print_plan(&table, view.name, &plan);
     if (!execute)
         fprintf(stderr, "Dry run: nothing was changed. Add --execute to apply the changes.\n");
-    group_view_free(view);
+    if (!execute && has_members(&view))
+        fprintf(stderr,
+                "cairn: warning: group %s has active members, so --execute would be refused; stop its "
+                "consumers first\n",
+                terminal_name(view.name));
+
+    vec_free(&plan.partitions);
+    group_view_free(&view);
     routes_free(&routes);
     client_close(client);
     return status;

@@ -1,7 +1,7 @@
 /* routes.c - see routes.h. */
 #include "broker/client/routes.h"
 
-#include "protocol/list_offsets.h"
+#include "broker/operations/reset.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -336,76 +336,45 @@ struct routed_topic *routes_find(struct routes *routes, const char *name, bool c
 
 /* ---- offsets by time ---- */
 
-struct search {
-    struct routes *routes;
-    struct routed_topic *topic;
-    int32_t count; /* Partitions when it began. */
-    int64_t timestamp;
-    int64_t *offsets;
-    bool *open;
-};
-
-static struct list_offsets_request *offsets_request(const struct search *search, int32_t leader,
-                                                    struct arena *arena)
+/* Asks each leader once about all of its partitions. Yields whether some are still open. */
+static bool ask_offsets(struct routes *routes, const struct routed_topic *topic,
+                        const struct offset_query *query)
 {
-    struct list_offsets_request *request = wire_new(arena, list_offsets_request);
-    request->replica_id = -1;
-    wire_array(arena, &request->topics, list_offsets_request_topic, 1);
-    request->topics.items[0].name = str_of(search->topic->name);
-    wire_array(arena, &request->topics.items[0].partitions, list_offsets_request_partition, search->count);
-    int32_t count = 0;
-    for (int32_t i = 0; i < search->count; i++)
-        if (search->open[i] && search->topic->partitions[i].leader == leader) {
-            request->topics.items[0].partitions.items[count].partition_index = i;
-            request->topics.items[0].partitions.items[count++].timestamp = search->timestamp;
-        }
-    request->topics.items[0].partitions.count = count;
-    return request;
-}
+    struct arena arena = {0};
+    void *response;
+    for (size_t i = 0; i < query->count; i++)
+        query->items[i].leader = topic->partitions[query->items[i].id.index].leader;
 
-static void take_offsets(struct search *search, const struct list_offsets_response *response)
-{
-    for (int32_t i = 0; response->topics.count == 1 && i < response->topics.items[0].partitions.count; i++) {
-        const struct list_offsets_response_partition *result = &response->topics.items[0].partitions.items[i];
-        int32_t index = result->partition_index;
-        if (index < 0 || index >= search->count || routes_heal(result->error_code))
-            continue;
-        if (client_complain("cannot list the offsets of", str_of(search->topic->name), result->error_code,
-                            STR_NULL))
+    for (const struct offset_batch *batch = offsets_plan(query, &arena); batch; batch = batch->next)
+        if (if_callable(routes, client_peer(routes->client, batch->leader)) &&
+            !client_ask(routes->client, batch->leader, API_LIST_OFFSETS, 7, &batch->request, &arena,
+                        &response))
+            offsets_take(batch, response);
+    arena_free(&arena);
+
+    bool left = false;
+    for (size_t i = 0; i < query->count; i++)
+        if (routes_heal(query->items[i].error))
+            left = true;
+        else if (client_complain("cannot list the offsets of", str_of(topic->name), query->items[i].error,
+                                 STR_NULL))
             exit(1);
-        search->open[index] = false;
-        search->offsets[index] = result->offset;
-    }
-}
-
-/* Asks each leader once about all of its partitions. Yields how many are still open. */
-static int32_t ask_offsets(struct search *search)
-{
-    int32_t left = 0;
-    for (int32_t i = 0; i < search->count; i++) {
-        if (search->open[i] && routes_leader(search->routes, search->topic, i)) {
-            struct arena arena = {0};
-            int32_t leader = search->topic->partitions[i].leader;
-            void *response;
-            if (!client_ask(search->routes->client, leader, API_LIST_OFFSETS, 7,
-                            offsets_request(search, leader, &arena), &arena, &response))
-                take_offsets(search, response);
-            arena_free(&arena);
-        }
-        left += search->open[i];
-    }
     return left;
 }
 
 void routes_offsets(struct routes *routes, struct routed_topic *topic, int64_t timestamp, int64_t *offsets)
 {
-    struct search search = {routes, topic, topic->count, timestamp, offsets, mem_alloc((size_t)topic->count)};
+    struct offset_query query = {.items = mem_alloc((size_t)topic->count * sizeof *query.items),
+                                 .timestamp = timestamp};
     int64_t until = client_now(routes->client) + CALL_MS;
-    for (int32_t i = 0; i < search.count; i++) {
-        search.open[i] = i < topic->known && (!routes->partial || topic->partitions[i].leader >= 0);
+    for (int32_t i = 0; i < topic->count; i++) {
+        if (i < topic->known && (!routes->partial || topic->partitions[i].leader >= 0))
+            query.items[query.count++] =
+                offsets_lookup((struct topic_partition_id){str_of(topic->name), i}, -1);
         offsets[i] = -1;
     }
-    while (ask_offsets(&search) && !(routes->fickle && topic->error == KE_UNKNOWN_TOPIC_OR_PARTITION)) {
+    while (ask_offsets(routes, topic, &query) &&
+           !(routes->fickle && topic->error == KE_UNKNOWN_TOPIC_OR_PARTITION)) {
         if (client_now(routes->client) >= until) {
             client_complain("cannot list the offsets of", str_of(topic->name), KE_LEADER_NOT_AVAILABLE,
                             STR_NULL);
@@ -413,28 +382,42 @@ void routes_offsets(struct routes *routes, struct routed_topic *topic, int64_t t
         }
         routes_await(routes, until);
     }
-    mem_free(search.open);
+    for (size_t i = 0; i < query.count; i++)
+        offsets[query.items[i].id.index] = query.items[i].offset;
+    mem_free(query.items);
+}
+
+void routes_plan(struct routes *routes, struct routed_topic *topic, struct when when, struct reset *reset)
+{
+    static const enum reset_target targets[] = {[WHEN_EARLIEST] = RESET_EARLIEST,
+                                                [WHEN_LATEST] = RESET_LATEST,
+                                                [WHEN_OFFSET] = RESET_OFFSET,
+                                                [WHEN_LAST] = RESET_LAST,
+                                                [WHEN_TIME] = RESET_TIMESTAMP};
+    size_t first = reset->partitions.count;
+    reset->target = targets[when.kind];
+    reset->value = when.value;
+    for (int32_t i = 0; i < topic->count; i++)
+        reset_add(reset, (struct topic_partition_id){str_of(topic->name), i}, -1);
+
+    int64_t timestamp, *found = mem_alloc((size_t)topic->count * sizeof *found);
+    for (enum reset_lookup kind = RESET_START; kind < RESET_LOOKUPS; kind++) {
+        if (!reset_needs(reset, kind, &timestamp))
+            continue;
+        routes_offsets(routes, topic, timestamp, found);
+        for (size_t i = first; i < reset->partitions.count; i++)
+            reset->partitions.items[i].found[kind] = found[i - first];
+    }
+    mem_free(found);
+
+    reset_plan(reset);
 }
 
 void routes_places(struct routes *routes, struct routed_topic *topic, struct when when, int64_t *offsets)
 {
-    int32_t count = topic->count;
-    int64_t *first = mem_alloc((size_t)count * sizeof *first), *end = mem_alloc((size_t)count * sizeof *end);
-    routes_offsets(routes, topic, OFFSET_EARLIEST, first);
-    if (when.kind != WHEN_EARLIEST)
-        routes_offsets(routes, topic, OFFSET_LATEST, end);
-    if (when.kind == WHEN_TIME)
-        routes_offsets(routes, topic, when.value, offsets);
-    for (int32_t i = 0; i < count; i++) {
-        int64_t place = when.kind == WHEN_EARLIEST ? first[i]
-                        : when.kind == WHEN_LATEST ? end[i]
-                        : when.kind == WHEN_OFFSET ? when.value
-                        : when.kind == WHEN_LAST   ? end[i] - when.value
-                        : offsets[i] < 0           ? end[i] /* Nothing is that young. */
-                                                   : offsets[i];
-        place = place < first[i] ? first[i] : place;
-        offsets[i] = when.kind != WHEN_EARLIEST && place > end[i] ? end[i] : place;
-    }
-    mem_free(first);
-    mem_free(end);
+    struct reset reset = {0};
+    routes_plan(routes, topic, when, &reset);
+    for (size_t i = 0; i < reset.partitions.count; i++)
+        offsets[i] = reset.partitions.items[i].offset;
+    vec_free(&reset.partitions);
 }

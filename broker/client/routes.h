@@ -12,6 +12,8 @@
 #include "broker/client/when.h"
 #include "common/pattern.h"
 
+struct reset;
+
 struct route {
     int32_t leader; /* -1: none at the moment. */
     int32_t epoch;
@@ -83,5 +85,7 @@ void routes_offsets(struct routes *routes, struct routed_topic *topic, int64_t t
 
 /* The same for a place as people write it, kept within what each partition has. */
 void routes_places(struct routes *routes, struct routed_topic *topic, struct when when, int64_t *offsets);
+/* The same with the details: adds the topic's partitions to `reset`, and plans them. */
+void routes_plan(struct routes *routes, struct routed_topic *topic, struct when when, struct reset *reset);
 
 #endif

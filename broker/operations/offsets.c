@@ -31,9 +31,12 @@ static void build_request(struct offset_batch *batch, const struct offset_query 
 
     for (size_t i = 0; i < batch->count; i++) {
         struct topic_partition_id id = batch->lookups[i]->id;
+        if (i > 0 && compare_partition_ids(&id, batch->lookups[i - 1]) == 0)
+            continue; /* A broker rejects a partition that is named twice. */
+
         if (!count || !str_eq(topics[count - 1].name, id.topic))
-            topics[count++] = (struct list_offsets_request_topic){id.topic, {&partitions[i], 0}};
-        partitions[i] = (struct list_offsets_request_partition){id.index, -1, query->timestamp};
+            topics[count++] = (struct list_offsets_request_topic){id.topic, {partitions, 0}};
+        *partitions++ = (struct list_offsets_request_partition){id.index, -1, query->timestamp};
         topics[count - 1].partitions.count++;
     }
 
@@ -67,20 +70,26 @@ static int compare_with_lookup(const void *id, const void *lookup)
     return compare_partition_ids(id, *(const struct offset_lookup *const *)lookup);
 }
 
+static void take_partition(const struct offset_batch *batch, struct str topic,
+                           const struct list_offsets_response_partition *found)
+{
+    struct topic_partition_id id = {topic, found->partition_index};
+    struct offset_lookup **at = sort_find(&id, batch->lookups, batch->count, sizeof *at, compare_with_lookup);
+    if (!at)
+        return;
+
+    while (at > batch->lookups && compare_partition_ids(&id, at[-1]) == 0)
+        at--;
+    for (; at < batch->lookups + batch->count && compare_partition_ids(&id, *at) == 0; at++) {
+        (*at)->error = found->error_code;
+        (*at)->offset = found->error_code || found->offset < 0 ? -1 : found->offset;
+    }
+}
+
 void offsets_take(const struct offset_batch *batch, const struct list_offsets_response *response)
 {
-    for (int32_t t = 0; response && t < response->topics.count; t++) {
-        const struct list_offsets_response_topic *topic = &response->topics.items[t];
-        for (int32_t p = 0; p < topic->partitions.count; p++) {
-            const struct list_offsets_response_partition *found = &topic->partitions.items[p];
-            struct topic_partition_id id = {topic->name, found->partition_index};
-            struct offset_lookup **lookup =
-                sort_find(&id, batch->lookups, batch->count, sizeof *lookup, compare_with_lookup);
-            if (!lookup)
-                continue;
-
-            (*lookup)->error = found->error_code;
-            (*lookup)->offset = found->error_code || found->offset < 0 ? -1 : found->offset;
-        }
-    }
+    for (int32_t t = 0; response && t < response->topics.count; t++)
+        for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++)
+            take_partition(batch, response->topics.items[t].name,
+                           &response->topics.items[t].partitions.items[p]);
 }

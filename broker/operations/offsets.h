@@ -30,7 +30,7 @@ struct offset_lookup {
 };
 
 struct offset_query {
-    struct offset_lookup *items; /* They may be in any order, but name each partition once. */
+    struct offset_lookup *items; /* They may be in any order, and may repeat a partition. */
     size_t count;
     int64_t timestamp; /* In ms, or OFFSET_EARLIEST and its like. */
     bool read_committed;

@@ -5,9 +5,9 @@
 #define _GNU_SOURCE
 #include "broker/cli/kafka/groups.h"
 #include "broker/cli/kafka/places.h"
+#include "broker/operations/reset.h"
 #include "common/duration.h"
 #include "common/utf8.h"
-#include "protocol/list_offsets.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -138,7 +138,7 @@ static void read_plan(struct places *places, struct admin *admin, const char *gr
         with_group |= topic != NULL;
         without_group |= topic == NULL;
         if (!topic || str_is(unquoted(line), group))
-            places_add(places, unquoted(topic ? topic : line), (int32_t)partition)->timestamp = offset;
+            places_add(places, unquoted(topic ? topic : line), (int32_t)partition)->offset = offset;
     }
     if (with_group && without_group) /* Like t,0,1,500 for offset 1500. */
         fprintf(stderr,
@@ -159,13 +159,6 @@ static void refuse_unknown(const struct admin *admin, const struct places *place
         if (place->error)
             opts_refuse(admin->opts, place->error, STR_NULL);
     }
-}
-
-/* What a leader does not tell must not be committed as -1. */
-static void ask(struct admin *admin, struct places *places, int64_t timestamp)
-{
-    places_ask(admin, places, timestamp, false);
-    refuse_unknown(admin, places);
 }
 
 /* Of those that are sorted. */
@@ -201,152 +194,95 @@ static void select_places(struct places *places, struct admin *admin, const char
 
 /* ---- where it goes ---- */
 
-/* Moves each wanted offset, which stands in `timestamp`, to what its partition has. */
-static void keep_in_range(struct admin *admin, struct places *places)
-{
-    size_t count = places->items.count;
-    int64_t *wanted = mem_alloc((count + 1) * sizeof *wanted), *ends = mem_alloc((count + 1) * sizeof *ends);
-    for (size_t i = 0; i < count; i++)
-        wanted[i] = places->items.items[i].timestamp;
-    ask(admin, places, OFFSET_LATEST);
-    for (size_t i = 0; i < count; i++)
-        ends[i] = places->items.items[i].offset;
-    ask(admin, places, OFFSET_EARLIEST);
-    for (size_t i = 0; i < count; i++) {
-        struct place *place = &places->items.items[i];
-        int64_t offset = wanted[i] > ends[i]         ? ends[i]
-                         : wanted[i] < place->offset ? place->offset
-                                                     : wanted[i];
-        if (offset != wanted[i])
-            fprintf(stderr,
-                    "[%s] WARN New offset (%lld) is %s offset for topic partition %.*s-%d. Value will be set "
-                    "to %lld\n",
-                    admin->opts->tool->name, (long long)wanted[i],
-                    offset < wanted[i] ? "higher than latest" : "lower than earliest", STR_ARG(place->topic),
-                    place->partition, (long long)offset);
-        place->offset = offset;
-    }
-    mem_free(wanted);
-    mem_free(ends);
-}
-
-static void go_to_time(struct admin *admin, struct places *places, int64_t time)
-{
-    struct places later = {0};
-    ask(admin, places, time < 0 ? 0 : time);
-    for (size_t i = 0; i < places->items.count; i++) {
-        const struct place *place = &places->items.items[i];
-        if (place->offset >= 0)
-            continue;
-        printf("\nWarn: Partition %d from topic %.*s is empty. Falling back to latest known offset.\n",
-               place->partition, STR_ARG(place->topic));
-        places_add(&later, place->topic, place->partition);
-    }
-    ask(admin, &later, OFFSET_LATEST);
-    for (size_t i = 0; i < later.items.count; i++)
-        places_find(places, later.items.items[i].topic, later.items.items[i].partition)->offset =
-            later.items.items[i].offset;
-    places_free(&later);
-}
-
-/* Relative to where the group is; from there, the end counts where it has not been. */
-static void go_from_committed(struct admin *admin, struct places *places,
-                              const struct offset_fetch_response_group *offsets, bool shift)
-{
-    int64_t by = opts_int(admin->opts, "shift-by", 0);
-    if (!shift)
-        ask(admin, places, OFFSET_LATEST);
-    for (size_t i = 0; i < places->items.count; i++) {
-        struct place *place = &places->items.items[i];
-        int64_t committed = cluster_committed(offsets, place->topic, place->partition);
-        if (shift && committed < 0)
-            opts_usage(admin->opts,
-                       "Cannot shift offset for partition %.*s-%d since there is no current committed offset",
-                       STR_ARG(place->topic), place->partition);
-        place->timestamp = committed + by;
-        place->offset = committed < 0 ? place->offset : committed;
-    }
-    if (shift)
-        keep_in_range(admin, places);
-}
-
-static void find_offsets(struct admin *admin, struct places *places,
-                         const struct offset_fetch_response_group *offsets)
+static struct reset read_scenario(const struct admin *admin)
 {
     const struct opts *opts = admin->opts;
     const char *time = opts_text(opts, "to-datetime"), *duration = opts_text(opts, "by-duration");
-    if (opts_has(opts, "to-earliest")) {
-        ask(admin, places, OFFSET_EARLIEST);
-    } else if (opts_has(opts, "to-latest")) {
-        ask(admin, places, OFFSET_LATEST);
-    } else if (opts_has(opts, "to-offset") || opts_has(opts, "from-file")) {
-        for (size_t i = 0; i < places->items.count && opts_has(opts, "to-offset"); i++)
-            places->items.items[i].timestamp = opts_int(opts, "to-offset", 0);
-        keep_in_range(admin, places);
-    } else if (opts_has(opts, "shift-by") || opts_has(opts, "to-current")) {
-        go_from_committed(admin, places, offsets, opts_has(opts, "shift-by"));
-    } else if (time || duration) {
-        go_to_time(admin, places,
-                   time ? read_time(opts, time)
-                        : env_wall(&admin->client->shell.env) - read_duration(opts, duration));
-    } else {
-        opts_usage(opts,
-                   "Option '[reset-offsets]' requires one of the following scenarios: [to-offset], "
-                   "[shift-by], [to-datetime], [by-duration], [to-earliest], [to-latest], [to-current], "
-                   "[from-file]");
+    int64_t now_ms = env_wall(&admin->client->shell.env);
+
+    if (opts_has(opts, "to-earliest"))
+        return (struct reset){.target = RESET_EARLIEST};
+    if (opts_has(opts, "to-latest"))
+        return (struct reset){.target = RESET_LATEST};
+    if (opts_has(opts, "to-current"))
+        return (struct reset){.target = RESET_CURRENT};
+    if (opts_has(opts, "to-offset") || opts_has(opts, "from-file"))
+        return (struct reset){.target = RESET_OFFSET, .value = opts_int(opts, "to-offset", 0)};
+    if (opts_has(opts, "shift-by"))
+        return (struct reset){.target = RESET_SHIFT, .value = opts_int(opts, "shift-by", 0)};
+    if (time)
+        return (struct reset){.target = RESET_TIMESTAMP, .value = read_time(opts, time)};
+    if (duration)
+        return (struct reset){.target = RESET_TIMESTAMP, .value = now_ms - read_duration(opts, duration)};
+    opts_usage(opts, "Option '[reset-offsets]' requires one of the following scenarios: [to-offset], "
+                     "[shift-by], [to-datetime], [by-duration], [to-earliest], [to-latest], [to-current], "
+                     "[from-file]");
+}
+
+static void warn_if_moved(const struct admin *admin, const struct reset_partition *partition)
+{
+    if (partition->outcome == RESET_NO_LATER_RECORD)
+        printf("\nWarn: Partition %d from topic %.*s is empty. Falling back to latest known offset.\n",
+               partition->id.index, STR_ARG(partition->id.topic));
+    else if (partition->outcome != RESET_AS_ASKED)
+        fprintf(stderr,
+                "[%s] WARN New offset (%lld) is %s offset for topic partition %.*s-%d. Value will be set "
+                "to %lld\n",
+                admin->opts->tool->name, (long long)partition->wanted,
+                partition->outcome == RESET_AFTER_END ? "higher than latest" : "lower than earliest",
+                STR_ARG(partition->id.topic), partition->id.index, (long long)partition->offset);
+}
+
+/* Also stores the new offsets in `places`. */
+static struct reset find_offsets(struct admin *admin, struct places *places,
+                                 const struct offset_fetch_response_group *offsets)
+{
+    struct reset plan = read_scenario(admin);
+    for (size_t i = 0; i < places->items.count; i++) {
+        const struct place *place = &places->items.items[i];
+        struct topic_partition_id id = {place->topic, place->partition};
+        struct reset_partition *added = reset_add(&plan, id, cluster_committed(offsets, id.topic, id.index));
+        if (opts_has(admin->opts, "from-file"))
+            added->value = place->offset;
     }
+
+    const struct reset_partition *lacking = reset_find_unshiftable(&plan);
+    if (lacking)
+        opts_usage(admin->opts,
+                   "Cannot shift offset for partition %.*s-%d since there is no current committed offset",
+                   STR_ARG(lacking->id.topic), lacking->id.index);
+
+    for (enum reset_lookup kind = RESET_START; kind < RESET_LOOKUPS; kind++) {
+        int64_t timestamp;
+        if (!reset_needs(&plan, kind, &timestamp))
+            continue;
+        places_ask(admin, places, timestamp, false);
+        refuse_unknown(admin, places); /* What a leader does not tell must not be committed as -1. */
+        for (size_t i = 0; i < plan.partitions.count; i++)
+            plan.partitions.items[i].found[kind] = places->items.items[i].offset;
+    }
+
+    reset_plan(&plan);
+    for (size_t i = 0; i < plan.partitions.count; i++) {
+        warn_if_moved(admin, &plan.partitions.items[i]);
+        places->items.items[i].offset = plan.partitions.items[i].offset;
+    }
+    return plan;
 }
 
 /* ---- doing it ---- */
 
-static void commit(struct admin *admin, const struct group_view *group, const struct places *places)
+static void commit(struct admin *admin, const struct group_view *group, bool shared, const struct reset *plan)
 {
-    struct offset_commit_request *request = wire_new(&admin->arena, offset_commit_request);
-    request->group_id = str_of(group->name);
-    wire_array(&admin->arena, &request->topics, offset_commit_request_topic, (int32_t)places->items.count);
-    for (size_t i = 0; i < places->items.count; i++) {
-        struct offset_commit_request_topic *topic = &request->topics.items[i];
-        topic->name = places->items.items[i].topic;
-        wire_array(&admin->arena, &topic->partitions, offset_commit_request_partition, 1);
-        topic->partitions.items[0].partition_index = places->items.items[i].partition;
-        topic->partitions.items[0].committed_offset = places->items.items[i].offset;
-        topic->partitions.items[0].committed_metadata = STR("");
-    }
-    if (!places->items.count)
-        return;
-    const struct offset_commit_response *response =
-        admin_ask(admin, group->coordinator, API_OFFSET_COMMIT, 9, request);
-    for (int32_t t = 0; t < response->topics.count; t++)
-        for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++)
-            if (response->topics.items[t].partitions.items[p].error_code)
-                opts_refuse(admin->opts, response->topics.items[t].partitions.items[p].error_code, STR_NULL);
-}
+    struct reset_commit made = reset_commit(plan, str_of(group->name), shared, &admin->arena);
+    const void *response = admin_ask(admin, group->coordinator, made.key, made.version, made.request);
 
-static void commit_shared(struct admin *admin, const struct group_view *group, const struct places *places)
-{
-    struct alter_share_group_offsets_request *request =
-        wire_new(&admin->arena, alter_share_group_offsets_request);
-    request->group_id = str_of(group->name);
-    wire_array(&admin->arena, &request->topics, alter_share_group_offsets_request_topic,
-               (int32_t)places->items.count);
-    for (size_t i = 0; i < places->items.count; i++) {
-        struct alter_share_group_offsets_request_topic *topic = &request->topics.items[i];
-        topic->topic_name = places->items.items[i].topic;
-        wire_array(&admin->arena, &topic->partitions, alter_share_group_offsets_request_partition, 1);
-        topic->partitions.items[0].partition_index = places->items.items[i].partition;
-        topic->partitions.items[0].start_offset = places->items.items[i].offset;
-    }
-    const struct alter_share_group_offsets_response *response =
-        admin_ask(admin, group->coordinator, API_ALTER_SHARE_GROUP_OFFSETS, 0, request);
-    int16_t error = response->error_code;
-    struct str why = response->error_message;
-    for (int32_t t = 0; t < response->responses.count; t++)
-        for (int32_t p = 0; p < response->responses.items[t].partitions.count && !error; p++) {
-            error = response->responses.items[t].partitions.items[p].error_code;
-            why = response->responses.items[t].partitions.items[p].error_message;
-        }
-    if (error)
+    struct str why;
+    int16_t error = reset_commit_error(shared, response, &why);
+    if (error && shared)
         opts_fail(admin->opts, "%.*s", STR_ARG(why.size >= 0 ? why : str_of(kafka_error_name(error))));
+    if (error)
+        opts_refuse(admin->opts, error, STR_NULL);
 }
 
 /* false: the group has members. */
@@ -380,9 +316,10 @@ static void reset(struct admin *admin, const char *name, bool shared, struct pla
         error != KE_GROUP_ID_NOT_FOUND) /* Or it would be sent to the end, as one that has none. */
         opts_refuse(admin->opts, error, STR_NULL);
     select_places(places, admin, name, offsets ? offsets : &none);
-    find_offsets(admin, places, offsets ? offsets : &none);
-    if (opts_has(admin->opts, "execute"))
-        (shared ? commit_shared : commit)(admin, &group, places);
+    struct reset plan = find_offsets(admin, places, offsets ? offsets : &none);
+    if (opts_has(admin->opts, "execute") && (shared || plan.partitions.count))
+        commit(admin, &group, shared, &plan);
+    vec_free(&plan.partitions);
     for (size_t i = 0; i < places->items.count; i++) /* They outlive the view. */
         places->items.items[i].topic = arena_str(&admin->arena, places->items.items[i].topic);
     group_view_free(&group);

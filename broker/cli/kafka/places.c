@@ -3,7 +3,7 @@
 
 #include "broker/cli/kafka/text_file.h"
 #include "broker/client/routes.h"
-#include "protocol/list_offsets.h"
+#include "broker/operations/offsets.h"
 
 #include <stdlib.h>
 
@@ -93,91 +93,49 @@ void places_lead(struct admin *admin, struct places *places)
 
 /* ---- offsets ---- */
 
-/* All open places that `leader` has; NULL: none. */
-static struct list_offsets_request *make_request(const struct places *places, const bool *open,
-                                                 int32_t leader, struct arena *arena)
+/* Yields whether something is still open. The query has a lookup for each place. */
+static bool ask_leaders(struct admin *admin, struct places *places, const struct offset_query *query)
 {
-    struct list_offsets_request *request = wire_new(arena, list_offsets_request);
-    struct list_offsets_request_topic *topic = NULL;
-    wire_array(arena, &request->topics, list_offsets_request_topic, (int32_t)places->items.count);
-    request->topics.count = 0;
-    request->replica_id = -1;
-    for (size_t i = 0; i < places->items.count; i++) {
-        const struct place *place = &places->items.items[i];
-        if (!open[i] || place->leader != leader)
-            continue;
-        if (!topic || !str_eq(topic->name, place->topic)) {
-            topic = &request->topics.items[request->topics.count++];
-            topic->name = place->topic;
-            size_t end = i;
-            while (end < places->items.count && (!open[end] || places->items.items[end].leader != leader ||
-                                                 str_eq(places->items.items[end].topic, place->topic)))
-                end++;
-            wire_array(arena, &topic->partitions, list_offsets_request_partition, (int32_t)(end - i));
-            topic->partitions.count = 0;
-        }
-        topic->partitions.items[topic->partitions.count++].partition_index = place->partition;
-    }
-    return request->topics.count ? request : NULL;
-}
+    struct arena arena = {0};
+    int16_t version = query->timestamp < OFFSET_MAX_TIMESTAMP ? 11 : 7;
+    void *response;
+    places_lead(admin, places);
+    for (size_t i = 0; i < query->count; i++)
+        query->items[i].leader = places->items.items[i].error ? -1 : places->items.items[i].leader;
 
-static void take_answer(struct places *places, bool *open, const struct list_offsets_response *response)
-{
-    for (int32_t t = 0; t < response->topics.count; t++)
-        for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
-            const struct list_offsets_response_partition *from =
-                &response->topics.items[t].partitions.items[p];
-            struct place *place = places_find(places, response->topics.items[t].name, from->partition_index);
-            if (!place || routes_heal(from->error_code))
-                continue;
-            open[place - places->items.items] = false;
-            place->error = from->error_code;
-            place->offset = from->offset;
-            place->timestamp = from->timestamp;
-            place->epoch = from->leader_epoch;
-        }
-}
+    for (const struct offset_batch *batch = offsets_plan(query, &arena); batch; batch = batch->next)
+        if (!client_ask(admin->client, batch->leader, API_LIST_OFFSETS, version, &batch->request, &arena,
+                        &response))
+            offsets_take(batch, response);
+    arena_free(&arena);
 
-/* Yields whether something is still open. */
-static bool ask_leaders(struct admin *admin, struct places *places, bool *open, int64_t timestamp,
-                        bool committed)
-{
     bool left = false;
-    for (int32_t b = 0; b < admin->cluster->brokers.count; b++) {
-        struct arena arena = {0};
-        int32_t id = admin->cluster->brokers.items[b].broker_id;
-        struct list_offsets_request *request = make_request(places, open, id, &arena);
-        void *response;
-        for (int32_t t = 0; request && t < request->topics.count; t++)
-            for (int32_t p = 0; p < request->topics.items[t].partitions.count; p++)
-                request->topics.items[t].partitions.items[p].timestamp = timestamp;
-        if (request)
-            request->isolation_level = committed;
-        if (request && !client_ask(admin->client, id, API_LIST_OFFSETS,
-                                   timestamp < OFFSET_MAX_TIMESTAMP ? 11 : 7, request, &arena, &response))
-            take_answer(places, open, response);
-        arena_free(&arena);
+    for (size_t i = 0; i < query->count; i++) {
+        struct place *place = &places->items.items[i];
+        place->offset = query->items[i].offset;
+        if (routes_heal(query->items[i].error))
+            left |= !place->error;
+        else if (!place->error)
+            place->error = query->items[i].error;
     }
-    for (size_t i = 0; i < places->items.count; i++)
-        left |= open[i];
     return left;
 }
 
 void places_ask(struct admin *admin, struct places *places, int64_t timestamp, bool committed)
 {
     int64_t until = client_now(admin->client) + PATIENCE_MS;
-    bool *open = mem_alloc(places->items.count + 1);
-    memset(open, true, places->items.count + 1);
-    for (;; cluster_pause(admin->client, PAUSE_MS)) {
-        places_lead(admin, places);
-        for (size_t i = 0; i < places->items.count; i++)
-            open[i] &= !places->items.items[i].error;
-        if (!places->items.count || !ask_leaders(admin, places, open, timestamp, committed))
-            break;
+    struct offset_query query = {
+        .count = places->items.count, .timestamp = timestamp, .read_committed = committed};
+    query.items = mem_alloc((query.count + 1) * sizeof *query.items);
+    for (size_t i = 0; i < query.count; i++) {
+        const struct place *place = &places->items.items[i];
+        query.items[i] = offsets_lookup((struct topic_partition_id){place->topic, place->partition}, -1);
+    }
+
+    for (; ask_leaders(admin, places, &query); cluster_pause(admin->client, PAUSE_MS))
         if (client_now(admin->client) > until)
             opts_fail(admin->opts, "Timed out waiting for a node assignment. Call: listOffsets");
-    }
-    mem_free(open);
+    mem_free(query.items);
 }
 
 /* ---- "topic:0,1" ---- */

@@ -17,47 +17,30 @@ int16_t records_error_of(const struct rest_answer *answer)
                                         : KE_BROKER_NOT_AVAILABLE;
 }
 
-void records_offsets_ask(struct rest_call *call, const struct topic *topic, bool read_committed,
-                         struct records_offset *const *offsets, size_t count)
+struct offset_lookup records_lookup(struct rest_call *call, const struct topic *topic, int32_t partition)
 {
-    struct list_offsets_request_partition *wanted = mem_alloc((count + 1) * sizeof *wanted);
-    for (size_t i = 0; i < count; i++)
-        offsets[i]->answer = NULL;
-    for (size_t first = 0; first < count; first++) {
-        if (offsets[first]->answer)
-            continue;
-        int32_t leader = records_leader(topic, offsets[first]->partition);
-        struct list_offsets_request_topic asked = {str_of(topic->name), {wanted, 0}};
-        for (size_t i = first; i < count; i++)
-            if (records_leader(topic, offsets[i]->partition) == leader) {
-                offsets[i]->place = asked.partitions.count++;
-                wanted[offsets[i]->place] =
-                    (struct list_offsets_request_partition){.partition_index = offsets[i]->partition,
-                                                            .current_leader_epoch = -1,
-                                                            .timestamp = offsets[i]->timestamp};
-            }
-        const struct list_offsets_request request = {
-            .replica_id = -1, .isolation_level = read_committed, .topics = {&asked, 1}};
-        struct rest_answer *answer = rest_ask(call, leader, API_LIST_OFFSETS, 7, &request);
-        for (size_t i = first; i < count; i++)
-            if (records_leader(topic, offsets[i]->partition) == leader)
-                offsets[i]->answer = answer;
-    }
-    mem_free(wanted);
+    struct topic_partition_id id = {arena_str(&call->answers, str_of(topic->name)), partition};
+    return offsets_lookup(id, records_leader(topic, partition));
 }
 
-void records_offsets_take(struct records_offset *offset)
+void records_offsets_ask(struct rest_call *call, const struct offset_query *query, struct arena *arena,
+                         struct offset_batch **pending)
 {
-    const struct list_offsets_response *response = offset->answer->response;
-    offset->error = records_error_of(offset->answer);
-    offset->offset = -1;
-    offset->answer = NULL;
-    if (offset->error)
-        return;
-    if (response->topics.count != 1 || response->topics.items[0].partitions.count <= offset->place) {
-        offset->error = KE_UNKNOWN_SERVER_ERROR;
-        return;
+    while (*pending)
+        pending = &(*pending)->next;
+
+    *pending = offsets_plan(query, arena);
+    for (struct offset_batch *batch = *pending; batch; batch = batch->next)
+        batch->context = rest_ask(call, batch->leader, API_LIST_OFFSETS, 7, &batch->request);
+}
+
+void records_offsets_take(struct offset_batch **pending)
+{
+    for (const struct offset_batch *batch = *pending; batch; batch = batch->next) {
+        const struct rest_answer *answer = batch->context;
+        for (size_t i = 0; i < batch->count; i++)
+            batch->lookups[i]->error = answer->err ? records_error_of(answer) : KE_UNKNOWN_SERVER_ERROR;
+        offsets_take(batch, answer->response);
     }
-    offset->error = response->topics.items[0].partitions.items[offset->place].error_code;
-    offset->offset = response->topics.items[0].partitions.items[offset->place].offset;
+    *pending = NULL;
 }

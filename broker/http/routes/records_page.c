@@ -246,7 +246,7 @@ static int64_t first_position(const struct records_page *page, const struct page
     switch (page->from.kind) {
     case FROM_EARLIEST: return page->backwards ? partition->end : partition->start;
     case FROM_OFFSET: return page->backwards ? least(value, partition->end - 1) + 1 : value;
-    case FROM_TIME: return partition->by_time.offset >= 0 ? partition->by_time.offset : partition->end;
+    case FROM_TIME: return partition->by_time->offset >= 0 ? partition->by_time->offset : partition->end;
     default: return partition->end;
     }
 }
@@ -254,19 +254,15 @@ static int64_t first_position(const struct records_page *page, const struct page
 static void take_offsets(struct rest_call *call, struct page_partition *partition)
 {
     const struct records_page *page = call->state;
-    struct records_offset *const offsets[] = {&partition->earliest, &partition->latest, &partition->by_time};
-    bool has_start = partition->earliest.answer != NULL;
+    const struct offset_lookup *lookups[] = {partition->earliest, partition->latest, partition->by_time};
     int16_t error = KE_NONE;
-    for (size_t i = 0; i < countof(offsets); i++)
-        if (offsets[i]->answer) {
-            records_offsets_take(offsets[i]);
-            error = error ? error : offsets[i]->error;
-        }
+    for (size_t i = 0; i < countof(lookups) && !error; i++)
+        error = lookups[i] ? lookups[i]->error : KE_NONE;
     note_error(call, partition, error);
     if (error)
         return;
-    partition->start = has_start ? partition->earliest.offset : partition->start;
-    partition->end = partition->latest.offset;
+    partition->start = partition->earliest ? partition->earliest->offset : partition->start;
+    partition->end = partition->latest->offset;
     if (partition->position == POSITION_UNKNOWN)
         partition->position = first_position(page, partition);
 }
@@ -274,8 +270,26 @@ static void take_offsets(struct rest_call *call, struct page_partition *partitio
 static void on_located(struct rest_call *call)
 {
     struct records_page *page = call->state;
-    each_partition(page, partition) if (partition->latest.answer) take_offsets(call, partition);
+    records_offsets_take(&page->lookups);
+    each_partition(page, partition)
+    {
+        if (partition->latest)
+            take_offsets(call, partition);
+        partition->earliest = partition->latest = partition->by_time = NULL;
+    }
     continue_page(call);
+}
+
+static const struct offset_lookup *add_lookup(struct rest_call *call, struct offset_query *query,
+                                              struct offset_lookup lookup)
+{
+    const struct records_page *page = call->state;
+    if (!query->items)
+        query->items = arena_alloc(&call->answers, page->partitions.count * sizeof lookup);
+
+    query->read_committed = page->read_committed;
+    query->items[query->count] = lookup;
+    return &query->items[query->count++];
 }
 
 /* The latest offset is asked for first, so that no record between the two is taken for one before a time. */
@@ -283,7 +297,8 @@ static void locate(struct rest_call *call)
 {
     struct records_page *page = call->state;
     const struct topic *topic = records_page_topic(call);
-    VEC(struct records_offset *) latest = {0}, earliest = {0}, by_time = {0};
+    struct offset_query latest = {.timestamp = OFFSET_LATEST}, earliest = {.timestamp = OFFSET_EARLIEST},
+                        by_time = {.timestamp = page->from.value};
     if (!topic)
         return;
     each_partition(page, partition)
@@ -291,22 +306,17 @@ static void locate(struct rest_call *call)
         int32_t index = index_of(page, partition);
         if (partition->is_given_up || (partition->end >= 0 && !partition->error))
             continue;
-        partition->latest = (struct records_offset){.partition = index, .timestamp = OFFSET_LATEST};
-        partition->earliest = (struct records_offset){.partition = index, .timestamp = OFFSET_EARLIEST};
-        partition->by_time = (struct records_offset){.partition = index, .timestamp = page->from.value};
-        vec_push(&latest, &partition->latest);
+        struct offset_lookup lookup = records_lookup(call, topic, index);
+        partition->latest = add_lookup(call, &latest, lookup);
         if (partition->start < 0)
-            vec_push(&earliest, &partition->earliest);
+            partition->earliest = add_lookup(call, &earliest, lookup);
         if (partition->position == POSITION_UNKNOWN && page->from.kind == FROM_TIME)
-            vec_push(&by_time, &partition->by_time);
+            partition->by_time = add_lookup(call, &by_time, lookup);
     }
     call->timeout_ms = by_time.count ? REST_TIMEOUT_MS : RESPONSE_MS;
-    records_offsets_ask(call, topic, page->read_committed, latest.items, latest.count);
-    records_offsets_ask(call, topic, page->read_committed, earliest.items, earliest.count);
-    records_offsets_ask(call, topic, page->read_committed, by_time.items, by_time.count);
-    vec_free(&latest);
-    vec_free(&earliest);
-    vec_free(&by_time);
+    records_offsets_ask(call, &latest, &call->answers, &page->lookups);
+    records_offsets_ask(call, &earliest, &call->answers, &page->lookups);
+    records_offsets_ask(call, &by_time, &call->answers, &page->lookups);
     rest_then(call, on_located);
 }
 

@@ -18,6 +18,7 @@
 
 #include "broker/http/routes/records_cursor.h"
 #include "broker/http/routes/records_offsets.h"
+#include "common/vec.h"
 #include "protocol/record_filter.h"
 
 struct page_record {
@@ -26,11 +27,11 @@ struct page_record {
 };
 
 struct page_partition {
-    int64_t position;   /* As in a cursor; past the records that wait. */
-    int64_t start, end; /* Of the log. -1: not known. */
-    int16_t error;      /* Of the last attempt. */
-    bool is_given_up;   /* For this page. */
-    struct records_offset earliest, latest, by_time;
+    int64_t position;                                        /* As in a cursor; past the records that wait. */
+    int64_t start, end;                                      /* Of the log. -1: not known. */
+    int16_t error;                                           /* Of the last attempt. */
+    bool is_given_up;                                        /* For this page. */
+    const struct offset_lookup *earliest, *latest, *by_time; /* Each is NULL unless it is being asked for. */
     struct rest_answer *answer;
     VEC(struct page_record) waiting; /* From `taken` on. */
     size_t taken;
@@ -55,6 +56,7 @@ struct records_page {
     struct buf json; /* The records, with commas between them. */
 
     /* Private. */
+    struct offset_batch *lookups;
     int64_t first_error_ms;
     size_t turn; /* The next round begins with this partition. */
     int rounds;

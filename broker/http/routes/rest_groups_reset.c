@@ -5,29 +5,18 @@
  * between the partition's start and end. The coordinator refuses the commit if a member joins meanwhile.
  */
 #include "broker/http/routes/rest_groups.h"
-#include "protocol/list_offsets.h"
+#include "broker/operations/reset.h"
 
 #include <jansson.h>
-#include <stdlib.h>
 
-enum target { TO_EARLIEST, TO_LATEST, TO_OFFSET, TO_TIMESTAMP, TO_SHIFT, TARGETS };
-
-struct reset_partition {
-    struct topic_partition_id id;
-    int64_t old_offset, new_offset, end;
-};
-
-struct reset {
+struct reset_call {
     struct group_query groups; /* First. */
-    enum target target;
-    int64_t value;
-    struct str topic; /* Null: all with a committed offset. */
-    json_t *indexes;  /* NULL: all of the topic. */
+    struct reset plan;         /* Its partitions are sorted. The lookups are in the same order. */
+    struct str topic;          /* Null: all with a committed offset. */
+    json_t *indexes;           /* NULL: all of the topic. */
     bool dry_run;
 
-    struct reset_partition *partitions; /* Sorted. The lookups are in the same order. */
-    size_t count;
-    struct offset_lookups starts, ends, times;
+    struct offset_lookups lookups[RESET_LOOKUPS];
     int lookup_retries;
     struct rest_answer *commit;
 };
@@ -40,18 +29,19 @@ static void fail_active(struct rest_call *call)
 
 static void reply_offsets(struct rest_call *call)
 {
-    const struct reset *reset = call->state;
+    const struct reset_call *reset = call->state;
     struct json_out *out = &call->out;
     json_out_object(out, NULL);
     json_out_bool(out, "dryRun", reset->dry_run);
     json_out_array(out, "partitions");
-    for (size_t i = 0; i < reset->count; i++) {
+    for (size_t i = 0; i < reset->plan.partitions.count; i++) {
+        const struct reset_partition *partition = &reset->plan.partitions.items[i];
         json_out_object(out, NULL);
-        json_out_str(out, "topic", reset->partitions[i].id.topic);
-        json_out_int(out, "partition", reset->partitions[i].id.index);
-        json_out_count(out, "oldOffset", reset->partitions[i].old_offset);
-        json_out_int(out, "newOffset", reset->partitions[i].new_offset);
-        json_out_int(out, "endOffset", reset->partitions[i].end);
+        json_out_str(out, "topic", partition->id.topic);
+        json_out_int(out, "partition", partition->id.index);
+        json_out_count(out, "oldOffset", partition->committed);
+        json_out_int(out, "newOffset", partition->offset);
+        json_out_int(out, "endOffset", partition->found[RESET_END]);
         json_out_end(out);
     }
     json_out_end(out);
@@ -61,25 +51,7 @@ static void reply_offsets(struct rest_call *call)
 
 /* ---- the commit ---- */
 
-static int16_t commit_error(const struct offset_commit_response *response)
-{
-    for (int32_t t = 0; t < response->topics.count; t++)
-        for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++)
-            if (response->topics.items[t].partitions.items[p].error_code)
-                return response->topics.items[t].partitions.items[p].error_code;
-    return KE_NONE;
-}
-
-static int16_t alter_error(const struct alter_share_group_offsets_response *response)
-{
-    for (int32_t t = 0; !response->error_code && t < response->responses.count; t++)
-        for (int32_t p = 0; p < response->responses.items[t].partitions.count; p++)
-            if (response->responses.items[t].partitions.items[p].error_code)
-                return response->responses.items[t].partitions.items[p].error_code;
-    return response->error_code;
-}
-
-static bool is_share_group(const struct reset *reset)
+static bool is_share_group(const struct reset_call *reset)
 {
     return reset->groups.list.items[0].type == GROUP_TYPE_SHARE;
 }
@@ -89,70 +61,25 @@ static rest_step find_coordinator;
 /* A retry commits the same offsets, so a shift is applied once. */
 static void on_committed(struct rest_call *call)
 {
-    const struct reset *reset = call->state;
-    int16_t error = KE_NONE;
-    if (reset->commit->response)
-        error = is_share_group(reset) ? alter_error(reset->commit->response)
-                                      : commit_error(reset->commit->response);
+    const struct reset_call *reset = call->state;
+    const void *response = reset->commit->response;
+    struct str message;
+    int16_t error = response ? reset_commit_error(is_share_group(reset), response, &message) : KE_NONE;
     if (group_query_retry(call, reset->commit, error, find_coordinator))
         return;
-    if (error == KE_UNKNOWN_MEMBER_ID || error == KE_REBALANCE_IN_PROGRESS || error == KE_NON_EMPTY_GROUP)
+    if (reset_error_means_members(error))
         fail_active(call);
     else if (!rest_fails_with(call, error, STR_NULL))
         reply_offsets(call);
 }
 
-static bool begins_topic(const struct reset *reset, size_t i)
-{
-    return i == 0 || !str_eq(reset->partitions[i - 1].id.topic, reset->partitions[i].id.topic);
-}
-
-static const struct offset_commit_request *commit_request(struct rest_call *call, const struct reset *reset)
-{
-    struct offset_commit_request *request = wire_new(&call->arena, offset_commit_request);
-    struct offset_commit_request_partition *partitions =
-        arena_alloc(&call->arena, reset->count * sizeof *partitions);
-    request->group_id = call->params[0];
-    request->topics.items = arena_alloc(&call->arena, reset->count * sizeof *request->topics.items);
-    for (size_t i = 0; i < reset->count; i++) {
-        if (begins_topic(reset, i))
-            request->topics.items[request->topics.count++] = (struct offset_commit_request_topic){
-                .name = reset->partitions[i].id.topic, .partitions = {&partitions[i], 0}};
-        partitions[i] = (struct offset_commit_request_partition){
-            reset->partitions[i].id.index, reset->partitions[i].new_offset, -1, STR("")};
-        request->topics.items[request->topics.count - 1].partitions.count++;
-    }
-    return request;
-}
-
-static const struct alter_share_group_offsets_request *alter_request(struct rest_call *call,
-                                                                     const struct reset *reset)
-{
-    struct alter_share_group_offsets_request *request =
-        wire_new(&call->arena, alter_share_group_offsets_request);
-    struct alter_share_group_offsets_request_partition *partitions =
-        arena_alloc(&call->arena, reset->count * sizeof *partitions);
-    request->group_id = call->params[0];
-    request->topics.items = arena_alloc(&call->arena, reset->count * sizeof *request->topics.items);
-    for (size_t i = 0; i < reset->count; i++) {
-        if (begins_topic(reset, i))
-            request->topics.items[request->topics.count++] = (struct alter_share_group_offsets_request_topic){
-                reset->partitions[i].id.topic, {&partitions[i], 0}};
-        partitions[i] = (struct alter_share_group_offsets_request_partition){reset->partitions[i].id.index,
-                                                                             reset->partitions[i].new_offset};
-        request->topics.items[request->topics.count - 1].partitions.count++;
-    }
-    return request;
-}
-
 static void commit(struct rest_call *call)
 {
-    struct reset *reset = call->state;
+    struct reset_call *reset = call->state;
     int32_t coordinator = reset->groups.list.items[0].coordinator;
-    reset->commit =
-        is_share_group(reset)
-            ? rest_ask(call, coordinator, API_ALTER_SHARE_GROUP_OFFSETS, 0, alter_request(call, reset))
-            : rest_ask(call, coordinator, API_OFFSET_COMMIT, 9, commit_request(call, reset));
+    struct reset_commit made =
+        reset_commit(&reset->plan, call->params[0], is_share_group(reset), &call->arena);
+    reset->commit = rest_ask(call, coordinator, made.key, made.version, made.request);
     rest_then(call, on_committed);
 }
 
@@ -163,31 +90,19 @@ static void find_coordinator(struct rest_call *call)
 
 /* ---- the new offsets ---- */
 
-static int64_t new_offset(const struct reset *reset, size_t i)
-{
-    int64_t start = reset->starts.items[i].offset, end = reset->ends.items[i].offset, wanted = reset->value;
-    if (reset->target == TO_EARLIEST)
-        return start;
-    if (reset->target == TO_TIMESTAMP)
-        wanted = reset->times.items[i].offset;
-    if (reset->target == TO_LATEST || (reset->target == TO_TIMESTAMP && wanted < 0) ||
-        (reset->target == TO_SHIFT &&
-         __builtin_add_overflow(reset->partitions[i].old_offset, reset->value, &wanted)))
-        return end;
-    return wanted > end ? end : wanted < start ? start : wanted;
-}
-
 static rest_step look_up_offsets;
 
 /* Returns a lookup that has failed, or NULL. */
-static const struct offset_lookup *take_lookups(struct rest_call *call, struct reset *reset)
+static const struct offset_lookup *take_lookups(struct rest_call *call, struct reset_call *reset)
 {
-    struct offset_lookups *all[] = {&reset->starts, &reset->ends, &reset->times};
-    for (size_t l = 0; l < countof(all); l++) {
-        offset_lookups_take(call, all[l]);
-        for (size_t i = 0; i < all[l]->count; i++)
-            if (all[l]->items[i].error)
-                return &all[l]->items[i];
+    for (enum reset_lookup kind = RESET_START; kind < RESET_LOOKUPS; kind++) {
+        struct offset_lookups *lookups = &reset->lookups[kind];
+        offset_lookups_take(call, lookups);
+        for (size_t i = 0; i < lookups->count; i++) {
+            if (lookups->items[i].error)
+                return &lookups->items[i];
+            reset->plan.partitions.items[i].found[kind] = lookups->items[i].offset;
+        }
     }
     return NULL;
 }
@@ -195,7 +110,7 @@ static const struct offset_lookup *take_lookups(struct rest_call *call, struct r
 static void on_looked_up(struct rest_call *call)
 {
     enum { RETRY_MS = 100, RETRIES_MAX = 20 }; /* For a leader that is new. */
-    struct reset *reset = call->state;
+    struct reset_call *reset = call->state;
     const struct offset_lookup *failed = take_lookups(call, reset);
     if (failed && !reset->groups.unreachable.count && reset->lookup_retries++ < RETRIES_MAX) {
         rest_then_after(call, RETRY_MS, look_up_offsets);
@@ -208,10 +123,7 @@ static void on_looked_up(struct rest_call *call)
                                      STR_ARG(failed->id.topic), failed->id.index));
         return;
     }
-    for (size_t i = 0; i < reset->count; i++) {
-        reset->partitions[i].end = reset->ends.items[i].offset;
-        reset->partitions[i].new_offset = new_offset(reset, i);
-    }
+    reset_plan(&reset->plan);
     if (reset->dry_run)
         reply_offsets(call);
     else
@@ -220,35 +132,44 @@ static void on_looked_up(struct rest_call *call)
 
 static void look_up(struct rest_call *call, struct offset_lookups *lookups, int64_t timestamp)
 {
-    const struct reset *reset = call->state;
+    const struct reset_call *reset = call->state;
     if (!lookups->items)
-        lookups->items = arena_alloc(&call->arena, reset->count * sizeof *lookups->items);
-    lookups->count = reset->count;
-    for (size_t i = 0; i < reset->count; i++)
-        lookups->items[i].id = reset->partitions[i].id;
+        lookups->items = arena_alloc(&call->arena, reset->plan.partitions.count * sizeof *lookups->items);
+    lookups->count = reset->plan.partitions.count;
+    for (size_t i = 0; i < reset->plan.partitions.count; i++)
+        lookups->items[i].id = reset->plan.partitions.items[i].id;
     offset_lookups_ask(call, lookups, timestamp);
 }
 
 static void look_up_offsets(struct rest_call *call)
 {
-    struct reset *reset = call->state;
+    struct reset_call *reset = call->state;
     call->timeout_ms = REST_TIMEOUT_MS; /* A search by time may have to read the remote store. */
-    look_up(call, &reset->starts, OFFSET_EARLIEST);
-    look_up(call, &reset->ends, OFFSET_LATEST);
-    if (reset->target == TO_TIMESTAMP)
-        look_up(call, &reset->times, reset->value);
+    for (enum reset_lookup kind = RESET_START; kind < RESET_LOOKUPS; kind++) {
+        int64_t timestamp;
+        if (reset_needs(&reset->plan, kind, &timestamp) || kind == RESET_END) /* The reply shows the end. */
+            look_up(call, &reset->lookups[kind], timestamp);
+    }
     rest_then(call, on_looked_up);
 }
 
 /* ---- the partitions ---- */
 
-static int32_t index_at(struct rest_call *call, const struct reset *reset, size_t i)
+static int32_t index_at(struct rest_call *call, const struct reset_call *reset, size_t i)
 {
     return (int32_t)rest_value_int(call, json_array_get(reset->indexes, i), "a partition",
                                    (struct rest_range){0, INT32_MAX, 0});
 }
 
-static void choose_of_topic(struct rest_call *call, struct reset *reset)
+static void add_partition(struct reset_call *reset, struct topic_partition_id id)
+{
+    const struct described_group *group = reset->groups.list.items;
+    const struct group_partition *known = sort_find(&id, group->partitions.items, group->partitions.count,
+                                                    sizeof *known, compare_partition_ids);
+    reset_add(&reset->plan, id, known ? known->committed : -1);
+}
+
+static void choose_of_topic(struct rest_call *call, struct reset_call *reset)
 {
     const struct topic *topic = image_topic(call->admin->view->image, reset->topic);
     if (!topic || !topic->partition_count) {
@@ -264,30 +185,29 @@ static void choose_of_topic(struct rest_call *call, struct reset *reset)
             rest_fail(call, 404, "UNKNOWN_TOPIC_OR_PARTITION", "topic %s has no partition %d", topic->name,
                       index);
     }
-    reset->partitions = arena_alloc(&call->arena, (size_t)topic->partition_count * sizeof *reset->partitions);
     for (int32_t i = 0; i < topic->partition_count; i++)
         if (chosen[i] || !reset->indexes)
-            reset->partitions[reset->count++].id = (struct topic_partition_id){reset->topic, i};
+            add_partition(reset, (struct topic_partition_id){reset->topic, i});
 }
 
-static void choose_committed(struct rest_call *call, struct reset *reset, const struct described_group *group)
+static void choose_committed(struct rest_call *call, struct reset_call *reset,
+                             const struct described_group *group)
 {
-    reset->partitions = arena_alloc(&call->arena, (group->partitions.count + 1) * sizeof *reset->partitions);
     for (size_t i = 0; i < group->partitions.count; i++) {
         struct topic_partition_id id = group->partitions.items[i].id;
         if (topic_partition(image_topic(call->admin->view->image, id.topic), id.index))
-            reset->partitions[reset->count++].id = id;
+            add_partition(reset, id);
     }
     if (!group->is_described)
         rest_fail(call, 404, "GROUP_ID_NOT_FOUND", "there is no group %.*s; to create it, name a topic",
                   STR_ARG(group->id));
-    else if (!reset->count)
+    else if (!reset->plan.partitions.count)
         rest_fail(call, 409, "NO_OFFSET_FOR_PARTITION", "the group has no committed offsets; name a topic");
 }
 
 static void choose_partitions(struct rest_call *call)
 {
-    struct reset *reset = call->state;
+    struct reset_call *reset = call->state;
     const struct described_group *group = reset->groups.list.items;
     if (group->members.count)
         fail_active(call);
@@ -295,48 +215,56 @@ static void choose_partitions(struct rest_call *call)
         choose_of_topic(call, reset);
     else
         choose_committed(call, reset, group);
-    for (size_t i = 0; i < reset->count && !call->ended; i++) {
-        struct reset_partition *partition = &reset->partitions[i];
-        const struct group_partition *known =
-            group->partitions.count ? bsearch(partition, group->partitions.items, group->partitions.count,
-                                              sizeof *known, compare_partition_ids)
-                                    : NULL;
-        partition->old_offset = known ? known->committed : -1;
-        if (!reset->dry_run &&
-            begins_topic(reset, i)) /* Before the commit, which would do the other topics. */
-            rest_authorize(call, ACL_READ, ACL_TOPIC, partition->id.topic);
-        if (reset->target == TO_SHIFT && partition->old_offset < 0)
-            rest_fail(call, 409, "NO_OFFSET_FOR_PARTITION",
-                      "the group has no committed offset to shift in %.*s-%d", STR_ARG(partition->id.topic),
-                      partition->id.index);
-    }
+
+    /* The coordinator would commit the other topics if it refused one. */
+    const struct reset_partition *all = reset->plan.partitions.items;
+    for (size_t i = 0; !reset->dry_run && i < reset->plan.partitions.count && !call->ended; i++)
+        if (i == 0 || !str_eq(all[i - 1].id.topic, all[i].id.topic))
+            rest_authorize(call, ACL_READ, ACL_TOPIC, all[i].id.topic);
+
+    const struct reset_partition *lacking = reset_find_unshiftable(&reset->plan);
+    if (lacking)
+        rest_fail(call, 409, "NO_OFFSET_FOR_PARTITION",
+                  "the group has no committed offset to shift in %.*s-%d", STR_ARG(lacking->id.topic),
+                  lacking->id.index);
     if (!call->ended)
         look_up_offsets(call);
 }
 
 /* ---- the request ---- */
 
-static void read_target(struct rest_call *call, struct reset *reset)
+static void read_target(struct rest_call *call, struct reset_call *reset)
 {
-    static const char *const names[TARGETS] = {"earliest", "latest", "offset", "timestamp", "shift"};
+    static const char *const names[] = {[RESET_EARLIEST] = "earliest",
+                                        [RESET_LATEST] = "latest",
+                                        [RESET_OFFSET] = "offset",
+                                        [RESET_TIMESTAMP] = "timestamp",
+                                        [RESET_SHIFT] = "shift"};
     struct str to = rest_member_str(call, call->body, "to", true);
-    int target = 0;
-    while (target < TARGETS && !str_is(to, names[target]))
+    size_t target = 0;
+    while (target < countof(names) && !str_is(to, names[target]))
         target++;
-    reset->target = (enum target)target;
-    if (target == TARGETS)
+    reset->plan.target = (enum reset_target)target;
+    if (target == countof(names))
         rest_fail(call, 400, "INVALID_REQUEST", "to must be earliest, latest, offset, timestamp or shift");
-    bool needs_value = target != TO_EARLIEST && target != TO_LATEST;
+    bool needs_value = target != RESET_EARLIEST && target != RESET_LATEST;
     if (rest_member(call, call->body, "value", needs_value) && !needs_value)
         rest_fail(call, 400, "INVALID_REQUEST", "earliest and latest take no value");
-    reset->value = rest_member_int(call, call->body, "value",
-                                   (struct rest_range){target == TO_SHIFT ? INT64_MIN : 0, INT64_MAX, 0});
+    reset->plan.value = rest_member_int(
+        call, call->body, "value", (struct rest_range){target == RESET_SHIFT ? INT64_MIN : 0, INT64_MAX, 0});
+}
+
+static void free_reset(struct rest_call *call)
+{
+    struct reset_call *reset = call->state;
+    vec_free(&reset->plan.partitions);
+    group_query_free(call);
 }
 
 void rest_reset_offsets(struct rest_call *call)
 {
-    struct reset *reset = call->state = arena_zalloc(&call->arena, sizeof *reset);
-    call->on_free = group_query_free;
+    struct reset_call *reset = call->state = arena_zalloc(&call->arena, sizeof *reset);
+    call->on_free = free_reset;
     rest_allow_parameters(call, "");
     rest_allow_members(call, call->body, "to,value,topic,partitions,dryRun");
     read_target(call, reset);

@@ -25,7 +25,6 @@ struct outgoing { /* One partition's batch. */
     int32_t partition;
     struct batch_writer writer;
     struct buf batch;
-    struct records_offset probe;
     struct rest_answer *answer;
     int16_t error;
     struct str message;
@@ -33,6 +32,8 @@ struct outgoing { /* One partition's batch. */
 };
 
 struct production {
+    struct offset_lookup *probes; /* There is one for each batch. */
+    struct offset_batch *pending_probes;
     VEC(struct outgoing *) batches;
     struct map by_partition;
     VEC(struct placed {
@@ -268,12 +269,12 @@ static void probe_leaders(struct rest_call *call);
 
 static void on_probed(struct rest_call *call)
 {
-    const struct production *production = call->state;
+    struct production *production = call->state;
     const struct topic *topic = find_topic(call);
     bool are_ready = true;
+    records_offsets_take(&production->pending_probes);
     for (size_t i = 0; i < production->batches.count; i++) {
-        struct records_offset *probe = &production->batches.items[i]->probe;
-        records_offsets_take(probe);
+        const struct offset_lookup *probe = &production->probes[i];
         are_ready &=
             !probe->error || probe->error == KE_TOPIC_AUTHORIZATION_FAILED; /* Describe may be denied. */
     }
@@ -300,19 +301,16 @@ static void on_probed(struct rest_call *call)
 
 static void probe_leaders(struct rest_call *call)
 {
-    const struct production *production = call->state;
+    struct production *production = call->state;
     const struct topic *topic = find_topic(call);
-    VEC(struct records_offset *) probes = {0};
+    struct offset_query query = {.count = production->batches.count, .timestamp = OFFSET_EARLIEST};
     if (!topic)
         return;
-    for (size_t i = 0; i < production->batches.count; i++) {
-        struct outgoing *batch = production->batches.items[i];
-        batch->probe = (struct records_offset){.partition = batch->partition, .timestamp = OFFSET_EARLIEST};
-        vec_push(&probes, &batch->probe);
-    }
+    query.items = production->probes = arena_alloc(&call->answers, query.count * sizeof *query.items);
+    for (size_t i = 0; i < query.count; i++)
+        query.items[i] = records_lookup(call, topic, production->batches.items[i]->partition);
     call->timeout_ms = LEADER_WAIT_MS;
-    records_offsets_ask(call, topic, false, probes.items, probes.count);
-    vec_free(&probes);
+    records_offsets_ask(call, &query, &call->answers, &production->pending_probes);
     rest_then(call, on_probed);
 }
 

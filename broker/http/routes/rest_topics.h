@@ -43,6 +43,8 @@ struct usage_query {
 
     /* Private. */
     struct usage_answer *answers;
+    struct offset_lookup *lookups[USAGE_OFFSETS]; /* They are in the order of the topics and partitions. */
+    struct offset_batch *pending;
 };
 
 /* ---- rest_topics_usage.c ---- */

@@ -1,15 +1,12 @@
 /* rest_topics_usage.c - the offsets and sizes of partitions, from all brokers; see rest_topics.h. */
 #include "broker/http/admin.h"
+#include "broker/http/routes/records_offsets.h"
 #include "broker/http/routes/rest_topics.h"
 #include "messages.h"
-#include "protocol/list_offsets.h"
-
-enum { SIZES = USAGE_OFFSETS };
 
 struct usage_answer {
     struct usage_answer *next;
     const struct rest_answer *answer;
-    int kind; /* An enum usage_offset, or SIZES. */
 };
 
 static void prepare(struct arena *arena, struct topic_usage *usage)
@@ -26,50 +23,40 @@ static void prepare(struct arena *arena, struct topic_usage *usage)
     }
 }
 
-static void keep(struct rest_call *call, struct usage_query *query, int kind,
-                 const struct rest_answer *answer)
+static void keep(struct rest_call *call, struct usage_query *query, const struct rest_answer *answer)
 {
     struct usage_answer *kept = arena_alloc(&call->arena, sizeof *kept);
-    *kept = (struct usage_answer){query->answers, answer, kind};
+    *kept = (struct usage_answer){query->answers, answer};
     query->answers = kept;
 }
 
-static void ask_leader(struct rest_call *call, struct usage_query *query, int32_t broker,
-                       enum usage_offset kind)
+static void ask_leaders(struct rest_call *call, struct usage_query *query, enum usage_offset kind)
 {
-    struct arena arena = {0};
-    struct list_offsets_request request = {
-        .replica_id = -1, .isolation_level = (int8_t)(kind == USAGE_STABLE), .timeout_ms = REST_USAGE_MS};
-    wire_array(&arena, &request.topics, list_offsets_request_topic, (int32_t)query->count);
-    request.topics.count = 0;
-    for (size_t t = 0; t < query->count; t++) {
+    struct offset_query offsets = {.timestamp = kind == USAGE_START ? OFFSET_EARLIEST : OFFSET_LATEST,
+                                   .read_committed = kind == USAGE_STABLE};
+    for (size_t t = 0; t < query->count; t++)
+        offsets.count += (size_t)query->topics[t].count;
+    offsets.items = query->lookups[kind] =
+        arena_alloc(&call->arena, (offsets.count + 1) * sizeof *offsets.items);
+
+    for (size_t t = 0, at = 0; t < query->count; t++) {
         const struct topic_usage *usage = &query->topics[t];
-        struct list_offsets_request_topic *asked = &request.topics.items[request.topics.count];
-        asked->name = str_of(usage->topic->name);
-        wire_array(&arena, &asked->partitions, list_offsets_request_partition, usage->count);
-        asked->partitions.count = 0;
         for (int32_t i = usage->first; i < usage->first + usage->count; i++)
-            if (usage->topic->partitions[i].leader == broker)
-                asked->partitions.items[asked->partitions.count++] = (struct list_offsets_request_partition){
-                    i, -1, kind == USAGE_START ? OFFSET_EARLIEST : OFFSET_LATEST};
-        request.topics.count += asked->partitions.count > 0;
+            offsets.items[at++] = offsets_lookup((struct topic_partition_id){str_of(usage->topic->name), i},
+                                                 usage->topic->partitions[i].leader);
     }
-    if (request.topics.count > 0)
-        keep(call, query, (int)kind, rest_ask(call, broker, API_LIST_OFFSETS, 7, &request));
-    arena_free(&arena);
+    records_offsets_ask(call, &offsets, &call->arena, &query->pending);
 }
 
 void usage_ask_offsets(struct rest_call *call, struct usage_query *query)
 {
-    const struct image_broker *broker;
     call->timeout_ms = REST_USAGE_MS;
     for (size_t t = 0; t < query->count; t++)
         prepare(&call->arena, &query->topics[t]);
     /* In this order, so that start <= last stable offset <= end while records arrive. */
-    for (size_t at = 0; map_next(&call->admin->view->image->brokers, &at, &broker);)
-        for (enum usage_offset kind = USAGE_START; kind < USAGE_OFFSETS; kind++)
-            if (kind != USAGE_STABLE || query->wants_stable)
-                ask_leader(call, query, broker->info.id, kind);
+    for (enum usage_offset kind = USAGE_START; kind < USAGE_OFFSETS; kind++)
+        if (kind != USAGE_STABLE || query->wants_stable)
+            ask_leaders(call, query, kind);
 }
 
 static void ask_replicas(struct rest_call *call, struct usage_query *query, int32_t broker)
@@ -89,7 +76,7 @@ static void ask_replicas(struct rest_call *call, struct usage_query *query, int3
                 (struct describe_log_dirs_request_topic){str_of(usage->topic->name), {indexes, count}};
     }
     if (request.topics.count > 0)
-        keep(call, query, SIZES, rest_ask(call, broker, API_DESCRIBE_LOG_DIRS, 4, &request));
+        keep(call, query, rest_ask(call, broker, API_DESCRIBE_LOG_DIRS, 4, &request));
     arena_free(&arena);
 }
 
@@ -114,17 +101,14 @@ static struct partition_usage *partition_of(const struct topic_usage *usage, int
                : NULL;
 }
 
-static void take_offsets(const struct map *by_name, const struct list_offsets_response *response, int kind)
+static void take_offsets(struct usage_query *query)
 {
-    for (int32_t t = 0; t < response->topics.count; t++) {
-        const struct list_offsets_response_topic *topic = &response->topics.items[t];
-        const struct topic_usage *usage = map_get_str(by_name, topic->name);
-        for (int32_t p = 0; p < topic->partitions.count; p++) {
-            const struct list_offsets_response_partition *found = &topic->partitions.items[p];
-            struct partition_usage *partition = partition_of(usage, found->partition_index);
-            if (partition && !found->error_code)
-                partition->offsets[kind] = found->offset;
-        }
+    records_offsets_take(&query->pending);
+    for (enum usage_offset kind = USAGE_START; kind < USAGE_OFFSETS; kind++) {
+        for (size_t t = 0, at = 0; query->lookups[kind] && t < query->count; t++)
+            for (int32_t i = 0; i < query->topics[t].count; i++)
+                query->topics[t].partitions[i].offsets[kind] = query->lookups[kind][at++].offset;
+        query->lookups[kind] = NULL;
     }
 }
 
@@ -171,12 +155,11 @@ void usage_collect(struct usage_query *query)
     for (size_t t = 0; t < query->count; t++)
         map_put_str(&by_name, str_of(query->topics[t].topic->name), &query->topics[t]);
     for (const struct usage_answer *kept = query->answers; kept; kept = kept->next) {
-        const struct describe_log_dirs_response *dirs = kept->kind == SIZES ? kept->answer->response : NULL;
+        const struct describe_log_dirs_response *dirs = kept->answer->response;
         for (int32_t d = 0; dirs && d < dirs->results.count; d++)
             take_sizes(&by_name, &dirs->results.items[d], kept->answer->broker);
-        if (kept->kind != SIZES && kept->answer->response)
-            take_offsets(&by_name, kept->answer->response, kept->kind);
     }
+    take_offsets(query);
     query->answers = NULL;
     map_free(&by_name);
     for (size_t t = 0; t < query->count; t++)
