@@ -2,6 +2,7 @@
 #include "common/crypto.h"
 
 #include <openssl/crypto.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
@@ -34,6 +35,43 @@ void digest_slowly(enum digest digest, struct str password, const void *salt, si
     verify(rounds > 0 &&
            PKCS5_PBKDF2_HMAC(password.data ? password.data : "", password.size > 0 ? password.size : 0, salt,
                              (int)salt_size, rounds, kind_of(digest), (int)digest_size(digest), out) == 1);
+}
+
+void ed25519_public_key(const uint8_t secret[ED25519_KEY_SIZE], uint8_t public_key[ED25519_KEY_SIZE])
+{
+    size_t size = ED25519_KEY_SIZE;
+    EVP_PKEY *key = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, secret, ED25519_KEY_SIZE);
+
+    verify(key && EVP_PKEY_get_raw_public_key(key, public_key, &size) == 1);
+    EVP_PKEY_free(key);
+}
+
+void ed25519_sign(const uint8_t secret[ED25519_KEY_SIZE], const struct buf *message,
+                  uint8_t signature[ED25519_SIGNATURE_SIZE])
+{
+    size_t size = ED25519_SIGNATURE_SIZE;
+    EVP_PKEY *key = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, secret, ED25519_KEY_SIZE);
+    EVP_MD_CTX *context = EVP_MD_CTX_new();
+
+    verify(key && context && EVP_DigestSignInit(context, NULL, NULL, NULL, key) == 1);
+    verify(EVP_DigestSign(context, signature, &size, message->data, message->size) == 1);
+    EVP_MD_CTX_free(context);
+    EVP_PKEY_free(key);
+}
+
+bool ed25519_is_valid(const uint8_t public_key[ED25519_KEY_SIZE], const struct buf *message,
+                      const uint8_t signature[ED25519_SIGNATURE_SIZE])
+{
+    EVP_PKEY *key = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, public_key, ED25519_KEY_SIZE);
+    EVP_MD_CTX *context = EVP_MD_CTX_new();
+    bool valid =
+        key && context && EVP_DigestVerifyInit(context, NULL, NULL, NULL, key) == 1 &&
+        EVP_DigestVerify(context, signature, ED25519_SIGNATURE_SIZE, message->data, message->size) == 1;
+
+    EVP_MD_CTX_free(context);
+    EVP_PKEY_free(key);
+    ERR_clear_error(); /* TLS on this thread would take an error for its own. */
+    return valid;
 }
 
 bool secret_eq(const void *a, const void *b, size_t size)

@@ -1,5 +1,5 @@
 /*
- * crypto.h - hashes, and what passwords need: libcrypto behind a few plain functions.
+ * crypto.h - hashes, signatures, and what passwords need: libcrypto behind a few plain functions.
  */
 #ifndef COMMON_CRYPTO_H
 #define COMMON_CRYPTO_H
@@ -17,6 +17,14 @@ void digest_with(enum digest digest, const void *key, size_t key_size, const voi
 /* PBKDF2: takes as long as `rounds` calls of the one above. */
 void digest_slowly(enum digest digest, struct str password, const void *salt, size_t salt_size, int rounds,
                    uint8_t out[DIGEST_MAX]);
+
+/* RFC 8032. Any bytes are a secret, and signing needs no randomness. */
+enum { ED25519_KEY_SIZE = 32, ED25519_SIGNATURE_SIZE = 64 };
+void ed25519_public_key(const uint8_t secret[ED25519_KEY_SIZE], uint8_t public_key[ED25519_KEY_SIZE]);
+void ed25519_sign(const uint8_t secret[ED25519_KEY_SIZE], const struct buf *message,
+                  uint8_t signature[ED25519_SIGNATURE_SIZE]);
+bool ed25519_is_valid(const uint8_t public_key[ED25519_KEY_SIZE], const struct buf *message,
+                      const uint8_t signature[ED25519_SIGNATURE_SIZE]);
 
 /* How long it takes does not tell where they differ. */
 bool secret_eq(const void *a, const void *b, size_t size);

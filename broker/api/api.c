@@ -9,6 +9,7 @@
 #include "broker/api/requests.h"
 #include "broker/api/routing.h"
 #include "broker/controller/controller.h"
+#include "broker/metadata/signers.h"
 #include "broker/net/forwarded.h"
 #include "broker/net/migration.h"
 #include "broker/quorum/quorum.h"
@@ -164,6 +165,12 @@ static void admit(struct apis *all, const struct api *api, struct request *reque
         request->version > api->max || (request->envelope && !forwarded)) {
         complain(request,
                  "closing a connection: this listener does not support the API or version of its request");
+        request_abort(request);
+        return;
+    }
+    if (request->conn->acts_via && !brokers_act_unsigned(all->common.view->image)) {
+        complain(request,
+                 "closing a connection: it acts for another principal, and has not proved to be a node");
         request_abort(request);
         return;
     }

@@ -10,6 +10,7 @@
 #include "broker/net/listeners.h"
 #include "common/env.h"
 #include "common/logger.h"
+#include "common/node_key.h"
 #include "common/prng.h"
 #include "common/timers.h"
 #include "common/uuid.h"
@@ -32,6 +33,7 @@ struct runtime {
     int32_t id;
     struct roles roles;
     struct uuid incarnation;
+    struct node_key key; /* Only with admin.access=full. */
     enum lifecycle state;
     bool published; /* The replicas have heard of the metadata, and of every change since. */
     bool failed;    /* It must end, and not in good order. */
@@ -40,6 +42,7 @@ struct runtime {
 
 /* `runtime` must be zeroed. Returns the random number that peers.last_sender starts from. */
 uint64_t runtime_init(struct runtime *runtime, struct env *env, const struct config *config);
+void runtime_new_incarnation(struct runtime *runtime); /* And the key that belongs to it. */
 void runtime_free(struct runtime *runtime);
 
 void runtime_check(const struct runtime *runtime); /* Its invariants; see node_check(). */

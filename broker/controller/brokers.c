@@ -7,6 +7,7 @@
  */
 #include "broker/controller/controller.h"
 
+#include "broker/controller/signers.h"
 #include "common/bugs.h"
 #include "common/timers.h"
 
@@ -318,6 +319,7 @@ int16_t controller_register(struct controller *controller, const struct broker_r
     controller_forget_logs(live);
     if (old && !has_bug(BUG_REGISTERED_OVER))
         controller_fence(controller, request->broker_id, "it restarted and is registering again");
+    controller_note_signer(controller, request->broker_id, request->incarnation_id);
     *epoch = controller->image->next_offset;
     struct meta_record record = {
         .type = META_BROKER,
@@ -451,6 +453,7 @@ int16_t controller_unregister(struct controller *controller, int32_t id)
     bool gone = broker->fenced; /* One that lives registers again at once. */
     remember_disks(controller, broker);
     controller_fence(controller, id, "it was unregistered");
+    controller_note_signer(controller, id, UUID_ZERO);
     controller_decide(controller,
                       &(struct meta_record){.type = META_BROKER_GONE, .broker = {.id = id, .epoch = epoch}});
     controller_forget_logs(live_broker(controller, id));

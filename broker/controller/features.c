@@ -6,6 +6,7 @@
  * unreadable. What a level does stands where it is read: image_feature() finds the places.
  */
 #include "broker/controller/roster.h"
+#include "broker/controller/signers.h"
 #include "broker/metadata/levels.h"
 #include "broker/metadata/tier_claim.h"
 
@@ -75,6 +76,7 @@ int16_t controller_register_voter(struct controller *controller,
     int16_t error = roster_enter(controller, request);
     if (error)
         return error;
+    controller_note_signer(controller, request->controller_id, request->incarnation_id);
     snprintf(name, sizeof name, "%d", request->controller_id);
     for (size_t f = 0; f < feature_count; f++) {
         struct controller_registration_request_feature said = {0};

@@ -64,7 +64,10 @@ struct rest_link *rest_link_take(struct rest_links *links, int32_t broker, struc
     struct rest_link *link = mem_zalloc(sizeof *link);
     link->broker = broker;
     link->act_as = mem_alloc(sizeof *link->act_as);
-    *link->act_as = (struct act_as){.user = mem_copy_str(user), .host = mem_copy_str(host)};
+    *link->act_as = (struct act_as){.user = mem_copy_str(user),
+                                    .host = mem_copy_str(host),
+                                    .key = &links->peers->runtime->key,
+                                    .broker = broker};
     node_peer_init(links->peers, &link->peer, REMOTE_BROKER, "cairn-http");
     link->peer.sender.id = 0; /* Its requests are a client's, and wait for each other as those do. */
     link->peer.frame_max = REST_MEMORY_MAX;

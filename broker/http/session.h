@@ -1,10 +1,12 @@
 /*
  * session.h - the result of a login to the HTTP API, and the token that carries it to any node.
  *
- *     cairn1.BASE64(kind, expiry, user).BASE64(signature)
+ *     cairn2.BASE64(kind, expiry, source, user).BASE64(MAC, proof)
  *
- * No node stores a session. The signature's key is derived from the cluster's secret, and the signature also
- * covers a digest of the user's stored credential. So a token ends when that is changed or deleted.
+ * No node stores a session. The proof is a signature of the rest by the issuer's key, which is on no disk
+ * (common/node_key.h). The MAC covers the user's stored credential, so a token ends when that is changed or
+ * deleted. Its key comes from the cluster's secret, so that a token is not enough to guess a password
+ * offline.
  */
 #ifndef BROKER_HTTP_SESSION_H
 #define BROKER_HTTP_SESSION_H
@@ -18,10 +20,17 @@ enum { SESSION_USER_MAX = 4096, SESSION_STAMP_SIZE = 32 };
 /* The numbers are in tokens. */
 enum session_kind { SESSION_SCRAM = 1, SESSION_PLAIN, SESSION_OAUTH, SESSION_CERTIFICATE };
 
+struct login_source {
+    uint32_t listener; /* CRC-32C of the name of the listener that took the credential. */
+    uint8_t mechanism; /* enum sasl_mechanism */
+    bool needs_certificate;
+};
+
 struct session {
     enum session_kind kind;
     int64_t expires_ms;                /* Since 1970. */
     uint8_t stamp[SESSION_STAMP_SIZE]; /* The digest of the credential. Zero if none is stored. */
+    struct login_source source;
     int32_t user_size;
     char user[SESSION_USER_MAX];
 };
@@ -38,8 +47,9 @@ bool session_init(struct session *session, const struct admin *admin, enum sessi
 bool session_stamp(struct session *session, const struct admin *admin, int listener);
 bool session_is_current(const struct session *session, const struct admin *admin);
 
-bool session_can_sign(const struct admin *admin); /* Has this node caught up with the metadata? */
-bool session_is_token(struct str text);           /* By its form. Otherwise it may be an OAuth token. */
+bool session_can_sign(const struct admin *admin);  /* Has this node caught up with the metadata? */
+bool session_can_issue(const struct admin *admin); /* A broker has to be registered with its key. */
+bool session_is_token(struct str text);            /* By its form. Otherwise it may be an OAuth token. */
 void session_put_token(const struct session *session, const struct admin *admin, struct buf *out);
 /* false: it is malformed, forged or over. */
 bool session_read_token(struct session *session, const struct admin *admin, struct str token);

@@ -59,6 +59,10 @@ static void on_logged_in(struct http_conn *conn, enum login_result result, const
         login_reject(conn, result);
         return;
     }
+    if (!session_can_issue(conn->http->owner)) {
+        login_reject(conn, LOGIN_UNAVAILABLE);
+        return;
+    }
     session_put_token(session, conn->http->owner, &token);
     json_out_object(&out, NULL);
     json_out_str(&out, "token", (struct str){(char *)token.data, (int32_t)token.size});

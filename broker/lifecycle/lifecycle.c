@@ -209,9 +209,7 @@ static void on_rejected(struct timer *timer)
     log_event(&registration->runtime->logger, LOG_WARN, "broker",
               "the controller no longer accepts this broker's registration; registering again", "error=%s",
               kafka_error_name(registration->rejection));
-    uint8_t random[16];
-    registration->runtime->env->ops->random(registration->runtime->env, random, sizeof random);
-    registration->runtime->incarnation = uuid_make(random);
+    runtime_new_incarnation(registration->runtime);
     registration->previous_epoch = registration->replicas->broker_epoch; /* It has not lost anything. */
     registration->replicas->broker_epoch = -1;
     registration->runtime->state = NODE_STARTING;

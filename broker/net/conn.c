@@ -305,6 +305,7 @@ void server_reap(struct server *server)
         mem_free(conn->user);
         mem_free(conn->acts_as);
         mem_free(conn->acts_from);
+        mem_free(conn->acts_via);
         mem_free(conn->software);
         mem_free(conn->software_version);
         sasl_free(conn->sasl);
@@ -329,6 +330,13 @@ struct str request_host(const struct request *request)
     if (!request->envelope && request->conn && request->conn->acts_from)
         return str_of(request->conn->acts_from);
     return request->envelope ? request->envelope->host : str_of(request->conn ? request->conn->peer : "");
+}
+
+struct str request_via(const struct request *request)
+{
+    if (request->envelope)
+        return request->envelope->via;
+    return request->conn ? str_of(request->conn->acts_via) : STR_NULL;
 }
 
 static void set_text(char **place, struct str text)
@@ -446,7 +454,7 @@ bool request_unwrap(struct request *request, struct bytes inner, struct str user
 {
     verify(!request->envelope && inner.size >= 0);
     request->envelope = arena_alloc(&request->arena, sizeof *request->envelope);
-    *request->envelope = (struct envelope){request->correlation_id, user, host};
+    *request->envelope = (struct envelope){request->correlation_id, user, host, STR_NULL};
     struct sender client;
     return read_header(request, cursor_of(inner.data, (size_t)inner.size), &client);
 }

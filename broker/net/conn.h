@@ -120,6 +120,7 @@ struct conn {
     char *peer, *local;                /* Addresses without ports. */
     char *user;                        /* See conn_user(). NULL: nobody has asked. */
     char *acts_as, *acts_from;         /* The user and the address that count after ActAs. NULL: none came. */
+    char *acts_via;                    /* Its own principal, after an ActAs without a signature. */
     char *software, *software_version; /* As the client calls itself (KIP-511); NULL: it has not. */
     int port;                          /* The peer's; 0: not known. */
     struct sasl *sasl;                 /* NULL: it need not prove who it is. */
@@ -159,6 +160,7 @@ struct conn {
 struct envelope {
     int32_t correlation_id; /* Of the request that brought it. */
     struct str user, host;  /* The client's. */
+    struct str via;         /* See request_via(). */
 };
 
 struct request {
@@ -220,6 +222,8 @@ void conn_set_user(struct conn *conn, struct str name);
 /* Who has sent it, and from where, even if somebody else has passed it on. */
 struct str request_user(const struct request *request);
 struct str request_host(const struct request *request);
+/* The principals that have sent it for that user without a proof of being nodes, with commas. Null: none. */
+struct str request_via(const struct request *request);
 void conn_set_software(struct conn *conn, struct str name, struct str version);
 void conn_update_pause(struct conn *conn); /* Something has changed that decides whether it is read. */
 int64_t conn_note_use(struct conn *conn);  /* It is not idle. Yields the time in nanoseconds. */

@@ -8,6 +8,8 @@
  * mistake, he sees it and registers again.
  */
 #include "broker/controller/roster.h"
+#include "broker/controller/signers.h"
+#include "broker/metadata/signers.h"
 #include "broker/quorum/quorum.h"
 
 enum { LOOK_MS = 100, AGAIN_MS = 1000, REFUSED_AGAIN_MS = 10000, CALL_TIMEOUT_MS = 4000 };
@@ -40,8 +42,22 @@ static void on_registered(void *context, enum err err, void *body, struct arena 
     quorum->enrol.ask_ms = now + (in_vain ? VAIN_AGAIN_MS : refused ? REFUSED_AGAIN_MS : AGAIN_MS);
 }
 
+/* A leader of an older release agrees and lists no key, so it is asked only once a minute. */
+static bool has_to_announce_key(const struct quorum *quorum)
+{
+    const struct runtime *runtime = quorum->runtime;
+    bool is_due =
+        quorum->enrol.in_a_row == 0 || env_now(runtime->env) - quorum->enrol.agreed_ms >= 2 * VAIN_AGAIN_MS;
+
+    return is_due && !runtime->roles.broker && incarnation_has_key(runtime->incarnation) &&
+           signer_end_ms(quorum->view->image, (struct node_signer){runtime->id, runtime->incarnation}) !=
+               SIGNER_CURRENT;
+}
+
 static bool has_to_register(struct quorum *quorum, const struct controller_registration_request *request)
 {
+    if (has_to_announce_key(quorum))
+        return true;
     if (!quorum->runtime->roles.broker && !features_are_registered(quorum->view->image, quorum->runtime->id))
         return true;
     if (roster_has(quorum->view->image,
@@ -103,6 +119,8 @@ static void strike_one(struct quorum *quorum, int64_t now)
     for (size_t at = 0; roster_next(quorum->controller->image, &at, &id);)
         if (is_gone(quorum, id, now)) {
             quorum->controller->wall_ms = env_wall(quorum->runtime->env);
+            if (!image_broker(quorum->controller->image, id))
+                controller_note_signer(quorum->controller, id, UUID_ZERO);
             roster_strike(quorum->controller, id);
             quorum_append_decided(quorum, &end);
             return;

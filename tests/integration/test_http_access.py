@@ -299,14 +299,14 @@ def act_as(connection: socket.socket, user: str) -> int | None:
     return int(struct.unpack_from(">h", connection.recv(struct.unpack(">i", size)[0], socket.MSG_WAITALL), 5)[0])
 
 
-def test_act_as_is_accepted_once_and_only_on_the_inter_broker_listener(clusters: Any) -> None:
+def test_act_as_is_refused_to_a_client_on_every_listener(clusters: Any) -> None:
     cluster = clusters(nodes=1, start=False)
     node = cluster.nodes[1]
     node.start(listeners=f"PLAINTEXT://{node.address},OTHER://{node.host}:9094,CONTROLLER://{node.host}:{CONTROLLER_PORT}",
                listener_security_protocol_map="PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT,CONTROLLER:PLAINTEXT")
     cluster.wait_ready()
     with socket.create_connection((node.host, node.port), GUARD_S) as connection:
-        assert [act_as(connection, "alice"), act_as(connection, "admin")] == [0, CLUSTER_AUTHORIZATION_FAILED]
+        assert [act_as(connection, "alice"), act_as(connection, "admin")] == [CLUSTER_AUTHORIZATION_FAILED] * 2
     with socket.create_connection((node.host, 9094), GUARD_S) as connection:
         assert act_as(connection, "alice") == CLUSTER_AUTHORIZATION_FAILED
 

@@ -77,6 +77,8 @@ void call_controller_for(const struct request *client, const struct call *call, 
     struct envelope_request envelope = {.request_data = {inner.data, (int32_t)inner.size},
                                         .request_principal = principal(request_user(client), &user),
                                         .client_host_address = {host.bytes, host.size}};
+    if (!str_empty(request_via(client)))
+        envelope.via = audit_text(request_via(client));
     channel_call(common->quorum, &(struct call){on_answer, wrapped, API_ENVELOPE, 0, call->timeout_ms},
                  &envelope);
     buf_free(&inner);
@@ -167,7 +169,8 @@ void forward(struct request *request)
             reply_leaderless(request);
         return;
     }
-    size_t wrapping = (size_t)request_user(request).size + 100;
+    size_t wrapping =
+        (size_t)request_user(request).size + (size_t)audit_text(request_via(request)).size + 100;
     if (request->frame->size + wrapping > (size_t)request->server->limits.request_max) {
         request_abort(request); /* The controller would close the connection that all share. */
         return;
@@ -220,8 +223,14 @@ bool envelope_open(struct request *request)
     if (host.size)
         memcpy(host.bytes, asked->client_host_address.data, (size_t)host.size);
     if (request_unwrap(request, asked->request_data, user,
-                       arena_str(&request->arena, address_print(&host, text))))
+                       arena_str(&request->arena, address_print(&host, text)))) {
+        /* The sender comes first, so that what it claims cannot push its name out of the line. */
+        if (audit_is_on(&request->server->audit))
+            request->envelope->via = arena_printf(
+                &request->arena, "User:%.*s%s%.*s", STR_ARG(audit_text(conn_user(request->conn))),
+                str_empty(asked->via) ? "" : ",", STR_ARG(audit_text(asked->via)));
         return true;
+    }
     request_abort(request);
     return false;
 }
