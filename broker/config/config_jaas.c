@@ -12,6 +12,7 @@
 #include "broker/sasl/jaas_file.h"
 #include "broker/sasl/oauth.h"
 #include "broker/sasl/providers.h"
+#include "common/java_options.h"
 
 #include <ctype.h>
 
@@ -30,47 +31,6 @@ struct reader {
 };
 
 /* ---- Java's options ---- */
-
-/* Quotes hold a word together and are dropped. Returns the end of the word. */
-static const char *read_option(const char *at, struct buf *word)
-{
-    word->size = 0;
-    for (char quote = 0; *at && (quote || !isspace((unsigned char)*at)); at++) {
-        if (*at == quote)
-            quote = 0;
-        else if (!quote && (*at == '"' || *at == '\'') && strchr(at + 1, *at))
-            quote = *at;
-        else
-            buf_put_u8(word, (uint8_t)*at);
-    }
-    buf_put_u8(word, 0);
-    return at;
-}
-
-/* A compose file's list and an env file pass on the quotes around a whole value. */
-static const char *unquoted(struct arena *arena, const char *options)
-{
-    struct str all = properties_trim(str_of(options));
-    if (all.size < 2 || !strchr("\"'", options[0]) ||
-        strchr(options + 1, options[0]) != options + all.size - 1)
-        return options;
-    return arena_printf(arena, "%.*s", (int)all.size - 2, options + 1).data;
-}
-
-static void read_options(struct reader *reader, const char *options)
-{
-    struct buf word = {0};
-    for (const char *at = options; at && *at; at += *at != '\0') {
-        at = read_option(at, &word);
-        const char *text = (char *)word.data, *equals = strchr(text, '=');
-        if (strncmp(text, "-D", 2) != 0 || !equals)
-            continue;
-        struct str value = arena_printf(&reader->sources->arena, "%s", equals + 1);
-        map_put_str(&reader->properties, (struct str){text + 2, (int32_t)(equals - text - 2)},
-                    (void *)(uintptr_t)value.data);
-    }
-    buf_free(&word);
-}
 
 /* Replaces each ${NAME} with that system property. NULL: reader->fault says why not. */
 static const char *expand(struct reader *reader, const char *text)
@@ -100,17 +60,9 @@ static const char *expand(struct reader *reader, const char *text)
 
 static void reader_init(struct reader *reader, struct config_sources *sources)
 {
-    /* In the order in which Kafka's scripts and the JVM apply them; the later wins. */
-    static const char *const variables[] = {
-        "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "KAFKA_HEAP_OPTS",  "KAFKA_JVM_PERFORMANCE_OPTS",
-        "KAFKA_GC_LOG_OPTS", "KAFKA_JMX_OPTS",   "KAFKA_LOG4J_OPTS", "KAFKA_OPTS",
-        "EXTRA_ARGS",        "_JAVA_OPTIONS"};
-    *reader = (struct reader){.sources = sources};
-    const char *home = sources_variable(sources, "HOME");
-    if (home)
-        map_put_str(&reader->properties, STR("user.home"), (void *)(uintptr_t)home);
-    for (size_t i = 0; i < countof(variables); i++)
-        read_options(reader, unquoted(&sources->arena, sources_variable(sources, variables[i])));
+    struct java_options options = {.world = sources->world, .arena = &sources->arena};
+    java_options_read(&options, sources->environment);
+    *reader = (struct reader){.sources = sources, .properties = options.properties};
     const char *path = map_get_str(&reader->properties, STR(FILE_PROPERTY));
     path = path && *path == '=' ? path + 1 : path;
     reader->path = path && *path ? path : NULL;

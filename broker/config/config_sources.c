@@ -1,13 +1,11 @@
 /* config_sources.c - what the readers of config_sources.h share. */
 #include "broker/config/config_sources.h"
 
+#include "common/java_options.h"
+
 const char *sources_variable(const struct config_sources *sources, const char *name)
 {
-    size_t size = strlen(name);
-    for (char *const *at = sources->environment; *at; at++)
-        if (strncmp(*at, name, size) == 0 && (*at)[size] == '=')
-            return *at + size + 1;
-    return NULL;
+    return environment_variable(sources->environment, name);
 }
 
 bool sources_has_file(struct config_sources *sources, const char *path)

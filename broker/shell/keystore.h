@@ -33,6 +33,7 @@ struct keystore_entry {
 struct keystore {
     VEC(struct keystore_entry) entries; /* In the order of the file. */
     VEC(X509 *) certificates;           /* What the store trusts when it is a truststore. */
+    bool is_empty_in_java; /* A PKCS12 truststore has certificates, and Java would skip them all. */
 };
 
 enum keystore_format keystore_format_of(struct bytes data);

@@ -3,20 +3,107 @@
  *
  * WHY NOT PKCS12_parse(). It yields only the first key, needs one password for the store and its keys, and
  * cannot read a truststore without its password. Java can do all three.
+ *
+ * TRUST. Java trusts the certificates that have its trustedKeyUsage attribute, and each key's own
+ * certificate. The others only complete chains. A file with neither a key nor that attribute, as `openssl
+ * pkcs12 -nokeys` writes it, is of no use to Java and can only be meant as a list of CAs, so all of it is
+ * trusted.
  */
 #include "broker/shell/keystore.h"
+
+#include "common/arena.h"
 
 #include <openssl/pkcs12.h>
 #include <openssl/x509v3.h>
 
+#define TRUSTED_KEY_USAGE "2.16.840.1.113894.746875.1.1"
+
 enum { NESTING_MAX = 4, CHAIN_MAX = 16 };
+
+/* The attributes of a key or a certificate. The id and the alias are null if it lacks them. */
+struct label {
+    struct str key_id, alias;
+    bool marked; /* It has the attribute trustedKeyUsage. */
+    bool of_key;
+};
 
 struct reader {
     const struct keystore_source *source;
     struct keystore *store;
     const char *password; /* PKCS12 has two empty passwords: NULL and "". */
     VEC(EVP_PKEY *) keys;
+    struct arena arena;
+    VEC(struct label) key_labels, certificate_labels; /* The second has the order of store->certificates. */
 };
+
+static struct str read_attribute(struct reader *reader, const PKCS12_SAFEBAG *bag, int nid, int type)
+{
+    const ASN1_TYPE *attribute = PKCS12_SAFEBAG_get0_attr(bag, nid);
+    if (!attribute || attribute->type != type)
+        return STR_NULL;
+
+    const ASN1_STRING *value = attribute->value.asn1_string;
+    return arena_str(&reader->arena,
+                     (struct str){(const char *)ASN1_STRING_get0_data(value), ASN1_STRING_length(value)});
+}
+
+static struct label read_label(struct reader *reader, const PKCS12_SAFEBAG *bag)
+{
+    ASN1_OBJECT *usage = OBJ_txt2obj(TRUSTED_KEY_USAGE, 1);
+    mem_require(usage != NULL);
+
+    struct label label = {.key_id = read_attribute(reader, bag, NID_localKeyID, V_ASN1_OCTET_STRING),
+                          .alias = read_attribute(reader, bag, NID_friendlyName, V_ASN1_BMPSTRING),
+                          .marked = X509at_get_attr_by_OBJ(PKCS12_SAFEBAG_get0_attrs(bag), usage, -1) >= 0};
+    ASN1_OBJECT_free(usage);
+    return label;
+}
+
+/* The id counts more than the alias. An only key without an id has the first certificate. */
+static void find_own_certificate(struct reader *reader, const struct label *key)
+{
+    struct label *own = NULL;
+    int best = 0;
+
+    for (size_t i = 0; i < reader->certificate_labels.count; i++) {
+        struct label *label = &reader->certificate_labels.items[i];
+        bool is_first = i == 0 && reader->key_labels.count == 1 && label->key_id.size < 0;
+        bool same_id = key->key_id.size < 0 ? is_first : str_eq(key->key_id, label->key_id);
+        int rank = 2 * same_id + (key->alias.size > 0 && str_eq(key->alias, label->alias));
+
+        if (!label->marked && rank > best) {
+            own = label;
+            best = rank;
+        }
+    }
+
+    if (own)
+        own->of_key = true;
+}
+
+static void keep_trusted(struct reader *reader)
+{
+    struct keystore *store = reader->store;
+    size_t kept = 0;
+
+    store->is_empty_in_java = reader->key_labels.count == 0;
+    for (size_t i = 0; i < reader->certificate_labels.count; i++)
+        store->is_empty_in_java &= !reader->certificate_labels.items[i].marked;
+    if (store->is_empty_in_java)
+        return;
+
+    for (size_t i = 0; i < reader->key_labels.count; i++)
+        find_own_certificate(reader, &reader->key_labels.items[i]);
+
+    for (size_t i = 0; i < reader->certificate_labels.count; i++) {
+        const struct label *label = &reader->certificate_labels.items[i];
+        if (label->marked || label->of_key)
+            store->certificates.items[kept++] = store->certificates.items[i];
+        else
+            X509_free(store->certificates.items[i]);
+    }
+    store->certificates.count = kept;
+}
 
 static enum err read_key(struct reader *reader, const PKCS12_SAFEBAG *bag, struct buf *why)
 {
@@ -44,9 +131,15 @@ static enum err read_bags(struct reader *reader, const STACK_OF(PKCS12_SAFEBAG) 
         const PKCS12_SAFEBAG *bag = sk_PKCS12_SAFEBAG_value(bags, i);
         int kind = PKCS12_SAFEBAG_get_nid(bag);
         X509 *certificate = kind == NID_certBag ? PKCS12_SAFEBAG_get1_cert(bag) : NULL;
+        bool is_key = kind == NID_keyBag || kind == NID_pkcs8ShroudedKeyBag;
+        if (certificate)
+            vec_push(&reader->certificate_labels, read_label(reader, bag));
+        else if (is_key)
+            vec_push(&reader->key_labels, read_label(reader, bag));
+
         if (certificate)
             vec_push(&reader->store->certificates, certificate);
-        else if ((kind == NID_keyBag || kind == NID_pkcs8ShroudedKeyBag) && !reader->source->trust)
+        else if (is_key && !reader->source->trust)
             err = read_key(reader, bag, why);
         else if (kind == NID_safeContentsBag && depth < NESTING_MAX)
             err = read_bags(reader, PKCS12_SAFEBAG_get0_safes(bag), depth + 1, why);
@@ -143,6 +236,11 @@ enum err keystore_read_pkcs12(const struct keystore_source *source, struct keyst
         err = read_safe(&reader, sk_PKCS7_value(safes, i), why);
     for (size_t i = 0; i < reader.keys.count; i++)
         add_entry_take(store, reader.keys.items[i]);
+    if (source->trust)
+        keep_trusted(&reader);
+    vec_free(&reader.key_labels);
+    vec_free(&reader.certificate_labels);
+    arena_free(&reader.arena);
     vec_free(&reader.keys);
     sk_PKCS7_pop_free(safes, PKCS7_free);
     PKCS12_free(file);

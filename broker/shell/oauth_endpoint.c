@@ -69,17 +69,14 @@ static enum err read_stores(const struct map *options, struct s3_tls *out, struc
     struct str name;
     const char *value;
     enum err err = OK;
-    for (size_t at = 0; !err && map_next_key(options, &at, &name, &value);)
+    for (size_t at = 0; !err && options && map_next_key(options, &at, &name, &value);)
         if (oauth_option_is_store(name))
             err = config_set(&config, name, str_of(value), why);
-    if (!err && config.values.count > 0)
+    if (!err)
         err = tls_open(&config, NULL, TLS_CLIENT, &(struct tls_owner){0}, &tls, why);
     if (tls)
-        export_stores(tls->context,
-                      tls_setting(&config, NULL, "ssl.truststore.location") ||
-                          tls_setting(&config, NULL, "ssl.truststore.certificates"),
-                      out);
-    if (err)
+        export_stores(tls->context, tls->has_truststore, out);
+    if (err && config.values.count > 0)
         buf_printf(why, " (an option in sasl.jaas.config)");
     tls_free(tls);
     config_free(&config);
@@ -115,7 +112,7 @@ static enum err open_http(const struct oauth_endpoint_settings *settings, struct
     endpoint->connect_timeout_ms = settings->connect_timeout_ms;
     endpoint->read_timeout_ms = settings->read_timeout_ms;
     endpoint->tls.ca_config = "the option ssl.truststore.location of sasl.jaas.config";
-    enum err err = url.tls && settings->options ? read_stores(settings->options, &endpoint->tls, why) : OK;
+    enum err err = url.tls ? read_stores(settings->options, &endpoint->tls, why) : OK;
     if (!err)
         err = s3_http_load("OAUTHBEARER", why);
     return err ? err : s3_http_open_with(&endpoint->tls, &endpoint->http, why);

@@ -46,7 +46,7 @@ NODISCARD enum err tls_open(const struct config *config, const char *listener, e
 /* ERR_INVALID: this is no value of ssl.client.auth. NULL and empty mean none. */
 NODISCARD enum err tls_check_client_auth(const char *value, struct buf *why);
 
-/* Versions and cipher suites that the configs list and that stay disabled. Empty: none. */
+/* Versions and cipher suites that stay disabled, and doubts about the truststore. Empty: none. */
 struct str tls_warnings(const struct tls *tls);
 
 void tls_free(struct tls *tls);                       /* When its sockets are closed. NULL is fine. */
@@ -60,7 +60,8 @@ void tls_skip_verification(struct tls *tls); /* A client accepts any certificate
  */
 NODISCARD enum err tls_load(struct tls *tls, const struct config *config, bool as_heir, struct buf *why);
 void tls_renew(struct tls *tls);
-void tls_forget(struct tls *tls); /* What tls_load() has read is not wanted. */
+void tls_forget(struct tls *tls);       /* What tls_load() has read is not wanted. */
+void tls_trust_nobody(struct tls *tls); /* Rejects every certificate until tls_renew(). */
 
 /* From when to when all certificates hold that are shown to the other side, in ms since 1970. false: there
  * are none. */

@@ -1,6 +1,7 @@
 /* tls_context.c - how TLS is spoken, by the settings ssl.*; see tls.h. */
 #include "broker/shell/tls_parts.h"
 
+#include "broker/shell/java_tls.h"
 #include "common/timers.h"
 
 #include <stdio.h>
@@ -59,6 +60,39 @@ static enum err read_server_auth(const struct config *config, struct tls *tls, s
     return ERR_INVALID;
 }
 
+/* OpenSSL calls this for each certificate, and for the peer's own last. */
+static int verify_chain(int is_valid, X509_STORE_CTX *chain)
+{
+    struct tls *tls = X509_STORE_get_ex_data(X509_STORE_CTX_get0_store(chain), 0);
+    if (!is_valid || X509_STORE_CTX_get_error_depth(chain) > 0)
+        return is_valid;
+
+    pthread_mutex_lock(&tls->lock);
+    bool trusts_nobody = tls->trusts_nobody;
+    pthread_mutex_unlock(&tls->lock);
+
+    int error = trusts_nobody ? X509_V_ERR_CERT_UNTRUSTED : java_tls_check_chain(chain, tls->side);
+    X509_STORE_CTX_set_error(chain, error);
+    return error == X509_V_OK;
+}
+
+void tls_trust_nobody(struct tls *tls)
+{
+    pthread_mutex_lock(&tls->lock);
+    tls->trusts_nobody = true;
+    pthread_mutex_unlock(&tls->lock);
+}
+
+static enum err check_truststore_stays(const struct tls *tls, const struct tls *fresh, struct buf *why)
+{
+    if (!tls->has_truststore || fresh->has_truststore || !tls_verifies_peer(fresh))
+        return OK;
+
+    buf_printf(why, "without a truststore every CA of the operating system would be trusted; set "
+                    "ssl.truststore.location to another store instead of deleting it");
+    return ERR_INVALID;
+}
+
 enum err tls_load(struct tls *tls, const struct config *config, bool as_heir, struct buf *why)
 {
     struct tls fresh = *tls;
@@ -71,9 +105,13 @@ enum err tls_load(struct tls *tls, const struct config *config, bool as_heir, st
     enum err err = tls->side == TLS_SERVER ? read_client_auth(config, &fresh, why)
                                            : read_server_auth(config, &fresh, why);
     if (!err)
+        err = java_tls_check_options(config, &fresh, why);
+    if (!err)
         err = tls_read_protocols(config, &fresh, why);
     if (!err)
         err = tls_read_keys(config, tls->listener, &fresh, why);
+    if (!err && as_heir)
+        err = check_truststore_stays(tls, &fresh, why);
     if (!err && as_heir)
         err = tls_check_heir(config, tls, fresh.context, why);
     if (err) {
@@ -83,7 +121,10 @@ enum err tls_load(struct tls *tls, const struct config *config, bool as_heir, st
         buf_free(&fresh.warnings);
         return err;
     }
+    mem_require(X509_STORE_set_ex_data(SSL_CTX_get_cert_store(fresh.context), 0, tls) == 1);
+    SSL_CTX_set_verify(fresh.context, SSL_CTX_get_verify_mode(fresh.context), verify_chain);
     tls->next = fresh.context;
+    tls->next_has_truststore = fresh.has_truststore;
     tls->check_host = fresh.check_host;
     buf_free(&tls->warnings);
     tls->warnings = fresh.warnings;
@@ -101,6 +142,8 @@ void tls_renew(struct tls *tls)
     SSL_CTX *old = tls->context;
     pthread_mutex_lock(&tls->lock);
     tls->context = tls->next;
+    tls->has_truststore = tls->next_has_truststore;
+    tls->trusts_nobody = false;
     pthread_mutex_unlock(&tls->lock);
     tls->next = NULL;
     SSL_CTX_free(old); /* Connections that stand hold it. */

@@ -1,6 +1,7 @@
 /* tls_keys.c - loads the keystore and the truststore that the configs name into a TLS context; see tls.h. */
 #include "broker/shell/tls_parts.h"
 
+#include "broker/shell/java_tls.h"
 #include "broker/shell/keystore.h"
 #include "broker/shell/shell.h"
 
@@ -270,16 +271,10 @@ static enum err load_keystore(const struct config *config, const char *listener,
 
 /* ---- the truststore ---- */
 
-static enum err load_truststore(const struct config *config, const char *listener, struct tls *tls,
-                                struct buf *why)
+static enum err use_truststore(struct store_configs configs, struct tls *tls, struct buf *why)
 {
-    struct store_configs configs = store_configs_of(config, listener, true);
     struct keystore store = {0};
     struct buf cause = {0};
-    if (!is_inline(&configs) && !configs.location) {
-        SSL_CTX_set_default_verify_paths(tls->context); /* Those that this machine trusts. */
-        return OK;
-    }
     enum err err = read_store(&configs, &store, why);
     X509_STORE *trusted = SSL_CTX_get_cert_store(tls->context);
     for (size_t i = 0; i < store.certificates.count && !err; i++) {
@@ -292,6 +287,11 @@ static enum err load_truststore(const struct config *config, const char *listene
     }
     /* As in Java, each of them is a trust anchor, also an intermediate CA. */
     X509_STORE_set_flags(trusted, X509_V_FLAG_PARTIAL_CHAIN);
+    if (store.is_empty_in_java)
+        buf_printf(&tls->warnings,
+                   "%s%s: all its certificates are trusted, though Java would skip them; create the "
+                   "truststore with `keytool -importcert`",
+                   tls->warnings.size ? "; " : "", configs.location);
     if (!err && store.certificates.count == 0) {
         buf_printf(&cause,
                    "the truststore has no certificate; add the CA certificate with `keytool -importcert`");
@@ -300,6 +300,82 @@ static enum err load_truststore(const struct config *config, const char *listene
     keystore_free(&store);
     buf_free(&cause);
     return err;
+}
+
+/* Java uses its own CAs if the file is missing. That would let more clients in, so here it is an error. */
+static enum err use_java_truststore(struct tls *tls, struct buf *why)
+{
+    const char *type = java_property(JAVA_TRUSTSTORE "Type"),
+               *password = java_property(JAVA_TRUSTSTORE "Password");
+    const struct store_configs configs = {
+        .source = {.trust = true, .password = password && *password ? password : NULL},
+        .location = java_property(JAVA_TRUSTSTORE),
+        .type = type && *type ? type : "PKCS12"};
+    size_t before = why->size;
+    enum err err = ERR_INVALID;
+
+    if (str_empty(str_of(configs.location)) || strcmp(configs.location, "NONE") == 0)
+        buf_printf(why, "the truststore is not a file");
+    else
+        err = use_truststore(configs, tls, why);
+
+    /* A listener that asks for no certificate can do with trusting none. */
+    if (!tls_verifies_peer(tls)) {
+        why->size = before;
+        return OK;
+    }
+
+    if (err)
+        buf_printf(why,
+                   "; this is the store of the JVM option -D" JAVA_TRUSTSTORE ", with trustStorePassword "
+                   "and trustStoreType: correct those, or set ssl.truststore.location");
+    return err;
+}
+
+/* A type such as PKCS11 needs no file. */
+static bool names_java_truststore(void)
+{
+    const char *type = java_property(JAVA_TRUSTSTORE "Type");
+    return java_property(JAVA_TRUSTSTORE) || (type && *type && !is_supported(type, KEYSTORE_JKS));
+}
+
+static bool is_set_for_listener(const struct config *config, const char *listener, const char *name)
+{
+    char own[OPTION_NAME_MAX];
+
+    listener_option_name(listener ? listener : "", name, own);
+    return !str_empty(str_of(config_given(config, own)));
+}
+
+static enum err load_truststore(const struct config *config, const char *listener, struct tls *tls,
+                                struct buf *why)
+{
+    const char *location = "ssl.truststore.location", *certificates = "ssl.truststore.certificates";
+    struct store_configs configs = store_configs_of(config, listener, true);
+
+    if (is_set_for_listener(config, listener, location) &&
+        !is_set_for_listener(config, listener, certificates))
+        configs.pem_certificates = NULL;
+
+    tls->has_truststore = true;
+    if (is_inline(&configs) || configs.location)
+        return use_truststore(configs, tls, why);
+    if (names_java_truststore())
+        return use_java_truststore(tls, why);
+
+    /* An empty value may come from a variable that was not set. Kafka does not start with it. */
+    const char *empty = config_listener_text(config, listener, location) ? location : certificates;
+    if (tls->side == TLS_SERVER && tls_verifies_peer(tls) && config_listener_text(config, listener, empty)) {
+        buf_printf(why,
+                   "%s is empty, so every CA of the operating system would be trusted; give it a value, or "
+                   "remove the key",
+                   empty);
+        return ERR_INVALID;
+    }
+
+    tls->has_truststore = false;
+    SSL_CTX_set_default_verify_paths(tls->context);
+    return OK;
 }
 
 enum err tls_read_keys(const struct config *config, const char *listener, struct tls *tls, struct buf *why)

@@ -13,12 +13,19 @@ struct tls {
     enum tls_side side;
     char *listener; /* Whose settings count before the general ones; NULL: nobody's. */
     SSL_CTX *context;
-    SSL_CTX *next;   /* Read, but not in use; NULL: none. */
-    BIO_METHOD *bio; /* By which OpenSSL reaches the socket below. */
-    bool check_host; /* ssl.endpoint.identification.algorithm */
+    SSL_CTX *next;                            /* Read, but not in use; NULL: none. */
+    BIO_METHOD *bio;                          /* By which OpenSSL reaches the socket below. */
+    bool check_host;                          /* ssl.endpoint.identification.algorithm */
+    bool has_truststore, next_has_truststore; /* false: it trusts the CAs of the operating system. */
+    bool trusts_nobody;                       /* See tls_trust_nobody(). `lock` covers it. */
     int64_t setup_ms;
     struct buf warnings; /* See tls_warnings(). */
 };
+
+static inline bool tls_verifies_peer(const struct tls *tls)
+{
+    return SSL_CTX_get_verify_mode(tls->context) != SSL_VERIFY_NONE;
+}
 
 BIO_METHOD *tls_make_bio(void); /* tls.c */
 /* tls.c: once the handshake is done. NULL: it is not, or the socket is of another kind. */

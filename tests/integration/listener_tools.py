@@ -1,6 +1,7 @@
 """Changes a broker's listeners, and looks at them from outside. Works on Cairn and on Kafka."""
 import contextlib
 import socket
+import ssl
 import struct
 from types import SimpleNamespace
 
@@ -68,10 +69,10 @@ def advertised(node, port):
 
 
 class Connection:
-    def __init__(self, node, port, tls=None):
+    def __init__(self, node, port, tls=None, session=None):
         self.socket = socket.create_connection((node.host, port), GUARD_S)
         if tls:
-            self.socket = tls.wrap_socket(self.socket, server_hostname=node.host)
+            self.socket = tls.wrap_socket(self.socket, server_hostname=node.host, session=session)
 
     def call(self, api, version, **request):
         """None: the broker has closed the connection."""
@@ -92,3 +93,20 @@ class Connection:
             return False
         response = self.call("sasl_authenticate", 0, auth_bytes=("\0%s\0%s" % (user, password)).encode())
         return bool(response) and response["error_code"] == 0
+
+
+def tls_client(identity=None):
+    """It takes any certificate of the broker, so that only the broker can refuse the handshake."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    if identity:
+        context.load_cert_chain(identity.pem)
+    return context
+
+
+def serves(node, port, tls=None, session=None):
+    """Whether a client without a SASL login gets metadata."""
+    try:
+        return Connection(node, port, tls, session).is_served()
+    except (ConnectionError, ssl.SSLError):
+        return False

@@ -64,3 +64,18 @@ def jks(password, keys=(), trusted=(), key_password=None, version=2):
         body += head(1, one) + blob(encrypt_key(one, key_password or password)) + struct.pack(">I", len(one.chain))
         body += b"".join(map(certificate, one.chain))
     return body + hashlib.sha1(password.encode("utf-16-be") + b"Mighty Aphrodite" + body).digest()
+
+
+def pkcs12(marked=(), unmarked=()):
+    """The bytes of an unencrypted store of certificates. Those in `marked` have Java's attribute trustedKeyUsage."""
+    def typed(oid, content, rest=b""):
+        return der(0x30, der(6, bytes.fromhex("2a864886f70d01" + oid)) + der(0xa0, content) + rest)
+
+    def data(items):
+        return typed("0701", der(4, der(0x30, items)))
+
+    any_usage = der(0x31, der(6, bytes.fromhex("551d2500")))
+    mark = der(0x31, der(0x30, der(6, bytes.fromhex("6086480186f966adca7b0101")) + any_usage))
+    bags = b"".join(typed("0c0a0103", typed("091601", der(4, identity.der)), mark if identity in marked else b"")
+                    for identity in (*unmarked, *marked))
+    return der(0x30, der(2, b"\3") + data(data(bags)))
