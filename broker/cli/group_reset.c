@@ -12,15 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static const struct offset_fetch_response_group *fetch_offsets(struct group_view *view)
-{
-    int16_t error;
-    const struct offset_fetch_response_group *offsets = group_view_offsets(view, &error);
-    if (client_complain("cannot fetch the committed offsets of group", str_of(view->name), error, STR_NULL))
-        exit(1);
-    return offsets;
-}
-
 /* The coordinator would commit the other topics if it refused one, so this ends the command first. */
 static void require_read(struct group_view *view, const char *topic)
 {
@@ -68,29 +59,16 @@ static void print_plan(struct table *table, const char *group, const struct rese
 
 static int commit(struct group_view *view, const struct reset *plan)
 {
-    struct reset_commit made = reset_commit(plan, str_of(view->name), view->shared, &view->arena);
+    bool is_share = view->described.type == GROUP_TYPE_SHARE;
+    struct reset_commit made = reset_commit(plan, str_of(view->name), is_share, &view->arena);
     const void *response =
         client_must_ask(view->client, view->coordinator, made.key, made.version, made.request, &view->arena);
 
     struct str why;
-    int16_t error = reset_commit_error(view->shared, response, &why);
+    int16_t error = reset_commit_error(is_share, response, &why);
     if (reset_error_means_members(error))
         why = STR("offsets can be reset only while the group has no active members");
     return client_complain("cannot reset the offsets of group", str_of(view->name), error, why);
-}
-
-static bool has_members(const struct group_view *view)
-{
-    if (view->shared)
-        return view->member_count > 0;
-
-    struct group_view other;
-    if (group_view_look(&other, view->client, view->name) == KE_GROUP_ID_NOT_FOUND) {
-        group_view_free(&other);
-        group_view_look_streams(&other, view->client, view->name);
-    }
-    group_view_free(&other);
-    return other.member_count > 0;
 }
 
 int cli_group_reset(const struct args *args)
@@ -106,8 +84,10 @@ int cli_group_reset(const struct args *args)
     struct client *client = client_open(args);
     struct when when = when_parse("--to", to, env_wall(&client->shell.env));
     struct group_view view;
-    group_view_look_shared(&view, client, arg_operand(args, &(int){0}));
-    const struct offset_fetch_response_group *offsets = fetch_offsets(&view);
+    group_view_look_any(&view, client, arg_operand(args, &(int){0}));
+    if (client_complain("cannot fetch the committed offsets of group", str_of(view.name),
+                        group_view_offsets(&view), STR_NULL))
+        exit(1);
 
     struct routes routes;
     struct reset plan = {0};
@@ -121,7 +101,8 @@ int cli_group_reset(const struct args *args)
     }
     for (size_t i = 0; i < plan.partitions.count; i++) {
         struct reset_partition *partition = &plan.partitions.items[i];
-        partition->committed = cluster_committed(offsets, partition->id.topic, partition->id.index);
+        partition->committed =
+            group_committed_offset(&view.described, partition->id.topic, partition->id.index);
         warn_if_moved(partition, to);
     }
 
@@ -129,7 +110,7 @@ int cli_group_reset(const struct args *args)
     print_plan(&table, view.name, &plan);
     if (!execute)
         fprintf(stderr, "Dry run: nothing was changed. Add --execute to apply the changes.\n");
-    if (!execute && has_members(&view))
+    if (!execute && view.described.members.count)
         fprintf(stderr,
                 "cairn: warning: group %s has active members, so --execute would be refused; stop its "
                 "consumers first\n",

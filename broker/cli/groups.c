@@ -12,72 +12,9 @@
 #include "broker/client/cluster.h"
 #include "broker/client/routes.h"
 #include "broker/client/terminal.h"
-#include "protocol/list_offsets.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-
-struct report {
-    struct group_view view;
-    struct map owners; /* "TOPIC/N" -> struct group_member */
-    struct map topics; /* Names of all that the group has anything to do with. */
-};
-
-static struct str place_of(struct arena *arena, struct str topic, int32_t partition)
-{
-    return arena_printf(arena, "%.*s/%d", STR_ARG(topic), partition);
-}
-
-static const struct offset_fetch_response_group *fetch_offsets(struct group_view *view)
-{
-    int16_t error;
-    const struct offset_fetch_response_group *offsets = group_view_offsets(view, &error);
-    if (client_complain("cannot fetch the committed offsets of group", str_of(view->name), error, STR_NULL))
-        exit(1);
-    return offsets;
-}
-
-/* Several members of a share group read one partition: "A, B". */
-static struct group_member *one_more(struct arena *arena, const struct group_member *some,
-                                     const struct group_member *other)
-{
-    struct group_member *both = arena_zalloc(arena, sizeof *both);
-    both->id = arena_printf(arena, "%.*s,%.*s", STR_ARG(some->id), STR_ARG(other->id));
-    both->client = arena_printf(arena, "%.*s,%.*s", STR_ARG(some->client), STR_ARG(other->client));
-    both->host = arena_printf(arena, "%.*s,%.*s", STR_ARG(some->host), STR_ARG(other->host));
-    return both;
-}
-
-/* Of a share group: records behind its start may be done with already. */
-static int64_t told_lag(const struct group_view *view, struct str topic, int32_t partition)
-{
-    for (int32_t t = 0; t < view->starts->topics.count; t++) {
-        const struct describe_share_group_offsets_response_topic *from = &view->starts->topics.items[t];
-        for (int32_t p = 0; str_eq(from->topic_name, topic) && p < from->partitions.count; p++)
-            if (from->partitions.items[p].partition_index == partition)
-                return from->partitions.items[p].lag;
-    }
-    return -1;
-}
-
-/* What the group has, and what it has committed. */
-static const struct offset_fetch_response_group *find_topics(struct report *report)
-{
-    struct group_view *view = &report->view;
-    const struct offset_fetch_response_group *offsets = fetch_offsets(view);
-    for (int32_t m = 0; m < view->member_count; m++)
-        for (int32_t p = 0; p < view->members[m].has.count; p++) {
-            const struct group_place *place = &view->members[m].has.items[p];
-            struct str key = place_of(&view->arena, place->topic, place->partition);
-            const struct group_member *other = map_get_str(&report->owners, key);
-            map_put_str(&report->owners, key,
-                        other ? one_more(&view->arena, other, &view->members[m]) : &view->members[m]);
-            map_put_str(&report->topics, place->topic, report);
-        }
-    for (int32_t t = 0; t < offsets->topics.count; t++)
-        map_put_str(&report->topics, offsets->topics.items[t].name, report);
-    return offsets;
-}
 
 static void put_known(struct table *table, bool known, int64_t number)
 {
@@ -87,32 +24,62 @@ static void put_known(struct table *table, bool known, int64_t number)
         table_text(table, STR_NULL);
 }
 
-static void put_topic(struct report *report, struct routes *routes, struct str name,
-                      const struct offset_fetch_response_group *offsets, struct table *table)
+static struct str join(struct arena *arena, struct str list, struct str item)
 {
-    struct group_view *view = &report->view;
+    return list.size < 0 ? item : arena_printf(arena, "%.*s,%.*s", STR_ARG(list), STR_ARG(item));
+}
+
+/* Several members of a share group may read one partition: "A,B". Without a member, the texts are null. */
+static struct described_member owners_of(struct group_view *view, struct topic_partition_id id)
+{
+    const struct described_group *group = &view->described;
+    const struct group_assignment *one = group_first_assignment(group, id);
+    struct described_member owners = {.id = STR_NULL, .client_id = STR_NULL, .host = STR_NULL};
+    for (; one && one <= &vec_last(&group->assignments) && !compare_partition_ids(one, &id); one++) {
+        const struct described_member *member = &group->members.items[one->member];
+        owners.id = join(&view->arena, owners.id, member->id);
+        owners.client_id = join(&view->arena, owners.client_id, member->client_id);
+        owners.host = join(&view->arena, owners.host, member->host);
+    }
+    return owners;
+}
+
+static void put_topic(struct group_view *view, struct routes *routes, struct str name, struct table *table)
+{
     struct routed_topic *topic = routes_find(routes, arena_str(&view->arena, name).data, false);
     int64_t *ends = arena_alloc(&view->arena, ((size_t)topic->count + 1) * sizeof *ends);
     int64_t now_ms = env_wall(&view->client->shell.env);
     routes_offsets(routes, topic, OFFSET_LATEST, ends);
     for (int32_t p = 0; p < topic->count; p++) {
-        const struct group_member *owner = map_get_str(&report->owners, place_of(&view->arena, name, p));
-        int64_t committed = cluster_committed(offsets, name, p);
-        int64_t lag = view->shared ? told_lag(view, name, p) : committed < 0 ? ends[p] : ends[p] - committed;
-        bool known = ends[p] >= 0; /* It has a leader that can tell. */
-        if (committed < 0 && !owner)
+        struct topic_partition_id id = {name, p};
+        struct described_partition *partition = group_find_partition(&view->described, id);
+        struct described_member owners = owners_of(view, id);
+        if (!partition || (partition->committed < 0 && owners.id.size < 0))
             continue;
-        int64_t since = lag > 0 ? lag_time_at(routes, topic, p, committed < 0 ? 0 : committed) : -1;
+
+        group_set_end(&view->described, partition, ends[p]);
+        int64_t since = partition->lag > 0 ? lag_time_at(routes, topic, p, partition->committed) : -1;
+
         table_text(table, str_of(view->name));
         table_text(table, name);
         table_int(table, p);
-        table_int(table, committed);
-        put_known(table, known, ends[p]);
-        put_known(table, known && !(view->shared && lag < 0), lag > 0 ? lag : 0);
-        put_known(table, known, since < 0 || since > now_ms ? 0 : (now_ms - since) / 1000);
-        table_text(table, owner ? owner->id : STR_NULL);
-        table_text(table, owner ? owner->client : STR_NULL);
-        table_text(table, owner ? owner->host : STR_NULL);
+        table_int(table, partition->committed);
+        put_known(table, partition->end >= 0, partition->end);
+        put_known(table, partition->lag >= 0, partition->lag);
+        put_known(table, partition->lag >= 0, since < 0 || since > now_ms ? 0 : (now_ms - since) / 1000);
+        table_text(table, owners.id);
+        table_text(table, owners.client_id);
+        table_text(table, owners.host);
+    }
+}
+
+static void put_rebalances(struct group_view *view, struct table *table)
+{
+    struct str lines = view->described.rebalances;
+    for (struct group_rebalance rebalance; group_next_rebalance(&lines, &rebalance);) {
+        table_text(table, str_of(view->name));
+        table_text(table, arena_printf(&view->arena, "%lld", (long long)rebalance.at_ms));
+        table_text(table, rebalance.reason);
     }
 }
 
@@ -129,43 +96,26 @@ int cli_group_describe(const struct args *args)
     routes_init(&routes, client);
     routes.partial = true;
     for (int at = 0; (name = arg_operand(args, &at));) {
-        struct report report = {0};
-        const struct group_view *view = &report.view;
-        int16_t error = group_view_look(&report.view, client, name);
-        if (error == KE_GROUP_ID_NOT_FOUND) {
-            group_view_free(&report.view);
-            error = group_view_look_shared(&report.view, client, name);
-        }
-        if (error == KE_GROUP_ID_NOT_FOUND) {
-            group_view_free(&report.view);
-            error = group_view_look_streams(&report.view, client, name);
-        }
-        int failed = client_complain("group", str_of(name), error, STR_NULL);
-        const struct offset_fetch_response_group *offsets = failed ? NULL : find_topics(&report);
+        struct group_view view;
+        int failed =
+            client_complain("group", str_of(name), group_view_look_any(&view, client, name), STR_NULL);
+        if (!failed && client_complain("cannot fetch the committed offsets of group", str_of(name),
+                                       group_view_offsets(&view), STR_NULL))
+            exit(1);
+
         struct str topic;
         void *unused;
-        for (size_t t = 0;
-             offsets && !arg_flag(args, "--rebalances") && map_next_key(&report.topics, &t, &topic, &unused);)
-            put_topic(&report, &routes, topic, offsets, &table);
-        const char *line = view->history.size > 0 ? view->history.data : "";
-        for (const char *end = line + (view->history.size > 0 ? view->history.size : 0);
-             arg_flag(args, "--rebalances") && line < end;) {
-            size_t size = (size_t)(end - line),
-                   length = strcspn(line, "\n") < size ? strcspn(line, "\n") : size;
-            const char *space = memchr(line, ' ', length);
-            int32_t time = space ? (int32_t)(space - line) : 0;
-            table_text(&table, str_of(name));
-            table_text(&table, (struct str){line, time});
-            table_text(&table, (struct str){line + time + 1, (int32_t)length - time - 1});
-            line += length + 1;
-        }
+        if (arg_flag(args, "--rebalances"))
+            put_rebalances(&view, &table);
+        else
+            for (size_t t = 0; map_next_key(&view.topics, &t, &topic, &unused);)
+                put_topic(&view, &routes, topic, &table);
+
         if (!failed && !table.json)
-            fprintf(stderr, "%s: %.*s, %d members\n", terminal_name(name), STR_ARG(view->state),
-                    view->member_count);
+            fprintf(stderr, "%s: %.*s, %zu members\n", terminal_name(name), STR_ARG(view.described.state),
+                    view.described.members.count);
         status |= failed;
-        map_free(&report.owners);
-        map_free(&report.topics);
-        group_view_free(&report.view);
+        group_view_free(&view);
     }
     table_print(&table);
     routes_free(&routes);

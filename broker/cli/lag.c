@@ -2,7 +2,7 @@
 #include "broker/cli/lag.h"
 
 #include "broker/client/cluster.h"
-#include "protocol/list_offsets.h"
+#include "broker/operations/groups.h"
 #include "protocol/record_iter.h"
 
 /* The first batch at or after the offset. ERR_MISSING: there is none. */
@@ -34,16 +34,15 @@ static enum err fetch_batch(struct routes *routes, const struct routed_topic *to
 static int64_t find_start(struct routes *routes, const struct routed_topic *topic, int32_t partition,
                           struct arena *arena)
 {
-    struct list_offsets_request_partition place = {partition, -1, OFFSET_EARLIEST};
-    struct list_offsets_request_topic name = {str_of(topic->name), {&place, 1}};
-    struct list_offsets_response *response;
-    if (topic->partitions[partition].leader < 0 ||
-        client_ask(routes->client, topic->partitions[partition].leader, API_LIST_OFFSETS, 6,
-                   &(struct list_offsets_request){.replica_id = -1, .topics = {&name, 1}}, arena,
-                   (void **)&response))
-        return -1;
-    const struct list_offsets_response_topic *told = client_first(response->topics);
-    return client_first(told->partitions)->offset;
+    struct topic_partition_id id = {str_of(topic->name), partition};
+    struct offset_lookup start = offsets_lookup(id, topic->partitions[partition].leader);
+    const struct offset_batch *batch =
+        offsets_plan(&(struct offset_query){&start, 1, .timestamp = OFFSET_EARLIEST}, arena);
+    void *response;
+    if (batch &&
+        !client_ask(routes->client, batch->leader, API_LIST_OFFSETS, 6, &batch->request, arena, &response))
+        offsets_take(batch, response);
+    return start.offset;
 }
 
 int64_t lag_time_at(struct routes *routes, const struct routed_topic *topic, int32_t partition,
@@ -87,7 +86,7 @@ struct search {
     struct arena *arena;
     struct diagnosis *diagnosis;
     const struct map *topics;
-    bool is_known; /* The lag of the group in hand, in all of its partitions so far. */
+    int64_t now_ms; /* The ages in one group are measured from the same moment. */
 };
 
 static const int64_t *ends_of(struct search *search, struct routed_topic *topic)
@@ -101,52 +100,53 @@ static const int64_t *ends_of(struct search *search, struct routed_topic *topic)
     return ends;
 }
 
-static void look_at_topic(struct search *search, const struct offset_fetch_response_group_topic *committed,
-                          struct lag *worst)
+/* Returns whether its lag is known. */
+static bool look_at_partition(struct search *search, const struct described_group *group,
+                              struct described_partition *partition, struct lag *worst)
 {
-    struct routed_topic *topic =
-        routes_find(&search->routes, arena_str(search->arena, committed->name).data, false);
-    const int64_t *ends = ends_of(search, topic);
-    int64_t now_ms = env_wall(&search->client->shell.env);
-    for (int32_t i = 0; i < committed->partitions.count; i++) {
-        int32_t partition = committed->partitions.items[i].partition_index;
-        int64_t offset = committed->partitions.items[i].committed_offset;
-        if (offset < 0 || partition < 0 || partition >= topic->count || ends[partition] <= offset)
-            continue;
-        int64_t written = lag_time_at(&search->routes, topic, partition, offset);
-        search->is_known &= written != LAG_UNREADABLE;
-        if (written < 0 || now_ms - written <= worst->age_ms)
-            continue;
-        worst->topic = arena_str(search->arena, committed->name);
-        worst->partition = partition;
-        worst->records = ends[partition] - offset;
-        worst->age_ms = now_ms - written;
-    }
+    struct topic_partition_id id = partition->id;
+    if (!map_get_str(search->topics, id.topic))
+        return false;
+
+    struct routed_topic *topic = map_get_str(&search->routes.topics, id.topic);
+    if (!topic)
+        topic = routes_find(&search->routes, arena_str(search->arena, id.topic).data, false);
+    if (id.index >= 0 && id.index < topic->count)
+        group_set_end(group, partition, ends_of(search, topic)[id.index]);
+    if (partition->lag <= 0)
+        return true;
+
+    int64_t written = lag_time_at(&search->routes, topic, id.index, partition->committed);
+    if (written >= 0 && search->now_ms - written > worst->age_ms)
+        *worst = (struct lag){.group = group->id,
+                              .topic = id.topic,
+                              .partition = id.index,
+                              .records = partition->lag,
+                              .age_ms = search->now_ms - written};
+    return written != LAG_UNREADABLE;
 }
 
 /* Returns whether all of its lag is known. */
-static bool look_at_group(struct search *search, int32_t coordinator, struct str name)
+static bool look_at_group(struct search *search, struct described_group *group)
 {
-    struct offset_fetch_request *request = wire_new(search->arena, offset_fetch_request);
-    struct lag worst = {.group = arena_str(search->arena, name)};
-    void *body;
-    wire_array(search->arena, &request->groups, offset_fetch_request_group, 1);
-    request->groups.items[0].group_id = name;
-    request->groups.items[0].topics.count = -1;
-    if (client_ask(search->client, coordinator, API_OFFSET_FETCH, 9, request, search->arena, &body))
+    struct groups_request request = groups_offsets_request(group->type, &group->id, 1, search->arena);
+    void *response;
+    if (client_ask(search->client, group->coordinator, request.key, request.version, request.body,
+                   search->arena, &response))
         return false;
 
-    const struct offset_fetch_response_group *group =
-        client_first(((const struct offset_fetch_response *)body)->groups);
-    search->is_known = !group->error_code;
-    for (int32_t t = 0; t < group->topics.count; t++)
-        if (map_get_str(search->topics, group->topics.items[t].name))
-            look_at_topic(search, &group->topics.items[t], &worst);
-        else
-            search->is_known = false;
+    struct groups_reader reader = {.arena = search->arena, .only = group};
+    struct groups_outcome outcome = groups_take(&reader, request.key, response);
+    client_expect(outcome.count > 0);
+
+    struct lag worst = {.group = group->id};
+    bool is_known = !outcome.error;
+    search->now_ms = env_wall(&search->client->shell.env);
+    for (size_t p = 0; p < group->partitions.count; p++)
+        is_known &= look_at_partition(search, group, &group->partitions.items[p], &worst);
 
     diagnose_lag(search->diagnosis, &worst);
-    return search->is_known;
+    return is_known;
 }
 
 /* Returns the number of groups whose lag is not known. */
@@ -163,9 +163,10 @@ static int32_t look_at_broker(struct search *search, int32_t broker)
 
     int32_t unknown = 0;
     for (int32_t g = 0; response && g < response->groups.count; g++) {
-        const struct list_groups_response_group *group = &response->groups.items[g];
-        if (!str_is(group->group_state, "Empty") && !str_is(group->group_type, "share"))
-            unknown += !look_at_group(search, broker, group->group_id);
+        struct described_group group = group_from_listing(&response->groups.items[g], broker);
+        if (group_is_diagnosed(&group))
+            unknown += !look_at_group(search, &group);
+        described_group_free(&group);
     }
     return unknown;
 }

@@ -12,7 +12,6 @@
 #include "common/version.h"
 #include "messages.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 
 enum { TOPICS_TOLD = 300, GROUPS_TOLD = 100, PLACES_TOLD = 100 };
@@ -261,7 +260,7 @@ bool status_print_topic(const struct admin *admin, struct str name, struct buf *
 /* ---- groups ---- */
 
 struct group_row {
-    const struct surveyed_group *group;
+    const struct described_group *group;
     int64_t lag;
     int32_t place_count; /* In topics that the client may describe. */
 };
@@ -277,47 +276,39 @@ static int by_lag(const void *a, const void *b)
     return order ? order : one->group->id.size - other->group->id.size;
 }
 
-/* "MS TEXT", a line each. */
 static void print_reasons(struct buf *out, struct str lines)
 {
     buf_printf(out, ",\"rebalances\":[");
-    for (bool first = true; !str_empty(lines); first = false) {
-        const char *end = memchr(lines.data, '\n', (size_t)lines.size);
-        struct str line = {lines.data, end ? (int32_t)(end - lines.data) : lines.size};
-        long long at = 0;
-        int32_t digits = 0;
-        for (; digits < line.size && digits < 15 && isdigit((unsigned char)line.data[digits]); digits++)
-            at = at * 10 + line.data[digits] - '0';
-        buf_printf(out, "%s{\"at\":%lld,\"reason\":", first ? "" : ",", at);
-        digits += digits < line.size; /* The blank. */
-        printable_put_json(out, (struct str){line.data + digits, line.size - digits});
+    struct group_rebalance rebalance;
+    for (bool first = true; group_next_rebalance(&lines, &rebalance); first = false) {
+        buf_printf(out, "%s{\"at\":%lld,\"reason\":", first ? "" : ",", (long long)rebalance.at_ms);
+        printable_put_json(out, rebalance.reason);
         buf_put_u8(out, '}');
-        lines = end ? (struct str){end + 1, lines.size - line.size - 1} : STR("");
     }
     buf_put_u8(out, ']');
 }
 
 static void print_group(struct buf *out, const struct http_conn *conn, const struct group_row *row)
 {
-    const struct surveyed_group *group = row->group;
+    const struct described_group *group = row->group;
     buf_printf(out, "{\"id\":");
     printable_put_json(out, group->id);
     buf_printf(out, ",\"state\":");
     printable_put_json(out, group->state);
     buf_printf(out, ",\"type\":");
-    printable_put_json(out, group->type);
-    buf_printf(out, ",\"coordinator\":%d,\"members\":%d,\"lag\":%lld", group->coordinator, group->members,
-               (long long)row->lag);
-    print_reasons(out, group->reasons);
+    printable_put_json(out, str_of(group_type_names[group->type]));
+    buf_printf(out, ",\"coordinator\":%d,\"members\":%d,\"lag\":%lld", group->coordinator,
+               group->is_described ? (int)group->members.count : -1, (long long)row->lag);
+    print_reasons(out, group->rebalances);
     buf_printf(out, ",\"partitionCount\":%d,\"partitions\":[", row->place_count);
-    for (int32_t i = 0, told = 0; i < group->place_count && told < PLACES_TOLD; i++) {
-        const struct group_place *place = &group->places[i];
-        if (!access_may_describe(conn, ACL_TOPIC, place->at->topic))
+    for (size_t i = 0, told = 0; i < group->partitions.count && told < PLACES_TOLD; i++) {
+        const struct described_partition *place = &group->partitions.items[i];
+        if (!access_may_describe(conn, ACL_TOPIC, place->id.topic))
             continue;
         buf_printf(out, "%s{\"topic\":", told++ ? "," : "");
-        printable_put_json(out, place->at->topic);
-        buf_printf(out, ",\"partition\":%d,\"offset\":%lld,\"end\":%lld,\"lag\":%lld}", place->at->partition,
-                   (long long)place->offset, (long long)place->at->end, (long long)place_lag(place));
+        printable_put_json(out, place->id.topic);
+        buf_printf(out, ",\"partition\":%d,\"offset\":%lld,\"end\":%lld,\"lag\":%lld}", place->id.index,
+                   (long long)place->committed, (long long)place->end, (long long)place->lag);
     }
     buf_printf(out, "]}");
 }
@@ -327,14 +318,14 @@ void status_print_groups(const struct survey *survey, const struct http_conn *co
     size_t count = 0;
     struct group_row *rows = mem_alloc((survey->groups.count + 1) * sizeof *rows);
     for (size_t i = 0; i < survey->groups.count; i++) {
-        const struct surveyed_group *group = &survey->groups.items[i];
+        const struct described_group *group = &survey->groups.items[i];
         if (!access_may_describe(conn, ACL_GROUP, group->id))
             continue;
         struct group_row *row = &rows[count++];
         *row = (struct group_row){.group = group};
-        for (int32_t p = 0; p < group->place_count; p++) {
-            int64_t lag = place_lag(&group->places[p]);
-            if (!access_may_describe(conn, ACL_TOPIC, group->places[p].at->topic))
+        for (size_t p = 0; p < group->partitions.count; p++) {
+            int64_t lag = group->partitions.items[p].lag;
+            if (!access_may_describe(conn, ACL_TOPIC, group->partitions.items[p].id.topic))
                 continue;
             row->lag = sum_capped(row->lag, lag > 0 ? lag : 0);
             row->place_count++;

@@ -36,7 +36,7 @@ void groups_delete(struct admin *admin, const char *protocol,
 
 void groups_describe(struct admin *admin);
 /* "a:0,1;b:2"; empty: nothing. */
-struct str groups_assignment(struct arena *arena, const struct group_places *from);
+struct str groups_assignment(struct arena *arena, const struct member_partitions *from);
 struct str groups_coordinator(struct admin *admin, const struct group_view *group); /* "HOST:PORT  (ID)" */
 
 /* ---- groups_reset.c ---- */

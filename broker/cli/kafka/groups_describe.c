@@ -11,17 +11,17 @@
 static bool say_state(const struct group_view *group, bool any)
 {
     fflush(stdout);
-    if (str_is(group->state, "Dead"))
+    if (str_is(group->described.state, "Dead"))
         groups_complain("Consumer group '%s' does not exist.", group->name);
-    else if (str_is(group->state, "Empty"))
+    else if (str_is(group->described.state, "Empty"))
         fprintf(stderr, "\nConsumer group '%s' has no active members.\n", terminal_name(group->name));
-    else if (!str_is(group->state, "Stable"))
+    else if (!str_is(group->described.state, "Stable"))
         fprintf(stderr, "\nWarning: Consumer group '%s' is rebalancing.\n", terminal_name(group->name));
-    return !str_is(group->state, "Dead") && any;
+    return !str_is(group->described.state, "Dead") && any;
 }
 
 struct row { /* One partition that the group reads or has read. */
-    const struct group_member *member;
+    const struct described_member *member;
     struct place place;
     int64_t committed; /* -1: nowhere. */
     int32_t epoch;
@@ -31,29 +31,17 @@ struct rows {
     VEC(struct row) items;
 };
 
-static const struct offset_fetch_response_partition *
-find_committed(const struct offset_fetch_response_group *offsets, const struct place *place)
-{
-    for (int32_t t = 0; t < offsets->topics.count; t++)
-        for (int32_t p = 0; str_eq(offsets->topics.items[t].name, place->topic) &&
-                            p < offsets->topics.items[t].partitions.count;
-             p++)
-            if (offsets->topics.items[t].partitions.items[p].partition_index == place->partition)
-                return (const void *)&offsets->topics.items[t].partitions.items[p];
-    return NULL;
-}
-
 /* Adds rows for `places`, sorted, with their ends and what is committed in them. */
 static void add_rows(struct admin *admin, struct rows *rows, struct places *places,
-                     const struct group_member *member, const struct offset_fetch_response_group *offsets)
+                     const struct described_member *member, const struct described_group *group)
 {
     places_sort(places);
     places_ask(admin, places, OFFSET_LATEST, false);
     for (size_t i = 0; i < places->items.count; i++) {
-        const struct offset_fetch_response_partition *committed =
-            find_committed(offsets, &places->items.items[i]);
-        struct row row = {member, places->items.items[i], committed ? committed->committed_offset : -1,
-                          committed ? committed->committed_leader_epoch : -1};
+        const struct place *place = &places->items.items[i];
+        const struct described_partition *partition =
+            group_find_partition(group, (struct topic_partition_id){place->topic, place->partition});
+        struct row row = {member, *place, partition->committed, partition->leader_epoch};
         vec_push(&rows->items, row);
     }
     places_free(places);
@@ -61,39 +49,34 @@ static void add_rows(struct admin *admin, struct rows *rows, struct places *plac
 
 static int by_partitions(const void *a, const void *b)
 {
-    const struct group_member *first = *(const struct group_member *const *)a,
-                              *second = *(const struct group_member *const *)b;
-    int order = (first->has.count < second->has.count) - (first->has.count > second->has.count);
+    const struct described_member *first = *(const struct described_member *const *)a,
+                                  *second = *(const struct described_member *const *)b;
+    int order =
+        (first->assigned.count < second->assigned.count) - (first->assigned.count > second->assigned.count);
     return order ? order : (first > second) - (first < second);
 }
 
-static void collect_rows(struct admin *admin, struct group_view *group, struct rows *rows,
-                         const struct offset_fetch_response_group *offsets)
+static void collect_rows(struct admin *admin, struct group_view *group, struct rows *rows)
 {
-    size_t count = (size_t)group->member_count;
-    const struct group_member **members = arena_alloc(&group->arena, (count + 1) * sizeof *members);
+    const struct described_group *described = &group->described;
+    size_t count = group->described.members.count;
+    const struct described_member **members = arena_alloc(&group->arena, (count + 1) * sizeof *members);
     for (size_t i = 0; i < count; i++)
-        members[i] = &group->members[i];
+        members[i] = &group->described.members.items[i];
     qsort(members, count, sizeof *members, by_partitions);
     struct places rest = {0};
     for (size_t i = 0; i < count; i++) {
         struct places places = {0};
-        for (int32_t p = 0; p < members[i]->has.count; p++)
-            places_add(&places, members[i]->has.items[p].topic, members[i]->has.items[p].partition);
-        add_rows(admin, rows, &places, members[i], offsets);
+        for (size_t p = 0; p < members[i]->assigned.count; p++)
+            places_add(&places, members[i]->assigned.items[p].topic, members[i]->assigned.items[p].index);
+        add_rows(admin, rows, &places, members[i], described);
     }
-    for (int32_t t = 0; t < offsets->topics.count; t++)
-        for (int32_t p = 0; p < offsets->topics.items[t].partitions.count; p++) {
-            struct group_place place = {offsets->topics.items[t].name,
-                                        offsets->topics.items[t].partitions.items[p].partition_index};
-            bool taken = offsets->topics.items[t].partitions.items[p].committed_offset < 0;
-            for (size_t i = 0; i < rows->items.count && !taken; i++)
-                taken = rows->items.items[i].place.partition == place.partition &&
-                        str_eq(rows->items.items[i].place.topic, place.topic);
-            if (!taken)
-                places_add(&rest, place.topic, place.partition);
-        }
-    add_rows(admin, rows, &rest, NULL, offsets);
+    for (size_t p = 0; p < described->partitions.count; p++) {
+        const struct described_partition *partition = &described->partitions.items[p];
+        if (partition->committed >= 0 && !group_first_assignment(described, partition->id))
+            places_add(&rest, partition->id.topic, partition->id.index);
+    }
+    add_rows(admin, rows, &rest, NULL, described);
 }
 
 /* "-" for what is not there. */
@@ -123,17 +106,18 @@ static void print_rows(const struct group_view *group, const struct rows *rows, 
            "CONSUMER-ID", host, "HOST", "CLIENT-ID");
     for (size_t i = 0; i < rows->items.count; i++) {
         const struct row *row = &rows->items.items[i];
-        const struct group_member none = {.id = STR("-"), .host = STR("-"), .client = STR("-")},
-                                  *member = row->member ? row->member : &none;
+        const struct described_member none = {.id = STR("-"), .host = STR("-"), .client_id = STR("-")},
+                                      *member = row->member ? row->member : &none;
         bool ended = !row->place.error, placed = row->committed >= 0;
         printf("\n%-*s %-*.*s %-10d ", group_width, terminal_name(group->name), topic,
                STR_ARG(row->place.topic), row->place.partition);
         if (verbose)
             printf("%-15s ", number(d, row->epoch, row->epoch >= 0));
+        /* Unlike group_set_end(), Kafka's tool shows a negative lag for an offset beyond the end. */
         printf("%-15s %-15s %-15s %-*.*s %-*.*s %.*s", number(a, row->committed, placed),
                number(b, row->place.offset, ended),
                number(c, row->place.offset - row->committed, ended && placed), id, TERMINAL_ARG(member->id),
-               host, STR_ARG(member->host), TERMINAL_ARG(member->client));
+               host, STR_ARG(member->host), TERMINAL_ARG(member->client_id));
     }
     putchar('\n');
 }
@@ -141,22 +125,21 @@ static void print_rows(const struct group_view *group, const struct rows *rows, 
 static void describe_offsets(struct admin *admin, struct group_view *group)
 {
     struct rows rows = {0};
-    int16_t error;
-    const struct offset_fetch_response_group *offsets = group_view_offsets(group, &error);
-    if (!offsets)
+    int16_t error = group_view_offsets(group);
+    if (error)
         opts_refuse(admin->opts, error, STR_NULL);
-    collect_rows(admin, group, &rows, offsets);
+    collect_rows(admin, group, &rows);
     if (say_state(group, rows.items.count > 0))
         print_rows(group, &rows, opts_has(admin->opts, "verbose"));
     vec_free(&rows.items);
 }
 
-struct str groups_assignment(struct arena *arena, const struct group_places *from)
+struct str groups_assignment(struct arena *arena, const struct member_partitions *from)
 {
     struct places places = {0};
     struct buf out = {0};
-    for (int32_t i = 0; i < from->count; i++)
-        places_add(&places, from->items[i].topic, from->items[i].partition);
+    for (size_t i = 0; i < from->count; i++)
+        places_add(&places, from->items[i].topic, from->items[i].index);
     places_sort(&places);
     for (size_t i = 0; i < places.items.count; i++) {
         const struct place *place = &places.items.items[i];
@@ -171,7 +154,7 @@ struct str groups_assignment(struct arena *arena, const struct group_places *fro
     return text;
 }
 
-static struct str assignment_text(struct arena *arena, const struct group_places *from)
+static struct str assignment_text(struct arena *arena, const struct member_partitions *from)
 {
     return from->count ? groups_assignment(arena, from) : STR("-");
 }
@@ -181,14 +164,15 @@ struct member_widths {
     bool instances, mixed; /* Somebody has an instance id; both protocols are spoken. */
 };
 
-static void print_assignments(const struct group_view *group, const struct group_member *member,
+static void print_assignments(const struct group_view *group, const struct described_member *member,
                               const struct member_widths *widths, struct arena *arena)
 {
     char epoch[24], target[24];
-    printf("%-15s %-*.*s %-15s %-*.*s", number(epoch, member->epoch, !group->classic), widths->has,
-           STR_ARG(assignment_text(arena, &member->has)),
-           number(target, group->assignment_epoch, !group->classic), widths->wants,
-           STR_ARG(assignment_text(arena, &member->wants)));
+    bool has_epochs = group->described.type != GROUP_TYPE_CLASSIC;
+    printf("%-15s %-*.*s %-15s %-*.*s", number(epoch, member->epoch, has_epochs), widths->has,
+           STR_ARG(assignment_text(arena, &member->assigned)),
+           number(target, group->described.assignment_epoch, has_epochs), widths->wants,
+           STR_ARG(assignment_text(arena, &member->target)));
     if (widths->mixed)
         printf(" %s", member->type == 1 ? "true" : "false");
 }
@@ -198,15 +182,15 @@ static void describe_members(struct admin *admin, struct group_view *group)
     struct member_widths widths = {widest(15, str_of(group->name)), 15, 17, 15, 15, 20, 20, false, false};
     bool verbose = opts_has(admin->opts, "verbose"), types[2] = {false, false};
     say_state(group, true);
-    for (int32_t i = 0; i < group->member_count; i++) {
-        const struct group_member *member = &group->members[i];
+    for (size_t i = 0; i < group->described.members.count; i++) {
+        const struct described_member *member = &group->described.members.items[i];
         widths.id = widest(widths.id, member->id);
-        widths.instance = widest(widths.instance, member->instance);
+        widths.instance = widest(widths.instance, member->instance_id);
         widths.host = widest(widths.host, member->host);
-        widths.client = widest(widths.client, member->client);
-        widths.has = widest(widths.has, assignment_text(&group->arena, &member->has));
-        widths.wants = widest(widths.wants, assignment_text(&group->arena, &member->wants));
-        widths.instances |= member->instance.size > 0;
+        widths.client = widest(widths.client, member->client_id);
+        widths.has = widest(widths.has, assignment_text(&group->arena, &member->assigned));
+        widths.wants = widest(widths.wants, assignment_text(&group->arena, &member->target));
+        widths.instances |= member->instance_id.size > 0;
         if (member->type == 0 || member->type == 1)
             types[member->type] = true;
     }
@@ -219,13 +203,13 @@ static void describe_members(struct admin *admin, struct group_view *group)
         printf("%-15s %-*s %-15s %-*s%s", "CURRENT-EPOCH", widths.has, "CURRENT-ASSIGNMENT", "TARGET-EPOCH",
                widths.wants, "TARGET-ASSIGNMENT", widths.mixed ? " UPGRADED" : "");
     putchar('\n');
-    for (int32_t i = 0; i < group->member_count; i++) {
-        const struct group_member *member = &group->members[i];
+    for (size_t i = 0; i < group->described.members.count; i++) {
+        const struct described_member *member = &group->described.members.items[i];
         printf("%-*s %-*.*s ", widths.group, terminal_name(group->name), widths.id, TERMINAL_ARG(member->id));
         if (widths.instances)
-            printf("%-*.*s ", widths.instance, TERMINAL_ARG(member->instance));
-        printf("%-*.*s %-*.*s %-15d ", widths.host, STR_ARG(member->host), widths.client,
-               TERMINAL_ARG(member->client), member->has.count);
+            printf("%-*.*s ", widths.instance, TERMINAL_ARG(member->instance_id));
+        printf("%-*.*s %-*.*s %-15zu ", widths.host, STR_ARG(member->host), widths.client,
+               TERMINAL_ARG(member->client_id), member->assigned.count);
         if (verbose)
             print_assignments(group, member, &widths, &group->arena);
         putchar('\n');
@@ -247,6 +231,7 @@ static void describe_state(struct admin *admin, struct group_view *group)
 {
     struct str coordinator = groups_coordinator(admin, group);
     char epoch[24], target[24];
+    bool has_epochs = group->described.type != GROUP_TYPE_CLASSIC;
     if (!say_state(group, true))
         return;
     int width = widest(15, str_of(group->name)), place = widest(25, coordinator);
@@ -254,11 +239,12 @@ static void describe_state(struct admin *admin, struct group_view *group)
     printf("\n%-*s %-*s %-20s %-20s %s%s", width, "GROUP", place, "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY",
            "STATE", verbose ? "GROUP-EPOCH     TARGET-ASSIGNMENT-EPOCH   " : "", "#MEMBERS");
     printf("\n%-*s %-*.*s %-20.*s %-20.*s ", width, terminal_name(group->name), place, STR_ARG(coordinator),
-           TERMINAL_ARG(group->assignor.size > 0 ? group->assignor : STR("-")), STR_ARG(group->state));
+           TERMINAL_ARG(group->described.assignor.size > 0 ? group->described.assignor : STR("-")),
+           STR_ARG(group->described.state));
     if (verbose)
-        printf("%-15s %-25s ", number(epoch, group->epoch, !group->classic),
-               number(target, group->assignment_epoch, !group->classic));
-    printf("%d\n", group->member_count);
+        printf("%-15s %-25s ", number(epoch, group->described.epoch, has_epochs),
+               number(target, group->described.assignment_epoch, has_epochs));
+    printf("%zu\n", group->described.members.count);
 }
 
 static int by_name(const void *a, const void *b)
@@ -275,10 +261,11 @@ void groups_describe(struct admin *admin)
     for (int32_t i = 0; i < names.count; i++) { /* One that is missing spoils it for all. */
         int16_t error = group_view_look(&groups[i], admin->client, names.items[i].data);
         if (error)
-            opts_refuse(opts, error, groups[i].history);
-        if (!str_is(groups[i].protocol, "consumer") && groups[i].protocol.size > 0)
+            opts_refuse(opts, error, groups[i].error_message);
+        struct str protocol = groups[i].described.protocol_type;
+        if (!str_is(protocol, "consumer") && protocol.size > 0)
             opts_fail(opts, "java.lang.IllegalArgumentException: GroupId %s is not a consumer group (%.*s).",
-                      groups[i].name, STR_ARG(groups[i].protocol));
+                      groups[i].name, STR_ARG(protocol));
     }
     for (int32_t i = 0; i < names.count; i++) {
         if (opts_has(opts, "members"))

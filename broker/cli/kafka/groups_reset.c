@@ -62,13 +62,12 @@ static int64_t read_duration(const struct opts *opts, const char *text)
 
 /* ---- what is reset ---- */
 
-static void add_committed(struct places *places, const struct offset_fetch_response_group *offsets)
+static void add_committed(struct places *places, const struct described_group *described)
 {
-    for (int32_t t = 0; t < offsets->topics.count; t++)
-        for (int32_t p = 0; p < offsets->topics.items[t].partitions.count; p++)
-            if (offsets->topics.items[t].partitions.items[p].committed_offset >= 0)
-                places_add(places, offsets->topics.items[t].name,
-                           offsets->topics.items[t].partitions.items[p].partition_index);
+    const struct described_partition *partitions = described->partitions.items;
+    for (size_t p = 0; p < described->partitions.count; p++)
+        if (partitions[p].committed >= 0)
+            places_add(places, partitions[p].id.topic, partitions[p].id.index);
 }
 
 /* Takes the last field off a line. Only the first one, a group, can have a comma in it. NULL: it has only
@@ -174,13 +173,13 @@ static void drop_twins(struct places *places)
 }
 
 static void select_places(struct places *places, struct admin *admin, const char *group,
-                          const struct offset_fetch_response_group *offsets)
+                          const struct described_group *described)
 {
     const char *topic;
     if (opts_has(admin->opts, "from-file")) /* Whatever scope stands beside it. */
         read_plan(places, admin, group);
     else if (opts_has(admin->opts, "all-topics"))
-        add_committed(places, offsets);
+        add_committed(places, described);
     else if (opts_has(admin->opts, "topic"))
         for (int at = 0; (topic = opts_next(admin->opts, "topic", &at));)
             places_read(places, admin, topic);
@@ -235,13 +234,14 @@ static void warn_if_moved(const struct admin *admin, const struct reset_partitio
 
 /* Also stores the new offsets in `places`. */
 static struct reset find_offsets(struct admin *admin, struct places *places,
-                                 const struct offset_fetch_response_group *offsets)
+                                 const struct described_group *described)
 {
     struct reset plan = read_scenario(admin);
     for (size_t i = 0; i < places->items.count; i++) {
         const struct place *place = &places->items.items[i];
         struct topic_partition_id id = {place->topic, place->partition};
-        struct reset_partition *added = reset_add(&plan, id, cluster_committed(offsets, id.topic, id.index));
+        struct reset_partition *added =
+            reset_add(&plan, id, group_committed_offset(described, id.topic, id.index));
         if (opts_has(admin->opts, "from-file"))
             added->value = place->offset;
     }
@@ -288,7 +288,7 @@ static void commit(struct admin *admin, const struct group_view *group, bool sha
 /* false: the group has members. */
 static bool is_inactive(const struct group_view *group, bool shared)
 {
-    if (str_is(group->state, "Empty") || str_is(group->state, "Dead"))
+    if (str_is(group->described.state, "Empty") || str_is(group->described.state, "Dead"))
         return true;
     if (shared) {
         fprintf(stderr, "Share group '%s' is not empty.\n", group->name);
@@ -296,7 +296,7 @@ static bool is_inactive(const struct group_view *group, bool shared)
     }
     groups_complain(
         "Assignments can only be reset if the group '%s' is inactive, but the current state is %.*s.",
-        group->name, STR_ARG(group->state));
+        group->name, STR_ARG(group->described.state));
     return false;
 }
 
@@ -306,17 +306,16 @@ static void reset(struct admin *admin, const char *name, bool shared, struct pla
     struct group_view group;
     int16_t error = (shared ? group_view_look_shared : group_view_look)(&group, admin->client, name);
     if (error && error != KE_GROUP_ID_NOT_FOUND)
-        opts_refuse(admin->opts, error, group.history);
+        opts_refuse(admin->opts, error, group.error_message);
     if (!error && !is_inactive(&group, shared)) {
         group_view_free(&group);
         return;
     }
-    const struct offset_fetch_response_group *offsets = group_view_offsets(&group, &error), none = {0};
-    if (!offsets &&
-        error != KE_GROUP_ID_NOT_FOUND) /* Or it would be sent to the end, as one that has none. */
+    error = group_view_offsets(&group);
+    if (error && error != KE_GROUP_ID_NOT_FOUND) /* Or it would be sent to the end, as one that has none. */
         opts_refuse(admin->opts, error, STR_NULL);
-    select_places(places, admin, name, offsets ? offsets : &none);
-    struct reset plan = find_offsets(admin, places, offsets ? offsets : &none);
+    select_places(places, admin, name, &group.described);
+    struct reset plan = find_offsets(admin, places, &group.described);
     if (opts_has(admin->opts, "execute") && (shared || plan.partitions.count))
         commit(admin, &group, shared, &plan);
     vec_free(&plan.partitions);

@@ -12,8 +12,8 @@ enum { PATIENCE_MS = 30000, PAUSE_MS = 50 };
 struct place *places_add(struct places *places, struct str topic, int32_t partition)
 {
     struct place *place = vec_add(&places->items);
-    *place = (struct place){
-        .topic = topic, .partition = partition, .offset = -1, .timestamp = -1, .epoch = -1, .leader = -1};
+    *place =
+        (struct place){.topic = topic, .partition = partition, .offset = -1, .timestamp = -1, .leader = -1};
     return place;
 }
 

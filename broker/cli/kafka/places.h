@@ -11,7 +11,6 @@ struct place {
     struct str topic;
     int32_t partition;
     int64_t offset, timestamp; /* -1: there is none. */
-    int32_t epoch;
     int16_t error;  /* Why nothing is known: no such partition, no leader, or what the leader said. */
     int32_t leader; /* -1: none. */
 };

@@ -63,11 +63,11 @@ static void list(struct admin *admin)
 static bool say_state(const struct group_view *group, bool any)
 {
     fflush(stdout);
-    if (str_is(group->state, "Dead"))
+    if (str_is(group->described.state, "Dead"))
         groups_complain("Share group '%s' does not exist.", group->name);
-    else if (str_is(group->state, "Empty"))
+    else if (str_is(group->described.state, "Empty"))
         fprintf(stderr, "\nShare group '%s' has no active members.\n", terminal_name(group->name));
-    return !str_is(group->state, "Dead") && any;
+    return !str_is(group->described.state, "Dead") && any;
 }
 
 /* "-" for what is not there. */
@@ -77,53 +77,33 @@ static const char *number(char text[24], int64_t value)
     return text;
 }
 
-static int by_place(const void *a, const void *b)
-{
-    const struct place *first = a, *second = b;
-    int order = strcmp(first->topic.data, second->topic.data);
-    return order ? order : first->partition - second->partition;
-}
-
 static void describe_offsets(struct admin *admin, struct group_view *group)
 {
-    int16_t error;
-    struct places places = {0};
+    const struct described_group *described = &group->described;
+    int16_t error = group_view_offsets(group);
     int name = widest(15, str_of(group->name)), topic = 15;
     bool verbose = opts_has(admin->opts, "verbose");
-    if (!group_view_offsets(group, &error))
-        opts_refuse(admin->opts, error, group->starts->error_message);
-    for (int32_t t = 0; t < group->starts->topics.count; t++)
-        for (int32_t p = 0; p < group->starts->topics.items[t].partitions.count; p++) {
-            const struct describe_share_group_offsets_response_partition *from =
-                &group->starts->topics.items[t].partitions.items[p];
-            struct place *place =
-                places_add(&places, arena_str(&group->arena, group->starts->topics.items[t].topic_name),
-                           from->partition_index);
-            place->offset = from->start_offset;
-            place->epoch = from->leader_epoch;
-            place->timestamp = from->lag; /* It has no time. */
-            topic = widest(topic, place->topic);
-        }
-    if (places.items.count)
-        qsort(places.items.items, places.items.count, sizeof *places.items.items, by_place);
+    if (error)
+        opts_refuse(admin->opts, error, group->error_message);
+    for (size_t i = 0; i < described->partitions.count; i++)
+        topic = widest(topic, described->partitions.items[i].id.topic);
     char start[24], lag[24], epoch[24];
     printf("\n%-*s %-*s %-10s %s%-13s %s", name, "GROUP", topic, "TOPIC", "PARTITION",
            verbose ? "LEADER-EPOCH  " : "", "START-OFFSET", "LAG");
-    for (size_t i = 0; i < places.items.count; i++) {
-        const struct place *place = &places.items.items[i];
-        printf("\n%-*s %-*.*s %-10d ", name, terminal_name(group->name), topic, STR_ARG(place->topic),
-               place->partition);
+    for (size_t i = 0; i < described->partitions.count; i++) {
+        const struct described_partition *partition = &described->partitions.items[i];
+        printf("\n%-*s %-*.*s %-10d ", name, terminal_name(group->name), topic, STR_ARG(partition->id.topic),
+               partition->id.index);
         if (verbose)
-            printf("%-13s ", number(epoch, place->epoch));
-        printf("%-13s %s", number(start, place->offset), number(lag, place->timestamp));
+            printf("%-13s ", number(epoch, partition->leader_epoch));
+        printf("%-13s %s", number(start, partition->committed), number(lag, partition->lag));
     }
     putchar('\n');
-    places_free(&places);
 }
 
 static int by_id(const void *a, const void *b)
 {
-    const struct group_member *first = a, *second = b;
+    const struct described_member *first = a, *second = b;
     return strcmp(first->id.data, second->id.data);
 }
 
@@ -131,24 +111,24 @@ static void describe_members(struct admin *admin, struct group_view *group)
 {
     int name = widest(15, str_of(group->name)), id = 15, host = 15, client = 15;
     bool verbose = opts_has(admin->opts, "verbose");
-    if (!say_state(group, group->member_count > 0))
+    if (!say_state(group, group->described.members.count > 0))
         return;
-    qsort(group->members, (size_t)group->member_count, sizeof *group->members, by_id);
-    for (int32_t i = 0; i < group->member_count; i++) {
-        id = widest(id, group->members[i].id);
-        host = widest(host, group->members[i].host);
-        client = widest(client, group->members[i].client);
+    sort_array(&group->described.members, by_id);
+    for (size_t i = 0; i < group->described.members.count; i++) {
+        id = widest(id, group->described.members.items[i].id);
+        host = widest(host, group->described.members.items[i].host);
+        client = widest(client, group->described.members.items[i].client_id);
     }
     printf("\n%-*s %-*s %-*s %-*s %-12s %s%s", name, "GROUP", id, "CONSUMER-ID", host, "HOST", client,
            "CLIENT-ID", "#PARTITIONS", verbose ? "MEMBER-EPOCH  " : "", "ASSIGNMENT");
-    for (int32_t i = 0; i < group->member_count; i++) {
-        const struct group_member *member = &group->members[i];
-        printf("\n%-*s %-*.*s %-*.*s %-*.*s %-12d ", name, terminal_name(group->name), id,
-               TERMINAL_ARG(member->id), host, STR_ARG(member->host), client, TERMINAL_ARG(member->client),
-               member->has.count);
+    for (size_t i = 0; i < group->described.members.count; i++) {
+        const struct described_member *member = &group->described.members.items[i];
+        printf("\n%-*s %-*.*s %-*.*s %-*.*s %-12zu ", name, terminal_name(group->name), id,
+               TERMINAL_ARG(member->id), host, STR_ARG(member->host), client, TERMINAL_ARG(member->client_id),
+               member->assigned.count);
         if (verbose)
             printf("%-13d ", member->epoch);
-        printf("%.*s", STR_ARG(groups_assignment(&group->arena, &member->has)));
+        printf("%.*s", STR_ARG(groups_assignment(&group->arena, &member->assigned)));
     }
     putchar('\n');
 }
@@ -162,10 +142,10 @@ static void describe_state(struct admin *admin, struct group_view *group)
     printf("\n%-*s %-*s %-15s %s%s", name, "GROUP", place, "COORDINATOR (ID)", "STATE",
            verbose ? "GROUP-EPOCH  ASSIGNMENT-EPOCH  " : "", "#MEMBERS");
     printf("\n%-*s %-*.*s %-15.*s ", name, terminal_name(group->name), place, STR_ARG(coordinator),
-           STR_ARG(group->state));
+           STR_ARG(group->described.state));
     if (verbose)
-        printf("%-12d %-17d ", group->epoch, group->assignment_epoch);
-    printf("%d\n", group->member_count);
+        printf("%-12d %-17d ", group->described.epoch, group->described.assignment_epoch);
+    printf("%zu\n", group->described.members.count);
 }
 
 static int by_name(const void *a, const void *b)
@@ -181,7 +161,7 @@ static void describe(struct admin *admin)
     for (int32_t i = 0; i < names.count; i++) { /* One that is missing spoils it for all. */
         int16_t error = group_view_look_shared(&groups[i], admin->client, names.items[i].data);
         if (error)
-            opts_refuse(admin->opts, error, groups[i].history);
+            opts_refuse(admin->opts, error, groups[i].error_message);
     }
     for (int32_t i = 0; i < names.count; i++) {
         if (opts_has(admin->opts, "members"))

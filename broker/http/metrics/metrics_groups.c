@@ -34,23 +34,23 @@ static void put(struct telling *telling, enum figure figure, int64_t value)
 }
 
 /* A topic's places, which stand together. Yields how many there are. */
-static int32_t tell_topic(struct telling *telling, const struct surveyed_group *group, int32_t first)
+static size_t tell_topic(struct telling *telling, const struct described_group *group, size_t first)
 {
-    struct str topic = group->places[first].at->topic;
+    struct str topic = group->partitions.items[first].id.topic;
     size_t size = telling->labels.size;
     int64_t offsets = 0, lags = 0;
-    int32_t i = first;
+    size_t i = first;
     label_put(&telling->labels, "topic", topic);
     size_t topic_size = telling->labels.size;
-    for (; i < group->place_count && str_eq(group->places[i].at->topic, topic); i++) {
-        const struct group_place *place = &group->places[i];
-        int64_t lag = place_lag(place);
-        offsets = sum_capped(offsets, place->offset);
+    for (; i < group->partitions.count && str_eq(group->partitions.items[i].id.topic, topic); i++) {
+        const struct described_partition *place = &group->partitions.items[i];
+        int64_t lag = place->lag;
+        offsets = sum_capped(offsets, place->committed);
         lags = lag < 0 || lags < 0 ? -1 : sum_capped(lags, lag);
         if (!telling->by_partition)
             continue;
-        buf_printf(&telling->labels, ",partition=\"%d\"", place->at->partition);
-        put(telling, OFFSET, place->offset);
+        buf_printf(&telling->labels, ",partition=\"%d\"", place->id.index);
+        put(telling, OFFSET, place->committed);
         put(telling, LAG, lag);
         telling->labels.size = topic_size;
     }
@@ -64,11 +64,11 @@ void metrics_of_groups(const struct survey *survey, bool by_partition, struct bu
 {
     struct telling telling = {.by_partition = by_partition};
     for (size_t i = 0; i < survey->groups.count; i++) {
-        const struct surveyed_group *group = &survey->groups.items[i];
+        const struct described_group *group = &survey->groups.items[i];
         telling.labels.size = 0;
         label_put(&telling.labels, "consumergroup", group->id);
-        put(&telling, MEMBERS, group->members);
-        for (int32_t at = 0; at < group->place_count;)
+        put(&telling, MEMBERS, group->is_described ? (int)group->members.count : -1);
+        for (size_t at = 0; at < group->partitions.count;)
             at += tell_topic(&telling, group, at);
     }
     for (int i = 0; i < FIGURES; i++) {

@@ -62,7 +62,7 @@ static void check_groups(struct rest_call *call)
         struct lag worst = {0};
         bool is_known = group->is_described;
         for (size_t p = 0; p < group->partitions.count; p++) {
-            const struct group_partition *partition = &group->partitions.items[p];
+            const struct described_partition *partition = &group->partitions.items[p];
             is_known &= partition->committed < 0 || partition->age_ms >= 0;
             if (partition->age_ms > worst.age_ms)
                 worst = (struct lag){.group = group->id,
@@ -107,7 +107,7 @@ static void describe_active_groups(struct rest_call *call)
     struct group_query *groups = call->state;
     size_t kept = 0;
     for (size_t i = 0; i < groups->list.count; i++)
-        if (!str_is(groups->list.items[i].state, "Empty") && groups->list.items[i].type != GROUP_TYPE_SHARE)
+        if (group_is_diagnosed(&groups->list.items[i]))
             groups->list.items[kept++] = groups->list.items[i];
     groups->list.count = kept;
     group_query_describe(call, find_lags);

@@ -51,9 +51,7 @@ static void put_assignment(struct rest_call *call, const struct described_group 
     bool is_known = true;
     json_out_array(out, "assignment");
     for (size_t i = 0; i < count; i++) {
-        const struct group_partition *partition =
-            bsearch(&own[i].id, group->partitions.items, group->partitions.count, sizeof *partition,
-                    compare_partition_ids);
+        const struct described_partition *partition = group_find_partition(group, own[i].id);
         is_known &= partition->committed < 0 || partition->lag >= 0;
         lag = partition->lag < 0 ? lag : sum_capped(lag < 0 ? 0 : lag, partition->lag);
         age_ms = partition->lag > 0 && partition->age_ms > age_ms ? partition->age_ms : age_ms;
@@ -103,7 +101,7 @@ static int64_t put_partitions(struct rest_call *call, const struct described_gro
     int64_t age_ms = -1;
     json_out_array(out, "partitions");
     for (size_t p = 0, a = 0; p < group->partitions.count; p++) {
-        const struct group_partition *partition = &group->partitions.items[p];
+        const struct described_partition *partition = &group->partitions.items[p];
         age_ms = partition->lag > 0 && partition->age_ms > age_ms ? partition->age_ms : age_ms;
         json_out_object(out, NULL);
         json_out_str(out, "topic", partition->id.topic);
@@ -127,19 +125,11 @@ static int64_t put_partitions(struct rest_call *call, const struct described_gro
 static void put_rebalances(struct json_out *out, struct str lines)
 {
     json_out_array(out, "rebalances");
-    while (lines.size > 0) {
-        const char *end = memchr(lines.data, '\n', (size_t)lines.size);
-        int32_t size = end ? (int32_t)(end - lines.data) : lines.size;
-        const char *space = memchr(lines.data, ' ', (size_t)size);
-        int32_t digits = space ? (int32_t)(space - lines.data) : 0;
-        int64_t at_ms;
-        if (space && rest_parse_int((struct str){lines.data, digits}, &at_ms)) {
-            json_out_object(out, NULL);
-            json_out_int(out, "atMs", at_ms);
-            json_out_str(out, "reason", (struct str){space + 1, size - digits - 1});
-            json_out_end(out);
-        }
-        lines = end ? (struct str){end + 1, lines.size - size - 1} : STR("");
+    for (struct group_rebalance rebalance; group_next_rebalance(&lines, &rebalance);) {
+        json_out_object(out, NULL);
+        json_out_int(out, "atMs", rebalance.at_ms);
+        json_out_str(out, "reason", rebalance.reason);
+        json_out_end(out);
     }
     json_out_end(out);
 }

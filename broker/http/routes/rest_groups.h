@@ -13,7 +13,7 @@
 #define BROKER_HTTP_ROUTES_REST_GROUPS_H
 
 #include "broker/http/routes/rest_cluster.h"
-#include "broker/operations/offsets.h"
+#include "broker/operations/groups.h"
 
 enum {
     GROUP_AGES_MAX = 256, /* Partitions in which one call reads a record. */
@@ -21,54 +21,16 @@ enum {
         200000, /* Of several groups whose lag one call finds: it sorts them on the control loop. */
 };
 
-enum group_type {
-    GROUP_TYPE_CLASSIC,
-    GROUP_TYPE_CONSUMER,
-    GROUP_TYPE_SHARE,
-    GROUP_TYPE_STREAMS,
-    GROUP_TYPES
-};
-extern const char *const group_type_names[GROUP_TYPES];
-
-struct group_partition { /* -1: not known. */
-    struct topic_partition_id id;
-    int64_t committed, end, lag;
-    int64_t age_ms; /* Of the first record that is not consumed. */
-};
-
-struct group_assignment {
-    struct topic_partition_id id;
-    int32_t member; /* Its index. */
-};
-
-struct described_member {
-    struct str id, instance_id, client_id, host;
-};
-
-struct described_group {
-    struct str id, state, protocol_type;
-    enum group_type type;
-    int32_t coordinator;
-
-    bool is_described;
-    struct str assignor, rebalances; /* The latter: "MS REASON", a line each; or null. */
-    int32_t epoch;
-    VEC(struct described_member) members;
-    VEC(struct group_assignment) assignments; /* By partition, then member. */
-    VEC(struct group_partition) partitions;   /* Assigned or with an offset; sorted. */
-};
-
 struct offset_lookups {
     struct offset_lookup *items; /* Sorted; each partition once. */
     size_t count;
-    struct rest_answer **answers;
-    size_t answer_count;
+    struct offset_batch *batches;
 };
 
 struct group_request { /* That is under way. */
     struct rest_answer *answer;
     int16_t key;
-    struct group_partition *partition; /* Of a search. */
+    struct described_partition *partition; /* Of a search. */
 };
 
 struct group_query {
@@ -88,10 +50,7 @@ struct group_query {
 };
 
 void group_query_free(struct rest_call *call);
-void described_group_free(struct described_group *group);
 void rest_put_group_identity(struct json_out *out, const struct described_group *group);
-/* The sum over its committed offsets, in one topic or (null) in all. -1: it has none, or one is not known. */
-int64_t group_lag(const struct described_group *group, struct str topic);
 
 /* ---- rest_groups_describe.c ---- */
 void group_query_list(struct rest_call *call, rest_step *next); /* All that the principal may describe. */
@@ -108,11 +67,6 @@ bool group_query_retry(struct rest_call *call, const struct rest_answer *answer,
 struct rest_answer *group_query_ask(struct rest_call *call, int32_t broker, int16_t key, int16_t version,
                                     const void *request);
 void *group_query_take(struct rest_call *call, const struct rest_answer *answer); /* Its response, or NULL. */
-
-/* ---- rest_groups_members.c: from the responses of coordinators ---- */
-/* Returns the last error of a group in it, other than GROUP_ID_NOT_FOUND and UNSUPPORTED_VERSION. */
-int16_t group_query_take_response(struct rest_call *call, int16_t key, const void *response);
-void group_sort_partitions(struct described_group *group); /* After all responses. */
 
 /* ---- rest_groups_lag.c ---- */
 size_t group_query_count_offsets(const struct group_query *query); /* Assigned or committed, of all groups. */

@@ -3,16 +3,7 @@
 
 #include <stdlib.h>
 
-enum { GROUPS_AT_ONCE = 100, RETRY_MS = 100, RETRIES_MAX = 50 };
-
-const char *const group_type_names[GROUP_TYPES] = {"classic", "consumer", "share", "streams"};
-
-void described_group_free(struct described_group *group)
-{
-    vec_free(&group->members);
-    vec_free(&group->assignments);
-    vec_free(&group->partitions);
-}
+enum { RETRY_MS = 100, RETRIES_MAX = 50 };
 
 static void forget_groups(struct group_query *query)
 {
@@ -62,47 +53,40 @@ void *group_query_take(struct rest_call *call, const struct rest_answer *answer)
     return answer->response;
 }
 
-static void ask(struct rest_call *call, int32_t broker, int16_t key, int16_t version, const void *request)
+static void ask(struct rest_call *call, int32_t broker, struct groups_request request)
 {
     struct group_query *query = call->state;
-    vec_push(
-        &query->requests,
-        ((struct group_request){.answer = group_query_ask(call, broker, key, version, request), .key = key}));
+    struct rest_answer *answer = group_query_ask(call, broker, request.key, request.version, request.body);
+    vec_push(&query->requests, ((struct group_request){.answer = answer, .key = request.key}));
 }
 
-static void ask_description(struct rest_call *call, int32_t broker, enum group_type type, struct str *ids,
-                            int32_t count)
+static int has_id(const void *id, const void *group)
 {
-    if (type == GROUP_TYPE_CONSUMER)
-        ask(call, broker, API_CONSUMER_GROUP_DESCRIBE, 1,
-            &(struct consumer_group_describe_request){.group_ids = {ids, count}});
-    else if (type == GROUP_TYPE_SHARE)
-        ask(call, broker, API_SHARE_GROUP_DESCRIBE, 1,
-            &(struct share_group_describe_request){.group_ids = {ids, count}});
-    else if (type == GROUP_TYPE_STREAMS)
-        ask(call, broker, API_STREAMS_GROUP_DESCRIBE, 0,
-            &(struct streams_group_describe_request){.group_ids = {ids, count}});
-    else
-        ask(call, broker, API_DESCRIBE_GROUPS, 6, &(struct describe_groups_request){.groups = {ids, count}});
+    return str_cmp(*(const struct str *)id, ((const struct described_group *)group)->id);
 }
 
-static void ask_offsets(struct rest_call *call, int32_t broker, enum group_type type, const struct str *ids,
-                        int32_t count)
+static struct described_group *find_group(void *call, struct str id)
 {
-    struct describe_share_group_offsets_request_group shared[GROUPS_AT_ONCE];
-    struct offset_fetch_request_group committed[GROUPS_AT_ONCE];
-    verify(count <= GROUPS_AT_ONCE);
-    for (int32_t i = 0; i < count; i++) {
-        shared[i] =
-            (struct describe_share_group_offsets_request_group){.group_id = ids[i], .topics.count = -1};
-        committed[i] = (struct offset_fetch_request_group){
-            .group_id = ids[i], .member_id = STR_NULL, .member_epoch = -1, .topics.count = -1};
-    }
-    if (type == GROUP_TYPE_SHARE)
-        ask(call, broker, API_DESCRIBE_SHARE_GROUP_OFFSETS, 1,
-            &(struct describe_share_group_offsets_request){.groups = {shared, count}});
-    else
-        ask(call, broker, API_OFFSET_FETCH, 9, &(struct offset_fetch_request){.groups = {committed, count}});
+    const struct group_query *query = ((struct rest_call *)call)->state;
+    return sort_find(&id, query->list.items, query->list.count, sizeof *query->list.items, has_id);
+}
+
+static int32_t shown_partitions(void *context, struct str name)
+{
+    const struct rest_call *call = context;
+    const struct topic *topic = image_topic(call->admin->view->image, name);
+    return topic && rest_may_describe_topic(call, name) ? topic->partition_count : 0;
+}
+
+/* Returns the error of a group in it, unless that group may be of another type. */
+static int16_t take_response(struct rest_call *call, int16_t key, const void *response)
+{
+    struct groups_reader reader = {
+        .arena = &call->arena, .find = find_group, .shown_partitions = shown_partitions, .context = call};
+    int16_t error = groups_take(&reader, key, response).error;
+    if (group_may_have_other_type(error))
+        return KE_NONE;
+    return error;
 }
 
 /* ---- many groups ---- */
@@ -116,13 +100,7 @@ static void add_listed(struct rest_call *call, int32_t broker,
                        const struct list_groups_response_group *listed)
 {
     struct group_query *query = call->state;
-    struct described_group group = {.id = listed->group_id,
-                                    .state = listed->group_state,
-                                    .protocol_type = listed->protocol_type,
-                                    .coordinator = broker};
-    for (int type = 0; type < GROUP_TYPES; type++)
-        if (str_is_any_case(listed->group_type, group_type_names[type]))
-            group.type = (enum group_type)type;
+    struct described_group group = group_from_listing(listed, broker);
     if (rest_may(call, ACL_DESCRIBE, ACL_GROUP, group.id, true))
         vec_push(&query->list, group);
 }
@@ -156,7 +134,8 @@ void group_query_list(struct rest_call *call, rest_step *next)
     query->next = next;
     query->requests.count = 0;
     for (size_t i = 0; i < brokers.count; i++)
-        ask(call, brokers.items[i]->broker, API_LIST_GROUPS, 5, &(struct list_groups_request){0});
+        ask(call, brokers.items[i]->broker,
+            (struct groups_request){API_LIST_GROUPS, 5, wire_new(&call->arena, list_groups_request)});
     rest_then(call, on_listed);
 }
 
@@ -166,7 +145,7 @@ static void on_described(struct rest_call *call)
     for (size_t i = 0; i < query->requests.count; i++) {
         const void *response = group_query_take(call, query->requests.items[i].answer);
         if (response)
-            group_query_take_response(call, query->requests.items[i].key, response);
+            take_response(call, query->requests.items[i].key, response);
     }
     for (size_t i = 0; i < query->list.count; i++)
         group_sort_partitions(&query->list.items[i]);
@@ -182,8 +161,8 @@ static void describe_at(struct rest_call *call, int32_t broker, enum group_type 
         if (query->list.items[i].coordinator == broker && query->list.items[i].type == type)
             ids[count++] = query->list.items[i].id;
         if (count == GROUPS_AT_ONCE || (count && i + 1 == query->list.count)) {
-            ask_description(call, broker, type, ids, count);
-            ask_offsets(call, broker, type, ids, count);
+            ask(call, broker, groups_describe_request(type, ids, count, &call->arena));
+            ask(call, broker, groups_offsets_request(type, ids, count, &call->arena));
             count = 0;
         }
     }
@@ -280,7 +259,7 @@ static bool take_all(struct rest_call *call)
         const struct group_request *request = &query->requests.items[i];
         int16_t error = KE_NONE;
         if (request->answer->response)
-            error = group_query_take_response(call, request->key, request->answer->response);
+            error = take_response(call, request->key, request->answer->response);
         if (group_query_retry(call, request->answer, error, find_again) ||
             rest_fails_with(call, error,
                             error == KE_TOPIC_AUTHORIZATION_FAILED
@@ -313,7 +292,7 @@ static void on_one_described(struct rest_call *call)
         return;
     }
     if (group->is_described)
-        ask_offsets(call, group->coordinator, group->type, &group->id, 1);
+        ask(call, group->coordinator, groups_offsets_request(group->type, &group->id, 1, &call->arena));
     rest_then(call, on_offsets_of_one);
 }
 
@@ -325,7 +304,8 @@ static void describe_one(struct rest_call *call)
     call->timeout_ms = REST_REQUIRED_TIMEOUT_MS;
     query->requests.count = 0;
     for (int type = 0; group->coordinator >= 0 && type < GROUP_TYPES; type++)
-        ask_description(call, group->coordinator, (enum group_type)type, &group->id, 1);
+        ask(call, group->coordinator,
+            groups_describe_request((enum group_type)type, &group->id, 1, &call->arena));
     rest_then(call, on_one_described);
 }
 

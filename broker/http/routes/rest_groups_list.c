@@ -58,7 +58,7 @@ static int highest_lag_first(const void *a, const void *b)
 static void put_summary(struct json_out *out, const struct ranked_group *ranked)
 {
     const struct described_group *group = ranked->group;
-    const struct group_partition *partitions = group->partitions.items;
+    const struct described_partition *partitions = group->partitions.items;
     json_out_object(out, NULL);
     rest_put_group_identity(out, group);
     json_out_count(out, "members", group->is_described ? (int64_t)group->members.count : -1);

@@ -164,9 +164,7 @@ static int32_t index_at(struct rest_call *call, const struct reset_call *reset, 
 static void add_partition(struct reset_call *reset, struct topic_partition_id id)
 {
     const struct described_group *group = reset->groups.list.items;
-    const struct group_partition *known = sort_find(&id, group->partitions.items, group->partitions.count,
-                                                    sizeof *known, compare_partition_ids);
-    reset_add(&reset->plan, id, known ? known->committed : -1);
+    reset_add(&reset->plan, id, group_committed_offset(group, id.topic, id.index));
 }
 
 static void choose_of_topic(struct rest_call *call, struct reset_call *reset)
