@@ -2,6 +2,7 @@
 
 Includes form no cycle, neither between folders nor between headers. Only node/ and server/ name `struct node`,
 which stays small. A family of handlers reaches other components by its own struct, not by the shared one.
+The commands and the HTTP server leave the requests that operations/ builds to it.
 """
 
 import collections
@@ -15,6 +16,13 @@ NODE_FOLDERS = ("broker/node/", "broker/server/")
 FAMILY = re.compile(r"broker/api/(?!common/)\w+/")
 THROUGH_COMMON = re.compile(r"(?:\bcommon|\bapi_common_of\([^()]*\))\s*->\s*"
                             r"(server|peers|quorum|replicas|replication|coordinators)\b")
+FRONT_ENDS = ("broker/cli/", "broker/http/")
+# Each file of broker/operations/, and the requests that it builds.
+OPERATIONS = {
+    "offsets": "list_offsets",
+    "reset": "offset_commit|alter_share_group_offsets",
+    "groups": "describe_groups|(?:consumer|share|streams)_group_describe|offset_fetch|describe_share_group_offsets",
+}
 
 
 def line_of(text, match):
@@ -74,7 +82,15 @@ def node_uses(sources):
             yield path, line_of(code, match), f"give this family's struct its own pointer to `{match[1]}`"
 
 
+def own_requests(sources):
+    for path, (_, code) in sorted(sources.items()):
+        for name, requests in OPERATIONS.items() if path.startswith(FRONT_ENDS) else ():
+            for match in re.finditer(rf"\b(?:{requests})_request", code):
+                yield path, line_of(code, match), f"{match[0]} is built by broker/operations/{name}.h; use that"
+
+
 def breaches(sources):
     """`sources` maps a path to its Source. Yields (path, line, what is wrong)."""
     yield from include_cycles(sources)
     yield from node_uses(sources)
+    yield from own_requests(sources)

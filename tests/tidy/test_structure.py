@@ -1,4 +1,4 @@
-"""`make tidy` stops include cycles, and whatever would make struct node a global again."""
+"""`make tidy` stops include cycles, whatever would make struct node a global, and copies of operations/."""
 
 import pathlib
 import random
@@ -40,6 +40,11 @@ def node_with(fields):
     ({"broker/node/node.h": node_with(21)}, "struct node has 21 fields"),
     ({"broker/api/group/a.c": "int x = api->common->quorum->x;"}, "its own pointer to `quorum`"),
     ({"broker/api/group/a.c": "int x = api_common_of(request)->replicas->x;"}, "its own pointer to `replicas`"),
+    ({"broker/cli/a.c": "struct list_offsets_request_topic topic;"},
+     "a.c:2: list_offsets_request is built by broker/operations/offsets.h"),
+    ({"broker/cli/kafka/a.c": "void *x = wire_new(arena, offset_commit_request);"}, "operations/reset.h"),
+    ({"broker/http/a.c": "struct describe_groups_request request;"}, "operations/groups.h"),
+    ({"broker/http/routes/a.c": "struct streams_group_describe_request request;"}, "operations/groups.h"),
 ])
 def test_tidy_stops(tmp_path, files, complaint):
     status, said = tidy(tmp_path, files)
@@ -53,6 +58,8 @@ def test_tidy_passes_what_is_allowed(tmp_path):
         "raft/c.h": "/* Not struct node. */",
         "broker/node/node.h": node_with(20),
         "broker/api/common/a.c": "int x = common->quorum->x;",
+        "broker/operations/a.c": "struct list_offsets_request request;",
+        "broker/cli/a.c": "struct list_offsets_response *response; struct txn_offset_commit_request request;",
         "tests/a.c": "struct node *node;",
     })
     assert status == 0, said
