@@ -6,7 +6,11 @@
 
 #include "common/str.h"
 
-enum { HTTP_HEAD_MAX = 8 * 1024, HTTP_BODY_MAX = 4 * 1024 * 1024 };
+enum {
+    HTTP_HEAD_MAX = 8 * 1024,            /* Without the line of the header Authorization. */
+    HTTP_AUTHORIZATION_MAX = 129 * 1024, /* That line. An OAuth token may list hundreds of groups. */
+    HTTP_BODY_MAX = 4 * 1024 * 1024,
+};
 
 struct http_request {
     struct str method;      /* "GET" also for HEAD. */

@@ -1,99 +1,56 @@
-/* access.c - whether the HTTP server requires a login, and which ones it takes; see access.h. */
+/* access.c - whether the HTTP server requires a login, and what a principal may see; see access.h. */
 #include "broker/http/access.h"
 
 #include "broker/http/origin.h"
 
-static bool is_client_auth(const char *value)
+bool access_has_metadata(const struct admin *admin)
 {
-    return value && *value && !str_is_any_case(str_of(value), "none");
+    const struct runtime *runtime = admin->runtime;
+    return runtime->roles.broker ? runtime->published && !admin->awaits_listeners
+                                 : admin->view->acl_rules.known;
 }
 
-static bool asks_for_certificate(const struct admin *admin, const char *listener)
+void access_init(struct admin *admin)
 {
-    const struct map *own = node_own_settings(admin->view, admin->view->image);
-    char key[OPTION_NAME_MAX];
-    listener_option_name(listener, "ssl.client.auth", key);
-    return is_client_auth(config_listener_text(admin->runtime->config, listener, "ssl.client.auth")) ||
-           (own && (is_client_auth(map_get_str(own, str_of(key))) ||
-                    is_client_auth(map_get_str(own, STR("ssl.client.auth")))));
+    admin->configured_offset = -1;
+    if (admin->full)
+        admin->configured = configured_auth_read(admin->view);
 }
 
-static bool has_https(const struct admin *admin)
+void access_refresh(struct admin *admin)
 {
-    const char *at = config_text(admin->runtime->config, "admin.listeners");
-    struct str item;
-    while (at && list_next(&at, &item))
-        if (item.size > 6 && str_is_any_case((struct str){item.data, 6}, "https:"))
-            return true;
-    return false;
+    struct configured_auth *kept = &admin->configured;
+    int64_t offset = admin->view->image->next_offset;
+    if (!admin->full || !access_has_metadata(admin) || admin->configured_offset == offset)
+        return;
+
+    struct configured_auth current = configured_auth_read(admin->view);
+    if (current.is_uncertain && !current.in_cluster && !kept->is_uncertain && !kept->in_cluster)
+        log_event(
+            &admin->runtime->logger, LOG_WARN, "config",
+            "the HTTP API requires a login, because another broker has a listener that this node lacks; if "
+            "it has no authentication, state its protocol and its ssl.client.auth in that broker's dynamic "
+            "configs",
+            "setting=%s", "listeners");
+
+    if (admin->configured_offset < 0) /* The dynamic configs may have removed a listener of the file. */
+        kept->for_clients = false;
+    kept->in_cluster |= current.in_cluster;
+    kept->for_clients |= current.for_clients;
+    kept->between_brokers |= current.between_brokers;
+    kept->is_uncertain = current.is_uncertain;
+    admin->configured_offset = offset;
 }
 
-/* The metadata does not say whether an SSL listener asks for certificates, unless this node has it too. */
-static bool may_authenticate(const struct listeners *own, const struct endpoint *endpoint)
+bool access_has_authentication(const struct admin *admin)
 {
-    if (endpoint->security != SECURITY_SSL)
-        return endpoint->security != SECURITY_PLAINTEXT;
-    for (int i = 0; i < own->count; i++)
-        if (!own->list[i].removed && own->list[i].security == SECURITY_SSL &&
-            str_is_any_case(endpoint->listener, own->list[i].name))
-            return false;
-    return true;
-}
-
-static bool authenticates(const struct admin *admin, const struct listener *listener)
-{
-    return !listener->removed &&
-           (listener->security >= SECURITY_SASL_PLAINTEXT ||
-            (listener->security == SECURITY_SSL && asks_for_certificate(admin, listener->name)));
-}
-
-bool access_takes_certificates(const struct admin *admin)
-{
-    return has_https(admin) && asks_for_certificate(admin, "ADMIN");
+    return admin->configured.in_cluster || admin->configured.is_uncertain ||
+           (access_has_https(admin) && configured_admin_client_auth(admin->view));
 }
 
 bool access_requires_login(const struct admin *admin)
 {
-    const struct listeners *own = &admin->view->listeners;
-    const struct image_broker *broker;
-    if (!admin->full || admin->keeps_login)
-        return admin->full;
-    for (int i = 0; i < own->count; i++)
-        if (authenticates(admin, &own->list[i]))
-            return true;
-    for (size_t at = 0; map_next(&admin->view->image->brokers, &at, &broker);)
-        for (int32_t i = 0; i < broker->info.endpoint_count; i++)
-            if (may_authenticate(own, &broker->info.endpoints[i]))
-                return true;
-    return own->ways[REMOTE_CONTROLLER].security >= SECURITY_SASL_PLAINTEXT ||
-           access_takes_certificates(admin);
-}
-
-/* The inter-broker listener is for clients only if they have no other one with authentication. */
-const struct sasl_door *access_listener(const struct admin *admin, int index, enum sasl_mechanism mechanism)
-{
-    const struct listeners *own = &admin->view->listeners;
-    const struct sasl_door *door = admin->auth->doors[index];
-    if (!door || !door->has[mechanism] || own->list[index].controller || own->list[index].removed)
-        return NULL;
-    for (int i = 0; index == own->inter_broker && i < own->count; i++)
-        if (i != index && !own->list[i].controller && authenticates(admin, &own->list[i]))
-            return NULL;
-    return door;
-}
-
-const struct sasl_door *access_find_listener(const struct admin *admin, enum sasl_mechanism mechanism)
-{
-    const struct sasl_door *door = NULL;
-    for (int i = 0; !door && i < admin->view->listeners.count; i++)
-        door = access_listener(admin, i, mechanism);
-    return door;
-}
-
-bool access_takes_passwords(const struct admin *admin)
-{
-    return access_find_listener(admin, SASL_PLAIN) || access_find_listener(admin, SASL_SCRAM_256) ||
-           access_find_listener(admin, SASL_SCRAM_512);
+    return admin->full && (!access_has_metadata(admin) || access_has_authentication(admin));
 }
 
 /* ---- the start ---- */
@@ -123,6 +80,26 @@ enum err access_check_config(const struct config *config, struct buf *why)
     return OK;
 }
 
+static void warn_of_certificates(const struct admin *admin, const struct admin_listeners *listeners)
+{
+    const struct logger *logger = &admin->runtime->logger;
+
+    if (access_has_client_auth(admin) && !access_takes_certificates(admin))
+        log_event(logger, LOG_WARN, "config",
+                  "a client certificate is no login to the HTTP API, because no SSL listener for clients "
+                  "takes one; "
+                  "to accept them, set listener.name.admin.ssl.client.auth",
+                  "name=%s", "ssl.client.auth");
+
+    for (int i = 0; listeners->count > 0 && !access_has_https(admin) && i < admin->view->listeners.count; i++)
+        if (access_uses_truststore(admin, i))
+            log_event(
+                logger, LOG_WARN, "config",
+                "the users of a listener that requires client certificates cannot log in to the HTTP API "
+                "without TLS; use https:// in admin.listeners",
+                "listener=%s", admin->view->listeners.list[i].name);
+}
+
 void access_log_warnings(const struct admin *admin, const struct admin_listeners *listeners)
 {
     static const char *const needs_full[] = {"admin.advertised.url", "admin.allowed.hosts",
@@ -132,9 +109,11 @@ void access_log_warnings(const struct admin *admin, const struct admin_listeners
         if (config_given(admin->runtime->config, needs_full[i]))
             log_event(logger, LOG_WARN, "config", "a config has no effect without admin.access=full",
                       "name=%s", needs_full[i]);
+    if (admin->full)
+        warn_of_certificates(admin, listeners);
     for (int i = 0; admin->full && i < listeners->count; i++) {
         const char *host = listeners->list[i].host, *problem = NULL;
-        if (!access_requires_login(admin))
+        if (!access_has_authentication(admin))
             problem = "admin.access=full without authentication: any client that reaches this port can read "
                       "records "
                       "and make changes; bind it to 127.0.0.1, or add SASL or client certificates";
@@ -172,18 +151,4 @@ void access_fail(struct http_conn *conn, int status, const char *code, const cha
     rest_put_error(&body, code, str_of(message));
     buf_put_u8(&body, '\n');
     http_reply(conn, status, "application/json", &body);
-}
-
-/* A connection that waits for the node is not closed for a new one, so some must stay free for the probes. */
-bool access_is_busy(struct http_conn *conn)
-{
-    int waiting = 0;
-    list_each(&conn->http->conns, link)
-        waiting += container_of(link, struct http_conn, link)->watches;
-    if (waiting < HTTP_CALLS_MAX)
-        return false;
-    http_add_header(conn, "Retry-After", STR("1"));
-    access_fail(conn, 429, "TOO_MANY_REQUESTS",
-                "this node has too many HTTP requests in progress; try again");
-    return true;
 }

@@ -11,26 +11,50 @@
 #define BROKER_HTTP_ACCESS_H
 
 #include "broker/http/admin.h"
-
-struct session;
+#include "broker/http/session.h"
 
 /* ---- access.c ---- */
 
 NODISCARD enum err access_check_config(const struct config *config, struct buf *why);
 void access_log_warnings(const struct admin *admin, const struct admin_listeners *listeners);
-/* Is admin.access full, and does any listener of the cluster authenticate its clients, or may it,
- * or did it while this node was running? */
+void access_init(struct admin *admin);
+/*
+ * Brings admin->configured up to date with the metadata. What has authenticated while this process runs goes
+ * on counting, so that removing a listener admits nobody new.
+ */
+void access_refresh(struct admin *admin);
+bool access_has_metadata(const struct admin *admin); /* Has the node caught up with the dynamic configs? */
+bool access_has_authentication(const struct admin *admin); /* As far as it knows. */
+/* Is admin.access full, and does the cluster have authentication, or is that not known yet? */
 bool access_requires_login(const struct admin *admin);
-bool access_takes_certificates(const struct admin *admin);
+bool access_is_filtered(const struct http_conn *conn); /* Do ACLs apply to its request? */
+bool access_may_describe(const struct http_conn *conn, enum acl_resource resource, struct str name);
+void access_fail(struct http_conn *conn, int status, const char *code, const char *message); /* In JSON. */
+
+/* ---- access_listeners.c ---- */
+
 /* The SASL settings of the listener at `index`, if logins may use them with this mechanism; else NULL. */
 const struct sasl_door *access_listener(const struct admin *admin, int index, enum sasl_mechanism mechanism);
 /* The first such listener's. */
 const struct sasl_door *access_find_listener(const struct admin *admin, enum sasl_mechanism mechanism);
+/* As access_listener(), but also NULL if the listener requires a certificate that this client lacks. */
+const struct sasl_door *access_listener_for(const struct http_conn *conn, int index,
+                                            enum sasl_mechanism mechanism);
+bool access_lacks_certificate(const struct http_conn *conn); /* For any SASL listener. */
 bool access_takes_passwords(const struct admin *admin);
-bool access_is_filtered(const struct http_conn *conn); /* Do ACLs apply to its request? */
-bool access_may_describe(const struct http_conn *conn, enum acl_resource resource, struct str name);
-void access_fail(struct http_conn *conn, int status, const char *code, const char *message); /* In JSON. */
-bool access_is_busy(struct http_conn *conn); /* true: HTTP_CALLS_MAX is reached, and 429 was sent. */
+
+bool access_has_https(const struct admin *admin);
+bool access_has_client_auth(
+    const struct admin *admin); /* HTTPS, with its own or the general ssl.client.auth. */
+bool access_takes_certificates(const struct admin *admin); /* As a login by themselves. */
+/* Does any login check certificates by this listener's truststore? It may be ADMIN_LISTENER. */
+bool access_uses_truststore(const struct admin *admin, int listener);
+/* Appends the principal that the client's certificate logs in as. false: it is no login. */
+bool access_put_certificate_user(const struct http_conn *conn, struct buf *user);
+
+struct login_source access_source(const struct admin *admin, int index, enum sasl_mechanism mechanism);
+/* Is the session current, and would its listener still admit this client? */
+bool access_admits_session(const struct http_conn *conn, const struct session *session);
 
 /* ---- guards.c: false means that it has responded ---- */
 
@@ -44,7 +68,7 @@ void session_answer(struct http_conn *conn); /* /v1/session */
 
 /* ---- rest_bridge.c ---- */
 
-/* To a route of rest.h. `session` may be NULL; otherwise a stream ends when it does. */
+/* To a route of rest.h. A read ends with its session, or without one when a login becomes required. */
 void rest_bridge_dispatch(struct http_conn *conn, const struct session *session);
 
 #endif

@@ -2,6 +2,7 @@
 #include "broker/http/admin.h"
 
 #include "broker/http/access.h"
+#include "broker/http/call_limits.h"
 #include "broker/http/consoles.h"
 #include "broker/http/login.h"
 #include "broker/http/openapi.h"
@@ -60,7 +61,7 @@ static void on_topic(struct http_conn *conn, const struct http_request *request)
     struct buf body = {0};
     struct str name = http_value(request, "name"); /* What a topic can be called needs no escaping. */
     if (!str_empty(name) && access_may_describe(conn, ACL_TOPIC, name) &&
-        status_print_topic(admin, name, &body)) {
+        status_print_topic(admin, conn, name, &body)) {
         http_reply(conn, 200, JSON, &body);
         return;
     }
@@ -102,6 +103,8 @@ static void on_groups(struct http_conn *conn, const struct http_request *request
         http_reply(conn, 404, TEXT, &body);
         return;
     }
+    if (admin->full && !call_limits_admit(conn, HTTP_CALL_SINGLE))
+        return;
     struct group_question *question = mem_zalloc(sizeof *question);
     *question = (struct group_question){{.done = on_surveyed}, conn, &admin->all_groups};
     conn->work = question;
@@ -194,7 +197,13 @@ static void on_login(struct http_conn *conn, enum login_result result, const str
 /* Other sites may link to the console's files, which hold nothing of the cluster. */
 static void admit(struct http_conn *conn)
 {
-    const struct admin *admin = conn->http->owner;
+    struct admin *admin = conn->http->owner;
+
+    access_refresh(admin);
+    conn->certificate_user.size = 0;
+    if (admin->full)
+        access_put_certificate_user(conn, &conn->certificate_user);
+
     if (page_exists(conn->request.path)) {
         if (is_plain_get(conn) && !http_puts_off(conn))
             page_answer(conn);
@@ -261,7 +270,7 @@ struct admin *admin_new(const struct admin *wired)
     admin->http.owner = admin;
     admin->http.conns_max = admin->full ? HTTP_CONNS_FULL_MAX : HTTP_CONNS_MAX;
     admin->http.on_request = on_request;
-    admin->keeps_login = access_requires_login(admin);
+    access_init(admin);
     return admin;
 }
 
@@ -281,8 +290,6 @@ void admin_free(struct admin *admin)
 
 void admin_on_record(struct admin *admin, const struct meta_record *record)
 {
-    if (admin->runtime->published) /* Earlier records are history. */
-        admin->keeps_login = access_requires_login(admin);
     events_on_record(&admin->events, admin->view->image, admin->runtime->id, record, admin->view->decided_ms);
     node_report_on_record(admin, record);
 }
@@ -299,6 +306,7 @@ void admin_on_leader(struct admin *admin, int32_t id, int32_t epoch)
 
 void admin_settle(struct admin *admin)
 {
+    access_refresh(admin);
     http_reap(&admin->http);
     rest_settle(&admin->rest);
 }

@@ -22,6 +22,8 @@
 #include "broker/cluster/dirs.h"
 #include "broker/cluster/security.h"
 #include "broker/coordinator/coordinator.h"
+#include "broker/http/client_certificates.h"
+#include "broker/http/configured_auth.h"
 #include "broker/http/events.h"
 #include "broker/http/node_report.h"
 #include "broker/http/rest.h"
@@ -48,9 +50,11 @@ struct admin {
     const struct rest_route *const *routes; /* The tables of the HTTP API, up to a NULL. */
     void (*answer_metrics)(struct admin *admin, struct http_conn *conn);
 
-    bool full;        /* admin.access */
-    bool keeps_login; /* This process has required one. Removing a listener must not open the API to
-                         everybody. */
+    bool full;                         /* admin.access */
+    bool awaits_listeners;             /* The OS layer has not yet applied the listeners' dynamic configs. */
+    struct configured_auth configured; /* See access_refresh(). */
+    int64_t configured_offset;         /* The end of the metadata that it was read from. */
+    struct client_certificates certificates;
     struct logins *logins;
     struct consoles *consoles;
     struct http http;
@@ -98,7 +102,8 @@ bool health_report(struct admin *admin, struct health_query query, struct buf *o
 /* ---- status.c: JSON, with what the connection's principal may describe ---- */
 void status_print_cluster(struct admin *admin, const struct http_conn *conn, struct buf *out);
 /* false: there is no such topic. */
-bool status_print_topic(const struct admin *admin, struct str name, struct buf *out);
+bool status_print_topic(const struct admin *admin, const struct http_conn *conn, struct str name,
+                        struct buf *out);
 void status_print_groups(const struct survey *survey, const struct http_conn *conn, struct buf *out);
 
 /* ---- page.c ---- */

@@ -1,5 +1,6 @@
 /* admin_check.c - the invariants of struct admin. */
 #include "broker/http/admin.h"
+#include "broker/http/call_limits.h"
 
 static void check_survey(const struct survey *survey)
 {
@@ -12,6 +13,7 @@ void admin_check(const struct admin *admin)
 {
     verify(admin->http.owner == admin);
     verify(admin->summary_offset <= admin->view->image->next_offset);
+    verify(admin->http.count <= admin->http.conns_max + (admin->full ? 2 * CALLS_MAX : 0));
     http_check(&admin->http);
     check_survey(&admin->own_groups);
     check_survey(&admin->all_groups);

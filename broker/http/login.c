@@ -3,21 +3,26 @@
 
 #include "broker/http/access.h"
 #include "broker/net/conn.h"
+#include "broker/sasl/jwt.h"
 #include "broker/sasl/oauth_message.h"
 #include "broker/sasl/provider.h"
 
 enum { LOGIN_MS_MAX = 30000, PASSWORD_MAX = HTTP_HEAD_MAX, SCRAMS = 2 };
 
+_Static_assert((int)JWT_SIZE_MAX < (int)HTTP_AUTHORIZATION_MAX,
+               "every token that SASL accepts fits into a request");
+
 struct logins {
     struct list pending;
-    int jobs;
+    int count; /* Of `pending`. */
     struct guesses guesses;
 };
 
 struct scram_check {
     enum digest digest;
     struct scram_credential credential; /* Made up, unless `is_real`. */
-    bool is_real;
+    struct login_source source;
+    bool is_real, matches;
 };
 
 struct http_login {
@@ -32,14 +37,16 @@ struct http_login {
 
     /* A password. While `has_job`, these belong to the job. */
     struct job job;
-    bool has_job, scram_matches;
+    bool has_job;
     struct buf password;
     struct scram_check checks[SCRAMS];
     int check_count;
+    bool has_plain[LISTENERS_MAX]; /* The client may try the PLAIN users of this listener. */
 
     /* An OAuth token. */
-    struct str token;
+    struct buf token;
     int listener;
+    bool lacks_keys; /* A provider could not check it. */
     struct sasl_exchange *exchange;
 };
 
@@ -55,9 +62,12 @@ static void close_exchange(struct http_login *login)
 static void login_free(struct http_login *login)
 {
     verify(!login->has_job && !login->exchange);
-    if (login->admin)
+    if (login->admin) {
         list_unlink(&login->link);
+        login->admin->logins->count--;
+    }
     buf_free(&login->password);
+    buf_free(&login->token);
     mem_free(login);
 }
 
@@ -119,6 +129,11 @@ static void fail(struct http_login *login, const char *mechanism, const char *re
 
 /* ---- its beginning ---- */
 
+static bool can_check(const struct admin *admin)
+{
+    return access_has_metadata(admin) && session_can_sign(admin);
+}
+
 static bool may_guess(struct admin *admin, const char *peer)
 {
     return guesses_allow(&admin->logins->guesses, str_of(peer), env_now(admin->runtime->env));
@@ -128,12 +143,10 @@ static bool may_guess(struct admin *admin, const char *peer)
 static struct http_login *begin(struct http_conn *conn, login_done *done)
 {
     struct admin *admin = conn->http->owner;
-    if (!session_can_sign(admin) || !may_guess(admin, conn->peer) || admin->logins->jobs >= HTTP_CALLS_MAX) {
-        done(conn, session_can_sign(admin) ? LOGIN_LIMITED : LOGIN_UNAVAILABLE, NULL);
+    if (!can_check(admin) || !may_guess(admin, conn->peer) || admin->logins->count >= HTTP_LOGINS_MAX) {
+        done(conn, can_check(admin) ? LOGIN_LIMITED : LOGIN_UNAVAILABLE, NULL);
         return NULL;
     }
-    if (access_is_busy(conn))
-        return NULL;
     struct http_login *login = mem_zalloc(sizeof *login);
     login->admin = admin;
     login->conn = conn;
@@ -142,6 +155,7 @@ static struct http_login *begin(struct http_conn *conn, login_done *done)
     login->result = LOGIN_UNAVAILABLE;
     text_join(login->peer, sizeof login->peer, str_of(conn->peer), "");
     list_push(&admin->logins->pending, &login->link);
+    admin->logins->count++;
     timer_set(&admin->runtime->timers, &login->timer, env_now(admin->runtime->env) + LOGIN_MS_MAX);
     conn->work = login;
     conn->on_gone = on_gone;
@@ -161,26 +175,39 @@ static void check_scram(struct job *job)
 {
     struct http_login *login = container_of(job, struct http_login, job);
     for (int i = 0; i < login->check_count; i++) {
-        const struct scram_check *check = &login->checks[i];
+        struct scram_check *check = &login->checks[i];
         struct scram_credential derived;
         uint8_t salted[DIGEST_MAX];
         size_t size = digest_size(check->digest);
         digest_slowly(check->digest, password_of(login), check->credential.salt, check->credential.salt_size,
                       check->credential.rounds, salted);
         scram_derive(check->digest, salted, size, &derived);
-        login->scram_matches |=
-            secret_eq(derived.stored_key, check->credential.stored_key, size) && check->is_real;
+        check->matches = secret_eq(derived.stored_key, check->credential.stored_key, size) && check->is_real;
     }
+}
+
+/* Of a client that has gone, only the password counts: a right one is not a failed login. */
+static bool matches_scram(struct http_login *login)
+{
+    for (int i = 0; i < login->check_count; i++) {
+        login->session.source = login->checks[i].source;
+        if (login->checks[i].matches && (!login->conn || access_admits_session(login->conn, &login->session)))
+            return true;
+    }
+    return false;
 }
 
 static bool matches_plain(struct http_login *login)
 {
     for (int i = 0; i < login->admin->view->listeners.count; i++) {
-        const struct sasl_door *door = access_listener(login->admin, i, SASL_PLAIN);
+        const struct sasl_door *door =
+            login->has_plain[i] ? access_listener(login->admin, i, SASL_PLAIN) : NULL;
         const char *password = door ? map_get_str(&door->passwords, session_user(&login->session)) : NULL;
         if (secret_is(password_of(login), password ? password : "") && password) {
             login->session.kind = SESSION_PLAIN;
-            return session_stamp(&login->session, login->admin, i);
+            login->session.source = access_source(login->admin, i, SASL_PLAIN);
+            return session_stamp(&login->session, login->admin, i) &&
+                   (!login->conn || access_listener_for(login->conn, i, SASL_PLAIN));
         }
     }
     return false;
@@ -195,12 +222,14 @@ static void on_checked(struct job *job)
         login_free(login);
         return;
     }
-    admin->logins->jobs--;
     /* Guesses that began together must not all be answered. */
     bool limited = !may_guess(admin, login->peer);
-    bool good = (login->scram_matches && session_is_current(&login->session, admin)) || matches_plain(login);
+    bool good = matches_scram(login) || matches_plain(login);
     if (!good && !limited)
-        fail(login, "password", "invalid username or password");
+        fail(login, "password",
+             login->conn && access_lacks_certificate(login->conn)
+                 ? "invalid username or password, or no client certificate that the listener trusts"
+                 : "invalid username or password");
     if (!login->conn)
         login_free(login);
     else if (good || limited)
@@ -208,8 +237,12 @@ static void on_checked(struct job *job)
 }
 
 /* Only stored credentials count: the nodes' own password in sasl.jaas.config is no login here. */
-static void add_check(struct http_login *login, const struct sasl_door *door, enum sasl_mechanism mechanism)
+static bool add_check(struct http_login *login, int listener, enum sasl_mechanism mechanism)
 {
+    const struct sasl_door *door = access_listener_for(login->conn, listener, mechanism);
+    if (!door)
+        return false;
+
     struct scram_check *check = &login->checks[login->check_count++];
     struct scram_credential real;
     struct str user = session_user(&login->session);
@@ -222,6 +255,8 @@ static void add_check(struct http_login *login, const struct sasl_door *door, en
     check->is_real = text && scram_parse(check->digest, str_of(text), &real);
     if (check->is_real)
         check->credential = real;
+    check->source = access_source(login->admin, listener, mechanism);
+    return true;
 }
 
 void login_by_password(struct http_conn *conn, struct str user, struct str password, login_done *done)
@@ -230,21 +265,22 @@ void login_by_password(struct http_conn *conn, struct str user, struct str passw
     if (!login)
         return;
     struct admin *admin = login->admin;
+    /* HMAC pads its key with zero bytes, so a password of those would match an empty one. */
     if (!session_init(&login->session, admin, SESSION_SCRAM, user) || str_empty(password) ||
-        password.size > PASSWORD_MAX) {
+        str_has_nul(password) || password.size > PASSWORD_MAX) {
         fail(login, "password", "the username or the password is empty, malformed or too long");
         return;
     }
     session_stamp(&login->session, admin, 0);
-    for (enum sasl_mechanism mechanism = SASL_SCRAM_256; mechanism <= SASL_SCRAM_512; mechanism++) {
-        const struct sasl_door *door = access_find_listener(admin, mechanism);
-        if (door)
-            add_check(login, door, mechanism);
-    }
+    for (enum sasl_mechanism mechanism = SASL_SCRAM_256; mechanism <= SASL_SCRAM_512; mechanism++)
+        for (int i = 0; i < admin->view->listeners.count; i++)
+            if (add_check(login, i, mechanism))
+                break;
+    for (int i = 0; i < admin->view->listeners.count; i++)
+        login->has_plain[i] = access_listener_for(conn, i, SASL_PLAIN) != NULL;
     buf_put(&login->password, password.data, (size_t)password.size);
     login->job = (struct job){.work = check_scram, .done = on_checked, .lane = admin->logins};
     login->has_job = true;
-    admin->logins->jobs++;
     admin->runtime->env->ops->submit(admin->runtime->env, &login->job);
 }
 
@@ -268,11 +304,14 @@ static void on_step(void *owner, const struct sasl_step *step)
 {
     struct http_login *login = owner;
     struct session *session = &login->session;
-    if (!session_init(session, login->admin, SESSION_OAUTH, step->user) || step->outcome != SASL_DONE) {
+    login->lacks_keys |= step->outcome == SASL_UNAVAILABLE;
+    if (!session_init(session, login->admin, SESSION_OAUTH, step->user) || step->outcome != SASL_DONE ||
+        !access_listener_for(login->conn, login->listener, SASL_OAUTHBEARER)) {
         login->listener++;
         ask_provider(login, step->reason);
         return;
     }
+    session->source = access_source(login->admin, login->listener, SASL_OAUTHBEARER);
     if (step->expires_ms && step->expires_ms < session->expires_ms)
         session->expires_ms = step->expires_ms;
     /* A token within the clock skew passes the provider, but gives a session that has ended. */
@@ -289,14 +328,19 @@ static void ask_provider(struct http_login *login, struct str reason)
 {
     const struct admin *admin = login->admin;
     const struct sasl_door *door = NULL;
+    struct str token = {(const char *)login->token.data, (int32_t)login->token.size};
     struct buf message = {0};
     char why[256];
     text_join(why, sizeof why, str_empty(reason) ? STR("the token is not valid") : reason, "");
     close_exchange(login);
     while (login->listener < admin->view->listeners.count &&
-           !(door = access_listener(admin, login->listener, SASL_OAUTHBEARER)))
+           !(door = access_listener_for(login->conn, login->listener, SASL_OAUTHBEARER)))
         login->listener++;
-    if (!door || !oauth_message_is_token(login->token)) {
+    if (!door && login->lacks_keys) {
+        finish(login, LOGIN_UNAVAILABLE);
+        return;
+    }
+    if (!door || !oauth_message_is_token(token)) {
         fail(login, sasl_names[SASL_OAUTHBEARER], why);
         return;
     }
@@ -304,7 +348,7 @@ static void ask_provider(struct http_login *login, struct str reason)
     login->exchange = provider->begin(provider, admin->runtime->env, NULL);
     login->exchange->on_step = on_step;
     login->exchange->owner = login;
-    oauth_message_put(&message, login->token, &(struct buf){0});
+    oauth_message_put(&message, token, &(struct buf){0});
     login->exchange->step(login->exchange, (struct str){(const char *)message.data, (int32_t)message.size});
     buf_free(&message);
 }
@@ -314,8 +358,9 @@ static void login_by_bearer(struct http_conn *conn, struct str token, login_done
     struct http_login *login = begin(conn, done);
     if (!login)
         return;
-    login->token = token;
-    ask_provider(login, STR("the token is malformed, or no client listener has OAUTHBEARER"));
+    buf_put(&login->token, token.data, (size_t)token.size);
+    ask_provider(login,
+                 STR("the token is malformed, or no client listener with OAUTHBEARER admits this client"));
 }
 
 /* ---- what needs no waiting ---- */
@@ -325,9 +370,9 @@ static void login_by_session(struct http_conn *conn, struct str token, login_don
 {
     struct admin *admin = conn->http->owner;
     struct session session;
-    if (!session_can_sign(admin)) {
+    if (!can_check(admin)) {
         done(conn, LOGIN_UNAVAILABLE, NULL);
-    } else if (session_read_token(&session, admin, token)) {
+    } else if (session_read_token(&session, admin, token) && access_admits_session(conn, &session)) {
         done(conn, LOGIN_OK, &session);
     } else {
         report(admin, &(struct audit_login){session_user(&session), conn->peer, "ADMIN", "session",
@@ -336,18 +381,44 @@ static void login_by_session(struct http_conn *conn, struct str token, login_don
     }
 }
 
+static void login_by_certificate(struct http_conn *conn, login_done *done)
+{
+    struct admin *admin = conn->http->owner;
+    struct str user = {(const char *)conn->certificate_user.data, (int32_t)conn->certificate_user.size};
+    bool is_presented = admin->certificates.owner && admin->certificates.is_presented(conn->socket);
+    struct session session;
+
+    if (is_presented && !can_check(admin)) {
+        done(conn, LOGIN_UNAVAILABLE, NULL);
+    } else if (session_init(&session, admin, SESSION_CERTIFICATE, user)) {
+        done(conn, LOGIN_OK, &session);
+    } else {
+        if (is_presented && access_takes_certificates(admin))
+            report(admin, &(struct audit_login){
+                              STR(""), conn->peer, "ADMIN", "SSL",
+                              "the certificate is not trusted, or no rule maps it to a principal"});
+        done(conn, LOGIN_NONE, NULL);
+    }
+}
+
+void login_by_token(struct http_conn *conn, struct str token, login_done *done)
+{
+    if (session_is_token(token))
+        login_by_session(conn, token, done);
+    else
+        login_by_bearer(conn, token, done);
+}
+
 void login_by_request(struct http_conn *conn, login_done *done)
 {
     struct str header = conn->request.authorization, scheme = {header.data, 0};
-    struct str certified = {(const char *)conn->certificate_user.data, (int32_t)conn->certificate_user.size};
-    struct session session;
+    if (!access_has_authentication(
+            conn->http->owner)) { /* The metadata will tell whether it needs a login. */
+        done(conn, LOGIN_UNAVAILABLE, NULL);
+        return;
+    }
     if (header.size < 0) {
-        if (!session_init(&session, conn->http->owner, SESSION_CERTIFICATE, certified))
-            done(conn, LOGIN_NONE, NULL);
-        else if (!session_can_sign(conn->http->owner))
-            done(conn, LOGIN_UNAVAILABLE, NULL);
-        else
-            done(conn, LOGIN_OK, &session);
+        login_by_certificate(conn, done);
         return;
     }
     while (scheme.size < header.size && header.data[scheme.size] != ' ')
@@ -359,10 +430,8 @@ void login_by_request(struct http_conn *conn, login_done *done)
         login_by_basic(conn, value, done);
     else if (!str_is_any_case(scheme, "Bearer"))
         done(conn, LOGIN_NONE, NULL);
-    else if (session_is_token(value))
-        login_by_session(conn, value, done);
     else
-        login_by_bearer(conn, value, done);
+        login_by_token(conn, value, done);
 }
 
 /* The challenge never names Basic: a browser would show its own dialog, and then send the password by itself.
@@ -370,6 +439,8 @@ void login_by_request(struct http_conn *conn, login_done *done)
 void login_reject(struct http_conn *conn, enum login_result result)
 {
     verify(result != LOGIN_OK);
+    /* Only a new handshake can bring a certificate. */
+    conn->request.keep &= !access_lacks_certificate(conn);
     if (result == LOGIN_NONE || result == LOGIN_FAILED)
         http_add_header(conn, "WWW-Authenticate", STR("Bearer realm=\"cairn\""));
     else
@@ -378,6 +449,10 @@ void login_reject(struct http_conn *conn, enum login_result result)
         access_fail(conn, 401, "LOGIN_REQUIRED",
                     "this cluster has authentication; send a password (Basic), a token (Bearer) or a client "
                     "certificate");
+    else if (result == LOGIN_FAILED && access_lacks_certificate(conn))
+        access_fail(conn, 401, "AUTHENTICATION_FAILED",
+                    "the username, password or token is not valid, or its listener also requires a client "
+                    "certificate; log in over HTTPS with one that the listener trusts");
     else if (result == LOGIN_FAILED)
         access_fail(conn, 401, "AUTHENTICATION_FAILED",
                     "the username, password or token is not valid, or the session has ended; log in again");

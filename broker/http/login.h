@@ -23,7 +23,7 @@ enum login_result {
     LOGIN_UNAVAILABLE,
 };
 
-/* At once or later, unless the client has gone or 429 was sent. `session` is borrowed; NULL without LOGIN_OK.
+/* At once or later, unless the client has gone. `session` is borrowed; NULL without LOGIN_OK.
  */
 typedef void login_done(struct http_conn *conn, enum login_result result, const struct session *session);
 
@@ -35,6 +35,7 @@ void logins_cancel_oauth(struct logins *logins);
 /* By the header Authorization, or else by the client certificate. */
 void login_by_request(struct http_conn *conn, login_done *done);
 void login_by_password(struct http_conn *conn, struct str user, struct str password, login_done *done);
+void login_by_token(struct http_conn *conn, struct str token, login_done *done); /* Of OAuth or a session. */
 void login_reject(struct http_conn *conn, enum login_result result); /* Responds with 401, 429 or 503. */
 
 #endif

@@ -31,6 +31,9 @@ enum {
     REST_MEMORY_MAX = 64 * 1024 * 1024, /* Of the brokers' responses to one call. */
 };
 
+/* The only route whose response is a stream. */
+#define REST_TAIL_PATH "/v1/topics/{topic}/records/tail"
+
 /* ---- for the HTTP server ---- */
 
 struct rest {

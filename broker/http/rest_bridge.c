@@ -1,6 +1,7 @@
 /* rest_bridge.c - an HTTP connection as the client of a call of rest.h; see access.h. */
 #include "broker/http/access.h"
-#include "broker/http/session.h"
+#include "broker/http/call_limits.h"
+#include "broker/http/login.h"
 
 struct bridge {
     struct rest_client client;
@@ -14,9 +15,26 @@ static struct http_conn *conn_of(const struct rest_client *client)
     return ((const struct bridge *)(const void *)client)->conn;
 }
 
+static bool is_still_admitted(const struct bridge *bridge)
+{
+    struct admin *admin = bridge->conn->http->owner;
+    access_refresh(admin);
+    return bridge->has_session ? access_admits_session(bridge->conn, &bridge->session)
+                               : !access_requires_login(admin);
+}
+
+/* A change gets its response in any case: it has been made, and may itself have ended the session. */
 static void reply(struct rest_client *client, int status, const char *type, struct buf *body)
 {
     struct http_conn *conn = conn_of(client);
+    const struct bridge *bridge = container_of(client, struct bridge, client);
+    if (str_is(conn->request.method, "GET") && !is_still_admitted(bridge)) {
+        login_reject(conn, bridge->has_session ? LOGIN_FAILED : LOGIN_NONE);
+        buf_free(body);
+        mem_free(client);
+        return;
+    }
+
     if (status == 405)
         http_add_header(conn, "Allow", str_of(client->allow));
     mem_free(client);
@@ -31,7 +49,7 @@ static void reply(struct rest_client *client, int status, const char *type, stru
 static void stream(struct rest_client *client, const char *type, struct buf *part)
 {
     const struct bridge *bridge = container_of(client, struct bridge, client);
-    if (bridge->has_session && !session_is_current(&bridge->session, bridge->conn->http->owner))
+    if (!is_still_admitted(bridge))
         bridge->conn->aborted = true;
     http_stream(bridge->conn, type, part);
 }
@@ -53,11 +71,19 @@ static void on_gone(struct http_conn *conn)
     mem_free(conn->work);
 }
 
+static enum http_call kind_of(const struct admin *admin, const struct http_request *request)
+{
+    struct str params[REST_PARAMS_MAX];
+    const struct rest_route *route =
+        rest_find_route(admin->routes, request->method, request->path, params, NULL);
+    return route && strcmp(route->path, REST_TAIL_PATH) == 0 ? HTTP_CALL_STREAM : HTTP_CALL_SINGLE;
+}
+
 void rest_bridge_dispatch(struct http_conn *conn, const struct session *session)
 {
     struct admin *admin = conn->http->owner;
     const struct http_request *request = &conn->request;
-    if (access_is_busy(conn))
+    if (!call_limits_admit(conn, kind_of(admin, request)))
         return;
     struct bridge *bridge = mem_alloc(sizeof *bridge);
     bridge->client = (struct rest_client){.reply = reply, .stream = stream, .unsent = unsent, .end = end};

@@ -85,16 +85,20 @@ static void log_in(struct http_conn *conn)
         login_by_request(conn, on_logged_in);
         return;
     }
-    json_t *body = text.size <= HTTP_SMALL ? json_loadb(text.data, (size_t)text.size,
-                                                        JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL)
-                                           : NULL;
+    json_t *body =
+        text.size <= HTTP_AUTHORIZATION_MAX
+            ? json_loadb(text.data, (size_t)text.size, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL)
+            : NULL;
     const json_t *user = json_object_get(body, "username"), *password = json_object_get(body, "password");
+    const json_t *token = json_object_get(body, "token");
     if (json_is_string(user) && json_is_string(password) && json_object_size(body) == 2)
         login_by_password(conn, text_of(user), text_of(password), on_logged_in);
+    else if (json_is_string(token) && json_object_size(body) == 1)
+        login_by_token(conn, text_of(token), on_logged_in);
     else
-        access_fail(
-            conn, 400, "INVALID_REQUEST",
-            "the body must be a JSON object of at most 16 KiB with the strings username and password");
+        access_fail(conn, 400, "INVALID_REQUEST",
+                    "the body must be a JSON object of at most 129 KiB with the strings username and "
+                    "password, or token");
     json_decref(body);
 }
 

@@ -16,6 +16,11 @@
 
 enum { TOPICS_TOLD = 300, GROUPS_TOLD = 100, PLACES_TOLD = 100 };
 
+static bool may_describe_cluster(const struct http_conn *conn)
+{
+    return access_may_describe(conn, ACL_CLUSTER, ACL_CLUSTER_NAME);
+}
+
 /* ---- topics and brokers ---- */
 
 struct topic_row {
@@ -77,7 +82,8 @@ static int by_interest(const void *a, const void *b)
     return order ? order : strcmp(one->topic->name, other->topic->name);
 }
 
-static void print_brokers(const struct image *image, struct summary *summary, struct buf *out)
+static void print_brokers(const struct image *image, struct summary *summary, bool with_listeners,
+                          struct buf *out)
 {
     const struct image_broker *broker;
     buf_printf(out, "\"brokers\":[");
@@ -91,7 +97,7 @@ static void print_brokers(const struct image *image, struct summary *summary, st
                    (long long)row->replicas, (long long)row->missing);
         printable_put_json(out, info->rack);
         buf_printf(out, ",\"listeners\":[");
-        for (int32_t i = 0; i < info->endpoint_count; i++) {
+        for (int32_t i = 0; with_listeners && i < info->endpoint_count; i++) {
             struct buf text = {0};
             buf_printf(&text, "%.*s://%.*s:%d", STR_ARG(info->endpoints[i].listener),
                        STR_ARG(info->endpoints[i].host), info->endpoints[i].port);
@@ -114,7 +120,7 @@ static void print_summary(const struct image *image, const struct http_conn *con
             add_topic(&summary, topic);
     if (summary.topics.count)
         qsort(summary.topics.items, summary.topics.count, sizeof(struct topic_row), by_interest);
-    print_brokers(image, &summary, out);
+    print_brokers(image, &summary, may_describe_cluster(conn), out);
     buf_printf(
         out, "\"topicCount\":%zu,\"partitions\":%lld,\"offline\":%lld,\"underReplicated\":%lld,\"topics\":[",
         summary.topics.count, (long long)summary.partitions, (long long)summary.offline,
@@ -179,7 +185,7 @@ static bool may_see_event(const struct http_conn *conn, const struct happening *
         event->type == EVENT_CREATED || event->type == EVENT_DELETED ? NULL : strrchr(event->subject, '-');
     struct str topic =
         dash ? (struct str){event->subject, (int32_t)(dash - event->subject)} : str_of(event->subject);
-    return str_empty(topic) || access_may_describe(conn, ACL_TOPIC, topic);
+    return str_empty(topic) ? may_describe_cluster(conn) : access_may_describe(conn, ACL_TOPIC, topic);
 }
 
 static void print_events(const struct events *events, const struct http_conn *conn, struct buf *out)
@@ -192,17 +198,40 @@ static void print_events(const struct events *events, const struct http_conn *co
     mem_free(visible);
 }
 
-void status_print_cluster(struct admin *admin, const struct http_conn *conn, struct buf *out)
+static void print_quorum(const struct raft *raft, struct buf *out)
 {
-    const struct raft *raft = &admin->quorum->raft;
-    buf_printf(out, "{\"cluster\":");
-    printable_put_json(out, str_of(admin->view->image->cluster_id));
-    buf_printf(out, ",\"nowMs\":%lld,\"controller\":%d,\"epoch\":%d,\"voters\":[",
-               (long long)env_wall(admin->runtime->env), raft_known_leader(raft), raft->durable.epoch);
+    buf_printf(out, "\"controller\":%d,\"epoch\":%d,\"voters\":[", raft_known_leader(raft),
+               raft->durable.epoch);
     for (size_t i = 0; i < raft->voters.count; i++)
         buf_printf(out, "%s%d", i ? "," : "", raft->voters.items[i].id);
     buf_printf(out, "],");
-    print_node(admin, out);
+}
+
+/* The members of print_quorum() and print_node(), for a principal that may not describe the cluster. */
+static void print_withheld(const struct admin *admin, struct buf *out)
+{
+    static const char *const figures[] = {
+        "version",         "startedMs", "recordsIn",   "bytesIn", "bytesOut", "replicaBytesIn",
+        "replicaBytesOut", "requests",  "connections", "memory",  "cpuMs"};
+
+    buf_printf(out, "\"controller\":null,\"epoch\":null,\"voters\":[],\"self\":{\"id\":%d,",
+               admin->runtime->id);
+    for (size_t i = 0; i < countof(figures); i++)
+        buf_printf(out, "\"%s\":null,", figures[i]);
+    buf_printf(out, "\"p99Ms\":{}},");
+}
+
+void status_print_cluster(struct admin *admin, const struct http_conn *conn, struct buf *out)
+{
+    buf_printf(out, "{\"cluster\":");
+    printable_put_json(out, str_of(admin->view->image->cluster_id));
+    buf_printf(out, ",\"nowMs\":%lld,", (long long)env_wall(admin->runtime->env));
+    if (may_describe_cluster(conn)) {
+        print_quorum(&admin->quorum->raft, out);
+        print_node(admin, out);
+    } else {
+        print_withheld(admin, out);
+    }
     bool filtered = access_is_filtered(conn);
     if (!filtered && (admin->summary_offset != admin->view->image->next_offset || admin->summary.size == 0)) {
         admin->summary.size = 0;
@@ -228,9 +257,11 @@ static void print_ids(struct buf *out, const char *name, const struct id_list *l
     buf_put_u8(out, ']');
 }
 
-bool status_print_topic(const struct admin *admin, struct str name, struct buf *out)
+bool status_print_topic(const struct admin *admin, const struct http_conn *conn, struct str name,
+                        struct buf *out)
 {
     const struct topic *topic = image_topic(admin->view->image, name);
+    bool with_sizes = may_describe_cluster(conn); /* As for DescribeLogDirs. */
     if (!topic)
         return false;
     buf_printf(out, "{\"name\":");
@@ -246,9 +277,11 @@ bool status_print_topic(const struct admin *admin, struct str name, struct buf *
         struct partition_figures figures =
             here && here->log ? partition_figures(here) : (struct partition_figures){0};
         if (here && here->log) /* Of a follower the last it has heard. */
-            buf_printf(out, ",\"start\":%lld,\"end\":%lld,\"bytes\":%lld", (long long)figures.start_offset,
-                       (long long)figures.high_watermark, (long long)figures.size);
-        if (here && here->log && here->tier)
+            buf_printf(out, ",\"start\":%lld,\"end\":%lld", (long long)figures.start_offset,
+                       (long long)figures.high_watermark);
+        if (with_sizes && here && here->log)
+            buf_printf(out, ",\"bytes\":%lld", (long long)figures.size);
+        if (with_sizes && here && here->log && here->tier)
             buf_printf(out, ",\"local_start\":%lld,\"remote_bytes\":%lld",
                        (long long)figures.local_start_offset, (long long)tier_size(&here->tier->state));
         buf_put_u8(out, '}');

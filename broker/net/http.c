@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-enum { AT_ONCE = 256 * 1024 };
+enum { AT_ONCE = 256 * 1024, WHOLE_HEAD_MAX = HTTP_HEAD_MAX + HTTP_AUTHORIZATION_MAX };
 
 static void close_conn(struct http_conn *conn)
 {
@@ -106,7 +106,7 @@ static int parse(struct http_conn *conn)
     }
     conn->in_size += taken;
     http->in_bytes += taken;
-    if (status == HTTP_MORE_HEAD && conn->in.size >= HTTP_HEAD_MAX)
+    if (status == HTTP_MORE_HEAD && conn->in.size >= WHOLE_HEAD_MAX)
         return 431;
     return status < HTTP_COMPLETE && conn->in_size > HTTP_SMALL && http->in_bytes > HTTP_IN_MAX ? 503
                                                                                                 : status;
@@ -138,7 +138,7 @@ static void take_request(struct http_conn *conn)
         return;
     }
     /* Closing with unread data resets the connection, and a client that still sends would miss the status. */
-    conn->lingers = status == 413 || status == 503;
+    conn->lingers = status == 413 || status == 431 || status == 503;
     conn->request = (struct http_request){0};
     http_reject(conn, status);
 }
@@ -219,9 +219,9 @@ static void read_more(struct http_conn *conn)
     if (conn->lingers)
         conn->in.size = 0;
     bool begins = conn->in.size == 0 && conn->in_size == 0;
-    buf_reserve(&conn->in, HTTP_HEAD_MAX - conn->in.size);
-    int64_t count =
-        conn->socket->ops->read(conn->socket, conn->in.data + conn->in.size, HTTP_HEAD_MAX - conn->in.size);
+    size_t room = (conn->in.size < HTTP_HEAD_MAX ? HTTP_HEAD_MAX : WHOLE_HEAD_MAX) - conn->in.size;
+    buf_reserve(&conn->in, room);
+    int64_t count = conn->socket->ops->read(conn->socket, conn->in.data + conn->in.size, room);
     if (count == SOCKET_AGAIN)
         return;
     if (count <= 0) {
@@ -258,27 +258,36 @@ void http_init(struct http *http, struct env *env, struct timers *timers)
     list_init(&http->dead);
 }
 
-/* Or those who do not read their responses would keep out the probes. */
-static void make_room(struct http *http)
+static bool is_full(const struct http *http)
+{
+    int count = 0;
+    list_each(&http->conns, link)
+        count += container_of(link, struct http_conn, link)->call == HTTP_CALL_NONE;
+    return count >= http->conns_max;
+}
+
+/* Or those who do not read their responses would keep out the probes. false: none can be closed. */
+static bool make_room(struct http *http)
 {
     struct http_conn *slow = NULL;
     list_each(&http->conns, link) {
         struct http_conn *conn = (struct http_conn *)(void *)link;
         if (!conn->busy || conn->lingers) {
             close_conn(conn);
-            return;
+            return true;
         }
-        slow = !slow && conn->out_count ? conn : slow;
+        slow = !slow && conn->out_count && conn->call == HTTP_CALL_NONE ? conn : slow;
     }
     if (slow)
         close_conn(slow);
+    return slow != NULL;
 }
 
 void http_accept(struct http *http, struct socket *socket, struct http_parser *parser, const char *peer)
 {
-    if (http->count == http->conns_max)
-        make_room(http);
-    if (http->count == http->conns_max) {
+    while (is_full(http)) {
+        if (make_room(http))
+            continue;
         socket->ops->close(socket);
         parser->free(parser);
         return;
@@ -305,10 +314,11 @@ void http_check(const struct http *http)
         const struct http_conn *conn = container_of(link, struct http_conn, link);
         /* It has a deadline, unless the node owes it something. */
         verify(timer_is_set(&conn->timer) || (conn->busy && conn->on_gone));
+        verify(implies(conn->call != HTTP_CALL_NONE, conn->busy && conn->on_gone));
         in_bytes += conn->in_size;
         out_bytes += conn->body_size;
         count++;
     }
-    verify(count == http->count && count <= http->conns_max);
+    verify(count == http->count);
     verify(in_bytes == http->in_bytes && out_bytes == http->out_bytes);
 }

@@ -22,8 +22,8 @@
 
 enum {
     HTTP_CONNS_MAX = 32,
-    HTTP_CONNS_FULL_MAX = 96, /* With admin.access=full... */
-    HTTP_CALLS_MAX = 64,      /* ...of which so many may wait for a call of the API or for a login. */
+    HTTP_CONNS_FULL_MAX = 96, /* With admin.access=full, beside those that have a call... */
+    HTTP_LOGINS_MAX = 64,     /* ...of which so many may wait for a login. */
     HTTP_PARTS_MAX = 32,
     HTTP_HEAD_MS = 10000,               /* From a head's first byte to its last one. */
     HTTP_BODY_MS = 30000,               /* The same for a body. */
@@ -36,6 +36,9 @@ enum {
     HTTP_STREAM_MAX = 32 * 1024 * 1024, /* ...and of one stream. */
 };
 
+/* The owner limits the calls of its API, so their connections do not count for `conns_max`. */
+enum http_call { HTTP_CALL_NONE, HTTP_CALL_SINGLE, HTTP_CALL_STREAM };
+
 /* What the query says of this name, as it stands there; null: nothing. */
 struct str http_value(const struct http_request *request, const char *name);
 
@@ -45,13 +48,14 @@ struct http_conn {
     struct socket *socket; /* NULL: closed. */
     struct http_parser *parser;
     char peer[64];               /* The client's address. */
-    struct buf certificate_user; /* The principal of its certificate. Empty: there is none. */
+    struct buf certificate_user; /* The principal that its certificate logs in as. Empty: none. */
     struct buf in;
     size_t in_size;                 /* What the parser has taken of this request. */
     bool busy;                      /* A request is being answered... */
     struct http_request request;    /* ...this one. */
     struct buf user;                /* The principal that it runs as. Empty: ACLs do not apply. */
     struct buf headers;             /* Further lines for the head of its response. */
+    enum http_call call;            /* Set by the owner, until the response is complete. */
     bool is_page;                   /* They include Content-Security-Policy and Cache-Control. */
     bool streams, is_chunked;       /* More of the response is to come. */
     bool watches;                   /* See http_watch(). */

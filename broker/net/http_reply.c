@@ -62,6 +62,7 @@ void http_reply_parts(struct http_conn *conn, int status, const char *type, stru
     size_t size = 0;
     conn->on_gone = NULL;
     conn->watches = false;
+    conn->call = HTTP_CALL_NONE;
     for (int i = 0; i < count; i++)
         size += parts[i].size;
     if (conn->socket) {
@@ -93,6 +94,9 @@ void http_reject(struct http_conn *conn, int status)
 {
     struct buf body = {0};
     buf_printf(&body, "%s\n", reason_of(status));
+    if (status == 431)
+        buf_printf(&body, "Authorization may have %d bytes, and the URL and all other headers %d together.\n",
+                   HTTP_AUTHORIZATION_MAX, HTTP_HEAD_MAX);
     if (status == 405)
         http_add_header(conn, "Allow", STR("GET, HEAD"));
     conn->request.keep = false;
@@ -146,6 +150,7 @@ static void begin_stream(struct http_conn *conn, const char *type)
     conn->request.keep &= conn->is_chunked;
     if (conn->is_chunked)
         http_add_header(conn, "Transfer-Encoding", STR("chunked"));
+    http_add_header(conn, "X-Accel-Buffering", STR("no")); /* Or nginx waits until its buffer is full. */
     put_head(conn, 200, type);
     conn->streams = true;
 }
@@ -180,6 +185,7 @@ void http_stream_end(struct http_conn *conn)
         buf_printf(out, "0\r\n\r\n");
     conn->request.keep &= !conn->aborted;
     conn->streams = conn->watches = false;
+    conn->call = HTTP_CALL_NONE;
     conn->on_gone = NULL;
     account_stream(conn);
 }

@@ -75,9 +75,8 @@ static bool has_secure_name(const char *list)
 }
 
 /* The last entry of listener.security.protocol.map; without one a listener's name is its protocol. */
-static int protocol_of(const struct config *config, const char *name)
+static int protocol_in(const struct config *config, const char *map, const char *name)
 {
-    const char *map = config_text(config, "listener.security.protocol.map");
     struct str item, mapped = STR_NULL;
     for (const char *at = map; list_next(&at, &item);) {
         const char *colon = memchr(item.data, ':', (size_t)item.size);
@@ -93,6 +92,11 @@ static int protocol_of(const struct config *config, const char *name)
                  !has_secure_name(config_text(config, "listeners")) &&
                  !has_secure_name(config_text(config, "controller.listener.names"));
     return plain || strcasecmp(name, "CONTROLLER") == 0 ? SECURITY_PLAINTEXT : -1;
+}
+
+static int protocol_of(const struct config *config, const char *name)
+{
+    return protocol_in(config, config_text(config, "listener.security.protocol.map"), name);
 }
 
 static enum err fail_protocol(const char *name, struct buf *why)
@@ -122,6 +126,23 @@ static bool parse_listener(struct str text, char name[64], char host[HOST_MAX], 
         return false;
     copy_name((struct str){copy, (int32_t)(slashes - copy)}, name);
     return parse_address(str_of(slashes + 3), host, port);
+}
+
+bool listeners_next(const struct config *config, const char *protocols_map, const char **at,
+                    struct listener *listener)
+{
+    struct str item;
+    if (!list_next(at, &item))
+        return false;
+
+    *listener = (struct listener){.security = -1};
+    if (!parse_listener(item, listener->name, listener->host, &listener->port))
+        return true;
+
+    listener->controller = is_controller_name(config, listener->name);
+    listener->security = protocols_map ? protocol_in(config, protocols_map, listener->name)
+                                       : protocol_of(config, listener->name);
+    return true;
 }
 
 static struct listener *find_listener(struct listeners *listeners, const char *name)

@@ -65,6 +65,12 @@ struct roles {
 /* ERR_INVALID: `why` says which setting is wrong and how. */
 NODISCARD enum err listeners_parse(const struct config *config, struct roles roles,
                                    struct listeners *listeners, struct buf *why);
+/*
+ * Reads the next entry of a value of `listeners`, which need not be valid or this node's. Its `security` is
+ * -1 if it is not known. `protocols_map` replaces the config's, unless it is NULL. false: the list has ended.
+ */
+bool listeners_next(const struct config *config, const char *protocols_map, const char **at,
+                    struct listener *listener);
 NODISCARD enum err admin_listeners_parse(const struct config *config, struct admin_listeners *listeners,
                                          struct buf *why);
 /* controller.quorum.voters, or the bootstrap servers when there are none. */

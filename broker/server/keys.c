@@ -47,16 +47,6 @@ static bool on_peer(void *context, struct socket *socket, struct str name)
     return known;
 }
 
-/* A certificate that no rule maps is no login, but the probes and /metrics need none. */
-static bool on_visitor(void *context, struct socket *socket, struct str name)
-{
-    const struct lock *lock = context;
-    struct http_conn *conn = socket->owner;
-    if (name.size >= 0)
-        principal_of(lock->rules, name, &conn->certificate_user);
-    return true;
-}
-
 static void on_client_failure(void *context, struct socket *socket, const char *host, const char *why)
 {
     const struct lock *lock = context;
@@ -180,7 +170,6 @@ enum err keys_open(struct shell *shell, const struct config *config, struct keys
     if (!err && any && str_is_any_case(str_of(config_text(config, "admin.access")), "full")) {
         const char *rules = config_listener_text(config, "ADMIN", "ssl.principal.mapping.rules");
         err = principal_rules_new(str_of(rules), &keys->locks[CONSOLE].rules, why);
-        owner.on_peer = on_visitor;
     }
     return err || !any ? err : open_lock(keys, CONSOLE, "ADMIN", owner, why);
 }
@@ -193,6 +182,16 @@ struct tls *keys_of_listener(const struct keys *keys, int number)
 struct tls *keys_of_console(const struct keys *keys)
 {
     return keys->locks[CONSOLE].tls;
+}
+
+const struct principal_rules *keys_rules_of_listener(const struct keys *keys, int number)
+{
+    return keys->locks[number].rules;
+}
+
+const struct principal_rules *keys_rules_of_console(const struct keys *keys)
+{
+    return keys->locks[CONSOLE].rules;
 }
 
 /* ---- how they change ---- */

@@ -24,6 +24,8 @@ NODISCARD enum err keys_open(struct shell *shell, const struct config *config, s
 struct tls *keys_of_listener(const struct keys *keys,
                              int number); /* In the node's list. NULL: without TLS. */
 struct tls *keys_of_console(const struct keys *keys);
+const struct principal_rules *keys_rules_of_listener(const struct keys *keys, int number);
+const struct principal_rules *keys_rules_of_console(const struct keys *keys); /* With admin.access=full. */
 /* The TLS of a listener that is opened while the node runs. All zero: it has none. */
 struct listener_keys {
     struct tls *tls;

@@ -6,6 +6,7 @@
 #include "broker/node/node.h"
 #include "broker/server/config_report.h"
 #include "broker/server/hosts.h"
+#include "broker/server/http_certificates.h"
 #include "broker/server/keys.h"
 #include "broker/server/live_listeners.h"
 #include "broker/server/log4j.h"
@@ -126,8 +127,10 @@ static void on_admin_door(void *context, int fd, struct http_parser *parser)
     getpeername(fd, (struct sockaddr *)&peer, &peer_size);
     shell_print_address(&peer, peer_text);
     struct socket *socket = shell_adopt(&process->shell, fd);
-    if (door->tls)
+    if (door->tls) {
+        http_certificates_prepare(process->keys, process->node->admin);
         socket = tls_accept_on(door->tls, socket, &process->shell, true);
+    }
     http_accept(&process->node->admin->http, socket, parser, peer_text);
 }
 
@@ -345,6 +348,7 @@ static void run(struct process *process)
         look_after_doors(process);
         if (!process->open && node_serves_clients(node) && live_listeners_are_ready(process->live)) {
             process->open = true;
+            node->admin->awaits_listeners = false;
             if (!open_doors(process, false)) {
                 process->status = 1;
                 return;
@@ -437,6 +441,8 @@ int cli_server(int argc, char **argv)
     keys_serve(process.keys, process.node);
     process.live = live_listeners_new(&process.shell, process.node, process.keys,
                                       (struct listener_sockets){&process, get_socket, set_socket});
+    process.node->admin->certificates = http_certificates_of(process.keys);
+    process.node->admin->awaits_listeners = process.node->runtime.roles.broker;
     settings_log_warnings(&process.node->runtime.logger);
     access_log_warnings(process.node->admin, &admin_listeners);
     config_report_log(&config, &process.node->runtime.logger);

@@ -24,6 +24,11 @@ struct text_count { /* Of a request's bytes other than line ends, which is how e
     bool is_line_start;
 };
 
+struct head_scan { /* Of the complete lines of a head so far. */
+    int32_t size, authorization_size;
+    int header_count; /* evhttp appends trailers to the headers; they are ignored. */
+};
+
 struct parser {
     struct http_parser parser; /* First. */
     struct http_acceptor *acceptor;
@@ -31,7 +36,7 @@ struct parser {
     struct evhttp_connection *connection; /* NULL: evhttp has freed it. */
     struct evhttp_request *request;       /* It is complete. */
     size_t fed;                           /* Bytes of this request. */
-    int header_count;                     /* evhttp appends trailers to the headers; they are ignored. */
+    struct head_scan head;
     struct text_count text;
 };
 
@@ -69,29 +74,47 @@ static int check_version(struct str line)
     return version[6] == '1' ? HTTP_COMPLETE : 505;
 }
 
-/* Narrows `data` to the head. Empty lines before it are left out. */
-static int find_head(struct str *data, int *header_count)
+static bool is_authorization(struct str line)
 {
-    while (data->size > 0 && (*data->data == '\r' || *data->data == '\n'))
+    enum { SIZE = sizeof "Authorization:" - 1 };
+    return line.size >= SIZE && str_is_any_case((struct str){line.data, SIZE}, "Authorization:");
+}
+
+/* Narrows `data` to the head. Empty lines before it are left out. Each line is checked only once. */
+static int find_head(struct head_scan *head, struct str *data)
+{
+    int32_t skipped = 0;
+    for (; data->size > 0 && (*data->data == '\r' || *data->data == '\n'); skipped++)
         *data = (struct str){data->data + 1, data->size - 1};
     if (data->size > 0 && (*data->data < 'A' || *data->data > 'Z'))
         return 400; /* TLS, or something else altogether. */
-    *header_count = -1;
-    for (int32_t at = 0; at < data->size; ++*header_count) {
-        const char *begin = data->data + at, *end = memchr(begin, '\n', (size_t)(data->size - at));
+
+    while (head->size < data->size) {
+        struct str rest = {data->data + head->size, data->size - head->size};
+        const char *end = memchr(rest.data, '\n', (size_t)rest.size);
+        int32_t size = end ? (int32_t)(end - rest.data) + 1 : rest.size;
+        int32_t authorization_size =
+            head->size > 0 && is_authorization(rest) ? size : head->authorization_size;
+        if (authorization_size > HTTP_AUTHORIZATION_MAX ||
+            skipped + head->size + size - authorization_size > HTTP_HEAD_MAX)
+            return 431;
         if (!end)
             break;
-        struct str line = {begin, (int32_t)(end - begin) - (end > begin && end[-1] == '\r')};
-        int status = at == 0 ? check_version(line) : HTTP_COMPLETE;
-        at += (int32_t)(end - begin) + 1;
-        if (has_controls(line) || *begin == ' ' || *begin == '\t')
+
+        struct str line = {rest.data, size - 1 - (size > 1 && end[-1] == '\r')};
+        int status = head->size == 0 ? check_version(line) : HTTP_COMPLETE;
+        if (has_controls(line) || *rest.data == ' ' || *rest.data == '\t')
             return 400;
         if (status != HTTP_COMPLETE || line.size == 0) {
-            data->size = at;
+            data->size = head->size + size;
             return status;
         }
+
+        head->header_count += head->size > 0;
+        head->size += size;
+        head->authorization_size = authorization_size;
     }
-    return HTTP_MORE_HEAD;
+    return skipped > HTTP_HEAD_MAX ? 431 : HTTP_MORE_HEAD;
 }
 
 /* ---- after evhttp ---- */
@@ -154,7 +177,7 @@ static void read_connection(const char *value, struct framing *framing)
 static bool read_headers(const struct parser *self, struct http_request *request, struct framing *framing)
 {
     const struct evkeyval *header = evhttp_request_get_input_headers(self->request)->tqh_first;
-    for (int i = 0; header && i < self->header_count; i++, header = header->next.tqe_next) {
+    for (int i = 0; header && i < self->head.header_count; i++, header = header->next.tqe_next) {
         struct str *field = field_of(header->key, request, framing);
         bool is_list = field == &request->accept_encoding || field == &request->if_none_match;
         if (!*header->key || strpbrk(header->key, " \t") || (field && field->size >= 0 && !is_list))
@@ -262,7 +285,7 @@ static int feed(struct http_parser *parser, struct str data, size_t *taken, stru
     struct str part = data;
     verify(!self->request);
     *taken = 0;
-    int status = self->fed ? HTTP_COMPLETE : find_head(&part, &self->header_count);
+    int status = self->fed ? HTTP_COMPLETE : find_head(&self->head, &part);
     if (status != HTTP_COMPLETE || !self->connection)
         return self->connection ? status : 503;
     if (part.size <= 0)
@@ -286,7 +309,7 @@ static int feed(struct http_parser *parser, struct str data, size_t *taken, stru
     }
     if (status >= 0 && status != HTTP_CONTINUE) /* To an unknown method it responds with 0 or 501. */
         return status == 400 || status == 413 || status == 417 ? status : 405;
-    if (self->fed > HTTP_HEAD_MAX + HTTP_BODY_MAX + FRAMING_MAX)
+    if (self->fed > (size_t)self->head.authorization_size + HTTP_HEAD_MAX + HTTP_BODY_MAX + FRAMING_MAX)
         return 413;
     if (*taken == (size_t)data.size)
         return status == HTTP_CONTINUE ? status : HTTP_MORE_BODY;
@@ -304,6 +327,7 @@ static void release(struct http_parser *parser)
     struct evhttp_request *request = self->request;
     self->request = NULL;
     self->fed = 0;
+    self->head = (struct head_scan){0};
     self->text = (struct text_count){0};
     request->flags &= ~EVHTTP_PROXY_REQUEST;
     request->minor = 1;
@@ -392,7 +416,7 @@ struct http_acceptor *http_acceptor_new(struct event_base *base, int fd, http_on
                                .context = context};
     mem_require(acceptor->server && acceptor->listener);
     event_assign(&acceptor->adopt, base, -1, 0, adopt, acceptor);
-    evhttp_set_max_headers_size(acceptor->server, HTTP_HEAD_MAX);
+    evhttp_set_max_headers_size(acceptor->server, HTTP_HEAD_MAX + HTTP_AUTHORIZATION_MAX);
     evhttp_set_max_body_size(acceptor->server, HTTP_BODY_MAX);
     evhttp_set_allowed_methods(acceptor->server, EVHTTP_REQ_GET | EVHTTP_REQ_HEAD | EVHTTP_REQ_POST |
                                                      EVHTTP_REQ_PUT | EVHTTP_REQ_PATCH | EVHTTP_REQ_DELETE |

@@ -1,5 +1,5 @@
 // Calls of the HTTP API. The types `Api.*` are generated from the OpenAPI files by tests/console/api_types.js.
-import { credentials, probe, session } from "./session.js";
+import { CREDENTIALS_MODE, credentials, probe, session } from "./session.js";
 
 /** @typedef {keyof Api.Routes} Route "GET /v1/topics/{topic}" */
 /**
@@ -82,6 +82,7 @@ async function request(route, options) {
     const { url } = session;
     const response = await fetch(url + pathOf(route, options.params), {
         method,
+        credentials: /** @type {RequestCredentials} */ (CREDENTIALS_MODE),
         headers: { ...credentials(), ...(method === "GET" ? {} : { "Content-Type": "application/json" }), ...options.headers },
         body: options.body === undefined ? null : JSON.stringify(options.body),
         signal: AbortSignal.any([session.onNode.signal, ...(options.signal ? [options.signal] : [])]),

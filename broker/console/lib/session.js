@@ -8,6 +8,8 @@ const PAGE_URL = location.origin + PAGE_PATH;
 const TOKEN_KEY = `cairn.token${PAGE_PATH}`;
 const PROBE_INTERVAL_MS = 2000;
 const PROBE_TIMEOUT_MS = 4000;
+/** A browser sends its client certificate to another node only with "include". */
+export const CREDENTIALS_MODE = location.protocol === "https:" ? "include" : "same-origin";
 
 export const session = {
     /** @type {Api.Routes["GET /v1/session"]["response"] | null} */
@@ -49,7 +51,7 @@ export function needsLogin() {
 async function describeSession(url) {
     try {
         const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
-        const response = await fetch(`${url}/v1/session`, { headers: credentials(), signal, cache: "no-store" });
+        const response = await fetch(`${url}/v1/session`, { headers: credentials(), credentials: CREDENTIALS_MODE, signal, cache: "no-store" });
         return response.ok ? /** @type {NonNullable<typeof session.info>} */ (await response.json()) : null;
     } catch {
         return null;

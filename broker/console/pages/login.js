@@ -11,8 +11,9 @@ import { button, errorNotice, notice } from "../ui/widgets.js";
 
 /** @param {Record<string, string>} values */
 async function requestToken({ username, password, token }) {
-    const options = token ? { headers: { Authorization: `Bearer ${token.trim()}` } } : { body: { username, password } };
-    return (await call("POST /v1/session", options)).token;
+    // A proxy limits a header to a few kilobytes, and an OAuth token may be larger.
+    const body = token ? { token: token.trim() } : { username, password };
+    return (await call("POST /v1/session", { body })).token;
 }
 
 /** @param {boolean} withToken */

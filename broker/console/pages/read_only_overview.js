@@ -5,9 +5,11 @@ import { viewState, watch } from "../lib/watch.js";
 import { chart } from "../ui/chart.js";
 import { eventList, healthNotice } from "../ui/kafka.js";
 import { table } from "../ui/table.js";
-import { badge, card, loaded, pageHead, stats, status } from "../ui/widgets.js";
+import { badge, card, loaded, notice, pageHead, stats, status } from "../ui/widgets.js";
 
 /** @typedef {Api.Routes["GET /v1/cluster"]["response"]} Cluster */
+/** @typedef {"recordsIn" | "requests" | "bytesIn" | "bytesOut" | "replicaBytesIn" | "replicaBytesOut" | "cpuMs"} Counter */
+/** @typedef {{nowMs: number, self: Cluster["self"] & Record<Counter, number>}} Sample */
 
 const SAMPLES_KEPT = 150;
 
@@ -36,14 +38,14 @@ function describeEvent({ type, from, to, number, count, subject }) {
  * @param {Cluster} cluster
  */
 function nodeCharts({ self, nowMs }) {
-    const samples = viewState(`samples of node ${self.id}`, () => /** @type {Pick<Cluster, "self" | "nowMs">[]} */ ([]));
+    const samples = viewState(`samples of node ${self.id}`, () => /** @type {Sample[]} */ ([]));
     if (samples.at(-1)?.nowMs !== nowMs) {
-        samples.push({ self, nowMs });
+        samples.push(/** @type {Sample} */ ({ self, nowMs }));
         samples.splice(0, samples.length - SAMPLES_KEPT);
     }
     const later = samples.slice(1);
     const times = later.map(sample => sample.nowMs);
-    /** @type {(label: string, total: (node: Cluster["self"]) => number) => import("../ui/chart.js").Series} */
+    /** @type {(label: string, total: (node: Record<Counter, number>) => number) => import("../ui/chart.js").Series} */
     const perSecond = (label, total) => ({
         label,
         values: later.map((sample, index) => Math.max(0, 1000 * (total(sample.self) - total(samples[index].self)) / (sample.nowMs - samples[index].nowMs))),
@@ -60,7 +62,7 @@ function nodeCharts({ self, nowMs }) {
 
 /** @param {Cluster} cluster */
 function brokersCard({ brokers, controller, voters }) {
-    return card({ title: "Brokers", note: `Quorum voters: ${voters.join(", ")}` }, table({
+    return card({ title: "Brokers", note: voters.length > 0 ? `Quorum voters: ${voters.join(", ")}` : "" }, table({
         label: "Brokers",
         rows: brokers.toSorted((a, b) => a.id - b.id),
         key: broker => broker.id,
@@ -80,6 +82,10 @@ function brokersCard({ brokers, controller, voters }) {
 /** @param {Cluster} cluster */
 function overview(cluster) {
     const { self, brokers, offline, underReplicated } = cluster;
+    if (cluster.controller === null || self.startedMs === null || self.connections === null) {
+        return [notice("info", "The health of the cluster and the figures of this node need Describe on the cluster."), brokersCard(cluster)];
+    }
+
     const brokersUp = brokers.filter(broker => broker.alive).length;
     const controller = cluster.controller < 0 ? null : cluster.controller;
     const groups = watch("GET /v1/groups").data?.groups;

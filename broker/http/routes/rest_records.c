@@ -212,6 +212,6 @@ static void tail_records(struct rest_call *call)
 
 const struct rest_route rest_records_routes[] = {
     {"GET", "/v1/topics/{topic}/records", get_records},
-    {"GET", "/v1/topics/{topic}/records/tail", tail_records},
+    {"GET", REST_TAIL_PATH, tail_records},
     {NULL, NULL, NULL},
 };
