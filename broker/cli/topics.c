@@ -1,4 +1,5 @@
 /* topics.c - `cairn topic create|list|describe|add-partitions|elect-leaders|offsets|delete`. */
+#include "broker/operations/topics.h"
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
 #include "broker/cli/elect.h"
@@ -271,8 +272,27 @@ int cli_topic_offsets(const struct args *args)
     return 0;
 }
 
+static bool refuses_internal(const struct args *args)
+{
+    const char *name;
+    for (int at = 0; (name = arg_operand(args, &at));) {
+        const char *objection = topic_deletion_objection(str_of(name));
+        if (objection) {
+            fprintf(
+                stderr,
+                "cairn: cannot delete %s: %s. No topic was deleted; add --internal to delete it anyway.\n",
+                name, objection);
+            return true;
+        }
+    }
+    return false;
+}
+
 int cli_topic_delete(const struct args *args)
 {
+    if (!arg_flag(args, "--internal") && refuses_internal(args))
+        return 1;
+
     struct arena arena = {0};
     struct delete_topics_request *request = wire_new(&arena, delete_topics_request);
     const char *name;

@@ -28,10 +28,10 @@ function partitionsCard(topic) {
     const partitions = topic.partitions.filter(row => row.partition >= offset && row.partition < offset + PAGE_SIZE);
     return h("section.card", { key: "partitions" },
         toolbar(replicaLegend(), h("div.actions", null,
-            button("Add partitions", () => addPartitions(topic), "small"),
+            !topic.internal && button("Add partitions", () => addPartitions(topic), "small"),
             button("Elect leaders", () => electLeaders(topic.name), "small"),
             button("Reassign", () => reassign(topic.name, partitions), "small"),
-            button("Delete records", () => deleteRecords(topic.name), "small danger"))),
+            !topic.internal && button("Delete records", () => deleteRecords(topic.name), "small danger"))),
         table({
             label: "Partitions",
             rows: partitions,
@@ -118,7 +118,10 @@ export function topicPage(name, tab = "messages") {
             parent: ["topics", "Topics"],
             badges: data && [topicHealth(data), data.internal && badge("Internal")],
             note: data ? summary(data) : !error && "\u00a0",
-            actions: !refused && [button("Delete topic", () => deleteTopic(name), "danger"), addButton("Produce", () => produce(name, onProduced))],
+            actions: !refused && [
+                data && !data.internal && button("Delete topic", () => deleteTopic(name), "danger"),
+                addButton("Produce", () => produce(name, onProduced)),
+            ],
         }),
         errorNotice(error),
         !refused && [tabs(["topics", name], tab, TABS), tabContent(name, tab, data)],

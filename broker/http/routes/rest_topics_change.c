@@ -1,6 +1,7 @@
 /* rest_topics_change.c - the routes that create, delete and change a topic; see openapi/topics.json. */
 #include "broker/http/admin.h"
 #include "broker/http/routes/rest_topics.h"
+#include "broker/operations/topics.h"
 #include "messages.h"
 
 #include <jansson.h>
@@ -67,10 +68,28 @@ static void reply_deleted(struct rest_call *call)
         rest_reply(call, 204);
 }
 
+/* ACLs come first, so that an attempt without the right is audited as any other. */
+static bool refuses_internal(struct rest_call *call, const char *what)
+{
+    struct str topic = call->params[0];
+    const char *objection = topic_deletion_objection(topic);
+    if (!objection)
+        return false;
+
+    if (rest_may(call, ACL_DELETE, ACL_CLUSTER, ACL_CLUSTER_NAME, true) ||
+        rest_authorize(call, ACL_DELETE, ACL_TOPIC, topic))
+        rest_fails_with(
+            call, KE_INVALID_TOPIC_EXCEPTION,
+            arena_printf(&call->arena, "cannot delete %s %.*s: %s", what, STR_ARG(topic), objection));
+    return true;
+}
+
 void rest_delete_topic(struct rest_call *call)
 {
     struct delete_topics_request request = {.topic_names = {call->params, 1}, .timeout_ms = REST_CHANGE_MS};
     rest_allow_parameters(call, "");
+    if (refuses_internal(call, "topic"))
+        return;
     call->state = rest_ask(call, REST_ANY_BROKER, API_DELETE_TOPICS, 5, &request);
     rest_then(call, reply_deleted);
 }
@@ -293,6 +312,8 @@ void rest_delete_records(struct rest_call *call)
     rest_allow_members(call, call->body, "offset,partitions");
     int64_t offset = rest_value_int(call, rest_member(call, call->body, "offset", true), "offset",
                                     (struct rest_range){-1, INT64_MAX, 0});
+    if (refuses_internal(call, "records of topic"))
+        return;
     const struct topic *topic = rest_topic_for(call, ACL_DELETE, call->params[0]);
     const bool *named = topic ? read_partitions(call, topic) : NULL;
     if (!named)

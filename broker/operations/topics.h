@@ -1,0 +1,13 @@
+/* topics.h - the rules for topics that `cairn` and the HTTP API share. PURE. */
+#ifndef BROKER_OPERATIONS_TOPICS_H
+#define BROKER_OPERATIONS_TOPICS_H
+
+#include "common/buf.h"
+
+/*
+ * Why neither this topic nor its records should be deleted, or NULL. DeleteTopics and `kafka-topics` do not
+ * apply this rule, because Kafka lets them delete an internal topic.
+ */
+const char *topic_deletion_objection(struct str topic);
+
+#endif
