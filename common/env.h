@@ -188,6 +188,7 @@ struct client_tls_settings {
     bool verify_host;
 };
 
+struct audit_ops;
 struct buf;
 struct client_tls;
 struct kerberos_ops;
@@ -245,6 +246,7 @@ struct env_ops {
     /* For the control loop, of any loop. May be NULL. */
     void (*loop_usage)(struct env *env, struct loop_usage *usage);
 
+    const struct audit_ops *audit;       /* See audit_output.h. NULL: there is no audit log. */
     const struct oauth_ops *oauth;       /* See oauth.h. NULL: there is no identity provider to reach. */
     const struct kerberos_ops *kerberos; /* See kerberos.h. NULL: there is no Kerberos. */
 };

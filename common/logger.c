@@ -8,7 +8,8 @@
 #include <strings.h>
 #include <time.h>
 
-enum { FIELDS_SIZE_MAX = 1024 };
+/* A logger that limits each text gets the larger size, in which all fields of a line fit. */
+enum { FIELDS_SIZE_MAX = 1024, LIMITED_FIELDS_SIZE_MAX = 2048 };
 
 static const char *const level_names[] = {"error", "warn", "info", "debug"};
 
@@ -112,25 +113,76 @@ static int32_t size_until(const char *format, const char *end, va_list args)
     return size;
 }
 
-/* Only the format says where a value begins and ends: the text that it makes may be a client's. */
-static void put_fields(struct buf *out, bool json, const char *format, va_list args)
+/* The longest value that this piece of a format may make. */
+static int32_t value_size_max(const struct logger *logger, struct str format)
 {
-    char text[FIELDS_SIZE_MAX];
+    const struct str text = STR("%.*s");
+    int32_t prefix = format.size - text.size;
+    bool is_text = prefix >= 0 && str_eq((struct str){format.data + prefix, text.size}, text);
+    return logger->text_size_max && is_text ? prefix + logger->text_size_max : INT32_MAX;
+}
+
+/* Only the format says where a value begins and ends: the text that it makes may be a client's. */
+static void put_fields(struct buf *out, const struct logger *logger, const char *format, va_list args)
+{
+    char text[LIMITED_FIELDS_SIZE_MAX];
+    int32_t room = logger->text_size_max ? LIMITED_FIELDS_SIZE_MAX : FIELDS_SIZE_MAX, truncated = 0;
     va_list copy;
     va_copy(copy, args);
     int32_t size = vsnprintf(text, sizeof text, format, copy);
     va_end(copy);
-    size = size < FIELDS_SIZE_MAX ? size : FIELDS_SIZE_MAX - 1;
+    size = size < room ? size : room - 1;
     struct field field;
     for (const char *at = format; size > 0 && field_next(&at, &field);) {
         int32_t begin = size_until(format, field.value.data, args);
         int32_t end = size_until(format, field.value.data + field.value.size, args);
+        int32_t size_max = value_size_max(logger, field.value);
+        truncated += end > size || end - begin > size_max;
         if (begin > size)
-            return;
+            continue;
+        if (end - begin > size_max)
+            end = begin + size_max;
         field.name = field.name.size ? field.name : STR("detail");
         field.value = (struct str){text + begin, (end < size ? end : size) - begin};
-        put_field(out, &field, json);
+        put_field(out, &field, logger->json);
     }
+
+    if (truncated && logger->text_size_max)
+        buf_printf(out, logger->json ? ",\"truncated\":\"%d\"" : " truncated=%d", truncated);
+}
+
+void log_vformat(struct buf *out, const struct logger *logger, const struct log_head *head,
+                 const char *fields, va_list args)
+{
+    buf_printf(out, logger->json ? "{\"time\":\"" : "time=");
+    put_time(out, env_wall(logger->env));
+    buf_printf(out,
+               logger->json ? "\",\"level\":\"%s\",\"node\":\"%d\",\"subsystem\":\"%s\""
+                            : " level=%s node=%d subsystem=%s",
+               level_names[head->level], logger->node_id, head->subsystem);
+    put_field(out, &(struct field){STR("msg"), str_of(head->message), true}, logger->json);
+
+    put_fields(out, logger, fields, args);
+    if (logger->json)
+        buf_put_u8(out, '}');
+}
+
+void log_format(struct buf *out, const struct logger *logger, const struct log_head *head, const char *fields,
+                ...)
+{
+    va_list args;
+    va_start(args, fields);
+    log_vformat(out, logger, head, fields, args);
+    va_end(args);
+}
+
+void log_add_field(struct buf *out, const struct logger *logger, const char *name, struct str value)
+{
+    if (logger->json)
+        out->size--;
+    put_field(out, &(struct field){str_of(name), value, false}, logger->json);
+    if (logger->json)
+        buf_put_u8(out, '}');
 }
 
 static bool has_room(const struct logger *logger)
@@ -160,19 +212,10 @@ void log_event(const struct logger *logger, enum log_level level, const char *su
         (level == LOG_INFO && logger->budget && !has_room(logger)))
         return;
     struct buf out = {0};
-    buf_printf(&out, logger->json ? "{\"time\":\"" : "time=");
-    put_time(&out, env_wall(logger->env));
-    buf_printf(&out,
-               logger->json ? "\",\"level\":\"%s\",\"node\":\"%d\",\"subsystem\":\"%s\""
-                            : " level=%s node=%d subsystem=%s",
-               level_names[level], logger->node_id, subsystem);
-    put_field(&out, &(struct field){STR("msg"), str_of(message), true}, logger->json);
     va_list args;
     va_start(args, fields);
-    put_fields(&out, logger->json, fields, args);
+    log_vformat(&out, logger, &(struct log_head){level, subsystem, message}, fields, args);
     va_end(args);
-    if (logger->json)
-        buf_put_u8(&out, '}');
     logger->env->ops->log(logger->env, (const char *)out.data, out.size);
     buf_free(&out);
 }

@@ -4,8 +4,11 @@
 #ifndef COMMON_LOGGER_H
 #define COMMON_LOGGER_H
 
+#include "common/buf.h"
 #include "common/env.h"
 #include "common/rate.h"
+
+#include <stdarg.h>
 
 enum log_level { LOG_ERROR, LOG_WARN, LOG_INFO, LOG_DEBUG };
 enum { LOG_PARTS_MAX = 16 };
@@ -26,6 +29,8 @@ struct logger {
     struct log_budget *budget; /* NULL: without an end. */
     int32_t node_id;
     enum log_level level;
+    /* A "%.*s" that ends a value is cut at this size, and the field `truncated` counts those. 0: none is. */
+    uint8_t text_size_max;
     bool json;
     bool any_part;                /* Some part has a level of its own: */
     uint8_t parts[LOG_PARTS_MAX]; /* One more than it; 0: that of the whole. */
@@ -38,6 +43,20 @@ struct logger {
  */
 void log_event(const struct logger *logger, enum log_level level, const char *subsystem, const char *message,
                const char *fields, ...) PRINTF(5, 6);
+
+struct log_head {
+    enum log_level level;
+    const char *subsystem, *message;
+};
+
+/* These append the same line to `out`, without a newline and whatever the logger's level is. */
+void log_format(struct buf *out, const struct logger *logger, const struct log_head *head, const char *fields,
+                ...) PRINTF(4, 5);
+void log_vformat(struct buf *out, const struct logger *logger, const struct log_head *head,
+                 const char *fields, va_list args);
+
+/* Adds a field to the line at the end of `out`. */
+void log_add_field(struct buf *out, const struct logger *logger, const char *name, struct str value);
 
 /* Number in log_parts[]. `level` NULL: it goes by the whole again. */
 void log_part_set(struct logger *logger, size_t part, const enum log_level *level);

@@ -529,9 +529,9 @@ const struct option broker_options[] = {
     {.name = "admin.session.timeout.ms", .type = OPTION_LONG, .scope = OPTION_STATIC, .value = "28800000", .min = 1, .max = INT32_MAX,
      .doc = "How long a session token of the HTTP API is valid."},
     {.name = "audit.log.enable", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC, .value = "false",
-     .doc = "Log failed logins, requests that ACLs deny, and changes of ACLs, users and configs, each as one JSON line. Set it on brokers and controllers."},
+     .doc = "Log failed logins, requests that ACLs deny, changes of ACLs, users, configs and nodes, and deletions of data, each as one JSON line. Set it on brokers and controllers."},
     {.name = "audit.log.max.rate", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "100", .min = 1, .max = INT32_MAX,
-     .doc = "Audit lines per second, for each kind of event and each I/O thread, with bursts of 100 times as many. Lines beyond that are dropped, and their number is logged."},
+     .doc = "Audit lines per second, for each kind of event, with bursts of 100 times as many. Lines beyond that are dropped, and their number is logged."},
     {.name = "log.format", .type = OPTION_STRING, .scope = OPTION_STATIC, .value = "text", .choices = "text|json",
      .doc = "Format of this node's log output, one event per line: text (key=value pairs) or json."},
 };

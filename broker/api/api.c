@@ -2,6 +2,7 @@
 #include "broker/api/api.h"
 
 #include "broker/api/apis.h"
+#include "broker/api/audit_wait.h"
 #include "broker/api/common/access.h"
 #include "broker/api/common/envelope.h"
 #include "broker/api/common/quotas.h"
@@ -157,6 +158,12 @@ static void dispatch_after_wait(struct request *request)
     dispatch(all, find_api(request->key), request, needs_controller(request->key));
 }
 
+static void admit_after_audit(struct request *request)
+{
+    if (!api_common_of(request)->loop->loops->started || !request_awaits_pause(request, dispatch_after_wait))
+        dispatch_after_wait(request);
+}
+
 /* Decodes it, and dispatches it as soon as the loops that its handler needs are paused. */
 static void admit(struct apis *all, const struct api *api, struct request *request)
 {
@@ -185,6 +192,8 @@ static void admit(struct apis *all, const struct api *api, struct request *reque
         return;
     }
     if (tokens_refuse(request))
+        return;
+    if (audit_is_on(&request->server->audit) && request_awaits_audit(request, admit_after_audit))
         return;
     if (!all->common.loop->loops->started || !request_awaits_pause(request, dispatch_after_wait))
         dispatch(all, api, request, forwarded);

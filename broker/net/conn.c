@@ -377,7 +377,6 @@ void server_close_all(struct server *server)
     for (int i = 0; i < REQUEST_KINDS; i++)
         mem_free(server->times[i]);
     admission_free(&server->admission);
-    audit_close(&server->audit);
 }
 
 /* ---- arrivals ---- */

@@ -79,7 +79,7 @@ static void wire(struct data_loop *self, struct node *node, struct env *env)
     server_init(&self->server, env, &runtime->timers, &runtime->logger, &node->server.limits);
     self->server.loop = &self->loop;
     self->server.on_closed = on_closed;
-    audit_open(&self->server.audit, &runtime->logger, &runtime->timers, runtime->config);
+    audit_open(&self->server.audit, &runtime->logger, runtime->config);
     server_join(&self->server, &node->server);
     self->replication = (struct replication){.runtime = runtime,
                                              .view = &node->view,

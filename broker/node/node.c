@@ -309,7 +309,7 @@ static void init_basics(struct node *node, struct env *env, const struct config 
     if (config_int(config, "queued.max.request.bytes") > 0)
         node->server.budget.most = config_int(config, "queued.max.request.bytes");
     node->server.on_closed = on_closed;
-    audit_open(&node->server.audit, &node->runtime.logger, &node->runtime.timers, config);
+    audit_open(&node->server.audit, &node->runtime.logger, config);
     data_loops_init(node);
 }
 

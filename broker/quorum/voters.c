@@ -335,6 +335,12 @@ static void on_probed(void *context, enum err err, void *response, struct arena 
         answer(request, error, why);
         return;
     }
+    if (!request->conn && !request->envelope) { /* Its client has disconnected, and could not be named. */
+        request_abort(request);
+        return;
+    }
+    audit_request(request, AUDIT_CHANGE, "voter added", "voter=%d host=%.*s port=%d", body->voter_id,
+                  STR_ARG(audit_text(body->listeners.items[0].host)), body->listeners.items[0].port);
     struct voter_set next = last_set(quorum);
     add_voter(&next, body->voter_id, body->voter_directory_id, body->listeners.items[0].host,
               body->listeners.items[0].port);
@@ -400,10 +406,12 @@ void quorum_on_remove_voter(struct quorum *quorum, struct request *request)
         if (heir->id == body->voter_id)
             add_voter(&next, heir->id, heir->directory, STR_NULL, 0);
     }
-    if (why)
+    if (why) {
         answer(request, error, why);
-    else
-        change_voters(quorum, request, &next, true);
+        return;
+    }
+    audit_request(request, AUDIT_CHANGE, "voter removed", "voter=%d", body->voter_id);
+    change_voters(quorum, request, &next, true);
 }
 
 /* ---- UpdateRaftVoter: a voter listens elsewhere by now ---- */

@@ -5,6 +5,7 @@
 #include "broker/http/access.h"
 #include "broker/node/node.h"
 #include "broker/server/config_report.h"
+#include "broker/server/exit.h"
 #include "broker/server/hosts.h"
 #include "broker/server/http_certificates.h"
 #include "broker/server/keys.h"
@@ -16,6 +17,7 @@
 #include "broker/shell/heap.h"
 #include "broker/shell/http_parser.h"
 #include "broker/shell/locks.h"
+#include "broker/shell/log_output.h"
 #include "broker/shell/store.h"
 #include "broker/shell/tcp.h"
 
@@ -429,14 +431,14 @@ int cli_server(int argc, char **argv)
     if (err) {
         config_report_print(&config);
         fprintf(stderr, "cairn: %.*s\n", (int)why.size, why.data ? (char *)why.data : err_text(err));
-        fflush(stdout);
-        _exit(1); /* Half a node is left to the kernel. */
+        server_exit(1); /* Half a node is left to the kernel. */
     }
     if (process.node->server.budget.most == BUDGET_NONE)
         process.node->server.budget.most = shell_memory_size("") / 4;
     process.node->server.admission.most_apart = process.client_fds / 4;
     log4j_set_loggers(&process.node->runtime.logger, getenv("KAFKA_LOG4J_LOGGERS"));
     process.shell.logger = &process.node->runtime.logger;
+    log_output_attach(process.shell.logger, process.node->log_dirs.metadata_dir->path);
     process.hosts = hosts_new(&process.shell, &process.node->server.admission);
     keys_serve(process.keys, process.node);
     process.live = live_listeners_new(&process.shell, process.node, process.keys,
@@ -448,9 +450,7 @@ int cli_server(int argc, char **argv)
     config_report_log(&config, &process.node->runtime.logger);
     if (!place_doors(&process) || !open_doors(&process, true) ||
         !open_admin_doors(&process, &admin_listeners))
-        return 1;
+        server_exit(1);
     run(&process);
-    /* The kernel takes back the rest faster than we could. */
-    fflush(stdout);
-    _exit(process.status);
+    server_exit(process.status);
 }

@@ -5,6 +5,7 @@
 #include "broker/shell/event_table.h"
 #include "broker/shell/handshakes.h"
 #include "broker/shell/kerberos.h"
+#include "broker/shell/log_output.h"
 #include "broker/shell/loop_threads.h"
 #include "broker/shell/mailbox.h"
 #include "broker/shell/oauth_endpoint.h"
@@ -15,9 +16,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <poll.h>
 #include <sched.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -71,35 +70,10 @@ static void submit(struct env *env, struct job *job)
     job_pool_submit(((struct shell *)(void *)env)->pool, job);
 }
 
-/*
- * Who reads the log through a pipe may have stopped, be it a terminal in which somebody scrolls back or a
- * disk that is full. To wait for him would stop the node, too. He gets a moment, once.
- */
-static bool is_read(const struct shell *shell)
-{
-    enum { PATIENCE_MS = 100 };
-    struct pollfd out = {.fd = STDOUT_FILENO, .events = POLLOUT};
-    return poll(&out, 1, shell->lines_lost ? 0 : PATIENCE_MS) != 0;
-}
-
 static void log_line(struct env *env, const char *line, size_t size)
 {
-    struct shell *shell = (struct shell *)(void *)env;
-    if (shell->is_client)
-        return;
-    bool is_back = shell->lines_lost && shell->logger && is_read(shell);
-    int64_t lost = is_back ? atomic_exchange(&shell->lines_lost, 0) : 0;
-    if (lost)
-        log_event(shell->logger, LOG_WARN, "broker",
-                  "log output was blocked because it was not being read; some lines were dropped",
-                  "lines=%lld", (long long)lost);
-    if (!is_read(shell)) {
-        shell->lines_lost++;
-        return;
-    }
-    struct iovec parts[2] = {{(void *)(uintptr_t)line, size}, {(void *)(uintptr_t) "\n", 1}};
-    if (writev(STDOUT_FILENO, parts, 2) < 0)
-        return; /* Nobody reads: the broker goes on. */
+    if (!((struct shell *)(void *)env)->is_client)
+        log_output_write(line, size);
 }
 
 /* The number that stands behind `name` in a file of /proc; 0: none. */
@@ -220,6 +194,7 @@ static const struct env_ops env_ops = {.now_ms = now_ms,
                                        .connect_tls = shell_connect_tls,
                                        .submit = submit,
                                        .log = log_line,
+                                       .audit = &log_output_audit,
                                        .host_name = shell_host_name,
                                        .now_ns = now_ns,
                                        .usage = usage,

@@ -38,7 +38,6 @@ struct shell {
     bool is_data_loop;
     struct handshakes *handshakes;                 /* See handshakes.h. NULL: there has been none. */
     bool is_client;                                /* A command, not a node: it has no log. */
-    _Atomic int64_t lines_lost;                    /* Of the log, as nobody has read them. */
     int64_t woke_ns;                               /* When this iteration began; 0: the loop waits. */
     int64_t window, longest_ns, longest_before_ns; /* The longest iteration of this minute and of the last. */
 };

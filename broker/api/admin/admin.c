@@ -180,7 +180,8 @@ ADMIN_HANDLER(update_features, update_features_response, true,
               controller_update_features(controller, voters_of(api, arena), request->body, request->version,
                                          arena, response))
 ADMIN_HANDLER(alter_mirror, alter_mirror_response, true,
-              controller_alter_mirror(controller, voters_of(api, arena), request->body, arena, response))
+              controller_alter_mirror(controller, voters_of(api, arena), request->body, arena, response);
+              audit_mirror_change(request, response->error_code))
 ADMIN_HANDLER(unregister_broker, unregister_broker_response, true,
               decommission_unregister(controller, request->body, arena, response))
 

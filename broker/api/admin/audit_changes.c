@@ -1,20 +1,20 @@
 /* audit_changes.c - see audit_changes.h. */
 #include "broker/api/admin/audit_changes.h"
 
+#include "broker/api/admin/controller_api.h"
+#include "broker/controller/controller.h"
 #include "broker/metadata/dynamic_configs.h"
 #include "broker/metadata/image.h"
+#include "broker/metadata/mirrors.h"
 #include "broker/net/conn.h"
+#include "broker/quorum/quorum.h"
 #include "broker/quota/quota.h"
 #include "messages.h"
-
-#define audit_request(request, event, ...)                                             \
-    audit_event(&(request)->server->audit, AUDIT_CHANGE, event, request_user(request), \
-                request_host(request), __VA_ARGS__)
 
 static void audit_acl(const struct request *request, const struct meta_record *record)
 {
     const struct acl *acl = &record->acl;
-    audit_request(request, record->type == META_ACL ? "ACL created" : "ACL deleted",
+    audit_request(request, AUDIT_CHANGE, record->type == META_ACL ? "ACL created" : "ACL deleted",
                   "permission=%s operation=%s resource_type=%s pattern=%s resource=%.*s acl_principal=%.*s "
                   "acl_host=%.*s",
                   acl_permission_name(acl->permission), acl_operation_name(acl->operation),
@@ -76,12 +76,58 @@ static void audit_config(const struct request *request, const struct meta_record
     struct str value =
         may_be_secret(record->config.type, record->config.key) ? STR("[hidden]") : record->config.value;
     if (record->config.value.size < 0)
-        audit_request(request, "config deleted", "resource_type=%s resource=%.*s config=%.*s", type,
-                      STR_ARG(name), STR_ARG(key));
+        audit_request(request, AUDIT_CHANGE, "config deleted", "resource_type=%s resource=%.*s config=%.*s",
+                      type, STR_ARG(name), STR_ARG(key));
     else
-        audit_request(request, "config set", "resource_type=%s resource=%.*s config=%.*s value=%.*s", type,
-                      STR_ARG(name), STR_ARG(key), STR_ARG(audit_text(value)));
+        audit_request(request, AUDIT_CHANGE, "config set",
+                      "resource_type=%s resource=%.*s config=%.*s value=%.*s", type, STR_ARG(name),
+                      STR_ARG(key), STR_ARG(audit_text(value)));
     buf_free(&text);
+}
+
+/* The controller's image has not applied the record yet. */
+static const char *topic_name(const struct request *request, struct uuid id)
+{
+    return image_topic_by_id(controller_api_of(request)->quorum->controller->image, id)->name;
+}
+
+static void audit_topic_deletion(const struct request *request, struct uuid id)
+{
+    char text[UUID_TEXT];
+    audit_request(request, AUDIT_CHANGE, "topic deleted", "resource_type=TOPIC resource=%s topic_id=%s",
+                  topic_name(request, id), uuid_print(id, text));
+}
+
+/* An unclean election gives up the records that the new leader lacks. */
+static void audit_election(const struct request *request, const struct meta_partition *partition)
+{
+    enum { PREFERRED = 0 };
+    const struct elect_leaders_request *asked = request->body;
+    if (asked->election_type != PREFERRED)
+        audit_request(request, AUDIT_CHANGE, "unclean leader elected",
+                      "resource_type=TOPIC resource=%s partition=%d leader=%d",
+                      topic_name(request, partition->topic_id), partition->index, partition->leader);
+}
+
+void audit_mirror_change(const struct request *request, int16_t error)
+{
+    static const char *const events[] = {
+        [MIRROR_CREATE] = "mirror created",   [MIRROR_ALTER] = "mirror altered",
+        [MIRROR_PAUSE] = "mirror paused",     [MIRROR_RESUME] = "mirror resumed",
+        [MIRROR_PROMOTE] = "mirror promoted", [MIRROR_DELETE] = "mirror deleted"};
+    const struct alter_mirror_request *asked = request->body;
+    struct buf topics = {0};
+    if (error)
+        return;
+
+    for (int32_t i = 0; i < asked->topics.count && topics.size <= AUDIT_TEXT_SIZE_MAX; i++)
+        buf_printf(&topics, "%s%.*s", i ? "," : "", STR_ARG(audit_text(asked->topics.items[i])));
+    struct str names = audit_text((struct str){(char *)topics.data, (int32_t)topics.size});
+
+    audit_request(request, AUDIT_CHANGE, events[asked->action],
+                  "resource_type=MIRROR resource=%.*s topics=%.*s force=%s", STR_ARG(audit_text(asked->name)),
+                  STR_ARG(names), asked->force ? "true" : "false");
+    buf_free(&topics);
 }
 
 void audit_change(const void *context, const struct meta_record *record)
@@ -92,15 +138,24 @@ void audit_change(const void *context, const struct meta_record *record)
     if (record->type == META_ACL || record->type == META_ACL_GONE)
         audit_acl(request, record);
     else if (record->type == META_CONFIG && record->config.type == RESOURCE_SCRAM)
-        audit_request(request,
+        audit_request(request, AUDIT_CHANGE,
                       record->config.value.size < 0 ? "SCRAM credential deleted" : "SCRAM credential set",
                       "user=%.*s mechanism=%.*s", STR_ARG(audit_text(record->config.name)),
                       STR_ARG(audit_text(record->config.key)));
     else if (record->type == META_CONFIG)
         audit_config(request, record);
     else if (record->type == META_TOKEN || record->type == META_TOKEN_GONE)
-        audit_request(request,
+        audit_request(request, AUDIT_CHANGE,
                       record->type == META_TOKEN ? "delegation token set" : "delegation token deleted",
                       "token=%.*s owner=%.*s", STR_ARG(audit_text(record->token.id)),
                       STR_ARG(audit_text(record->token.owner)));
+    else if (record->type == META_TOPIC_GONE)
+        audit_topic_deletion(request, record->topic.id);
+    else if (record->type == META_PARTITION && request->key == API_ELECT_LEADERS)
+        audit_election(request, &record->partition);
+    else if (record->type == META_BROKER_GONE)
+        audit_request(request, AUDIT_CHANGE, "broker unregistered", "broker=%d", record->broker.id);
+    else if (record->type == META_FEATURE)
+        audit_request(request, AUDIT_CHANGE, "feature level set", "feature=%.*s value=%d",
+                      STR_ARG(audit_text(record->feature.name)), record->feature.level);
 }

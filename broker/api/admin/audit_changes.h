@@ -1,13 +1,18 @@
-/* audit_changes.h - changes of ACLs, users, tokens and configs as events of the audit log (net/audit.h). */
+/* audit_changes.h - changes of the metadata as events of the audit log (net/audit.h). */
 #ifndef BROKER_API_ADMIN_AUDIT_CHANGES_H
 #define BROKER_API_ADMIN_AUDIT_CHANGES_H
 
 #include "broker/metadata/meta_record.h"
+
+struct request;
 
 /*
  * The controller has decided `record` for a request. The event is written before the record is committed,
  * so that no change takes effect without one. The values of secrets are left out.
  */
 void audit_change(const void *request, const struct meta_record *record);
+
+/* The same for an AlterMirror request as a whole, with the error code of its response. */
+void audit_mirror_change(const struct request *request, int16_t error);
 
 #endif

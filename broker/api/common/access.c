@@ -123,10 +123,10 @@ bool may_by_acls(const struct request *request, enum acl_operation operation, en
         return true;
     if (quiet)
         return false;
-    audit_event(&common->server->audit, AUDIT_DENIAL, "authorization denied", who.user, who.host,
-                "request=%s operation=%s resource_type=%s resource=%.*s client=%.*s",
-                wire_apis[request->key].name, acl_operation_name(operation), acl_resource_name(resource),
-                STR_ARG(audit_text(name)), STR_ARG(audit_text(request->client_id)));
+    audit_request(request, AUDIT_DENIAL, "authorization denied",
+                  "request=%s operation=%s resource_type=%s resource=%.*s client=%.*s",
+                  wire_apis[request->key].name, acl_operation_name(operation), acl_resource_name(resource),
+                  STR_ARG(audit_text(name)), STR_ARG(audit_text(request->client_id)));
     if (!server_may_complain(common->server))
         return false;
     bool of_cluster = operation == ACL_CLUSTER_ACTION;

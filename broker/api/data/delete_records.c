@@ -54,9 +54,9 @@ static void on_timeout(struct timer *timer)
     end_one(deleting);
 }
 
-/* The start of the leader's own log. */
-static int16_t move_start(struct fetch_api *api, struct str topic, int32_t index, int64_t *offset,
-                          struct partition **found)
+/* May the leader's own log start at `offset`? -1 becomes the high watermark. */
+static int16_t check_start(struct fetch_api *api, struct str topic, int32_t index, int64_t *offset,
+                           struct partition **found)
 {
     struct partition *partition = *found = replicas_find_named(api->replicas, topic, index);
     if (topic_is_internal(topic))
@@ -72,12 +72,20 @@ static int16_t move_start(struct fetch_api *api, struct str topic, int32_t index
         *offset = partition->isr.high_watermark;
     if (*offset < 0 || *offset > partition->isr.high_watermark)
         return KE_OFFSET_OUT_OF_RANGE;
-    if (partition->tier)
-        tiered_want_start(partition, *offset);
-    else
-        plog_cut_start(partition->log, *offset);
-    partition_touch(partition);
     return KE_NONE;
+}
+
+static void move_start(const struct request *request, struct partition *partition, int64_t offset)
+{
+    audit_request(request, AUDIT_DATA, "records deleted",
+                  "resource_type=TOPIC resource=%s partition=%d offset=%lld", partition->topic,
+                  partition->index, (long long)offset);
+
+    if (partition->tier)
+        tiered_want_start(partition, offset);
+    else
+        plog_cut_start(partition->log, offset);
+    partition_touch(partition);
 }
 
 static void delete_one(struct fetch_api *api, struct deleting *deleting, struct str topic,
@@ -88,9 +96,10 @@ static void delete_one(struct fetch_api *api, struct deleting *deleting, struct 
     int64_t offset = asked->offset;
     result->partition_index = asked->partition_index;
     result->low_watermark = -1;
-    result->error_code = move_start(api, topic, asked->partition_index, &offset, &partition);
+    result->error_code = check_start(api, topic, asked->partition_index, &offset, &partition);
     if (result->error_code)
         return;
+    move_start(deleting->request, partition, offset);
     result->low_watermark = partition_low_watermark(partition);
     struct deleted *deleted = &deleting->list[deleting->count++];
     *deleted = (struct deleted){.wait = {.offset = offset, .done = on_started},

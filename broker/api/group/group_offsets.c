@@ -495,6 +495,9 @@ void handle_offset_delete(struct group_api *api, struct request *request)
             out->partitions.items[p] = (struct offset_delete_response_partition){partition, error};
             if (!error && (group_committed(group, asked->name, partition) ||
                            group_is_unstable(group, asked->name, partition))) {
+                audit_request(request, AUDIT_DATA, "offset deleted",
+                              "resource_type=GROUP resource=%.*s topic=%.*s partition=%d",
+                              STR_ARG(audit_text(body->group_id)), STR_ARG(asked->name), partition);
                 mirror_mark_own(group, asked->name, partition);
                 group_forget_offset(group, asked->name, partition);
             }

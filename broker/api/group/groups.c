@@ -1,5 +1,6 @@
 /* groups.c - JoinGroup, SyncGroup, Heartbeat, LeaveGroup; DescribeGroups, ListGroups, DeleteGroups. */
 #include "broker/api/common/access.h"
+#include "broker/api/common/audit_shares.h"
 #include "broker/api/common/group_lookup.h"
 #include "broker/api/common/loading.h"
 #include "broker/api/group/group_api.h"
@@ -219,7 +220,20 @@ void handle_list_groups(struct group_api *api, struct request *request)
     map_free(&types);
 }
 
-static void delete_groups(struct group_api *api, struct request *request)
+static int16_t delete_group(struct request *request, const struct audit_author *author, struct groups *groups,
+                            struct str id)
+{
+    const struct group *group = group_find(groups, id);
+    const char *type = group ? group_type(group) : "";
+
+    int16_t error = group_delete(groups, id);
+    if (!error)
+        audit_by(&request->server->audit, AUDIT_CHANGE, "group deleted", *author,
+                 "resource_type=GROUP resource=%.*s group_type=%s", STR_ARG(audit_text(id)), type);
+    return error;
+}
+
+static void delete_groups(struct group_api *api, struct request *request, const struct audit_author *author)
 {
     const struct delete_groups_request *body = request->body;
     struct arena *arena = &request->arena;
@@ -236,8 +250,9 @@ static void delete_groups(struct group_api *api, struct request *request)
             out->error_code = find_groups(api->common, out->group_id, &groups);
         if (out->error_code)
             continue;
-        out->error_code = coordinator_writable(groups->shard) ? group_delete(groups, out->group_id)
-                                                              : KE_COORDINATOR_NOT_AVAILABLE;
+        out->error_code = coordinator_writable(groups->shard)
+                              ? delete_group(request, author, groups, out->group_id)
+                              : KE_COORDINATOR_NOT_AVAILABLE;
         if (!out->error_code)
             shards[shard_count++] = groups->shard;
     }
@@ -247,6 +262,7 @@ static void delete_groups(struct group_api *api, struct request *request)
 struct clearing { /* Share groups lose their ledgers first. In the request's arena. */
     struct request *request;
     int32_t waiting;
+    struct audit_author author;
 };
 
 static void on_cleared(void *context, const struct share_stop *stops, int32_t count)
@@ -255,7 +271,7 @@ static void on_cleared(void *context, const struct share_stop *stops, int32_t co
     (void)stops;
     (void)count; /* What has not gone keeps its group. */
     if (--clearing->waiting == 0)
-        delete_groups(group_api_of(clearing->request), clearing->request);
+        delete_groups(group_api_of(clearing->request), clearing->request, &clearing->author);
 }
 
 void handle_delete_groups(struct group_api *api, struct request *request)
@@ -263,7 +279,9 @@ void handle_delete_groups(struct group_api *api, struct request *request)
     const struct delete_groups_request *body = request->body;
     struct clearing *clearing = arena_zalloc(&request->arena, sizeof *clearing);
     const struct share_change change = {on_cleared, clearing};
-    *clearing = (struct clearing){request, 1};
+    *clearing = (struct clearing){.request = request, .waiting = 1};
+    if (audit_is_on(&request->server->audit))
+        clearing->author = audit_author_copy(request);
     for (int32_t i = 0; i < body->groups_names.count; i++) {
         struct str name = body->groups_names.items[i];
         struct groups *groups;
@@ -274,6 +292,8 @@ void handle_delete_groups(struct group_api *api, struct request *request)
         clearing->waiting++;
         if (!group || !group->share || share_group_clear(group, NULL, change))
             clearing->waiting--;
+        else
+            audit_share_change(request, group);
     }
     on_cleared(clearing, NULL, 0);
 }

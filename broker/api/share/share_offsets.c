@@ -6,6 +6,7 @@
  * partitions are known to their leaders: it asks both.
  */
 #include "broker/api/common/access.h"
+#include "broker/api/common/audit_shares.h"
 #include "broker/api/common/group_lookup.h"
 #include "broker/api/share/share_sessions.h"
 #include "broker/cluster/peers.h"
@@ -365,6 +366,8 @@ void handle_alter_share_group_offsets(struct share_api *api, struct request *req
         create_ledger_topic(api);
         error = share_group_move(group, stops.items, (int32_t)stops.count,
                                  (struct share_change){on_altered, request});
+        if (!error)
+            audit_share_change(request, group);
     }
     if (error)
         fail_alter(request, error);
@@ -454,6 +457,8 @@ void handle_delete_share_group_offsets(struct share_api *api, struct request *re
         list_forgotten(forgetting);
         error =
             share_group_clear(group, &forgetting->topics, (struct share_change){on_forgotten, forgetting});
+        if (!error)
+            audit_share_change(request, group);
     }
     if (error == KE_UNKNOWN_TOPIC_OR_PARTITION)
         end_forgetting(forgetting);

@@ -143,6 +143,19 @@ static void post_marker(struct txn_api *api, struct partition *partition,
 
 /* ---- the request ---- */
 
+/* A coordinator's markers are routine. Those of a tool end a transaction against the will of its producer. */
+static void audit_marker(const struct request *request, const struct write_txn_markers_request_marker *marker,
+                         const struct partition *partition)
+{
+    if (request->of_broker && request->conn->sender.id)
+        return;
+
+    audit_request(request, AUDIT_DATA, "transaction marker requested",
+                  "resource_type=TOPIC resource=%s partition=%d producer_id=%lld result=%s", partition->topic,
+                  partition->index, (long long)marker->producer_id,
+                  marker->transaction_result ? "COMMIT" : "ABORT");
+}
+
 void handle_write_txn_markers(struct txn_api *api, struct request *request)
 {
     const struct write_txn_markers_request *body = request->body;
@@ -169,6 +182,8 @@ void handle_write_txn_markers(struct txn_api *api, struct request *request)
                     replicas_peek_named(api->replicas, topic->name, topic->partition_indexes.items[p]);
                 int64_t end;
                 result->partition_index = topic->partition_indexes.items[p];
+                if (partition && !refused && audit_is_on(&request->server->audit))
+                    audit_marker(request, marker, partition);
                 if (partition && partition->loop != CONTROL_LOOP && !refused &&
                     marking->waiting <= MARKERS_MOST) {
                     post_marker(api, partition, marker,

@@ -65,6 +65,22 @@ static void tell_process(struct admin *admin, struct buf *out)
     }
 }
 
+static void put_audit(const struct audit *audit, struct buf *out)
+{
+    if (!audit_is_on(audit))
+        return;
+
+    metric_begin(out, "cairn_audit_events_dropped_total", "counter", "Audit events whose line was dropped");
+    for (enum audit_kind kind = 0; kind < AUDIT_KINDS; kind++)
+        buf_printf(out, "cairn_audit_events_dropped_total{kind=\"%s\"} %lld\n", audit_kind_name(kind),
+                   (long long)audit->output->backlog(kind).dropped);
+
+    metric_begin(out, "cairn_audit_buffered_bytes", "gauge", "Memory of audit lines that wait to be written");
+    for (enum audit_kind kind = 0; kind < AUDIT_KINDS; kind++)
+        buf_printf(out, "cairn_audit_buffered_bytes{kind=\"%s\"} %lld\n", audit_kind_name(kind),
+                   (long long)audit->output->backlog(kind).bytes);
+}
+
 /* ---- requests and connections ---- */
 
 /* As Kafka writes it: init_producer_id is InitProducerId. */
@@ -312,6 +328,7 @@ void metrics_of_node(struct admin *admin, struct buf *out)
     tell_requests(admin, out);
     tell_connections(admin, out);
     tell_dropped(admin, out);
+    put_audit(&admin->server->audit, out);
     tell_certificates(admin, out);
     if (admin->runtime->roles.broker)
         tell_replicas(admin, out);
