@@ -151,7 +151,7 @@ def test_our_own_commands_tell_the_lag_and_move_it(cluster):
     wait_for(lambda: len(member.seen) == 10, "all records")
     wait_committed(cluster, [10, -1])
     rows = cluster.ask("group", "describe", "g")
-    assert [(row["partition"], row["committed"], row["lag"]) for row in rows] == [(0, 10, 0), (1, -1, 0)]
+    assert [(row["partition"], row["committed"], row["lag"]) for row in rows] == [(0, 10, 0), (1, -1, None)]
     assert all(row["client"] == "rdkafka" for row in rows)
     assert "a member joined" in cluster.ask("group", "describe", "g", "--rebalances")[-1]["reason"]
     member.stop()
