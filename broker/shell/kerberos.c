@@ -92,22 +92,40 @@ static void put_default_realm(const struct kerberos_library *lib, struct buf *ou
     lib->krb5_free_context(krb5);
 }
 
-/* For each ticket, so that a new key in the keytab is used at once. */
-static bool acquire_key(const struct kerberos_identity *identity, gss_cred_id_t *key, struct status *status)
+/* The keytab is read for each ticket, so that a new key in it is used at once. */
+static enum err choose_key(const struct kerberos_identity *identity, const struct buf *token,
+                           struct kerberos_keys *keys, struct buf *why)
+{
+    struct kerberos_key_id ticket;
+    size_t start = why->size;
+
+    buf_printf(why, "cannot accept the Kerberos ticket as %s: ", identity->principal);
+    if (!kerberos_ticket_read_key_id((struct str){(const char *)token->data, (int32_t)token->size},
+                                     &ticket)) {
+        buf_printf(why, "the client's token is malformed, or is not of Kerberos V5");
+        return ERR_INVALID;
+    }
+
+    enum err err = kerberos_keys_open(identity, &ticket, keys, why);
+    if (!err)
+        why->size = start;
+    return err;
+}
+
+static bool acquire_key(const struct kerberos_identity *identity, const struct kerberos_keys *keys,
+                        gss_cred_id_t *key, struct status *status)
 {
     const struct kerberos_library *lib = identity->lib;
     gss_key_value_element_desc elements[2];
     gss_key_value_set_desc store = {0, elements};
     gss_name_t name = GSS_C_NO_NAME;
     OM_uint32 ignored;
-    if (identity->keytab)
-        elements[store.count++] = (gss_key_value_element_desc){"keytab", identity->keytab};
+    elements[store.count++] = (gss_key_value_element_desc){"keytab", keys->name};
     if (lib->replay_cache[0])
         elements[store.count++] = (gss_key_value_element_desc){"rcache", lib->replay_cache};
     if (import_name(lib, identity->principal, &name, status))
-        status->major =
-            lib->gss_acquire_cred_from(&status->minor, name, GSS_C_INDEFINITE, lib->mechanisms, GSS_C_ACCEPT,
-                                       store.count ? &store : NULL, key, NULL, NULL);
+        status->major = lib->gss_acquire_cred_from(&status->minor, name, GSS_C_INDEFINITE, lib->mechanisms,
+                                                   GSS_C_ACCEPT, &store, key, NULL, NULL);
     lib->gss_release_name(&ignored, &name);
     return !GSS_ERROR(status->major);
 }
@@ -121,7 +139,12 @@ static enum err accept_round(const struct kerberos_identity *identity, struct ke
     gss_cred_id_t key = GSS_C_NO_CREDENTIAL;
     gss_name_t peer = GSS_C_NO_NAME;
     struct status status;
-    if (acquire_key(identity, &key, &status))
+    struct kerberos_keys keys;
+
+    if (choose_key(identity, &round->input, &keys, why))
+        return ERR_INVALID;
+
+    if (acquire_key(identity, &keys, &key, &status))
         status.major = lib->gss_accept_sec_context(&status.minor, &context->handle, key, &input, NULL, &peer,
                                                    NULL, &output, NULL, NULL, NULL);
     if (status.major == GSS_S_COMPLETE)
@@ -129,7 +152,8 @@ static enum err accept_round(const struct kerberos_identity *identity, struct ke
     round->established = status.major == GSS_S_COMPLETE;
     bool good = round->established || status.major == GSS_S_CONTINUE_NEEDED;
     if (!good) {
-        buf_printf(why, "cannot accept the Kerberos ticket as %s", identity->principal);
+        buf_printf(why, "cannot accept the Kerberos ticket as %s with kvno %u of the keytab %s",
+                   identity->principal, (unsigned)keys.version, kerberos_keytab_name(identity));
         kerberos_put_status(lib, status.major, status.minor, why);
     }
     if (round->established)
@@ -138,6 +162,7 @@ static enum err accept_round(const struct kerberos_identity *identity, struct ke
     take_buffer(lib, &peer_text, &round->peer);
     lib->gss_release_name(&status.minor, &peer);
     lib->gss_release_cred(&status.minor, &key);
+    kerberos_keys_close(lib, &keys);
     return good ? OK : ERR_INVALID;
 }
 

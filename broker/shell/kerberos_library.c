@@ -15,6 +15,7 @@ static struct {
     bool loaded;
     pthread_mutex_t lock;
     pthread_cond_t idle;
+    uint64_t last_number; /* Atomic. */
     int call_count;
     bool gave_up; /* On waiting for them. */
 } process = {.lock = PTHREAD_MUTEX_INITIALIZER, .idle = PTHREAD_COND_INITIALIZER};
@@ -23,6 +24,11 @@ void shell_kerberos_use_config(const char *path)
 {
     if (path && !str_is(str_of(getenv("KRB5_CONFIG")), path))
         mem_require(setenv("KRB5_CONFIG", path, 1) == 0);
+}
+
+uint64_t kerberos_unique_number(void)
+{
+    return __atomic_add_fetch(&process.last_number, 1, __ATOMIC_RELAXED);
 }
 
 void kerberos_call_begin(void)

@@ -3,58 +3,58 @@
 #define BROKER_SHELL_KERBEROS_PARTS_H
 
 #include "broker/shell/kerberos.h"
+#include "common/kerberos_ticket.h"
 
 #include <gssapi/gssapi_ext.h>
 #include <krb5.h>
 #include <pthread.h>
 
-#define KERBEROS_FUNCTIONS(F)           \
-    F(gss_accept_sec_context)           \
-    F(gss_acquire_cred_from)            \
-    F(gss_delete_sec_context)           \
-    F(gss_display_name)                 \
-    F(gss_display_status)               \
-    F(gss_import_name)                  \
-    F(gss_init_sec_context)             \
-    F(gss_release_buffer)               \
-    F(gss_release_cred)                 \
-    F(gss_release_name)                 \
-    F(gss_unwrap)                       \
-    F(gss_wrap)                         \
-    F(krb5_build_principal)             \
-    F(krb5_cc_close)                    \
-    F(krb5_cc_default)                  \
-    F(krb5_cc_destroy)                  \
-    F(krb5_cc_get_name)                 \
-    F(krb5_cc_get_principal)            \
-    F(krb5_cc_initialize)               \
-    F(krb5_cc_new_unique)               \
-    F(krb5_cc_resolve)                  \
-    F(krb5_cc_retrieve_cred)            \
-    F(krb5_cc_store_cred)               \
-    F(krb5_free_context)                \
-    F(krb5_free_cred_contents)          \
-    F(krb5_free_default_realm)          \
-    F(krb5_free_error_message)          \
-    F(krb5_free_host_realm)             \
-    F(krb5_free_keytab_entry_contents)  \
-    F(krb5_free_principal)              \
-    F(krb5_free_unparsed_name)          \
-    F(krb5_get_default_realm)           \
-    F(krb5_get_error_message)           \
-    F(krb5_get_host_realm)              \
-    F(krb5_get_init_creds_keytab)       \
-    F(krb5_get_renewed_creds)           \
-    F(krb5_init_context)                \
-    F(krb5_kt_close)                    \
-    F(krb5_kt_default)                  \
-    F(krb5_kt_end_seq_get)              \
-    F(krb5_kt_next_entry)               \
-    F(krb5_kt_resolve)                  \
-    F(krb5_kt_start_seq_get)            \
-    F(krb5_parse_name_flags)            \
-    F(krb5_principal_compare)           \
-    F(krb5_principal_compare_any_realm) \
+#define KERBEROS_FUNCTIONS(F)          \
+    F(gss_accept_sec_context)          \
+    F(gss_acquire_cred_from)           \
+    F(gss_delete_sec_context)          \
+    F(gss_display_name)                \
+    F(gss_display_status)              \
+    F(gss_import_name)                 \
+    F(gss_init_sec_context)            \
+    F(gss_release_buffer)              \
+    F(gss_release_cred)                \
+    F(gss_release_name)                \
+    F(gss_unwrap)                      \
+    F(gss_wrap)                        \
+    F(krb5_build_principal)            \
+    F(krb5_cc_close)                   \
+    F(krb5_cc_default)                 \
+    F(krb5_cc_destroy)                 \
+    F(krb5_cc_get_name)                \
+    F(krb5_cc_get_principal)           \
+    F(krb5_cc_initialize)              \
+    F(krb5_cc_new_unique)              \
+    F(krb5_cc_resolve)                 \
+    F(krb5_cc_retrieve_cred)           \
+    F(krb5_cc_store_cred)              \
+    F(krb5_free_context)               \
+    F(krb5_free_cred_contents)         \
+    F(krb5_free_default_realm)         \
+    F(krb5_free_error_message)         \
+    F(krb5_free_host_realm)            \
+    F(krb5_free_keytab_entry_contents) \
+    F(krb5_free_principal)             \
+    F(krb5_free_unparsed_name)         \
+    F(krb5_get_default_realm)          \
+    F(krb5_get_error_message)          \
+    F(krb5_get_host_realm)             \
+    F(krb5_get_init_creds_keytab)      \
+    F(krb5_get_renewed_creds)          \
+    F(krb5_init_context)               \
+    F(krb5_kt_add_entry)               \
+    F(krb5_kt_close)                   \
+    F(krb5_kt_default)                 \
+    F(krb5_kt_end_seq_get)             \
+    F(krb5_kt_next_entry)              \
+    F(krb5_kt_resolve)                 \
+    F(krb5_kt_start_seq_get)           \
+    F(krb5_parse_name_flags)           \
     F(krb5_unparse_name)
 
 struct kerberos_library {
@@ -92,6 +92,7 @@ struct kerberos_identity {
 /* ---- kerberos_library.c ---- */
 
 const struct kerberos_library *kerberos_load(struct buf *why); /* NULL: it cannot be loaded. */
+uint64_t kerberos_unique_number(void);
 /* Around each call that may block, for shell_kerberos_drain(). */
 void kerberos_call_begin(void);
 void kerberos_call_end(void);
@@ -102,9 +103,26 @@ void kerberos_put_status(const struct kerberos_library *lib, OM_uint32 major, OM
                          struct buf *why);
 krb5_context kerberos_start(const struct kerberos_library *lib, struct buf *why); /* Reads krb5.conf. */
 
+/* ---- kerberos_keytab.c ---- */
+
+/* Keys of an identity, copied into a keytab in memory for one call of the library. */
+struct kerberos_keys {
+    krb5_context krb5;
+    krb5_keytab keytab;
+    char name[40];
+    uint32_t version; /* The version that the file gives the key that was chosen for a ticket. */
+};
+
+const char *kerberos_keytab_name(const struct kerberos_identity *identity); /* For messages. */
+NODISCARD enum err kerberos_check_keytab(const struct kerberos_identity *identity, struct buf *why);
+/* Reads the one key to try on `ticket`, or all keys if that is NULL. After an error nothing is open. */
+NODISCARD enum err kerberos_keys_open(const struct kerberos_identity *identity,
+                                      const struct kerberos_key_id *ticket, struct kerberos_keys *keys,
+                                      struct buf *why);
+void kerberos_keys_close(const struct kerberos_library *lib, struct kerberos_keys *keys);
+
 /* ---- kerberos_tickets.c ---- */
 
-NODISCARD enum err kerberos_check_keytab(const struct kerberos_identity *identity, struct buf *why);
 NODISCARD enum err kerberos_log_in(struct kerberos_identity *identity, struct kerberos_lifetime *lifetime,
                                    struct buf *why);
 /* Valid ones, after a login if that is needed. NULL: there are none. */

@@ -6,7 +6,6 @@
  */
 #include "broker/shell/kerberos_parts.h"
 
-#include <sys/stat.h>
 #include <time.h>
 
 enum {
@@ -36,90 +35,27 @@ static int64_t ms_of(krb5_timestamp timestamp)
 
 /* ---- keytabs ---- */
 
-static const char *keytab_name(const struct kerberos_identity *identity)
-{
-    return identity->keytab ? identity->keytab : "(the default)";
-}
-
-static krb5_error_code open_keytab(const struct attempt *attempt, krb5_keytab *keytab)
-{
-    const char *name = attempt->identity->keytab;
-    return name ? attempt->lib->krb5_kt_resolve(attempt->krb5, name, keytab)
-                : attempt->lib->krb5_kt_default(attempt->krb5, keytab);
-}
-
-/* A name without a realm matches any, since finding the default realm may need DNS. */
-static krb5_error_code find_key(const struct attempt *attempt, krb5_keytab keytab, krb5_principal wanted)
-{
-    const struct kerberos_library *lib = attempt->lib;
-    krb5_kt_cursor cursor;
-    krb5_keytab_entry entry;
-    krb5_error_code code = lib->krb5_kt_start_seq_get(attempt->krb5, keytab, &cursor);
-    if (code)
-        return code;
-    for (bool found = false;
-         !found && !(code = lib->krb5_kt_next_entry(attempt->krb5, keytab, &entry, &cursor));) {
-        found = wanted->realm.length
-                    ? lib->krb5_principal_compare(attempt->krb5, wanted, entry.principal)
-                    : lib->krb5_principal_compare_any_realm(attempt->krb5, wanted, entry.principal);
-        lib->krb5_free_keytab_entry_contents(attempt->krb5, &entry);
-    }
-    lib->krb5_kt_end_seq_get(attempt->krb5, keytab, &cursor);
-    return code;
-}
-
-enum err kerberos_check_keytab(const struct kerberos_identity *identity, struct buf *why)
-{
-    const struct kerberos_library *lib = identity->lib;
-    struct stat file;
-    if (identity->keytab && stat(identity->keytab, &file) == 0 && !S_ISREG(file.st_mode)) {
-        buf_printf(why, "the keytab %s is not a regular file", identity->keytab);
-        return ERR_INVALID;
-    }
-    const struct attempt attempt = {lib, identity, kerberos_start(lib, why), why};
-    if (!attempt.krb5)
-        return ERR_INVALID;
-    krb5_principal principal = NULL;
-    krb5_keytab keytab = NULL;
-    krb5_error_code code = lib->krb5_parse_name_flags(attempt.krb5, identity->principal,
-                                                      KRB5_PRINCIPAL_PARSE_NO_DEF_REALM, &principal);
-    if (!code)
-        code = open_keytab(&attempt, &keytab);
-    if (!code)
-        code = find_key(&attempt, keytab, principal);
-    if (code == KRB5_KT_END) {
-        buf_printf(why, "the keytab %s has no key for %s; `klist -k` lists its principals",
-                   keytab_name(identity), identity->principal);
-    } else if (code) {
-        buf_printf(why, "cannot read the key of %s from the keytab %s", identity->principal,
-                   keytab_name(identity));
-        kerberos_put_error(lib, attempt.krb5, code, why);
-    }
-    if (keytab)
-        lib->krb5_kt_close(attempt.krb5, keytab);
-    lib->krb5_free_principal(attempt.krb5, principal);
-    lib->krb5_free_context(attempt.krb5);
-    return code ? ERR_INVALID : OK;
-}
-
 static bool log_in_by_keytab(const struct attempt *attempt, krb5_creds *ticket)
 {
     const struct kerberos_library *lib = attempt->lib;
     const struct kerberos_identity *identity = attempt->identity;
     krb5_principal principal = NULL;
-    krb5_keytab keytab = NULL;
+    struct kerberos_keys keys;
+
+    buf_printf(attempt->why, "%s", attempt->why->size ? "; " : "");
+    if (kerberos_keys_open(identity, NULL, &keys, attempt->why))
+        return false;
+
     krb5_error_code code = lib->krb5_parse_name_flags(attempt->krb5, identity->principal, 0, &principal);
     if (!code)
-        code = open_keytab(attempt, &keytab);
-    if (!code)
-        code = lib->krb5_get_init_creds_keytab(attempt->krb5, ticket, principal, keytab, 0, NULL, NULL);
+        code = lib->krb5_get_init_creds_keytab(attempt->krb5, ticket, principal, keys.keytab, 0, NULL, NULL);
     if (code) {
-        buf_printf(attempt->why, "%sKerberos login of %s with the keytab %s failed",
-                   attempt->why->size ? "; " : "", identity->principal, keytab_name(identity));
+        buf_printf(attempt->why, "Kerberos login of %s with the keytab %s failed", identity->principal,
+                   kerberos_keytab_name(identity));
         kerberos_put_error(lib, attempt->krb5, code, attempt->why);
     }
-    if (keytab)
-        lib->krb5_kt_close(attempt->krb5, keytab);
+
+    kerberos_keys_close(lib, &keys);
     lib->krb5_free_principal(attempt->krb5, principal);
     return !code;
 }

@@ -68,6 +68,7 @@ void fuzz_acl(const uint8_t *data, size_t size);
 void fuzz_json(const uint8_t *data, size_t size);
 /* kerberos.c */
 void fuzz_kerberos_rules(const uint8_t *data, size_t size);
+void fuzz_kerberos_ticket(const uint8_t *data, size_t size);
 /* import.c */
 void fuzz_import(const uint8_t *data, size_t size);
 /* search.c */

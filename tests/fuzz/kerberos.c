@@ -1,5 +1,6 @@
-/* kerberos.c - sasl.kerberos.principal.to.local.rules; see fuzz.h. */
+/* kerberos.c - sasl.kerberos.principal.to.local.rules, and the key that a ticket names; see fuzz.h. */
 #include "broker/sasl/gssapi_rules.h"
+#include "common/kerberos_ticket.h"
 #include "tests/fuzz/fuzz.h"
 
 static struct str take_line(struct str *rest)
@@ -31,4 +32,15 @@ void fuzz_kerberos_rules(const uint8_t *data, size_t size)
     gssapi_rules_free(rules);
     buf_free(&why);
     buf_free(&user);
+}
+
+/* The input is a client's first token. No part of it names another key than the whole. */
+void fuzz_kerberos_ticket(const uint8_t *data, size_t size)
+{
+    struct kerberos_key_id whole, part;
+    if (!kerberos_ticket_read_key_id((struct str){(const char *)data, (int32_t)size}, &whole))
+        return;
+
+    if (kerberos_ticket_read_key_id((struct str){(const char *)data, (int32_t)size - 1}, &part))
+        verify(part.version == whole.version && part.encryption_type == whole.encryption_type);
 }

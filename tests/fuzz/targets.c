@@ -51,6 +51,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"import", fuzz_import},           /* Apache Kafka's metadata log; plan files. */
     {"checkpoint", fuzz_checkpoint},   /* Checkpoints in the remote store. */
     {"kerberos_rules", fuzz_kerberos_rules},
+    {"kerberos_ticket", fuzz_kerberos_ticket},
     {"records_cursor", fuzz_records_cursor}, /* The parameters `from` and `cursor` of the HTTP API. */
     {"search", fuzz_search},                 /* Batches that are searched and shown as JSON. */
     {"restore_tail", fuzz_restore_tail},

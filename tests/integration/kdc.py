@@ -74,6 +74,15 @@ class Kdc:
     def keytab(self, name):
         return self.keytab_of(name) if self.keytab_of(name).exists() else self.add(name)
 
+    def write_keytab(self, path, entries):
+        """Each entry is (principal, version, cipher, password). The salt is that of the name in lower case."""
+        path.unlink(missing_ok=True)
+        lines = [f"addent -password -p {name} -k {version} -e {cipher} -s {REALM}{name.lower().replace('/', '')}\n{password}"
+                 for name, version, cipher, password in entries]
+        self.run("ktutil", text="\n".join([*lines, f"wkt {path}", ""]))
+        assert path.exists()
+        return path
+
     def jaas(self, name, keytab=None):
         return f'{MODULE}useKeyTab=true storeKey=true keyTab="{keytab or self.keytab(name)}" principal="{name}@{REALM}";'
 

@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import pytest
 
 from cluster import CAIRN, GUARD_S, ROOT, own_address, wait_for
-from kdc import MODULE, REALM, SASL_PORT, Kdc
+from kdc import CIPHER, MODULE, REALM, SASL_PORT, Kdc
 
 ACLS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:kafka;User:ANONYMOUS"}
 JAAS = "listener.name.sasl.gssapi.sasl.jaas.config"
@@ -143,6 +143,44 @@ def test_a_wrong_key_is_refused_and_a_new_one_needs_no_restart(start, kdc, comma
     assert re.search("cannot accept the Kerberos ticket.*kvno", node.log())
     keytab.write_bytes(after)
     command(node, kdc.java_settings("carol"))
+
+
+@pytest.mark.parametrize("version", [7, 300])
+def test_the_key_for_a_ticket_is_chosen_as_in_java(start, kdc, command, tmp_path, version):
+    node = start(num_io_threads=2).nodes[1]
+    name, weaker = "kafka/" + node.host, "aes128-cts-hmac-sha1-96"
+    kdc.run("kadmin.local", text=f"cpw -pw good {name}\nmodprinc -kvno {version} {name}\n")
+
+    def key(number, password, principal=name, cipher=CIPHER):
+        return principal, number, cipher, password
+
+    accepted = [[key(1, "good")], [key(0, "good"), key(9, "bad")], [key(70000, "good"), key(2, "bad")],
+                [key(0, "bad"), key(version, "good"), key(version + 1, "bad")], [key(2, "bad"), key(2, "good")],
+                [key(version, "bad", cipher=weaker), key(1, "good"), key(version, "bad", "host/other")],
+                [key(1, "good", name.upper())]]
+    refused = [[key(1, "bad")], [key(1, "good"), key(2, "bad")], [key(version, "bad"), key(version + 1, "good")],
+               [key(0, "bad"), key(9, "good")], [key(version, "good", cipher=weaker)],
+               [key(1, "bad"), key(version, "good", name.replace("kafka/", "kaf/ka"))]]
+    for entries in accepted + refused:
+        kdc.write_keytab(kdc.keytab_of(name), entries)
+        output = command(node, kdc.java_settings("alice"), status=int(entries in refused))
+        assert (REFUSED in output) == (entries in refused), entries
+
+    # The keytab's other principals are not this listener's.
+    kdc.run("kadmin.local", text=f"addprinc -pw other http/{node.host}\n")
+    kdc.write_keytab(kdc.keytab_of(name), [key(1, "good"), key(1, "other", "http/" + node.host)])
+    assert REFUSED in command(node, {**kdc.java_settings("alice"), "sasl.kerberos.service.name": "http"}, status=1)
+
+    command(node, kdc.java_settings(name, kdc.write_keytab(tmp_path / "own", [key(1, "bad", name.upper()), key(2, "good", name.upper())])))
+
+
+def test_a_ticket_as_large_as_those_of_active_directory_is_accepted(start, kdc, command):
+    """This KDC puts no groups into the PAC. It repeats the client's name there, so a long name gives the size."""
+    node = start(num_io_threads=2).nodes[1]
+    name, keytab = "alice/" + "x" * 12000, kdc.directory / "large.keytab"
+    kdc.run("kadmin.local", "addprinc", "-randkey", name)
+    kdc.run("kadmin.local", "ktadd", "-k", keytab, name)
+    command(node, kdc.java_settings(name, keytab))
 
 
 def test_bad_and_replayed_tokens_are_refused(start, kdc, command):
