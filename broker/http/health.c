@@ -6,6 +6,8 @@
  */
 #include "broker/http/admin.h"
 #include "broker/http/node_health.h"
+#include "broker/sasl/provider.h"
+#include "broker/sasl/sasl.h"
 #include "common/printable.h"
 
 #include <stdarg.h>
@@ -160,6 +162,34 @@ static void check_certificates(struct report *report, const struct admin *admin)
     buf_free(&problem);
 }
 
+/* A listener that is added to all running brokers must not take them all out of a load balancer. */
+static void check_oauth(struct report *report, const struct admin *admin)
+{
+    struct buf problems = {0};
+    bool is_used = false, needed = false;
+
+    for (int i = 0; i < admin->view->listeners.count; i++) {
+        const struct listener *listener = &admin->view->listeners.list[i];
+        const struct sasl_door *door = admin->auth->doors[i];
+        if (listener->removed || !door || !door->has[SASL_OAUTHBEARER])
+            continue;
+
+        const struct sasl_provider *provider = door->providers[SASL_OAUTHBEARER];
+        struct buf problem = {0};
+        is_used = true;
+        needed |= !provider->check_health(provider, &problem) && !listener->added;
+        if (problem.size)
+            buf_printf(&problems, "%slistener %s %.*s", problems.size ? "; " : "", listener->name,
+                       (int)problem.size, (char *)problem.data);
+        buf_free(&problem);
+    }
+
+    buf_put_u8(&problems, 0);
+    if (is_used)
+        check(report, "oauth", needed, (char *)problems.data);
+    buf_free(&problems);
+}
+
 static void list_certificates(const struct admin *admin, struct buf *out)
 {
     for (int i = 0; i < admin->auth->certificate_count; i++)
@@ -210,6 +240,7 @@ bool health_report(struct admin *admin, struct health_query query, struct buf *o
     check_records(&report, admin);
     check_coordinators(&report, admin);
     check_certificates(&report, admin);
+    check_oauth(&report, admin);
     if (health_awaits_store(admin))
         check(&report, "store", false, not_checked);
     else if (admin->tiers->store || tiers_lack_store(admin->tiers))

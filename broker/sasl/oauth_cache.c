@@ -143,6 +143,9 @@ static int64_t note_failure(struct oauth_cache *cache, int64_t now_ms)
     cache->backoff_ms =
         larger(DELAY_MS_MIN, smaller(span_of(settings->backoff_max_ms),
                                      larger(span_of(settings->backoff_ms), 2 * cache->backoff_ms)));
+    if (!cache->value && settings->first_backoff_max_ms > 0)
+        cache->backoff_ms =
+            smaller(cache->backoff_ms, larger(settings->first_backoff_max_ms, span_of(settings->backoff_ms)));
     cache->is_hopeless =
         cache->fetch.is_final || now_ms + cache->backoff_ms - cache->failing_since_ms > settings->retry_ms;
     if (cache->logger && now_ms >= cache->next_warning_ms) {
@@ -273,6 +276,11 @@ int64_t oauth_cache_age_ms(const struct oauth_cache *cache)
 struct str oauth_cache_problem(const struct oauth_cache *cache)
 {
     return (struct str){(const char *)cache->problem.data, (int32_t)cache->problem.size};
+}
+
+bool oauth_cache_is_fetching(const struct oauth_cache *cache)
+{
+    return cache->is_fetching;
 }
 
 /* ---- life cycle ---- */

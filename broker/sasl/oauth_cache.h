@@ -39,6 +39,7 @@ struct oauth_cache_settings {
     struct oauth_endpoint_settings endpoint;
     const char *form, *authorization; /* See struct oauth_request. */
     int64_t backoff_ms, backoff_max_ms;
+    int64_t first_backoff_max_ms; /* A lower limit until the first success. 0: there is none. */
     int64_t demand_interval_ms;
     int64_t retry_ms;    /* Nobody waits for a retry that comes later after the first failure. */
     int64_t wait_ms_max; /* Of one waiter. */
@@ -66,6 +67,7 @@ NODISCARD enum err oauth_cache_load(struct oauth_cache *cache, struct buf *why);
 const void *oauth_cache_value(const struct oauth_cache *cache);  /* NULL: no fetch has succeeded. */
 int64_t oauth_cache_age_ms(const struct oauth_cache *cache);     /* Since the last fetch that succeeded. */
 struct str oauth_cache_problem(const struct oauth_cache *cache); /* Of the last fetch. Empty: none. */
+bool oauth_cache_is_fetching(const struct oauth_cache *cache);
 
 /* Schedules a fetch as early as the rate limit and the back-off allow. */
 void oauth_cache_demand(struct oauth_cache *cache);

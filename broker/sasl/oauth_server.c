@@ -3,7 +3,7 @@
  *
  * An exchange is one step. It waits only if the token names a key that the cache lacks, or if a JWKS file is
  * due to be read again. The client gets Kafka's errors, which do not say why a token is invalid; the log
- * does.
+ * does. A token whose key is unknown is invalid only if the last fetch has ended and has succeeded.
  */
 #include "broker/sasl/jaas.h"
 #include "broker/sasl/jwt_keys.h"
@@ -21,12 +21,13 @@
 enum {
     UNKNOWN_KEY_INTERVAL_MS = 10000, /* Between two requests that unknown key ids cause. */
     FILE_INTERVAL_MS = 1000,
+    FIRST_BACKOFF_MS_MAX = 1000,
     WAIT_MS_MAX = 3000,
     TIMEOUT_MS = 20000,
 };
 
 struct oauth_server {
-    struct sasl_provider provider;
+    struct sasl_provider provider; /* First. */
     struct arena arena;
     struct jwt_rules rules;
     struct oauth_cache *keys; /* NULL: tokens are unsecured. */
@@ -40,6 +41,7 @@ struct exchange {
     struct oauth_server *server;
     struct env *env;
     struct oauth_waiter waiter;
+    bool came_during_fetch; /* That fetch may have begun before the token's key existed. */
     char *token, *authorization_id;
 };
 
@@ -107,6 +109,29 @@ static enum err validate(const struct exchange *exchange, struct jwt_identity *i
     return err;
 }
 
+/* The exchange may be freed when this returns. */
+static void report_unavailable(struct exchange *exchange)
+{
+    struct str problem = oauth_cache_problem(exchange->server->keys);
+    struct buf why = {0};
+
+    if (str_empty(problem))
+        buf_printf(&why, "the token's key is not known yet, and the JWKS is still being fetched");
+    else
+        buf_printf(&why, "the token's key is not known, and the JWKS cannot be fetched: %.*s",
+                   STR_ARG(problem));
+
+    exchange->base.on_step(exchange->base.owner,
+                           &(struct sasl_step){.outcome = SASL_UNAVAILABLE, .reason = text_of(&why)});
+    buf_free(&why);
+}
+
+static bool keys_are_settled(const struct oauth_server *server)
+{
+    return oauth_cache_value(server->keys) && !oauth_cache_is_fetching(server->keys) &&
+           str_empty(oauth_cache_problem(server->keys));
+}
+
 static void decide(struct exchange *exchange, bool may_wait)
 {
     struct oauth_cache *keys = exchange->server->keys;
@@ -118,18 +143,21 @@ static void decide(struct exchange *exchange, bool may_wait)
         buf_free(&why);
         return;
     }
-    if (err == ERR_MISSING) {
-        oauth_cache_demand(keys); /* The fetch that it waited for may have begun before the key existed. */
-        if (!str_empty(oauth_cache_problem(keys)))
-            buf_printf(&why, "; the JWKS cannot be fetched: %.*s", STR_ARG(oauth_cache_problem(keys)));
-    }
-    conclude(exchange, &identity, text_of(&why));
+
+    if (err == ERR_MISSING && !keys_are_settled(exchange->server))
+        report_unavailable(exchange);
+    else
+        conclude(exchange, &identity, text_of(&why));
     buf_free(&why);
 }
 
 static void on_keys(struct oauth_waiter *waiter)
 {
-    decide(container_of(waiter, struct exchange, waiter), false);
+    struct exchange *exchange = container_of(waiter, struct exchange, waiter);
+    bool may_wait = exchange->came_during_fetch && keys_are_settled(exchange->server);
+
+    exchange->came_during_fetch = false;
+    decide(exchange, may_wait);
 }
 
 static void step(struct sasl_exchange *base, struct str text)
@@ -151,6 +179,7 @@ static void step(struct sasl_exchange *base, struct str text)
     exchange->token = mem_copy_str(message.token);
     exchange->authorization_id =
         mem_copy_str(str_empty(message.authorization_id) ? STR("") : message.authorization_id);
+    exchange->came_during_fetch = server->keys && oauth_cache_is_fetching(server->keys);
     /* A key that was removed from a file stops working at once, as in Kafka. */
     bool is_stale = server->is_file && oauth_cache_age_ms(server->keys) >= FILE_INTERVAL_MS;
     if (!is_stale || !oauth_cache_wait(server->keys, &exchange->waiter))
@@ -208,11 +237,32 @@ static int64_t refresh_after_ms(void *owner, const void *value)
 
 static const struct oauth_kind key_kind = {
     .url_config = OAUTH_JWKS_URL,
-    .failed = "cannot fetch the JWKS; known keys stay in use, and it is tried again",
+    .failed =
+        "cannot fetch the JWKS, and will try again; until then only tokens of known keys can be checked",
     .recovered = "fetched the JWKS after a failure",
     .parse = parse_keys,
     .free = free_keys,
     .refresh_after_ms = refresh_after_ms};
+
+/* Probes need no login, so the URL and the error are only in the log. */
+static bool check_health(const struct sasl_provider *provider, struct buf *problem)
+{
+    const struct oauth_server *server = (const struct oauth_server *)(const void *)provider;
+    if (!server->keys)
+        return true;
+
+    const struct jwt_keys *keys = oauth_cache_value(server->keys);
+    bool is_failing = !str_empty(oauth_cache_problem(server->keys));
+    if (!keys)
+        buf_printf(problem, "cannot check tokens: the JWKS %s",
+                   is_failing ? "cannot be fetched (see the log)" : "is still being fetched");
+    else if (jwt_keys_usable_count(keys) == 0)
+        buf_printf(problem, "accepts no token: the JWKS has no usable signing key");
+    else if (is_failing)
+        buf_printf(problem, "uses the keys that it knows: the JWKS cannot be fetched (see the log)");
+
+    return keys != NULL;
+}
 
 /* ---- opening ---- */
 
@@ -231,6 +281,7 @@ static enum err open_keys(const struct sasl_provider_args *args, const char *url
         .endpoint = {url, args->jaas ? &args->jaas->options : NULL, TIMEOUT_MS, TIMEOUT_MS},
         .backoff_ms = oauth_number(args, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", 0),
         .backoff_max_ms = oauth_number(args, "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", 0),
+        .first_backoff_max_ms = FIRST_BACKOFF_MS_MAX,
         .demand_interval_ms = server->is_file ? FILE_INTERVAL_MS : UNKNOWN_KEY_INTERVAL_MS,
         .wait_ms_max = WAIT_MS_MAX};
     enum err err = oauth_cache_open(args, &settings, &server->keys, why);
@@ -306,8 +357,9 @@ enum err oauth_server_open(const struct sasl_provider_args *args, struct sasl_pr
                            struct buf *why)
 {
     struct oauth_server *server = mem_alloc(sizeof *server);
-    *server =
-        (struct oauth_server){.provider = {.begin = begin, .close = close_server}, .logger = args->logger};
+    *server = (struct oauth_server){
+        .provider = {.begin = begin, .close = close_server, .check_health = check_health},
+        .logger = args->logger};
     const char *handler = oauth_setting(args, HANDLER_CONFIG, &server->arena);
     enum err err = ERR_INVALID;
     if (oauth_class_is(handler, SIGNED_HANDLER))

@@ -63,8 +63,8 @@ struct sasl_provider {
     struct sasl_exchange *(*begin)(struct sasl_provider *provider, struct env *env, const char *host);
     /* Its exchanges are closed by then, but their jobs may still be running. */
     void (*close)(struct sasl_provider *provider);
-    /* Of a server, and may be NULL. true: it can accept no credential at all, and `why` gets the reason. */
-    bool (*is_unavailable)(const struct sasl_provider *provider, struct buf *why);
+    /* Of an OAUTHBEARER server. Appends what is wrong, if anything. false: it makes the node unready. */
+    bool (*check_health)(const struct sasl_provider *provider, struct buf *problem);
     const char *user; /* Of a client: as whom it logs in, for messages. */
 };
 

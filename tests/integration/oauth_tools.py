@@ -16,6 +16,7 @@ VALIDATOR, LOGIN = PACKAGE + "OAuthBearerValidatorCallbackHandler", PACKAGE + "O
 UNSECURED_VALIDATOR = PACKAGE + "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
 UNSECURED_LOGIN = PACKAGE + "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler"
 INVALID = '{"status":"invalid_token"}'
+NO_VERDICT = "the connection was closed without a verdict"
 MALFORMED = "Authentication failed during authentication due to invalid credentials with SASL mechanism OAUTHBEARER"
 SASL_HANDSHAKE, SASL_AUTHENTICATE, API_VERSIONS, AUTHENTICATION_FAILED = 17, 36, 18, 58
 
@@ -59,6 +60,8 @@ class Login:
 
     def authenticate(self, data):
         response = self.request(SASL_AUTHENTICATE, 1, struct.pack(">i", len(data)) + data)
+        if response is None:
+            return NO_VERDICT, "", 0
         code, size = struct.unpack_from(">hh", response)
         assert code in (0, AUTHENTICATION_FAILED)
         error, rest = response[4:4 + max(size, 0)].decode(), response[4 + max(size, 0):]

@@ -10,8 +10,8 @@ import pytest
 
 from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, wait_for
 from identity_provider import IdentityProvider, Key, claims, jwks, unsecured
-from oauth_tools import (API_VERSIONS, INVALID, LOGIN, MODULE, PACKAGE, UNSECURED_LOGIN, UNSECURED_VALIDATOR, Login,
-                         accepted_tokens, error_of, first_messages, message, outcome, rejected_tokens, signing_keys,
+from oauth_tools import (API_VERSIONS, INVALID, LOGIN, MODULE, NO_VERDICT, PACKAGE, UNSECURED_LOGIN, UNSECURED_VALIDATOR,
+                         Login, accepted_tokens, error_of, first_messages, message, outcome, rejected_tokens, signing_keys,
                          validator_settings)
 
 PORT, OWN = 9094, "listener.name.client.oauthbearer."
@@ -106,7 +106,7 @@ def test_a_key_server_that_is_down_stops_nothing(start, provider):
     node = start(provider.jwks_url, {"sasl.oauthbearer.jwks.endpoint.refresh.ms": 50,
                                      "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": 50})
     token = provider.keys[0].sign(claims())
-    assert outcome(node.oauth, token) == INVALID
+    assert outcome(node.oauth, token) == NO_VERDICT
     assert re.search("cannot fetch the JWKS.*HTTP status 503", node.log())
     provider.status = None
     wait_for(lambda: outcome(node.oauth, token) == "User:alice", "the keys")
@@ -116,7 +116,7 @@ def test_a_key_server_that_is_down_stops_nothing(start, provider):
         assert outcome(node.oauth, token) == "User:alice"
         provider.running.clear()
         assert outcome(node.oauth, token) == "User:alice"
-        assert outcome(node.oauth, Key("unknown").sign(claims())) == INVALID
+        assert outcome(node.oauth, Key("unknown").sign(claims())) == NO_VERDICT
         assert session.request(API_VERSIONS)
     assert node.stop() == 0
 

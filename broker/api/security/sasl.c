@@ -71,6 +71,19 @@ static void dismiss(struct request *request, const void *response, const char *w
     timer_set(&api->runtime->timers, &request->timer, env_now(api->runtime->env) + delay);
 }
 
+void sasl_close_unchecked(struct request *request, const char *reason)
+{
+    struct security_api *api = security_api_of(request);
+    const struct conn *conn = request->conn;
+
+    if (server_may_complain(api->server))
+        log_event(&api->runtime->logger, LOG_WARN, "net",
+                  "cannot check a SASL login; closing the connection, so that the client tries again",
+                  "peer=%s listener=%s reason=\"%s\"", conn->peer,
+                  api->view->listeners.list[conn->listener].name, reason);
+    dismiss(request, NULL, NULL);
+}
+
 static void count_failure(struct security_api *control, int listener, const char *peer)
 {
     guesses_note(&control->auth->doors[listener]->guesses, str_of(peer),

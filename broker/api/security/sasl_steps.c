@@ -46,6 +46,14 @@ static void on_step(void *owner, const struct sasl_step *step)
     struct sasl *sasl = owner;
     struct request *request = end_wait(sasl);
     struct sasl_result result = {0};
+
+    if (step->outcome == SASL_UNAVAILABLE) {
+        const char *reason = copy_text(request, step->reason);
+        sasl_end_exchange(sasl);
+        sasl_close_unchecked(request, reason);
+        return;
+    }
+
     if (step->token.size > 0)
         buf_put(&result.token, step->token.data, (size_t)step->token.size);
     if (is_principal_name(step->user)) {
@@ -73,9 +81,7 @@ static void on_timeout(struct timer *timer)
     struct sasl *sasl = request->conn->sasl;
     verify(end_wait(sasl) == request);
     sasl_end_exchange(sasl);
-    sasl_conclude(request,
-                  &(struct sasl_result){.fault = "Authentication failed: the credential could not be "
-                                                 "checked in time"});
+    sasl_close_unchecked(request, "the credential could not be checked in time");
 }
 
 void sasl_step_begin(struct request *request, struct str token)

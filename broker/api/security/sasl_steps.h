@@ -18,5 +18,7 @@ void sasl_step_begin(struct request *request, struct str token);
 void sasl_step_cancel(struct conn *conn); /* The connection is closed. */
 /* In sasl.c: answers the request and frees result->token. */
 void sasl_conclude(struct request *request, struct sasl_result *result);
+/* In sasl.c: closes the connection without a verdict, so that the client tries again. */
+void sasl_close_unchecked(struct request *request, const char *reason);
 
 #endif
