@@ -6,6 +6,7 @@
 #ifndef COMMON_OAUTH_H
 #define COMMON_OAUTH_H
 
+#include "common/arena.h"
 #include "common/buf.h"
 #include "common/env.h"
 #include "common/map.h"
@@ -18,6 +19,10 @@ struct oauth_endpoint_settings {
     const char *url;
     const struct map *options; /* Name -> char *, of a JAAS config: ssl.* count for https. May be NULL. */
     int64_t connect_timeout_ms, read_timeout_ms;
+    const char *token_path; /* A file with a bearer token, which is read for each request. May be NULL. */
+    bool is_strimzi;        /* The user has written the options as oauth.ssl.*. */
+    bool accepts_any_host;  /* The certificate need not have the URL's host name. */
+    bool omits_accept;      /* Requests do not ask for JSON by the header Accept. */
 };
 
 struct oauth_request {
@@ -37,6 +42,9 @@ struct oauth_ops {
     /* Blocks, so it runs in a job. OK: there is a response, of any status. The caller frees the body. */
     enum err (*request)(struct oauth_endpoint *endpoint, struct oauth_request *request, struct buf *why);
     void (*close)(struct oauth_endpoint *endpoint); /* When no request is running. */
+    /* Adds the options oauth.* that this process's variables and system properties set, as Strimzi reads
+     * them. */
+    enum err (*read_overrides)(struct arena *arena, struct map *options, struct buf *why);
 };
 
 static inline bool oauth_url_is_file(const char *url)

@@ -7,7 +7,7 @@
 #include "common/config.h"
 
 #define OPENSSL_WAY "Cairn uses OpenSSL, not Java's TLS implementation."
-#define OAUTH_ONLY "Cairn cannot load Java classes. Only Kafka's classes for OAUTHBEARER have an effect."
+#define OAUTH_ONLY "Cairn cannot load Java classes. Only the built-in classes for OAUTHBEARER have an effect."
 #define NO_ASSERTION "A node gets its token with a client secret or from a file, not with an assertion."
 #define NO_REMOTE "Tiered storage is built in, and does not need this."
 

@@ -5,6 +5,7 @@
 #include "broker/cluster/scram_fallback.h"
 #include "broker/sasl/jaas.h"
 #include "broker/sasl/providers.h"
+#include "broker/sasl/strimzi.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -108,8 +109,9 @@ static void know_nodes(struct sasl_door *door, const struct jaas *jaas, enum sas
     own->password = mem_copy_text(password, strlen(password));
 }
 
-/* One that cannot be opened stays off, and `problems` says why. */
-static void open_provider(struct listener_auth *auth, const struct config *config, struct sasl_door *door,
+/* One that cannot be opened stays off, and `problems` says why. false: the listener must not run without it.
+ */
+static bool open_provider(struct listener_auth *auth, const struct config *config, struct sasl_door *door,
                           const char *listener, enum sasl_mechanism mechanism, struct buf *problems)
 {
     struct runtime *runtime = auth->runtime;
@@ -124,6 +126,9 @@ static void open_provider(struct listener_auth *auth, const struct config *confi
                    problems->size ? "; " : "", listener, sasl_names[mechanism], (int)why.size,
                    (char *)why.data);
     buf_free(&why);
+
+    return door->has[mechanism] || mechanism != SASL_OAUTHBEARER ||
+           !strimzi_is_validator(sasl_config(&setup, "sasl.server.callback.handler.class"));
 }
 
 static enum err open_mechanism(const struct config *config, struct sasl_door *door, const char *listener,
@@ -180,6 +185,7 @@ enum err security_open_listener(struct listener_auth *auth, const struct config 
     const char *at = config_listener_text(config, listener, "sasl.enabled.mechanisms");
     struct str item, unsupported = STR_NULL;
     struct buf problems = {0};
+    bool may_run = true;
     enum err err = OK;
     door->owner = auth;
     door->find = find_credential;
@@ -191,9 +197,13 @@ enum err security_open_listener(struct listener_auth *auth, const struct config 
         if (mechanism < 0)
             unsupported = item;
         else if (!door->has[mechanism] && sasl_has_provider(mechanism))
-            open_provider(auth, config, door, listener, (enum sasl_mechanism)mechanism, &problems);
+            may_run &= open_provider(auth, config, door, listener, (enum sasl_mechanism)mechanism, &problems);
         else if (!door->has[mechanism])
             err = open_mechanism(config, door, listener, (enum sasl_mechanism)mechanism, why);
+    }
+    if (!err && !may_run) {
+        buf_put(why, problems.data, problems.size);
+        err = ERR_INVALID;
     }
     if (err)
         buf_free(&problems);

@@ -3,6 +3,7 @@
 
 #include "broker/config/guards.h"
 #include "broker/config/listener_keys.h"
+#include "broker/sasl/strimzi.h"
 #include "common/store_config.h"
 
 #define REPLICA_PACKAGE "org.apache.kafka.common.replica."
@@ -53,7 +54,8 @@ static enum config_verdict review_known(const struct config *config, const char 
     }
     if (store_config_ignores(config, name, reason))
         return CONFIG_IGNORED;
-    if (text_ends_with(name, ".callback.handler.class") && strstr(value, ".oauthbearer."))
+    if (text_ends_with(name, ".callback.handler.class") &&
+        (strstr(value, ".oauthbearer.") || strimzi_is_validator(value)))
         return CONFIG_IN_FORCE;
     return option_is_inert(option) ? CONFIG_NO_EFFECT : review_value(name, value, reason);
 }

@@ -3,6 +3,7 @@
 
 #include "broker/config/guards.h"
 #include "broker/sasl/providers.h"
+#include "broker/sasl/strimzi.h"
 
 #include <ctype.h>
 
@@ -175,7 +176,19 @@ static bool needs_java(const struct config *config, const struct listener_key *k
 {
     if (has_provider(key) && starts_with(value, "org.apache.kafka."))
         return false;
-    return guard_needs_java(config, key->name, value, reason);
+
+    size_t start = reason->size;
+    const char *cure = guard_oauth_cure(key->rest, value);
+    bool is_misplaced =
+        cure && strimzi_is_validator(value) && key->mechanism && mechanism_of(key) != SASL_OAUTHBEARER;
+    if (!is_misplaced && !guard_needs_java(config, key->name, value, reason))
+        return false;
+
+    if (cure) {
+        reason->size = start;
+        guard_explain_java(cure, reason);
+    }
+    return true;
 }
 
 /* config_set() has not checked the value if the listener's name has a dot. It may come from a provider. */

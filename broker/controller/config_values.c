@@ -187,6 +187,8 @@ static int16_t check_broker_config(const struct controller *controller, struct s
         buf_printf(why, "%s: %.*s", fault, STR_ARG(key));
         return KE_INVALID_REQUEST;
     }
+    if (strimzi_options_check_config(key, value, why))
+        return KE_INVALID_REQUEST;
     if (oauth_config_is_local(key, value)) {
         buf_printf(why, "%.*s: " OAUTH_LOCAL_ONLY, STR_ARG(key));
         return KE_INVALID_REQUEST;

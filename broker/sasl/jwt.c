@@ -85,7 +85,10 @@ static json_t *decode_object(struct str text, const char *part, struct buf *why)
 {
     struct buf bytes = {0};
     json_t *json = NULL;
-    if (jwt_decode(text, &bytes))
+    bool is_decoded = jwt_decode(text, &bytes);
+    if (is_decoded)
+        json = json_loadb((const char *)bytes.data, bytes.size, JSON_REJECT_DUPLICATES, NULL);
+    if (is_decoded && !json) /* An integer may be too large for 64 bits. */
         json = json_loadb((const char *)bytes.data, bytes.size,
                           JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL, NULL);
     buf_free(&bytes);
@@ -153,6 +156,11 @@ void jwt_free(struct jwt *jwt)
 }
 
 /* ---- claims ---- */
+
+json_t *jwt_read_claims(const struct jwt *jwt, struct buf *why)
+{
+    return decode_object(jwt->payload, "payload", why);
+}
 
 static enum err read_date(const json_t *claims, const char *name, struct date *date, struct buf *why)
 {

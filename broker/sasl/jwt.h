@@ -26,6 +26,8 @@ struct jwt {
 /* Checks the size, the structure and the header. After an error nothing has to be freed. */
 NODISCARD enum err jwt_parse(struct str token, struct jwt *jwt, struct buf *why);
 void jwt_free(struct jwt *jwt);
+/* The payload, which the caller releases. NULL: it is malformed. */
+struct json_t *jwt_read_claims(const struct jwt *jwt, struct buf *why);
 
 struct jwt_rules {
     const char *principal_claim, *scope_claim;

@@ -28,13 +28,14 @@ static const struct algorithm {
 };
 
 /* The members of a key that select it. A token's header has the first three too. */
-enum field { KEY_ID, THUMBPRINT, THUMBPRINT_SHA256, KEY_TYPE, ALGORITHM, CURVE, FIELD_COUNT };
-static const char *const field_names[FIELD_COUNT] = {"kid", "x5t", "x5t#S256", "kty", "alg", "crv"};
+enum field { KEY_ID, THUMBPRINT, THUMBPRINT_SHA256, KEY_TYPE, ALGORITHM, CURVE, USE, FIELD_COUNT };
+static const char *const field_names[FIELD_COUNT] = {"kid", "x5t", "x5t#S256", "kty", "alg", "crv", "use"};
 
 struct key {
     char *fields[FIELD_COUNT]; /* NULL: the key has no such member. */
     EVP_PKEY *public_key;      /* NULL: it is unusable, */
     const char *problem;       /* and this is why. */
+    bool is_for_signatures;
 };
 
 struct jwt_keys {
@@ -139,9 +140,8 @@ static void read_key(const json_t *json, struct key *key)
     mem_require(builder != NULL);
     for (size_t i = 0; i < FIELD_COUNT; i++)
         key->fields[i] = mem_copy_str(string_of(json, field_names[i]));
-    if (!is_for_signatures(json))
-        key->problem = "is not for signatures (use, key_ops)";
-    else if (field_is(key, KEY_TYPE, "RSA"))
+    key->is_for_signatures = is_for_signatures(json);
+    if (field_is(key, KEY_TYPE, "RSA"))
         read_rsa(json, builder, key);
     else if (field_is(key, KEY_TYPE, "EC"))
         read_ec(json, builder, key);
@@ -177,7 +177,7 @@ enum err jwt_keys_parse(struct str document, struct jwt_keys **keys, struct buf 
     for (size_t i = 0; *keys && i < json_array_size(list); i++) {
         struct key *key = vec_add(&(*keys)->keys);
         read_key(json_array_get(list, i), key);
-        (*keys)->usable_count += key->public_key != NULL;
+        (*keys)->usable_count += key->public_key && key->is_for_signatures;
     }
     json_decref(root);
     return *keys ? OK : ERR_INVALID;
@@ -214,13 +214,23 @@ static bool is_named_by(const struct key *key, const struct jwt *jwt)
 }
 
 /* NULL: the key can verify signatures of this algorithm. */
-static const char *mismatch(const struct key *key, const struct algorithm *algorithm)
+static const char *type_mismatch(const struct key *key, const struct algorithm *algorithm)
 {
     if (key->problem)
         return key->problem;
     if (!field_is(key, KEY_TYPE, algorithm->key_type) ||
         (algorithm->curve && !field_is(key, CURVE, algorithm->curve)))
         return "has a type or curve that does not fit the token's algorithm";
+    return NULL;
+}
+
+/* The same, and the key's members allow it. */
+static const char *mismatch(const struct key *key, const struct algorithm *algorithm)
+{
+    const char *problem =
+        key->is_for_signatures ? type_mismatch(key, algorithm) : "is not for signatures (use, key_ops)";
+    if (problem)
+        return problem;
     if (key->fields[ALGORITHM] && !field_is(key, ALGORITHM, algorithm->name))
         return "is for another algorithm (alg) than the token's";
     return NULL;
@@ -274,28 +284,85 @@ static enum err report_missing(const struct jwt *jwt, const char *problem, struc
     return ERR_MISSING;
 }
 
-enum err jwt_keys_verify(const struct jwt_keys *keys, const struct jwt *jwt, struct buf *why)
+static const struct algorithm *find_algorithm(const struct jwt *jwt, struct buf *why)
 {
-    const struct algorithm *algorithm = NULL;
-    const char *problem = "is not in the JWKS";
     for (size_t i = 0; i < countof(algorithms); i++)
         if (strcmp(algorithms[i].name, jwt->algorithm) == 0)
-            algorithm = &algorithms[i];
-    if (!algorithm) {
-        buf_printf(why, "the token's algorithm ");
-        jwt_quote(why, jwt->algorithm);
-        buf_printf(why, " is not accepted; use an RS, PS or ES algorithm, or EdDSA");
+            return &algorithms[i];
+
+    buf_printf(why, "the token's algorithm ");
+    jwt_quote(why, jwt->algorithm);
+    buf_printf(why, " is not accepted; use an RS, PS or ES algorithm, or EdDSA");
+    return NULL;
+}
+
+static enum err check_signature(const struct key *key, const struct algorithm *algorithm,
+                                const struct jwt *jwt, struct buf *why)
+{
+    if (signature_is_valid(key, algorithm, jwt))
+        return OK;
+
+    buf_printf(why, "the token's signature is invalid");
+    return ERR_INVALID;
+}
+
+enum err jwt_keys_verify(const struct jwt_keys *keys, const struct jwt *jwt, struct buf *why)
+{
+    const struct algorithm *algorithm = find_algorithm(jwt, why);
+    const char *problem = "is not in the JWKS";
+    if (!algorithm)
         return ERR_INVALID;
-    }
+
     /* As in Kafka, only the first key that fits is tried. So a token costs one verification. */
     for (size_t i = 0; keys && i < keys->keys.count; i++) {
         const struct key *key = &keys->keys.items[i];
-        if (!is_named_by(key, jwt) || (problem = mismatch(key, algorithm)))
-            continue;
-        if (signature_is_valid(key, algorithm, jwt))
-            return OK;
-        buf_printf(why, "the token's signature is invalid");
-        return ERR_INVALID;
+        if (is_named_by(key, jwt) && !(problem = mismatch(key, algorithm)))
+            return check_signature(key, algorithm, jwt, why);
     }
     return report_missing(jwt, problem, why);
+}
+
+/* ---- Strimzi's rules ---- */
+
+/* NULL: Strimzi does not skip the key. */
+static const char *why_skipped(const struct key *key, bool ignores_use)
+{
+    if (!ignores_use && !field_is(key, USE, "sig"))
+        return "does not have the use 'sig' in the JWKS; see oauth.jwks.ignore.key.use";
+    if (!field_is(key, KEY_TYPE, "RSA") && !field_is(key, KEY_TYPE, "EC"))
+        return "is not an RSA or EC key, which Strimzi's validator needs";
+    return NULL;
+}
+
+size_t jwt_keys_strimzi_count(const struct jwt_keys *keys, bool ignores_use)
+{
+    size_t count = 0;
+    for (size_t i = 0; keys && i < keys->keys.count; i++)
+        count += keys->keys.items[i].public_key && !why_skipped(&keys->keys.items[i], ignores_use);
+    return count;
+}
+
+enum err jwt_keys_strimzi_verify(const struct jwt_keys *keys, const struct jwt *jwt, bool ignores_use,
+                                 struct buf *why)
+{
+    const struct algorithm *algorithm = find_algorithm(jwt, why);
+    const char *problem = "is not in the JWKS";
+    if (!algorithm)
+        return ERR_INVALID;
+
+    /* Of several keys with one id, the last one counts. */
+    for (size_t left = keys ? keys->keys.count : 0; left > 0; left--) {
+        const struct key *key = &keys->keys.items[left - 1];
+        bool is_named = jwt->key_id ? field_is(key, KEY_ID, jwt->key_id) : !key->fields[KEY_ID];
+        if (!is_named || (problem = why_skipped(key, ignores_use)))
+            continue;
+
+        problem = type_mismatch(key, algorithm);
+        return problem ? report_missing(jwt, problem, why) : check_signature(key, algorithm, jwt, why);
+    }
+
+    if (jwt->key_id)
+        return report_missing(jwt, problem, why);
+    buf_printf(why, "the token has no key id (kid), which Strimzi's validator needs");
+    return ERR_MISSING;
 }

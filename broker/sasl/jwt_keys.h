@@ -23,4 +23,10 @@ size_t jwt_keys_usable_count(const struct jwt_keys *keys); /* 0 for NULL. */
 /* `keys` may be NULL. ERR_MISSING: no key fits the token, and a newer document may have one. */
 NODISCARD enum err jwt_keys_verify(const struct jwt_keys *keys, const struct jwt *jwt, struct buf *why);
 
+/* The same two by Strimzi's rules: an RSA or EC key counts if its "use" is "sig", and only its id selects it.
+ */
+size_t jwt_keys_strimzi_count(const struct jwt_keys *keys, bool ignores_use);
+NODISCARD enum err jwt_keys_strimzi_verify(const struct jwt_keys *keys, const struct jwt *jwt,
+                                           bool ignores_use, struct buf *why);
+
 #endif

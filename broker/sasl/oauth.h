@@ -6,6 +6,7 @@
  *     oauth_unsecured.c  writes unsecured tokens
  *     oauth_settings.c   reads configs and JAAS options
  *     oauth_cache.c      keeps keys and tokens fresh
+ *     strimzi.h          Strimzi's validator
  *     oauth_message.c, jwt.c, jwt_keys.c   the formats
  *
  * SPEC: RFC 7628, KIP-255, KIP-768.
@@ -14,12 +15,17 @@
 #define BROKER_SASL_OAUTH_H
 
 #include "broker/sasl/provider.h"
+#include "broker/sasl/strimzi.h"
 #include "common/arena.h"
 #include "common/map.h"
 
 #define OAUTH_PACKAGE "org.apache.kafka.common.security.oauthbearer."
 #define OAUTH_JWKS_URL "sasl.oauthbearer.jwks.endpoint.url"
 #define OAUTH_TOKEN_URL "sasl.oauthbearer.token.endpoint.url"
+#define OAUTH_VALIDATOR_ADVICE                                                                \
+    "set listener.name.NAME.oauthbearer.sasl.server.callback.handler.class to " OAUTH_PACKAGE \
+    "OAuthBearerValidatorCallbackHandler with " OAUTH_JWKS_URL ", or to " STRIMZI_VALIDATOR   \
+    " with the JAAS option " STRIMZI_JWKS_URL
 
 sasl_provider_open oauth_server_open, oauth_client_open;
 

@@ -390,9 +390,10 @@ static enum err open_endpoint(const struct sasl_provider_args *args, const char 
     struct oauth_cache_settings settings = {
         .kind = is_file ? &file_kind : &endpoint_kind,
         .owner = client,
-        .endpoint = {url, args->jaas ? &args->jaas->options : NULL,
-                     timeout_of(args, "sasl.login.connect.timeout.ms"),
-                     timeout_of(args, "sasl.login.read.timeout.ms")},
+        .endpoint = {.url = url,
+                     .options = args->jaas ? &args->jaas->options : NULL,
+                     .connect_timeout_ms = timeout_of(args, "sasl.login.connect.timeout.ms"),
+                     .read_timeout_ms = timeout_of(args, "sasl.login.read.timeout.ms")},
         .backoff_ms = oauth_number(args, "sasl.login.retry.backoff.ms", 0),
         .backoff_max_ms = oauth_number(args, "sasl.login.retry.backoff.max.ms", 0),
         .demand_interval_ms = REFRESH_MS_MIN,

@@ -10,6 +10,7 @@
 #include "broker/sasl/oauth.h"
 #include "broker/sasl/oauth_cache.h"
 #include "broker/sasl/oauth_message.h"
+#include "broker/sasl/strimzi.h"
 #include "common/logger.h"
 
 #include <stdlib.h>
@@ -30,7 +31,8 @@ struct oauth_server {
     struct sasl_provider provider; /* First. */
     struct arena arena;
     struct jwt_rules rules;
-    struct oauth_cache *keys; /* NULL: tokens are unsecured. */
+    struct oauth_cache *keys;         /* NULL: tokens are unsecured. */
+    struct strimzi_settings *strimzi; /* NULL: the validator is one of Kafka's, and `rules` apply. */
     bool is_file;
     int64_t refresh_ms;
     const struct logger *logger;
@@ -48,6 +50,20 @@ struct exchange {
 static struct str text_of(const struct buf *buf)
 {
     return (struct str){(const char *)buf->data, (int32_t)buf->size};
+}
+
+/* NULL: no fetch has succeeded, or the keys are older than oauth.jwks.expiry.seconds. */
+static const struct jwt_keys *current_keys(const struct oauth_server *server)
+{
+    bool have_expired = server->strimzi && oauth_cache_age_ms(server->keys) >= server->strimzi->expiry_ms;
+    return have_expired ? NULL : oauth_cache_value(server->keys);
+}
+
+static bool has_usable_key(const struct oauth_server *server, const struct jwt_keys *keys)
+{
+    if (server->strimzi)
+        return jwt_keys_strimzi_count(keys, server->strimzi->ignores_key_use) > 0;
+    return jwt_keys_usable_count(keys) > 0;
 }
 
 /* ---- an exchange ---- */
@@ -101,10 +117,15 @@ static enum err validate(const struct exchange *exchange, struct jwt_identity *i
     enum err err = jwt_parse(str_of(exchange->token), &jwt, why);
     if (err)
         return err;
-    if (!server->keys)
+    if (!server->keys) {
         err = jwt_check_unsecured(&jwt, &server->rules, now_ms, identity, why);
-    else if (!(err = jwt_keys_verify(oauth_cache_value(server->keys), &jwt, why)))
+    } else if (server->strimzi) {
+        err = jwt_keys_strimzi_verify(current_keys(server), &jwt, server->strimzi->ignores_key_use, why);
+        if (!err)
+            err = strimzi_claims_check(&jwt, &server->strimzi->rules, now_ms, identity, why);
+    } else if (!(err = jwt_keys_verify(current_keys(server), &jwt, why))) {
         err = jwt_check_claims(&jwt, &server->rules, now_ms, identity, why);
+    }
     jwt_free(&jwt);
     return err;
 }
@@ -128,7 +149,7 @@ static void report_unavailable(struct exchange *exchange)
 
 static bool keys_are_settled(const struct oauth_server *server)
 {
-    return oauth_cache_value(server->keys) && !oauth_cache_is_fetching(server->keys) &&
+    return current_keys(server) && !oauth_cache_is_fetching(server->keys) &&
            str_empty(oauth_cache_problem(server->keys));
 }
 
@@ -225,24 +246,24 @@ static void free_keys(void *value)
 static int64_t refresh_after_ms(void *owner, const void *value)
 {
     struct oauth_server *server = owner;
-    if (jwt_keys_usable_count(value) == 0 && server->logger) {
-        log_event(
-            server->logger, LOG_WARN, "net",
-            "the JWKS has no usable signing key, so no OAUTHBEARER token is accepted; check " OAUTH_JWKS_URL,
-            "%s", "");
+    if (!has_usable_key(server, value) && server->logger) {
+        log_event(server->logger, LOG_WARN, "net",
+                  "the JWKS has no usable signing key, so no OAUTHBEARER token is accepted", "check=%s",
+                  server->strimzi ? STRIMZI_JWKS_URL ",oauth.jwks.ignore.key.use" : OAUTH_JWKS_URL);
         server->logger = NULL; /* Once is enough: each rejected token is logged with its reason. */
     }
     return server->refresh_ms;
 }
 
-static const struct oauth_kind key_kind = {
-    .url_config = OAUTH_JWKS_URL,
-    .failed =
-        "cannot fetch the JWKS, and will try again; until then only tokens of known keys can be checked",
-    .recovered = "fetched the JWKS after a failure",
-    .parse = parse_keys,
-    .free = free_keys,
-    .refresh_after_ms = refresh_after_ms};
+#define KEY_KIND(url_config)                                                                          \
+    {                                                                                                 \
+        url_config,                                                                                   \
+            "cannot fetch the JWKS, and will try again; until then only tokens of known keys can be " \
+            "checked",                                                                                \
+            "fetched the JWKS after a failure", parse_keys, free_keys, refresh_after_ms               \
+    }
+static const struct oauth_kind key_kind = KEY_KIND(OAUTH_JWKS_URL),
+                               strimzi_key_kind = KEY_KIND(STRIMZI_JWKS_URL);
 
 /* Probes need no login, so the URL and the error are only in the log. */
 static bool check_health(const struct sasl_provider *provider, struct buf *problem)
@@ -251,17 +272,18 @@ static bool check_health(const struct sasl_provider *provider, struct buf *probl
     if (!server->keys)
         return true;
 
-    const struct jwt_keys *keys = oauth_cache_value(server->keys);
+    const struct jwt_keys *keys = current_keys(server);
     bool is_failing = !str_empty(oauth_cache_problem(server->keys));
     if (!keys)
         buf_printf(problem, "cannot check tokens: the JWKS %s",
                    is_failing ? "cannot be fetched (see the log)" : "is still being fetched");
-    else if (jwt_keys_usable_count(keys) == 0)
+    else if (!has_usable_key(server, keys))
         buf_printf(problem, "accepts no token: the JWKS has no usable signing key");
     else if (is_failing)
         buf_printf(problem, "uses the keys that it knows: the JWKS cannot be fetched (see the log)");
 
-    return keys != NULL;
+    /* Keys expire on all nodes at once, so only the lack of the first ones makes a node unready. */
+    return oauth_cache_value(server->keys) || (server->strimzi && !server->strimzi->fails_fast);
 }
 
 /* ---- opening ---- */
@@ -278,7 +300,10 @@ static enum err open_keys(const struct sasl_provider_args *args, const char *url
     const struct oauth_cache_settings settings = {
         .kind = &key_kind,
         .owner = server,
-        .endpoint = {url, args->jaas ? &args->jaas->options : NULL, TIMEOUT_MS, TIMEOUT_MS},
+        .endpoint = {.url = url,
+                     .options = args->jaas ? &args->jaas->options : NULL,
+                     .connect_timeout_ms = TIMEOUT_MS,
+                     .read_timeout_ms = TIMEOUT_MS},
         .backoff_ms = oauth_number(args, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", 0),
         .backoff_max_ms = oauth_number(args, "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", 0),
         .first_backoff_max_ms = FIRST_BACKOFF_MS_MAX,
@@ -317,6 +342,26 @@ static enum err open_signed(const struct sasl_provider_args *args, struct oauth_
     else
         return open_keys(args, url, server, why);
     return ERR_INVALID;
+}
+
+static enum err open_strimzi(const struct sasl_provider_args *args, struct oauth_server *server,
+                             struct buf *why)
+{
+    struct strimzi_settings *settings = server->strimzi = arena_alloc(&server->arena, sizeof *settings);
+    enum err err = strimzi_settings_read(args, &server->arena, settings, why);
+
+    server->refresh_ms = settings->refresh_ms;
+    settings->cache.kind = &strimzi_key_kind;
+    settings->cache.owner = server;
+    settings->cache.first_backoff_max_ms = FIRST_BACKOFF_MS_MAX;
+    settings->cache.wait_ms_max = WAIT_MS_MAX;
+
+    if (!err)
+        err = oauth_cache_open(args, &settings->cache, &server->keys, why);
+    if (!err)
+        oauth_cache_start(server->keys);
+    map_free(&settings->stores);
+    return err;
 }
 
 static enum err open_unsecured(const struct sasl_provider_args *args, struct oauth_server *server,
@@ -366,18 +411,18 @@ enum err oauth_server_open(const struct sasl_provider_args *args, struct sasl_pr
         err = open_signed(args, server, why);
     else if (oauth_class_is(handler, UNSECURED_HANDLER))
         err = open_unsecured(args, server, why);
+    else if (strimzi_is_validator(handler))
+        err = open_strimzi(args, server, why);
     else
-        buf_printf(why,
-                   "%s; set listener.name.NAME.oauthbearer." HANDLER_CONFIG "=" OAUTH_PACKAGE SIGNED_HANDLER
-                   " and " OAUTH_JWKS_URL
-                   ". For unsecured tokens in development, set it to " OAUTH_PACKAGE UNSECURED_HANDLER,
+        buf_printf(why, "%s; " OAUTH_VALIDATOR_ADVICE,
                    handler ? HANDLER_CONFIG " names a class that Cairn does not have for OAUTHBEARER"
                            : HANDLER_CONFIG " is not set, and Kafka's default lets any client log in");
     if (err) {
         close_server(&server->provider);
         return err;
     }
-    oauth_warn_of_options(args);
+    if (!server->strimzi)
+        oauth_warn_of_options(args);
     *provider = &server->provider;
     return OK;
 }

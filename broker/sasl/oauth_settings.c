@@ -66,14 +66,15 @@ void oauth_warn_of_options(const struct sasl_provider_args *args)
                       STR_ARG(name));
 }
 
-static bool has_store_location(struct str line)
+static bool has_local_option(struct str line)
 {
     struct buf ignored = {0};
     struct jaas jaas;
     bool has = false;
     if (!jaas_parse(line, &jaas, &ignored)) {
         has = strcmp(jaas.module, JAAS_OAUTH_MODULE) == 0 &&
-              (jaas_option(&jaas, "ssl.truststore.location") || jaas_option(&jaas, "ssl.keystore.location"));
+              (jaas_option(&jaas, "ssl.truststore.location") || jaas_option(&jaas, "ssl.keystore.location") ||
+               strimzi_options_are_local(&jaas.options));
         jaas_free(&jaas);
     }
     buf_free(&ignored);
@@ -90,7 +91,7 @@ bool oauth_config_is_local(struct str key, struct str value)
                      (text_ends_with(name, ".url") || text_ends_with(name, ".file"))) ||
                     (text_ends_with(name, "sasl.server.callback.handler.class") &&
                      strstr(text, "OAuthBearerUnsecured")) ||
-                    (text_ends_with(name, "sasl.jaas.config") && has_store_location(jwt_trim(str_of(text))));
+                    (text_ends_with(name, "sasl.jaas.config") && has_local_option(jwt_trim(str_of(text))));
     mem_free(name);
     mem_free(text);
     return is_local;

@@ -6,16 +6,21 @@
  */
 #include "broker/shell/oauth_endpoint.h"
 
+#include "broker/shell/lookup.h"
 #include "broker/shell/s3.h"
 #include "broker/shell/tls_parts.h"
+#include "common/java_options.h"
 
+#include <ctype.h>
 #include <openssl/pem.h>
+
+extern char **environ;
 
 struct oauth_endpoint {
     char *path; /* Of a file. Then the rest is not used. */
-    char *url;
+    char *url, *token_path;
     struct s3_http *http;
-    bool direct;
+    bool direct, omits_accept;
     int64_t connect_timeout_ms, read_timeout_ms;
     struct s3_tls tls;
 };
@@ -29,6 +34,7 @@ static void close_endpoint(struct oauth_endpoint *endpoint)
     buf_free(&endpoint->tls.key);
     mem_free(endpoint->path);
     mem_free(endpoint->url);
+    mem_free(endpoint->token_path);
     mem_free(endpoint);
 }
 
@@ -111,11 +117,46 @@ static enum err open_http(const struct oauth_endpoint_settings *settings, struct
     endpoint->direct = s3_url_is_loopback(&url);
     endpoint->connect_timeout_ms = settings->connect_timeout_ms;
     endpoint->read_timeout_ms = settings->read_timeout_ms;
-    endpoint->tls.ca_config = "the option ssl.truststore.location of sasl.jaas.config";
+    endpoint->token_path = mem_copy_str(str_of(settings->token_path));
+    endpoint->omits_accept = settings->omits_accept;
+    endpoint->tls.accepts_any_host = settings->accepts_any_host;
+    endpoint->tls.ca_config = settings->is_strimzi
+                                  ? "the option oauth.ssl.truststore.location of sasl.jaas.config"
+                                  : "the option ssl.truststore.location of sasl.jaas.config";
     enum err err = url.tls ? read_stores(settings->options, &endpoint->tls, why) : OK;
+    if (err && settings->is_strimzi)
+        buf_printf(why, "; Strimzi's validator reads oauth.ssl.truststore.location, .type and .password");
     if (!err)
         err = s3_http_load("OAUTHBEARER", why);
     return err ? err : s3_http_open_with(&endpoint->tls, &endpoint->http, why);
+}
+
+/* Reads a bearer token, and makes the header Authorization of it. */
+static enum err read_token(const char *path, struct arena *arena, const char **header, struct buf *why)
+{
+    struct str token;
+    enum err err = s3_read_file(path, arena, &token, why);
+
+    if (!err && (str_empty(token) || strcspn(token.data, " \t\r\n") != (size_t)token.size)) {
+        buf_printf(why, "%s must hold one bearer token", path);
+        err = ERR_INVALID;
+    }
+
+    if (err)
+        buf_printf(why, " (oauth.server.bearer.token.location)");
+    else
+        *header = arena_printf(arena, "Bearer %s", token.data).data;
+    return err;
+}
+
+static enum err check_token(const char *path, struct buf *why)
+{
+    struct arena arena = {0};
+    const char *header;
+    enum err err = read_token(path, &arena, &header, why);
+
+    arena_free(&arena);
+    return err;
 }
 
 static enum err open_endpoint(struct env *env, const struct oauth_endpoint_settings *settings,
@@ -125,6 +166,8 @@ static enum err open_endpoint(struct env *env, const struct oauth_endpoint_setti
     enum err err = oauth_url_is_file(settings->url) ? open_file(settings->url, endpoint, why)
                                                     : open_http(settings, endpoint, why);
     (void)env;
+    if (!err && settings->token_path)
+        err = check_token(settings->token_path, why);
     if (err)
         close_endpoint(endpoint);
     *out = err ? NULL : endpoint;
@@ -144,23 +187,26 @@ static enum err read_file(const char *path, struct oauth_request *request, struc
     return err;
 }
 
-static enum err run_request(struct oauth_endpoint *endpoint, struct oauth_request *request, struct buf *why)
+static enum err run_http(struct oauth_endpoint *endpoint, struct oauth_request *request,
+                         const char *authorization, struct buf *why)
 {
-    if (endpoint->path)
-        return read_file(endpoint->path, request, why);
-    const struct s3_pair headers[] = {{"Accept", "application/json"},
-                                      {"Cache-Control", "no-cache"},
-                                      {"Content-Type", "application/x-www-form-urlencoded"},
-                                      {"Authorization", request->authorization}};
+    struct s3_pair headers[4] = {{"Cache-Control", "no-cache"}};
+    size_t header_count = 1;
+
+    if (!endpoint->omits_accept)
+        headers[header_count++] = (struct s3_pair){"Accept", "application/json"};
+    if (request->form)
+        headers[header_count++] = (struct s3_pair){"Content-Type", "application/x-www-form-urlencoded"};
+    if (authorization)
+        headers[header_count++] = (struct s3_pair){"Authorization", authorization};
+
     struct buf form = {0};
     buf_printf(&form, "%s", request->form ? request->form : "");
     const struct store_body body = s3_body_of(&form);
     struct s3_exchange exchange = {.method = request->form ? "POST" : "GET",
                                    .url = endpoint->url,
                                    .headers = headers,
-                                   .header_count = !request->form           ? 2
-                                                   : request->authorization ? 4
-                                                                            : 3,
+                                   .header_count = header_count,
                                    .direct = endpoint->direct,
                                    .timeout_ms = endpoint->read_timeout_ms,
                                    .connect_timeout_ms = endpoint->connect_timeout_ms,
@@ -178,4 +224,58 @@ static enum err run_request(struct oauth_endpoint *endpoint, struct oauth_reques
     return err;
 }
 
-const struct oauth_ops shell_oauth = {open_endpoint, run_request, close_endpoint};
+static enum err run_request(struct oauth_endpoint *endpoint, struct oauth_request *request, struct buf *why)
+{
+    if (endpoint->path)
+        return read_file(endpoint->path, request, why);
+
+    struct arena arena = {0};
+    const char *authorization = request->authorization;
+    enum err err = endpoint->token_path ? read_token(endpoint->token_path, &arena, &authorization, why) : OK;
+    if (!err)
+        err = run_http(endpoint, request, authorization, why);
+
+    arena_free(&arena);
+    return err;
+}
+
+/* ---- Strimzi's options in the environment ---- */
+
+static void read_variables(const char *prefix, struct arena *arena, struct map *options)
+{
+    for (char **variable = environ; *variable; variable++) {
+        const char *equals = strchr(*variable, '=');
+        if (!equals || strncmp(*variable, prefix, strlen(prefix)) != 0)
+            continue;
+
+        char *name = mem_copy_text(*variable, (size_t)(equals - *variable));
+        for (char *at = name; *prefix == 'O' && *at; at++)
+            *at = (char)(*at == '_' ? '.' : tolower((unsigned char)*at));
+        map_put_str(options, str_of(name), (void *)(uintptr_t)arena_printf(arena, "%s", equals + 1).data);
+        mem_free(name);
+    }
+}
+
+/* Each source overrides the one before it. */
+static enum err read_overrides(struct arena *arena, struct map *options, struct buf *why)
+{
+    struct java_options java = {.world = &lookup_world, .arena = arena};
+    struct str name, prefix = STR("oauth.");
+    char *value;
+
+    read_variables(prefix.data, arena, options);
+    read_variables("OAUTH_", arena, options);
+
+    java_options_read(&java, environ);
+    for (size_t at = 0; map_next_key(&java.properties, &at, &name, &value);)
+        if (name.size > prefix.size && str_eq((struct str){name.data, prefix.size}, prefix))
+            map_put_str(options, name, value);
+    map_free(&java.properties);
+
+    if (java.unreadable)
+        buf_printf(why, "cannot read the JVM options in %s, which may set options oauth.*; make it readable",
+                   java.unreadable);
+    return java.unreadable ? ERR_INVALID : OK;
+}
+
+const struct oauth_ops shell_oauth = {open_endpoint, run_request, close_endpoint, read_overrides};

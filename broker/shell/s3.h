@@ -118,6 +118,7 @@ NODISCARD enum err s3_http_open(const char *ca_file, struct s3_http **http, stru
 struct s3_tls {
     struct buf trusted, chain, key;
     const char *ca_config; /* Where the user names a CA, for errors. */
+    bool accepts_any_host;
 };
 /* Loads libcurl. `user` is what needs it, for the error. */
 NODISCARD enum err s3_http_load(const char *user, struct buf *why);

@@ -184,6 +184,8 @@ static bool set_tls(CURL *handle, const struct s3_tls *tls)
         SET(handle, CAINFO, (const char *)NULL);
         SET(handle, CAPATH, (const char *)NULL);
     }
+    if (tls->accepts_any_host)
+        SET(handle, SSL_VERIFYHOST, 0L);
     return set_pem(handle, OPTION_CAINFO_BLOB, &tls->trusted) &&
            set_pem(handle, CURLOPT_SSLCERT_BLOB, &tls->chain) &&
            set_pem(handle, CURLOPT_SSLKEY_BLOB, &tls->key);

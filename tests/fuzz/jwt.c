@@ -4,12 +4,14 @@
  *     m  a client's message (RFC 7628), and the token in it
  *     c  HEADER \n CLAIMS \n SIGNATURE \n JWKS, with the first three not yet encoded
  *     k  TOKEN \n JWKS
+ *     s  PATH \n CLAIMS, with the path of a user's name for Strimzi's validator
  *     r  the response of a token endpoint
  */
 #include "tests/fuzz/fuzz.h"
 
 #include "broker/sasl/jwt_keys.h"
 #include "broker/sasl/oauth_message.h"
+#include "broker/sasl/strimzi.h"
 #include "common/printable.h"
 
 #define NOW_MS 1700000000000LL
@@ -61,6 +63,8 @@ static void read_token(struct str token, const struct jwt_keys *keys)
         return;
     check_reason(err = jwt_keys_verify(keys, &jwt, &why), &why);
     verify(implies(!err, jwt_keys_usable_count(keys) > 0 && strchr("RPE", jwt.algorithm[0])));
+    check_reason(err = jwt_keys_strimzi_verify(keys, &jwt, false, &why), &why);
+    verify(implies(!err, jwt_keys_strimzi_count(keys, false) > 0));
     for (size_t i = 0; i < countof(rule_sets); i++) {
         check_reason(err = jwt_check_claims(&jwt, &rule_sets[i], NOW_MS, &identity, &why), &why);
         check_identity(err, &identity, &rule_sets[i]);
@@ -134,6 +138,28 @@ static void read_response(struct str text)
     buf_free(&token);
 }
 
+static void read_as_strimzi(struct str text)
+{
+    struct strimzi_rules rules = {.issuer = "idp", .audience = "kafka", .checks_type = true};
+    struct arena arena = {0};
+    struct buf payload = {0}, why = {0};
+    struct jwt_identity identity;
+    char *path = mem_copy_str(take_line(&text));
+
+    jwt_encode(&payload, text.data, (size_t)text.size);
+    if (strimzi_claim_parse(path, false, &arena, &rules.user) &&
+        strimzi_claim_parse(path, true, &arena, &rules.fallback)) {
+        const struct jwt jwt = {.payload = text_of(&payload)};
+        enum err err = strimzi_claims_check(&jwt, &rules, NOW_MS, &identity, &why);
+        check_reason(err, &why);
+        check_identity(err, &identity, &rule_sets[0]);
+    }
+
+    mem_free(path);
+    buf_free(&payload);
+    arena_free(&arena);
+}
+
 void fuzz_jwt(const uint8_t *data, size_t size)
 {
     if (size == 0)
@@ -143,6 +169,8 @@ void fuzz_jwt(const uint8_t *data, size_t size)
         read_message(text);
     } else if (data[0] == 'r') {
         read_response(text);
+    } else if (data[0] == 's') {
+        read_as_strimzi(text);
     } else if (data[0] == 'k') {
         struct str token = take_line(&text);
         read_with_keys(token, text);

@@ -95,6 +95,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         self.server.provider.key_requests += 1
+        self.server.provider.key_headers = self.headers
         self.respond(200, jwks(*self.server.provider.keys))
 
     def do_POST(self):
@@ -104,7 +105,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         provider.token_requests.append((client, secret, body))
         if secret != f"{client}-secret":
             return self.respond(401, {"error": "invalid_client", "error_description": "wrong secret"})
-        payload = claims(sub=client, exp=int(time.time()) + provider.lifetime)
+        payload = claims(sub=client, exp=int(time.time()) + provider.lifetime, **provider.claims)
         return self.respond(200, {"access_token": provider.keys[0].sign(payload), "token_type": "Bearer"})
 
     def log_message(self, *_):
@@ -114,13 +115,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
 class IdentityProvider:
     """Signs with keys[0]. The secret of the client NAME is NAME-secret. `tls`: a certificate file and its key's."""
 
-    def __init__(self, *keys, tls=None, client_ca=None):
+    def __init__(self, *keys, tls=None, client_ca=None, host="127.0.0.1"):
         self.keys, self.lifetime = list(keys), 3600
         self.status = None  # Of every response, while it is set.
         self.running = threading.Event()  # While it is clear, requests hang.
         self.running.set()
         self.key_requests, self.token_requests = 0, []
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.key_headers = None  # Of the last request for the keys.
+        self.claims = {}  # They are added to each token that is issued.
+        self.server = http.server.ThreadingHTTPServer((host, 0), Handler)
         self.server.provider = self
         self.server.handle_error = lambda *_: None  # A node that stops closes its connection.
         if tls:
@@ -130,7 +133,7 @@ class IdentityProvider:
                 context.load_verify_locations(client_ca)
                 context.verify_mode = ssl.CERT_REQUIRED
             self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
-        origin = f"{'https' if tls else 'http'}://127.0.0.1:{self.server.server_port}"
+        origin = f"{'https' if tls else 'http'}://{host}:{self.server.server_port}"
         self.jwks_url, self.token_url = f"{origin}/jwks", f"{origin}/token"
         threading.Thread(target=self.server.serve_forever, args=(0.02,), daemon=True).start()
 

@@ -7,7 +7,7 @@ import socket
 import struct
 import time
 
-from cluster import GUARD_S
+from cluster import CONTROLLER_PORT, GUARD_S, wait_for
 from identity_provider import AUDIENCE, ISSUER, Key, claims, encode, unsecured
 
 PACKAGE = "org.apache.kafka.common.security.oauthbearer."
@@ -26,6 +26,34 @@ def validator_settings(listener, jwks_url, options=""):
     return {"sasl.enabled.mechanisms": "OAUTHBEARER", prefix + "sasl.jaas.config": MODULE + options + ";",
             prefix + "sasl.server.callback.handler.class": VALIDATOR, "sasl.oauthbearer.jwks.endpoint.url": jwks_url,
             "sasl.oauthbearer.expected.audience": f"other,{AUDIENCE}", "sasl.oauthbearer.expected.issuer": ISSUER}
+
+
+def launch(clusters, settings, environment=()):
+    """Starts a node with the SASL listener CLIENT at node.oauth, and does not wait for it."""
+    cluster = clusters(nodes=1, start=False, environment=environment, inter_broker_listener_name="PLAINTEXT", num_io_threads=2,
+                       connection_failed_authentication_delay_ms=0, connection_failed_authentication_max_rate=10000,
+                       listener_security_protocol_map="CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CLIENT:SASL_PLAINTEXT,"
+                                                      "ADDED:SASL_PLAINTEXT")
+    cluster.settings.update(settings)
+    node = cluster.nodes[1]
+    node.oauth, node.added = (node.host, 9094), (node.host, 9095)
+    node.listeners = f"PLAINTEXT://{node.address},CLIENT://{node.host}:9094,CONTROLLER://{node.host}:{CONTROLLER_PORT}"
+    node.start(listeners=node.listeners)
+    return node
+
+
+def add_listener(node, configs):
+    """Asks a node of launch() to open the listener ADDED at node.added. Returns the command's result."""
+    def is_open():
+        with socket.socket() as connection:
+            return connection.connect_ex(node.added) == 0
+
+    changes = [f"listeners=[{node.listeners},ADDED://{node.host}:{node.added[1]}]",
+               *(f"listener.name.added.{name}=[{value}]" for name, value in configs.items())]
+    done = node.cluster.run("kafka-configs", "--alter", "--broker", 1, "--add-config", ",".join(changes))
+    if done.returncode == 0:
+        wait_for(is_open, "the added listener")
+    return done
 
 
 def message(token, user=""):

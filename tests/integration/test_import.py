@@ -16,7 +16,9 @@ import pytest
 
 from clients import kcat, packed
 from cluster import CAIRN, GUARD_S, wait_for
+from identity_provider import IdentityProvider
 from imported import append, as_user, checksum, login, new_dir, records, run_import, start_imported, state, topic_records, unpack
+from strimzi_tools import VALIDATOR, jaas
 from test_kafka_dirs import batch
 
 MB = 1 << 20
@@ -248,6 +250,24 @@ def test_a_security_plugin_in_a_dynamic_config_is_refused(node, key):
     append(node, config(4, "1", key, "com.example.Plugin"))
     assert "--override %s=" % key in refusal(node)
     imported(node, "--override", key + "=")
+
+
+def test_an_authorizer_is_to_be_replaced_and_not_dropped(node):
+    said = refusal(node, "--override", "authorizer.class.name=io.strimzi.kafka.oauth.server.authorizer.KeycloakAuthorizer")
+    assert "--override authorizer.class.name=CLASS" in said and "without it" not in said
+
+
+def test_strimzis_validator_is_imported_unless_an_option_is_refused(node):
+    def overrides(options):
+        configs = {"sasl.enabled.mechanisms": "OAUTHBEARER,SCRAM-SHA-256",
+                   "oauthbearer.sasl.server.callback.handler.class": VALIDATOR,
+                   "oauthbearer.sasl.jaas.config": jaas(provider.jwks_url, options)}
+        return [word for name, value in configs.items() for word in ("--override", f"listener.name.sasl.{name}={value}")]
+
+    with IdentityProvider() as provider:
+        assert "oauth.custom.claim.check" in refusal(node, *overrides({"custom.claim.check": "@.a"}))
+        imported(node, *overrides({}))
+    assert VALIDATOR in Path(new_dir(node), "server.properties").read_text()
 
 
 def test_an_override_wins_over_a_dynamic_config(node):

@@ -175,12 +175,18 @@ def test_the_key_for_a_ticket_is_chosen_as_in_java(start, kdc, command, tmp_path
 
 
 def test_a_ticket_as_large_as_those_of_active_directory_is_accepted(start, kdc, command):
-    """This KDC puts no groups into the PAC. It repeats the client's name there, so a long name gives the size."""
+    """This KDC puts no groups into the PAC, so the client's addresses give the ticket its size."""
     node = start(num_io_threads=2).nodes[1]
-    name, keytab = "alice/" + "x" * 12000, kdc.directory / "large.keytab"
-    kdc.run("kadmin.local", "addprinc", "-randkey", name)
-    kdc.run("kadmin.local", "ktadd", "-k", keytab, name)
-    command(node, kdc.java_settings(name, keytab))
+    lines = "".join(f"extra_addresses = 127.0.{i // 250}.{i % 250 + 1}\n" for i in range(3000))
+    config, cache = kdc.directory / "large.conf", kdc.directory / "large.cache"
+    config.write_text(kdc.config.read_text().replace("[realms]", lines + "[realms]"))
+
+    kdc.run("env", f"KRB5_CONFIG={config}", "kinit", "-a", "-k", "-t", kdc.keytab("alice"), "-c", cache, "alice")
+    before = cache.stat().st_size
+    kdc.run("kvno", "-c", cache, "kafka/" + node.host)
+    assert cache.stat().st_size - before > 45000
+
+    command(node, {"security.protocol": "SASL_PLAINTEXT", "sasl.kerberos.service.name": "kafka"}, KRB5CCNAME=cache)
 
 
 def test_bad_and_replayed_tokens_are_refused(start, kdc, command):

@@ -122,7 +122,7 @@ static enum err serve(struct oauth_endpoint *endpoint, struct oauth_request *req
     return OK;
 }
 
-static const struct oauth_ops oauth_ops = {open_endpoint, serve, close_endpoint};
+static const struct oauth_ops oauth_ops = {.open = open_endpoint, .request = serve, .close = close_endpoint};
 static const struct env_ops ops = {.now_ms = now_ms,
                                    .wall_ms = now_ms,
                                    .random = fill_random,

@@ -324,6 +324,18 @@ static void write_text(struct import *import)
 
 /* ---- what Cairn makes of it ---- */
 
+/* Without an authorizer or a validator of tokens, Kafka admits everybody. So those are replaced, not dropped.
+ */
+static const char *advise_override(struct import *import, struct str key)
+{
+    const char *name = arena_printf(&import->arena, "%.*s", STR_ARG(key)).data;
+    bool is_needed = strcmp(name, "authorizer.class.name") == 0 || guard_oauth_cure(name, "");
+
+    return arena_printf(&import->arena, "To import %s, add --override %s=%s",
+                        is_needed ? "with another class" : "without it", name, is_needed ? "CLASS" : "")
+        .data;
+}
+
 static void review_keys(struct import *import, const struct config *config)
 {
     struct config_review review;
@@ -332,9 +344,8 @@ static void review_keys(struct import *import, const struct config *config)
     for (size_t i = 0; i < review.findings.count; i++) {
         const struct config_finding *found = &review.findings.items[i];
         if (found->verdict == CONFIG_REJECTED)
-            findings_refuse(&import->findings,
-                            "config %s: %s. To import without it, add --override %s=", found->name,
-                            found->reason, found->name);
+            findings_refuse(&import->findings, "config %s: %s. %s", found->name, found->reason,
+                            advise_override(import, str_of(found->name)));
         else if (found->verdict == CONFIG_NO_EFFECT)
             buf_printf(&inert, "%s%s", inert.size ? ", " : "", found->name);
         else
@@ -362,10 +373,9 @@ static void review_dynamic_plugins(struct import *import, const struct config *c
             (above && map_get_str(&above->values, key)))
             continue;
         if (guard_needs_java(config, dynamic.option->name, value, &why))
-            findings_refuse(
-                &import->findings,
-                "dynamic config %.*s of broker %s: %.*s. To import without it, add --override %.*s=",
-                STR_ARG(key), *broker->name ? broker->name : "<default>", BUF_ARG(why), STR_ARG(key));
+            findings_refuse(&import->findings, "dynamic config %.*s of broker %s: %.*s. %s", STR_ARG(key),
+                            *broker->name ? broker->name : "<default>", BUF_ARG(why),
+                            advise_override(import, key));
         buf_free(&why);
     }
 }
