@@ -94,7 +94,7 @@ def test_offsets_survive_the_coordinator(cluster):
     kcat(cluster, "-P", "-t", "t", text="".join("%d\n" % i for i in range(300)))
     member = Member(cluster, "g", "t")
     wait_for(lambda: len(set(member.seen)) == 300, "all records")
-    wait_for(lambda: {row["lag"] for row in cluster.ask("group", "describe", "g")} == {0}, "its commits")
+    wait_for(lambda: sum(max(row["committed"], 0) for row in cluster.ask("group", "describe", "g")) == 300, "its commits")
     member.stop()
     coordinator_of(cluster, "g").kill()
     again = Member(cluster, "g", "t")
