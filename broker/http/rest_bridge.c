@@ -38,7 +38,7 @@ static void reply(struct rest_client *client, int status, const char *type, stru
     if (status == 405)
         http_add_header(conn, "Allow", str_of(client->allow));
     mem_free(client);
-    if (body->size > HTTP_SMALL && conn->http->out_bytes > HTTP_OUT_MAX) {
+    if (body->size > HTTP_SMALL && http_has_backlog(conn->http)) {
         buf_free(body);
         access_fail(conn, 503, "TOO_MANY_REQUESTS", "too many responses wait to be read; try again");
         return;

@@ -97,6 +97,8 @@ void http_reply(struct http_conn *conn, int status, const char *type, struct buf
 /* The same with a large one that stands in pieces, to spare the time to join them. */
 void http_reply_parts(struct http_conn *conn, int status, const char *type, struct buf *parts, int count);
 void http_reject(struct http_conn *conn, int status); /* In plain text; then the connection is closed. */
+/* Is HTTP_OUT_MAX exceeded? Streams do not count, or slow tails would hold up all other responses. */
+bool http_has_backlog(const struct http *http);
 /* To be asked before a large response is made. true: too much waits to be read, and 503 was sent. */
 bool http_puts_off(struct http_conn *conn);
 /* A part of a response with status 200 and no length. Takes its memory. on_gone() stays set. */

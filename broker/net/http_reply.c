@@ -103,9 +103,19 @@ void http_reject(struct http_conn *conn, int status)
     http_reply(conn, status, "text/plain", &body);
 }
 
+bool http_has_backlog(const struct http *http)
+{
+    size_t size = 0;
+    list_each(&http->conns, link) {
+        const struct http_conn *conn = container_of(link, struct http_conn, link);
+        size += conn->streams ? 0 : conn->body_size;
+    }
+    return size > HTTP_OUT_MAX;
+}
+
 bool http_puts_off(struct http_conn *conn)
 {
-    if (conn->http->out_bytes <= HTTP_OUT_MAX)
+    if (!http_has_backlog(conn->http))
         return false;
     http_reject(conn, 503);
     return true;

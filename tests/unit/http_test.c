@@ -1,6 +1,7 @@
 /* http_test.c - which heads of HTTP requests are understood, and as what. */
 #include "broker/net/http.h"
 
+#include "common/prng.h"
 #include "tests/bench/lab.h"
 
 #include <criterion/criterion.h>
@@ -186,4 +187,53 @@ Test(http, who_does_not_take_his_answer_leaves_for_the_next_one)
     cr_assert(visitors[HTTP_CONNS_MAX].asked && !visitors[HTTP_CONNS_MAX].closed);
     http_close_all(&http);
     vec_free(&timers.heap);
+}
+
+Test(http, unread_streams_do_not_hold_up_other_responses)
+{
+    struct http http = {0};
+    struct http_conn tail = {.streams = true, .body_size = HTTP_OUT_MAX}, page = {.body_size = HTTP_OUT_MAX};
+    http_init(&http, NULL, NULL);
+    list_push(&http.conns, &tail.link);
+    list_push(&http.conns, &page.link);
+    cr_assert(!http_has_backlog(&http));
+
+    page.body_size++;
+    cr_assert(http_has_backlog(&http));
+}
+
+static void put_padded_line(struct buf *head, const char *name, size_t size)
+{
+    size_t end = head->size + size - 2;
+    buf_printf(head, "%s: ", name);
+    while (head->size < end)
+        buf_put_u8(head, 'a');
+    buf_printf(head, "\r\n");
+}
+
+Test(http, authorization_has_its_own_limit_however_the_head_arrives)
+{
+    struct prng prng = {1};
+    for (int round = 0; round < 60; round++) {
+        size_t authorization_size = HTTP_AUTHORIZATION_MAX - 1 + prng_next(&prng) % 3;
+        size_t other_size = HTTP_HEAD_MAX - 1 + prng_next(&prng) % 3;
+        struct buf head = {0};
+        buf_printf(&head, "GET / HTTP/1.0\r\n");
+        put_padded_line(&head, round % 2 ? "Authorization" : "authorization", authorization_size);
+        put_padded_line(&head, "Cookie", other_size + authorization_size - head.size - 2);
+        buf_printf(&head, "\r\n");
+
+        struct http_parser *fresh = lab_http_parser();
+        struct http_request request;
+        int status = HTTP_MORE_HEAD;
+        for (size_t end = 0, taken; status == HTTP_MORE_HEAD && end < head.size;) {
+            end += 1 + prng_next(&prng) % (head.size - end);
+            status = fresh->feed(fresh, (struct str){(char *)head.data, (int32_t)end}, &taken, &request);
+        }
+
+        bool fits = authorization_size <= HTTP_AUTHORIZATION_MAX && other_size <= HTTP_HEAD_MAX;
+        cr_assert_eq(status, fits ? HTTP_COMPLETE : 431, "round %d", round);
+        fresh->free(fresh);
+        buf_free(&head);
+    }
 }
