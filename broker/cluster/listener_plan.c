@@ -1,66 +1,9 @@
 /* listener_plan.c - see listener_plan.h. */
 #include "broker/cluster/listener_plan.h"
 
-#include "broker/metadata/dynamic_configs.h"
 #include "broker/sasl/oauth.h"
-#include "common/crc32c.h"
-
-#include <stdio.h>
-#include <strings.h>
 
 #define PROTOCOL_MAP "listener.security.protocol.map"
-
-/* ---- marks ---- */
-
-void listener_mark_put(struct buf *mark, const char *value)
-{
-    buf_printf(mark, "%08x", (unsigned)crc32c(0, value, strlen(value)));
-}
-
-static const char *mark_of(const struct map *own, const char *key)
-{
-    char name[OPTION_NAME_MAX];
-    snprintf(name, sizeof name, DYNAMIC_MARK_PREFIX "%s", key);
-    return own ? map_get_str(own, str_of(name)) : NULL;
-}
-
-const char *listener_marked_value(const struct map *own, const char *key)
-{
-    const char *mark = mark_of(own, key), *value = mark ? map_get_str(own, str_of(key)) : NULL;
-    struct buf expected = {0};
-    if (!value)
-        return NULL;
-    listener_mark_put(&expected, value);
-    bool matches = strncmp(mark, (const char *)expected.data, expected.size) == 0;
-    buf_free(&expected);
-    return matches ? value : NULL;
-}
-
-static const char *added_listeners(const struct map *own)
-{
-    const char *mark = mark_of(own, "listeners");
-    return mark ? strchr(mark, ',') : NULL;
-}
-
-bool listener_key_is_of(const char *listener, struct str key)
-{
-    char prefix[OPTION_NAME_MAX];
-    listener_option_name(listener, "", prefix);
-    size_t size = strlen(prefix);
-    return key.size > (int32_t)size && strncasecmp(key.data, prefix, size) == 0;
-}
-
-bool listener_key_is_of_added(const struct map *own, struct str key)
-{
-    struct str item;
-    for (const char *at = added_listeners(own); list_next(&at, &item);) {
-        char name[OPTION_NAME_MAX];
-        snprintf(name, sizeof name, "%.*s", STR_ARG(item));
-        if (listener_key_is_of(name, key))
-            return true;
-    }
-    return false;
-}
 
 /* ---- configs ---- */
 
@@ -116,29 +59,18 @@ int listeners_find(const struct listeners *listeners, const char *name)
     return -1;
 }
 
-/* In a list of NAME, NAME://HOST:PORT or NAME:PROTOCOL. */
-static bool has_name(const char *list, const char *name)
-{
-    size_t size = strlen(name);
-    for (struct str item; list_next(&list, &item);)
-        if ((size_t)item.size >= size && strncasecmp(item.data, name, size) == 0 &&
-            ((size_t)item.size == size || item.data[size] == ':' || item.data[size] == ' '))
-            return true;
-    return false;
-}
-
 static enum err check_removals(const struct cluster_view *view, const struct config *config, bool starting,
                                struct buf *why)
 {
     const char *advertised = config_given(config, "advertised.listeners");
     for (int i = 0; i < view->listeners.count; i++) {
         const struct listener *old = &view->listeners.list[i];
-        if (old->removed || has_name(config_text(config, "listeners"), old->name))
+        if (old->removed || listener_is_listed(config_text(config, "listeners"), old->name))
             continue;
         const char *reason =
             old->controller                     ? "it is in controller.listener.names"
             : i == view->listeners.inter_broker ? "it is the inter-broker listener"
-            : has_name(advertised, old->name)
+            : listener_is_listed(advertised, old->name)
                 ? "it is in advertised.listeners; remove it there in server.properties and restart first"
             : !advertised && !starting
                 ? "every listener counts as advertised while advertised.listeners is not set; set that in "
@@ -185,17 +117,17 @@ static enum err check_listeners(const struct cluster_view *view, const struct ma
                                 const struct config *config, bool starting, struct listeners *wanted,
                                 struct buf *why)
 {
-    const char *added = listener_marked_value(own, "listeners") ? added_listeners(own) : NULL;
+    const char *added = listener_marked_value(own, "listeners") ? listeners_marked_as_added(own) : NULL;
     const char *map = config_given(config, PROTOCOL_MAP);
     struct listeners file;
     enum err err = listeners_parse(view->runtime->config, view->runtime->roles, &file, why);
     for (int i = 0; !err && i < wanted->count; i++) {
         struct listener *listener = &wanted->list[i];
         int index = listeners_find(&file, listener->name);
-        listener->added = index < 0 || (has_name(added, listener->name) && !listener->controller &&
+        listener->added = index < 0 || (listener_is_listed(added, listener->name) && !listener->controller &&
                                         index != file.inter_broker);
         /* A file may leave out a listener that is named after its protocol. Kafka does not allow that. */
-        if (map && !has_name(map, listener->name) &&
+        if (map && !listener_is_listed(map, listener->name) &&
             (listener->added || listener_marked_value(own, PROTOCOL_MAP))) {
             buf_printf(why, PROTOCOL_MAP ": no security protocol for listener %s; add %s:PROTOCOL",
                        listener->name, listener->name);
@@ -220,4 +152,22 @@ enum err listener_plan(const struct cluster_view *view, const struct map *own, b
         err = check_listeners(view, own, &config, starting, wanted, why);
     config_free(&config);
     return err;
+}
+
+void listener_plan_of_file(const struct cluster_view *view, const struct map *own, struct listeners *wanted)
+{
+    const char *dynamic = listener_marked_value(own, "listeners");
+    const char *advertised = config_given(view->runtime->config, "advertised.listeners");
+
+    *wanted = view->listeners;
+    for (int i = 0; dynamic && i < wanted->count; i++) {
+        struct listener *listener = &wanted->list[i];
+
+        /* An advertised listener cannot have been removed, so the file has gained it since. */
+        bool is_removed =
+            !listener_is_listed(dynamic, listener->name) && !listener_is_listed(advertised, listener->name);
+        bool is_replaced = listener_is_listed(listeners_marked_as_added(own), listener->name);
+        if (!listener->controller && i != wanted->inter_broker)
+            listener->removed |= is_removed || is_replaced;
+    }
 }

@@ -22,14 +22,7 @@
 #define BROKER_CLUSTER_LISTENER_PLAN_H
 
 #include "broker/cluster/view.h"
-
-/* Appends the mark of `value`, without a list of listeners. */
-void listener_mark_put(struct buf *mark, const char *value);
-/* The stored value of a config that needs a mark. NULL: there is none, or it has no mark. */
-const char *listener_marked_value(const struct map *own, const char *key);
-/* Is `key` a config of a listener that the mark of `listeners` lists as added? */
-bool listener_key_is_of_added(const struct map *own, struct str key);
-bool listener_key_is_of(const char *listener, struct str key); /* In any case. */
+#include "broker/metadata/dynamic_configs.h"
 
 /* The index of the listener of this name that is not removed. -1: there is none. */
 int listeners_find(const struct listeners *listeners, const char *name);
@@ -40,6 +33,9 @@ int listeners_find(const struct listeners *listeners, const char *name);
  */
 NODISCARD enum err listener_plan(const struct cluster_view *view, const struct map *own, bool starting,
                                  struct listeners *wanted, struct buf *why);
+
+/* If that fails at the start: the file's listeners, without those that `own` has removed or replaced. */
+void listener_plan_of_file(const struct cluster_view *view, const struct map *own, struct listeners *wanted);
 
 /* What one listener is opened with, without dynamic keystores. The caller frees `config` in any case. */
 NODISCARD enum err listener_config(const struct cluster_view *view, const struct map *own,

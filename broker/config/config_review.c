@@ -126,6 +126,26 @@ static void review_keys(struct config_review *review, const struct config *confi
     buf_free(&reason);
 }
 
+bool config_review_rejects(const struct config *config, struct str key, struct str value, struct buf *why)
+{
+    struct arena arena = {0};
+    struct buf text = {0}, reason = {0};
+    const char *name = arena_printf(&arena, "%.*s", STR_ARG(key)).data;
+    bool known = broker_option(key) || strncmp(name, LISTENER_PREFIX, strlen(LISTENER_PREFIX)) == 0;
+
+    option_normalize(NULL, value, &text, NULL);
+    buf_put_u8(&text, 0);
+    bool rejected =
+        (known ? review_known : review_unknown)(config, name, (char *)text.data, &reason) == CONFIG_REJECTED;
+    if (rejected)
+        buf_printf(why, "%s: %.*s", printable(&arena, key), (int)reason.size, (char *)reason.data);
+
+    buf_free(&text);
+    buf_free(&reason);
+    arena_free(&arena);
+    return rejected;
+}
+
 void config_review_init(struct config_review *review, const struct config *config)
 {
     *review = (struct config_review){0};

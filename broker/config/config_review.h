@@ -37,6 +37,9 @@ struct config_review {
 void config_review_init(struct config_review *review, const struct config *config);
 void config_review_deinit(struct config_review *review);
 
+/* Would this line stop the start of a node with `config`? Then `why` gets the key and the reason. */
+bool config_review_rejects(const struct config *config, struct str key, struct str value, struct buf *why);
+
 /* A line of a PEM key or a password whose previous line lacks its backslash is parsed as a key. */
 bool config_key_may_be_secret(const char *name, const char *value);
 

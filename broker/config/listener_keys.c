@@ -249,14 +249,42 @@ static enum config_verdict review_of_no_listener(const struct config *config, co
     return CONFIG_IGNORED;
 }
 
-enum config_verdict listener_key_review(const struct config *config, const char *key, const char *value,
-                                        struct buf *reason)
+static struct listener_key match_own_listeners(const struct config *config, const char *text)
 {
-    const char *text = key + strlen(LISTENER_PREFIX);
     struct listener_key parts = {.distance = NOT_CLOSE};
     match_listeners(config_text(config, "listeners"), text, &parts);
     match_listeners(config_text(config, "controller.listener.names"), text, &parts);
     match_listeners(config_given(config, "admin.listeners") ? "admin" : "", text, &parts);
+    return parts;
+}
+
+void listener_key_interpret(const struct config *config, const char *key,
+                            struct listener_key_meaning *meaning)
+{
+    struct listener_key parts = match_own_listeners(config, key + strlen(LISTENER_PREFIX));
+
+    *meaning = (struct listener_key_meaning){.distance = parts.distance};
+    if (parts.distance == NOT_CLOSE)
+        return;
+
+    match_mechanism(&parts);
+    meaning->has_listener = true;
+    meaning->option = broker_option(str_of(parts.name));
+}
+
+bool listener_key_resembles(const char *key, const char *listener, const struct listener_key_meaning *meaning)
+{
+    struct listener_key parts = {.distance = NOT_CLOSE};
+
+    match_listeners(listener, key + strlen(LISTENER_PREFIX), &parts);
+    return parts.distance <= meaning->distance;
+}
+
+enum config_verdict listener_key_review(const struct config *config, const char *key, const char *value,
+                                        struct buf *reason)
+{
+    const char *text = key + strlen(LISTENER_PREFIX);
+    struct listener_key parts = match_own_listeners(config, text);
     if (parts.distance > 1 && is_for_other_nodes(config, text))
         return CONFIG_NO_EFFECT;
     if (parts.distance == NOT_CLOSE)

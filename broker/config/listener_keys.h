@@ -21,4 +21,16 @@
 enum config_verdict listener_key_review(const struct config *config, const char *key, const char *value,
                                         struct buf *reason);
 
+struct listener_key_meaning {
+    bool has_listener;           /* NAME is one of this node's listeners, or a misspelling of one. */
+    size_t distance;             /* How far NAME is from the closest of them. */
+    const struct option *option; /* CONFIG. NULL: it is unknown, or there is no listener. */
+};
+
+void listener_key_interpret(const struct config *config, const char *key,
+                            struct listener_key_meaning *meaning);
+/* Is no other listener closer to NAME than this one? A typo may be equally close to several. */
+bool listener_key_resembles(const char *key, const char *listener,
+                            const struct listener_key_meaning *meaning);
+
 #endif

@@ -4,6 +4,7 @@
  * The order of checks is Kafka's, since it decides which error a client gets: the form of the request
  * (config_request.h), then check_broker() or check_other().
  */
+#include "broker/config/dynamic_review.h"
 #include "broker/controller/config_request.h"
 #include "broker/controller/config_values.h"
 #include "broker/controller/roster.h"
@@ -301,6 +302,36 @@ static int16_t check_features(const struct controller *controller, const struct 
     return KE_NONE;
 }
 
+/* Of another broker the controller knows the listeners, and takes its own file for the rest. */
+static int16_t check_guards(const struct controller *controller, const struct alteration *asked,
+                            struct arena *arena, struct buf *why)
+{
+    const struct config_set *set = image_config_set(controller->image, RESOURCE_BROKER, asked->name);
+    struct map after = {0};
+    struct dynamic_change change = {
+        .file = controller->settings.config, .before = set ? &set->values : NULL, .after = &after};
+    struct str key;
+    char *value;
+    int32_t id;
+
+    if (item_number(asked->name, &id) && id != config_int(change.file, "node.id"))
+        change.registered = image_broker(controller->image, id);
+
+    for (size_t at = 0; set && map_next_key(&set->values, &at, &key, &value);)
+        map_put_str(&after, key, value);
+    for (int32_t i = 0; i < asked->count; i++) {
+        const struct change *one = &asked->changes[i];
+        if (one->value.size < 0)
+            map_remove_str(&after, one->key);
+        else
+            map_put_str(&after, one->key, (void *)(uintptr_t)arena_str(arena, one->value).data);
+    }
+
+    enum err err = dynamic_review_change(&change, why);
+    map_free(&after);
+    return err ? KE_INVALID_REQUEST : KE_NONE;
+}
+
 /* A Kafka broker validates its configs before it forwards them, so authorization comes late. */
 static int16_t check_broker(const struct controller *controller, const struct alteration *asked,
                             struct arena *arena, struct buf *why)
@@ -318,6 +349,8 @@ static int16_t check_broker(const struct controller *controller, const struct al
         error = check_door(controller, asked->name, asked->changes, asked->count, why);
     if (!error)
         error = check_right(controller, asked->type, asked->name, why);
+    if (!error)
+        error = check_guards(controller, asked, arena, why);
     return error ? error : check_features(controller, asked, why);
 }
 

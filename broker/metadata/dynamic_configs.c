@@ -1,6 +1,11 @@
 /* dynamic_configs.c - see dynamic_configs.h. */
 #include "broker/metadata/dynamic_configs.h"
 
+#include "common/crc32c.h"
+
+#include <stdio.h>
+#include <strings.h>
+
 /* Kafka accepts these for one broker. */
 static const char *const per_broker[] = {"cordoned.log.dirs",
                                          "listeners",
@@ -138,4 +143,71 @@ bool dynamic_is_mark(struct str key)
 bool dynamic_defines_listeners(struct str key)
 {
     return str_is(key, "listeners") || str_is(key, "listener.security.protocol.map");
+}
+
+bool dynamic_has_listener_prefix(struct str key)
+{
+    return without_listener(key).size >= 0;
+}
+
+/* ---- marks ---- */
+
+void listener_mark_put(struct buf *mark, const char *value)
+{
+    buf_printf(mark, "%08x", (unsigned)crc32c(0, value, strlen(value)));
+}
+
+static const char *mark_of(const struct map *own, const char *key)
+{
+    char name[OPTION_NAME_MAX];
+    snprintf(name, sizeof name, DYNAMIC_MARK_PREFIX "%s", key);
+    return own ? map_get_str(own, str_of(name)) : NULL;
+}
+
+const char *listener_marked_value(const struct map *own, const char *key)
+{
+    const char *mark = mark_of(own, key), *value = mark ? map_get_str(own, str_of(key)) : NULL;
+    struct buf expected = {0};
+    if (!value)
+        return NULL;
+    listener_mark_put(&expected, value);
+    bool matches = strncmp(mark, (const char *)expected.data, expected.size) == 0;
+    buf_free(&expected);
+    return matches ? value : NULL;
+}
+
+const char *listeners_marked_as_added(const struct map *own)
+{
+    const char *mark = mark_of(own, "listeners");
+    return mark ? strchr(mark, ',') : NULL;
+}
+
+bool listener_key_is_of(const char *listener, struct str key)
+{
+    char prefix[OPTION_NAME_MAX];
+    listener_option_name(listener, "", prefix);
+    size_t size = strlen(prefix);
+    return key.size > (int32_t)size && strncasecmp(key.data, prefix, size) == 0;
+}
+
+bool listener_key_is_of_added(const struct map *own, struct str key)
+{
+    struct str item;
+    for (const char *at = listeners_marked_as_added(own); list_next(&at, &item);) {
+        char name[OPTION_NAME_MAX];
+        snprintf(name, sizeof name, "%.*s", STR_ARG(item));
+        if (listener_key_is_of(name, key))
+            return true;
+    }
+    return false;
+}
+
+bool listener_is_listed(const char *list, const char *name)
+{
+    size_t size = strlen(name);
+    for (struct str item; list_next(&list, &item);)
+        if ((size_t)item.size >= size && strncasecmp(item.data, name, size) == 0 &&
+            ((size_t)item.size == size || item.data[size] == ':' || item.data[size] == ' '))
+            return true;
+    return false;
 }

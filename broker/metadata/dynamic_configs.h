@@ -5,7 +5,7 @@
  * SASL configs of one broker. Tools rely on that, so Cairn stores the same names. It applies those of
  * DYNAMIC_APPLIED at once, and some of DYNAMIC_STATIC_ONLY when it opens a listener
  * (cluster/listener_plan.h). No other stored value has an effect, and the node logs each of them
- * (cluster/stored_configs.c).
+ * (cluster/stored_configs.c). A guard that would be lost in this way is rejected (config/dynamic_review.h).
  *
  * SPEC: DynamicBrokerConfig.validateConfigs() of Kafka 4.3.
  */
@@ -39,5 +39,17 @@ extern const char *const dynamic_marked_keys[]; /* Ends with NULL. */
 bool dynamic_needs_mark(struct str key);
 bool dynamic_is_mark(struct str key);
 bool dynamic_defines_listeners(struct str key); /* listeners, or listener.security.protocol.map. */
+bool dynamic_has_listener_prefix(struct str key);
+
+/* Appends the mark of `value`, without a list of listeners. */
+void listener_mark_put(struct buf *mark, const char *value);
+/* The stored value of a config that needs a mark. NULL: there is none, or it has no mark. */
+const char *listener_marked_value(const struct map *own, const char *key);
+/* Is `key` a config of a listener that the mark of `listeners` lists as added? */
+bool listener_key_is_of_added(const struct map *own, struct str key);
+bool listener_key_is_of(const char *listener, struct str key); /* In any case. */
+const char *listeners_marked_as_added(const struct map *own);  /* A list of names. NULL: there are none. */
+/* In a list of NAME, NAME://HOST:PORT or NAME:PROTOCOL. */
+bool listener_is_listed(const char *list, const char *name);
 
 #endif

@@ -1,6 +1,7 @@
 /* keys.c - see keys.h. */
 #include "broker/server/keys.h"
 
+#include "broker/metadata/dynamic_configs.h"
 #include "broker/net/http.h"
 #include "broker/net/principal.h"
 #include "common/prng.h"
@@ -17,6 +18,7 @@ struct lock {
     struct principal_rules *rules; /* Who somebody is by his certificate; NULL: it does not tell. */
     struct tls *tls;               /* NULL: none is spoken. */
     struct config *config;         /* See struct listener_keys. NULL: the static one. */
+    bool outdated;                 /* Its dynamic stores could not be loaded at the start, nor since. */
 };
 
 struct keys {
@@ -211,27 +213,40 @@ static enum err put_together(const struct config *base, const struct map *own, s
     return err;
 }
 
-static enum err read_with_own_config(const struct lock *lock, const struct map *own, struct buf *why)
+static enum err read_one(const struct lock *lock, const struct config *config, const struct map *own,
+                         struct buf *why)
 {
-    struct config config = {0};
-    enum err err = put_together(lock->config, own, &config, why);
+    bool as_heir = lock->keys->current && !lock->outdated;
+    if (!lock->config)
+        return tls_load(lock->tls, config, as_heir, why);
+
+    struct config whole = {0};
+    enum err err = put_together(lock->config, own, &whole, why);
     if (!err)
-        err = tls_load(lock->tls, &config, lock->keys->current, why);
-    config_free(&config);
+        err = tls_load(lock->tls, &whole, as_heir, why);
+    config_free(&whole);
     return err;
+}
+
+/* One request may remove an added listener and delete its stores. */
+static bool is_needed(const struct keys *keys, int index, const struct map *own)
+{
+    const struct lock *lock = &keys->locks[index];
+    const char *listeners = own ? map_get_str(own, STR("listeners")) : NULL;
+
+    if (!lock->config || !keys->node->view.listeners.list[index].added)
+        return lock->tls != NULL;
+    return listener_is_listed(listeners ? listeners : config_text(keys->config, "listeners"), lock->listener);
 }
 
 static enum err read_all(struct keys *keys, const struct config *config, const struct map *own,
                          struct buf *why)
 {
     enum err err = OK;
-    if (keys->node)
-        loops_pause_all(&keys->node->loops); /* They open connections with these. */
+    loops_pause_all(&keys->node->loops); /* They open connections with these. */
     for (int i = 0; i < LOCKS && !err; i++)
-        if (keys->locks[i].config)
-            err = read_with_own_config(&keys->locks[i], own, why);
-        else if (keys->locks[i].tls)
-            err = tls_load(keys->locks[i].tls, config, keys->current, why);
+        if (is_needed(keys, i, own))
+            err = read_one(&keys->locks[i], config, own, why);
     return err;
 }
 
@@ -266,6 +281,46 @@ static void tell_node(const struct keys *keys)
     }
 }
 
+/* At the start, the broken store of one listener must not leave the others with the stores of the file. */
+static void renew_each(struct keys *keys, const struct map *own)
+{
+    struct buf why = {0};
+
+    for (int i = 0; i < LOCKS; i++) {
+        struct lock *lock = &keys->locks[i];
+        lock->outdated = lock->tls && read_one(lock, &keys->wanted, own, &why);
+        if (lock->tls && !lock->outdated)
+            tls_renew(lock->tls);
+    }
+
+    tell_node(keys);
+    buf_free(&why);
+}
+
+static bool differs_from_file(const struct lock *lock, const char *name)
+{
+    return !str_eq(str_of(config_listener_text(lock->keys->config, lock->listener, name)),
+                   str_of(config_listener_text(&lock->keys->wanted, lock->listener, name)));
+}
+
+/* The truststore of the file may have a CA that the dynamic one has dropped. */
+static void close_outdated(const struct keys *keys)
+{
+    for (int i = 0; i < LOCKS; i++) {
+        const struct lock *lock = &keys->locks[i];
+        if (!lock->outdated || !(differs_from_file(lock, "ssl.truststore.location") ||
+                                 differs_from_file(lock, "ssl.truststore.certificates")))
+            continue;
+
+        tls_trust_nobody(lock->tls);
+        log_event(
+            &keys->node->runtime.logger, LOG_ERROR, "net",
+            "a listener rejects all certificates until its dynamic keystore and truststore can be loaded; "
+            "restore the files, or change the configs",
+            "listener=%s", lock->listener);
+    }
+}
+
 static void renew(struct keys *keys)
 {
     struct node *node = keys->node;
@@ -280,11 +335,15 @@ static void renew(struct keys *keys)
                   "cannot reload the TLS keystore or truststore; keeping the previous certificates",
                   "reason=\"%.*s\"", (int)why.size, (char *)why.data);
         buf_free(&why);
+        if (!keys->current)
+            renew_each(keys, own);
         return;
     }
-    for (int i = 0; i < LOCKS; i++)
-        if (keys->locks[i].tls)
+    for (int i = 0; i < LOCKS; i++) {
+        keys->locks[i].outdated = false;
+        if (is_needed(keys, i, own))
             tls_renew(keys->locks[i].tls);
+    }
     tell_node(keys);
     for (int i = 0; i < node->auth.certificate_count; i++)
         log_event(&node->runtime.logger, LOG_INFO, "net",
@@ -430,5 +489,9 @@ void keys_settle(struct keys *keys)
     if (node->auth.keys_changed && node->auth.keys)
         renew(keys);
     node->auth.keys_changed = false;
-    keys->current |= node->runtime.roles.broker ? node->runtime.published : node->view.acl_rules.known;
+
+    bool has_caught_up = node->runtime.roles.broker ? node->runtime.published : node->view.acl_rules.known;
+    if (has_caught_up && !keys->current)
+        close_outdated(keys);
+    keys->current |= has_caught_up;
 }

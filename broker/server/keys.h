@@ -7,6 +7,7 @@
  * on.
  *
  * All change together or none: when anything is wrong, the log says what, and the old ones stay in use.
+ * At the start each is loaded alone, and the file's truststore never stands in for a dynamic one.
  */
 #ifndef BROKER_SERVER_KEYS_H
 #define BROKER_SERVER_KEYS_H

@@ -2,7 +2,7 @@
 #include "broker/server/live_listeners.h"
 
 #include "broker/cluster/listener_plan.h"
-#include "broker/config/config_review.h"
+#include "broker/config/dynamic_review.h"
 #include "broker/http/admin.h"
 #include "broker/http/login.h"
 #include "broker/net/migration.h"
@@ -126,22 +126,14 @@ static enum err bind_socket(const struct live_listeners *live, const struct list
     return ERR_INVALID;
 }
 
-/* What would stop the start in server.properties keeps the listener closed. */
-static enum err review_keys(const struct config *config, const struct listener *listener, struct buf *why)
+static enum err review_keys(const struct node *node, const struct map *own, const struct listener *listener,
+                            struct buf *why)
 {
-    struct config_review review;
-    enum err err = OK;
-    config_review_init(&review, config);
-    for (size_t i = 0; !err && i < review.findings.count; i++) {
-        const struct config_finding *finding = &review.findings.items[i];
-        if (finding->verdict == CONFIG_REJECTED &&
-            listener_key_is_of(listener->name, str_of(finding->name))) {
-            buf_printf(why, "%s: %s", finding->name, finding->reason);
-            err = ERR_INVALID;
-        }
-    }
-    config_review_deinit(&review);
-    return err;
+    const struct config_set *defaults = image_config_set(node->view.image, RESOURCE_BROKER, STR(""));
+    const struct dynamic_state state = {
+        .file = node->runtime.config, .defaults = defaults ? &defaults->values : NULL, .own = own};
+
+    return dynamic_review_listener(&state, listener, why);
 }
 
 static enum err check_inter_broker(const struct node *node, const struct listener *listener,
@@ -164,8 +156,8 @@ static enum err open_security(struct live_listeners *live, const struct map *own
 {
     struct config config = {0};
     enum err err = listener_config(&live->node->view, own, listener, &config, why);
-    if (!err)
-        err = review_keys(&config, listener, why);
+    if (!err && listener->added)
+        err = review_keys(live->node, own, listener, why);
     if (!err && listener->security >= SECURITY_SASL_PLAINTEXT)
         err = security_open_listener(&live->node->auth, &config, listener->name, &parts->sasl, why);
     if (!err)
@@ -315,6 +307,47 @@ static enum err open_listener(struct live_listeners *live, int index, struct lis
     return OK;
 }
 
+/* The file may describe a less protected listener of the same name, which must not take its place. */
+static void keep_closed(struct live_listeners *live, const struct listener *listener, const struct buf *why)
+{
+    struct node *node = live->node;
+    int index = listeners_find(&node->view.listeners, listener->name);
+    bool is_needed = index >= 0 && index == node->view.listeners.inter_broker;
+
+    log_event(&node->runtime.logger, LOG_ERROR, "config",
+              is_needed ? "cannot open the inter-broker listener with its dynamic configs; correct the "
+                          "cause, and start the broker again"
+                        : "cannot open a listener; correct its dynamic configs, and set listeners again",
+              "listener=%s reason=\"%.*s\"", listener->name, (int)why->size, (char *)why->data);
+
+    if (is_needed)
+        node->runtime.failed = true;
+    else if (index >= 0)
+        remove_listener(live, index);
+}
+
+/* At the start. It may fall back to the address of the file, but never to the file's TLS and SASL configs. */
+static void reopen_listener_of_file(struct live_listeners *live, int index, const struct listener *wanted)
+{
+    struct node *node = live->node;
+    const struct listener in_file = node->view.listeners.list[index];
+    bool has_configs = listener_has_dynamic_configs(node_own_settings(&node->view, node->view.image), wanted);
+    struct buf why = {0};
+
+    enum err err = open_listener(live, index, *wanted, &why);
+    if (err && !has_same_address(&in_file, wanted)) {
+        log_event(&node->runtime.logger, LOG_ERROR, "config",
+                  "cannot give a listener its dynamic host and port; it has those of server.properties",
+                  "listener=%s reason=\"%.*s\"", wanted->name, (int)why.size, (char *)why.data);
+        why.size = 0;
+        err = has_configs ? open_listener(live, index, in_file, &why) : OK;
+    }
+
+    if (err)
+        keep_closed(live, wanted, &why);
+    buf_free(&why);
+}
+
 /* false: it needs an index that a removed listener still has. */
 static bool apply_listener(struct live_listeners *live, const struct listener *listener)
 {
@@ -333,16 +366,14 @@ static bool apply_listener(struct live_listeners *live, const struct listener *l
     index = exists ? index : free_index(open);
     if (index < 0)
         return false;
-    struct buf why = {0};
-    if (open_listener(live, index, *listener, &why)) {
-        log_event(&node->runtime.logger, LOG_ERROR, "config",
-                  listener->added || !exists
-                      ? "cannot open a listener; correct its dynamic configs, and set listeners again"
-                      : "cannot apply dynamic configs to a listener; it has those of server.properties",
-                  "listener=%s reason=\"%.*s\"", listener->name, (int)why.size, (char *)why.data);
-        if (exists && listener->added) /* The file may describe a less protected one of the same name. */
-            remove_listener(live, index);
+    if (exists && !listener->added) {
+        reopen_listener_of_file(live, index, listener);
+        return true;
     }
+
+    struct buf why = {0};
+    if (open_listener(live, index, *listener, &why))
+        keep_closed(live, listener, &why);
     buf_free(&why);
     return true;
 }
@@ -359,7 +390,7 @@ static bool apply(struct live_listeners *live, const struct listeners *wanted)
             remove_listener(live, i);
     free_removed(live);
     for (int i = 0; i < wanted->count; i++)
-        if (!wanted->list[i].controller)
+        if (!wanted->list[i].controller && !wanted->list[i].removed)
             done &= apply_listener(live, &wanted->list[i]);
     node->settings_due =
         true; /* The connection limits and the number of data loops depend on the listeners. */
@@ -388,8 +419,26 @@ static bool make_plan(struct live_listeners *live, struct listeners *wanted)
               "cannot apply the dynamic config listeners; the listeners stay as they are", "reason=\"%.*s\"",
               (int)why.size, (char *)why.data);
     buf_free(&why);
-    *wanted = node->view.listeners;
+    listener_plan_of_file(&node->view, own, wanted);
     return !live->ready;
+}
+
+/* A listener of the file keeps the protection of the file, and may be the only way to delete the key. */
+static void log_stored_mistakes(const struct node *node)
+{
+    const struct map *own = node_own_settings(&node->view, node->view.image);
+    struct buf why = {0};
+
+    for (int i = 0; i < node->view.listeners.count; i++) {
+        const struct listener *listener = &node->view.listeners.list[i];
+        why.size = 0;
+        if (!listener->removed && listener->security != SECURITY_PLAINTEXT &&
+            review_keys(node, own, listener, &why))
+            log_event(&node->runtime.logger, LOG_ERROR, "config",
+                      "a listener runs without a misspelt dynamic config", "listener=%s reason=\"%.*s\"",
+                      listener->name, (int)why.size, (char *)why.data);
+    }
+    buf_free(&why);
 }
 
 bool live_listeners_settle(struct live_listeners *live)
@@ -398,11 +447,16 @@ bool live_listeners_settle(struct live_listeners *live)
     free_removed(live);
     if ((live->ready && !node->auth.listeners_changed) || !node_serves_clients(node) || live->asker.link.next)
         return false;
+    /* No client is served with the stores of the file while the dynamic ones wait to be loaded. */
+    if (!live->ready && node->auth.keys_changed)
+        return false;
     struct listeners wanted;
     bool changes = make_plan(live, &wanted);
     if (changes && (!find_addresses(live, &wanted) || !loops_try_pause(&node->loops, ALL_LOOPS)))
         return false;
     node->auth.listeners_changed = changes && !apply(live, &wanted);
+    if (!live->ready)
+        log_stored_mistakes(node);
     live->ready = true;
     if (!node->auth.listeners_changed)
         forget_addresses(live);
@@ -411,7 +465,7 @@ bool live_listeners_settle(struct live_listeners *live)
 
 bool live_listeners_are_ready(const struct live_listeners *live)
 {
-    return live->ready;
+    return live->ready && !live->node->runtime.failed;
 }
 
 struct live_listeners *live_listeners_new(struct shell *shell, struct node *node, struct keys *keys,

@@ -7,7 +7,7 @@
  *     FREE --added--> OPEN --removed--> REMOVED --its last connection is freed--> FREE
  *
  * A listener opens with its socket, TLS and SASL, or not at all. A failure is logged and changes nothing
- * else.
+ * else, except that a broker exits if it cannot open its inter-broker listener.
  *
  * THREAD: the control loop. The table changes with the data loops paused.
  */

@@ -30,8 +30,8 @@ def broker(*names):
 # Each of these sees the one before it. broker/README.md draws the levels.
 CLUSTER = DATA | broker("cluster", "loop", "net", "replica", "sasl")
 QUORUM = CLUSTER | {"raft"} | broker("controller", "quorum")
-PARTS = QUORUM | broker("coordinator", "group", "lifecycle", "mirror", "quota", "replication", "share", "telemetry",
-                        "tier", "txn")
+PARTS = QUORUM | broker("config", "coordinator", "group", "lifecycle", "mirror", "quota", "replication", "share",
+                        "telemetry", "tier", "txn")
 HTTP = PARTS | broker("diagnosis", "http", "operations")
 FAMILIES = broker("api/admin", "api/data", "api/group", "api/security", "api/share", "api/txn")
 # The commands see the formats and the pure algorithms of the broker, and no component of a node.
@@ -45,7 +45,8 @@ MAY_SEE = {
     "broker/acl": {"common"},
     "broker/sasl": {"common"},
     "broker/metadata": {"common", "broker/acl", "broker/sasl"},
-    "broker/controller": CORE | {"broker/metadata", "broker/acl", "broker/quota", "broker/sasl", "broker/telemetry"},
+    "broker/controller": CORE | {"broker/metadata", "broker/acl", "broker/config", "broker/quota", "broker/sasl",
+                                 "broker/telemetry"},
     "broker/quota": {"common", "broker/metadata"},
     "broker/telemetry": CORE | {"broker/metadata"},
     "broker/diagnosis": CORE | {"broker/metadata"},
@@ -56,7 +57,7 @@ MAY_SEE = {
     "broker/group": DATA | {"broker/coordinator", "broker/net", "broker/replica", "broker/share"},
     "broker/share": DATA | {"broker/coordinator", "broker/net", "broker/replica"},
     "broker/txn": DATA | {"broker/coordinator", "broker/net", "broker/replica"},
-    "broker/config": {"common"} | broker("net", "sasl"),
+    "broker/config": {"common"} | broker("metadata", "net", "sasl"),
     "broker/shell": DATA,
     "broker/cluster": CLUSTER,
     "broker/quorum": QUORUM,

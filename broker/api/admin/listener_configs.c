@@ -4,6 +4,7 @@
 #include "broker/api/common/access.h"
 #include "broker/cluster/listener_plan.h"
 #include "broker/cluster/security.h"
+#include "broker/config/dynamic_review.h"
 #include "broker/controller/config_request.h"
 #include "broker/controller/controller.h"
 #include "broker/metadata/dynamic_configs.h"
@@ -184,6 +185,15 @@ static bool check_existing(struct proposal *proposal, const struct listeners *li
     return true;
 }
 
+static bool only_deletes_configs(const struct proposal *proposal)
+{
+    for (size_t i = 0; i < proposal->named.count; i++)
+        if (dynamic_defines_listeners(proposal->named.items[i]) ||
+            map_get_str(&proposal->after, proposal->named.items[i]))
+            return false;
+    return true;
+}
+
 /* Opens and closes each listener that the request adds, or whose next opening it affects. */
 static bool try_listeners(struct proposal *proposal)
 {
@@ -194,8 +204,12 @@ static bool try_listeners(struct proposal *proposal)
                    !dynamic_defines_listeners(proposal->named.items[i]);
     for (int i = 0; auth->try_listener && i < proposal->wanted.count; i++) {
         const struct listener *listener = &proposal->wanted.list[i];
-        bool affected = general || listeners_find(&proposal->api->view->listeners, listener->name) < 0 ||
-                        (listener->added && names_fixed_key(proposal, listener, false));
+        bool is_closed = listeners_find(&proposal->api->view->listeners, listener->name) < 0;
+        /* The keys that keep a listener closed can be deleted one by one. */
+        if (is_closed && only_deletes_configs(proposal))
+            continue;
+        bool affected =
+            general || is_closed || (listener->added && names_fixed_key(proposal, listener, false));
         if (affected && !listener->controller &&
             !auth->try_listener(auth->live_listeners, &proposal->after, &proposal->wanted, i, &proposal->why))
             return false;
@@ -215,6 +229,13 @@ static bool needs_plan(const struct proposal *proposal)
     return false;
 }
 
+static bool check_guards(struct proposal *proposal)
+{
+    const struct dynamic_change asked = {
+        .file = proposal->api->runtime->config, .before = proposal->before, .after = &proposal->after};
+    return !dynamic_review_change(&asked, &proposal->why);
+}
+
 static bool check_proposal(struct request *request, struct proposal *proposal, resource *asked)
 {
     const struct cluster_view *view = proposal->api->view;
@@ -225,10 +246,10 @@ static bool check_proposal(struct request *request, struct proposal *proposal, r
     if (!may_quietly(request, ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME))
         return true;
     if (!needs_plan(proposal))
-        return check_existing(proposal, &view->listeners);
+        return check_existing(proposal, &view->listeners) && check_guards(proposal);
     make_marks(proposal, asked);
     if (listener_plan(view, &proposal->after, false, &proposal->wanted, &proposal->why) ||
-        !check_existing(proposal, &proposal->wanted) || !try_listeners(proposal))
+        !check_existing(proposal, &proposal->wanted) || !check_guards(proposal) || !try_listeners(proposal))
         return false;
     add_marks(proposal, asked);
     return true;
@@ -243,7 +264,7 @@ static struct str find_misplaced(const resource *asked, bool is_own, struct aren
             return arena_printf(arena, "Cannot update these configs dynamically: %.*s",
                                 STR_ARG(config->name));
         if (!is_own && !str_empty(asked->resource_name) && config->config_operation != OP_DELETE &&
-            dynamic_defines_listeners(config->name))
+            dynamic_needs_mark(config->name))
             return arena_printf(arena,
                                 "%.*s: only broker %.*s can check this change; send it there while it runs",
                                 STR_ARG(config->name), STR_ARG(asked->resource_name));

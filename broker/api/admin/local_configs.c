@@ -165,6 +165,20 @@ static bool changes_keys(const resource *asked)
     return false;
 }
 
+/* AlterConfigs deletes the configs that it does not name. */
+static bool drops_keys(const struct request *request)
+{
+    const struct cluster_view *view = admin_api_of(request)->view;
+    const struct map *own = request->key == API_ALTER_CONFIGS ? node_own_settings(view, view->image) : NULL;
+    struct str name;
+    char *value;
+
+    for (size_t at = 0; own && map_next_key(own, &at, &name, &value);)
+        if (option_is_key(name))
+            return true;
+    return false;
+}
+
 static int16_t check_keys(const struct request *request, const resource *asked, struct arena *arena,
                           struct str *why)
 {
@@ -176,7 +190,7 @@ static int16_t check_keys(const struct request *request, const resource *asked, 
     struct str name;
     char *value;
     /* Who may not change them shall not learn which files there are. */
-    if (!api->auth->try_keys || !changes_keys(asked) ||
+    if (!api->auth->try_keys || !(changes_keys(asked) || drops_keys(request)) ||
         !may(request, ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME))
         return KE_NONE;
     for (size_t at = 0; now && map_next_key(now, &at, &name, &value);)
