@@ -18,7 +18,10 @@ enum err login_new(enum sasl_mechanism mechanism, struct str text, struct login 
     if (err)
         return err;
     const char *user = jaas_option(&jaas, "username"), *password = jaas_option(&jaas, "password");
-    if (user && password) {
+    if (password && !*password) {
+        buf_printf(why, "sasl.jaas.config: an empty password cannot log in; set one");
+        err = ERR_INVALID;
+    } else if (user && password) {
         struct login *login = mem_zalloc(sizeof *login);
         login->mechanism = mechanism;
         login->user = mem_copy_text(user, strlen(user));

@@ -5,6 +5,7 @@
  * passwords have time only, and has to go.
  */
 #include "broker/sasl/sasl.h"
+#include "broker/api/security/empty_passwords.h"
 #include "broker/api/security/sasl_steps.h"
 #include "broker/api/security/security_api.h"
 #include "broker/cluster/security.h"
@@ -250,10 +251,16 @@ static void hear(struct request *request, struct str token)
     api->runtime->env->ops->random(api->runtime->env, random, sizeof random);
     buf_put_base64(&nonce, random, sizeof random);
     sasl->begun_ms = sasl->scram ? sasl->begun_ms : env_now(api->runtime->env);
+    const struct scram_credential credential =
+        sasl->scram ? sasl->scram->credential : (struct scram_credential){0};
     result.fault =
         sasl_hear(sasl, token, (struct str){(char *)nonce.data, (int32_t)nonce.size}, &result.token);
     buf_free(&nonce);
-    sasl_conclude(request, &result);
+    if (sasl->state == SASL_KNOWN && sasl_is_scram(sasl->mechanism) && !sasl->by_token &&
+        is_same_user(request->conn))
+        empty_passwords_check(request, &credential, &result);
+    else
+        sasl_conclude(request, &result);
 }
 
 static bool has_guessed_enough(struct security_api *api, const struct conn *conn)

@@ -9,6 +9,7 @@ struct security_api {
     struct cluster_view *view;
     struct server *server;
     struct listener_auth *auth;
+    struct map password_verdicts; /* The results of empty_passwords.h, by the credential's stored key. */
 };
 
 static inline struct security_api *security_api_of(const struct request *request)

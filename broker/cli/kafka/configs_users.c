@@ -1,8 +1,7 @@
 /* configs_users.c - `kafka-configs` for users: the passwords that SASL/SCRAM asks for. */
 #include "broker/cli/kafka/configs.h"
-#include "broker/cli/users.h"
 #include "broker/client/terminal.h"
-#include "broker/sasl/sasl.h"
+#include "broker/operations/users.h"
 
 #include <stdlib.h>
 
@@ -15,14 +14,9 @@ void users_describe(struct config_command *command)
 {
     struct admin *admin = &command->admin;
     const char *name = command->owners[0].name;
-    struct describe_user_scram_credentials_request *request =
-        wire_new(&admin->arena, describe_user_scram_credentials_request);
-    if (name) {
-        wire_array(&admin->arena, &request->users, describe_user_scram_credentials_request_user, 1);
-        request->users.items[0].name = str_of(name);
-    }
     const struct describe_user_scram_credentials_response *response =
-        admin_ask(admin, ANY_BROKER, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, request);
+        admin_ask(admin, ANY_BROKER, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0,
+                  users_describe_request(&admin->arena, name ? str_of(name) : STR_NULL));
     if (response->error_code)
         configs_fail(command, response->error_code, response->error_message);
     for (int32_t i = 0; i < response->results.count; i++) {
@@ -31,40 +25,49 @@ void users_describe(struct config_command *command)
             continue;
         printf("SCRAM credential configs for user-principal '%.*s' are ", TERMINAL_ARG(user->user));
         for (int32_t c = 0; c < user->credential_infos.count; c++)
-            printf(
-                "%s%s=iterations=%d", c ? ", " : "",
-                sasl_names[user->credential_infos.items[c].mechanism == 1 ? SASL_SCRAM_256 : SASL_SCRAM_512],
-                user->credential_infos.items[c].iterations);
+            printf("%s%s=iterations=%d", c ? ", " : "",
+                   sasl_names[users_mechanism_of(user->credential_infos.items[c].mechanism)],
+                   user->credential_infos.items[c].iterations);
         putchar('\n');
     }
 }
 
 /* "[iterations=N,]password=TEXT" */
-static struct user_change read_password(struct config_command *command, const struct config_change *change)
+static struct user_credential read_password(struct config_command *command,
+                                            const struct config_change *change)
 {
-    struct user_change wanted = {str_of(command->owners[0].name), STR_NULL, sasl_find(change->name),
-                                 SCRAM_ROUNDS_MIN};
+    struct user_credential wanted = {.mechanism = (enum sasl_mechanism)sasl_find(change->name)};
     if (change->value.size < 0)
         return wanted;
+    wanted.iterations = SCRAM_ROUNDS_MIN;
     const char *text = arena_str(&command->admin.arena, change->value).data, *comma = strchr(text, ',');
     if (strncmp(text, "iterations=", 11) == 0 && comma) {
-        long rounds = strtol(text + 11, NULL, 10);
-        wanted.rounds = rounds == -1 ? SCRAM_ROUNDS_MIN : (int32_t)rounds;
+        char *end;
+        long rounds = strtol(text + 11, &end, 10);
+        if (end != comma || rounds < INT32_MIN || rounds > INT32_MAX)
+            opts_fail(command->admin.opts, "Invalid credential property %.*s", STR_ARG(change->name));
+        wanted.iterations = rounds == -1 ? SCRAM_ROUNDS_MIN : (int32_t)rounds;
         text = comma + 1;
     }
     if (strncmp(text, "password=", 9) != 0)
         opts_fail(command->admin.opts, "Invalid credential property %.*s", STR_ARG(change->name));
-    if (wanted.rounds < SCRAM_ROUNDS_MIN)
+    if (wanted.iterations < SCRAM_ROUNDS_MIN)
         opts_fail(command->admin.opts, "Iterations %d is less than the minimum %d required for %.*s",
-                  wanted.rounds, SCRAM_ROUNDS_MIN, STR_ARG(change->name));
-    wanted.password = str_of(text + 9);
+                  wanted.iterations, SCRAM_ROUNDS_MIN, STR_ARG(change->name));
+    const char *fault = users_check_password(str_of(text + 9));
+    if (fault)
+        configs_fail(command, KE_UNACCEPTABLE_CREDENTIAL, str_of(fault));
+    struct env *env = &command->admin.client->shell.env;
+    env->ops->random(env, wanted.salt, SCRAM_SALT);
+    users_salt(&wanted, str_of(text + 9));
     return wanted;
 }
 
 void users_alter(struct config_command *command)
 {
     struct admin *admin = &command->admin;
-    struct user_change *changes = arena_alloc(&admin->arena, (size_t)command->change_count * sizeof *changes);
+    struct user_credential *changes =
+        arena_alloc(&admin->arena, (size_t)command->change_count * sizeof *changes);
     if (!*command->owners[0].name)
         opts_fail(admin->opts,
                   "The use of --entity-default or --user-defaults is not allowed with User SCRAM "
@@ -76,9 +79,9 @@ void users_alter(struct config_command *command)
                       "using --bootstrap-server.");
         changes[i] = read_password(command, &command->changes[i]);
     }
-    const struct alter_user_scram_credentials_response *response =
-        admin_ask(admin, ANY_BROKER, API_ALTER_USER_SCRAM_CREDENTIALS, 0,
-                  users_request(admin->client, &admin->arena, changes, command->change_count));
+    const struct alter_user_scram_credentials_response *response = admin_ask(
+        admin, ANY_BROKER, API_ALTER_USER_SCRAM_CREDENTIALS, 0,
+        users_request(&admin->arena, str_of(command->owners[0].name), changes, command->change_count));
     for (int32_t i = 0; i < response->results.count; i++)
         if (response->results.items[i].error_code)
             configs_fail(command, response->results.items[i].error_code,

@@ -5,17 +5,12 @@
  */
 #include "broker/http/admin.h"
 #include "broker/http/routes/rest_routes.h"
-#include "broker/sasl/sasl.h"
+#include "broker/operations/users.h"
 #include "messages.h"
 
 #include <jansson.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-
-enum { MECHANISMS = 2, PASSWORD_MAX = 4096 };
-
-/* Kafka's number of a mechanism is its index here plus one. */
-static const enum sasl_mechanism mechanisms[MECHANISMS] = {SASL_SCRAM_256, SASL_SCRAM_512};
 
 /* The call owns it, unless the call ends while the job runs. */
 struct user_change {
@@ -23,11 +18,10 @@ struct user_change {
     struct rest_call *call;
     bool salting;
     atomic_bool abandoned;
-    bool wanted[MECHANISMS];
-    const struct rest_answer *answers[MECHANISMS];
-    int32_t iterations, password_size;
-    char password[PASSWORD_MAX];
-    uint8_t salts[MECHANISMS][SCRAM_SALT], salted[MECHANISMS][DIGEST_MAX];
+    struct user_plan plan;
+    const struct rest_answer *answers[USER_MECHANISMS];
+    int32_t password_size;
+    char password[USER_PASSWORD_MAX];
 };
 
 /* ---- listing ---- */
@@ -47,7 +41,7 @@ static void put_user(struct json_out *out, const described *user)
     for (int32_t i = 0; i < user->credential_infos.count; i++) {
         json_out_object(out, NULL);
         json_out_text(out, "mechanism",
-                      sasl_names[mechanisms[user->credential_infos.items[i].mechanism != 1]]);
+                      sasl_names[users_mechanism_of(user->credential_infos.items[i].mechanism)]);
         json_out_int(out, "iterations", user->credential_infos.items[i].iterations);
         json_out_end(out);
     }
@@ -73,12 +67,12 @@ static void reply_users(struct rest_call *call)
 
 static void list_users(struct rest_call *call)
 {
-    struct describe_user_scram_credentials_request request = {.users.count = -1};
-    call->state = rest_ask(call, REST_ANY_BROKER, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &request);
+    call->state = rest_ask(call, REST_ANY_BROKER, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0,
+                           users_describe_request(&call->arena, STR_NULL));
     rest_then(call, reply_users);
 }
 
-/* ---- changing: a request for each mechanism, since one may name a user only once ---- */
+/* ---- changing ---- */
 
 static void release_change(struct rest_call *call)
 {
@@ -88,15 +82,13 @@ static void release_change(struct rest_call *call)
         mem_free(change);
 }
 
-static struct user_change *new_change(struct rest_call *call, struct str mechanism)
+static struct user_change *new_change(struct rest_call *call, struct str mechanism, int32_t iterations)
 {
     struct user_change *change = mem_zalloc(sizeof *change);
     change->call = call;
     call->state = change;
     call->on_free = release_change;
-    for (int m = 0; m < MECHANISMS; m++)
-        change->wanted[m] = mechanism.size < 0 || str_is(mechanism, sasl_names[mechanisms[m]]);
-    if (!change->wanted[0] && !change->wanted[1])
+    if (!users_plan(&change->plan, mechanism, iterations))
         rest_fail(call, 400, "UNSUPPORTED_SASL_MECHANISM",
                   "mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512");
     return change;
@@ -105,45 +97,51 @@ static struct user_change *new_change(struct rest_call *call, struct str mechani
 static void reply_changed(struct rest_call *call)
 {
     const struct user_change *change = call->state;
-    bool found = false;
-    for (int m = 0; m < MECHANISMS; m++) {
-        if (!change->wanted[m])
-            continue;
-        const struct alter_user_scram_credentials_response *response = rest_require(call, change->answers[m]);
+    int16_t errors[USER_MECHANISMS] = {0};
+    struct str messages[USER_MECHANISMS] = {0};
+    for (int i = 0; i < change->plan.count; i++) {
+        const struct alter_user_scram_credentials_response *response = rest_require(call, change->answers[i]);
         if (!response || !rest_has_results(call, response->results.count, 1))
             return;
-        if (response->results.items->error_code == KE_RESOURCE_NOT_FOUND)
-            continue;
-        found = true;
-        rest_fails_with(call, response->results.items->error_code, response->results.items->error_message);
+        errors[i] = response->results.items->error_code;
+        messages[i] = response->results.items->error_message;
     }
-    if (!found)
+
+    int deciding = users_deciding_result(errors, change->plan.count);
+    if (errors[deciding] == KE_RESOURCE_NOT_FOUND)
         rest_fail(call, 404, "RESOURCE_NOT_FOUND", "user %.*s has no such SCRAM credential",
                   STR_ARG(call->params[0]));
-    rest_reply(call, 204);
+    else if (!rest_fails_with(call, errors[deciding], messages[deciding]))
+        rest_reply(call, 204);
+}
+
+static void send_change(struct rest_call *call)
+{
+    struct user_change *change = call->state;
+    if (change->salting) {
+        rest_fail(call, 429, "THROTTLING_QUOTA_EXCEEDED", "too many passwords are being set; try again");
+        return;
+    }
+
+    for (int i = 0; i < change->plan.count; i++)
+        change->answers[i] =
+            rest_ask(call, REST_ANY_BROKER, API_ALTER_USER_SCRAM_CREDENTIALS, 0,
+                     users_request(&call->arena, call->params[0], &change->plan.credentials[i], 1));
+    rest_then(call, reply_changed);
 }
 
 static void delete_user(struct rest_call *call)
 {
-    struct user_change *change = new_change(call, rest_query(call, "mechanism"));
+    new_change(call, rest_query(call, "mechanism"), 0);
     rest_allow_parameters(call, "mechanism");
-    for (int m = 0; m < MECHANISMS; m++) {
-        struct alter_user_scram_credentials_request_deletion deletion = {call->params[0], (int8_t)(m + 1)};
-        struct alter_user_scram_credentials_request request = {.deletions = {&deletion, 1}};
-        if (change->wanted[m])
-            change->answers[m] =
-                rest_ask(call, REST_ANY_BROKER, API_ALTER_USER_SCRAM_CREDENTIALS, 0, &request);
-    }
-    rest_then(call, reply_changed);
+    send_change(call);
 }
 
 static void salt_password(struct job *job)
 {
     struct user_change *change = container_of(job, struct user_change, job);
-    for (int m = 0; m < MECHANISMS; m++)
-        if (change->wanted[m] && !atomic_load(&change->abandoned))
-            digest_slowly(sasl_digest(mechanisms[m]), (struct str){change->password, change->password_size},
-                          change->salts[m], SCRAM_SALT, change->iterations, change->salted[m]);
+    for (int i = 0; i < change->plan.count && !atomic_load(&change->abandoned); i++)
+        users_salt(&change->plan.credentials[i], (struct str){change->password, change->password_size});
 }
 
 static void on_salted(struct job *job)
@@ -156,51 +154,32 @@ static void on_salted(struct job *job)
         rest_wake(change->call);
 }
 
-static void store_credentials(struct rest_call *call)
-{
-    struct user_change *change = call->state;
-    if (change->salting) {
-        rest_fail(call, 429, "THROTTLING_QUOTA_EXCEEDED", "too many passwords are being set; try again");
-        return;
-    }
-    for (int m = 0; m < MECHANISMS; m++) {
-        struct alter_user_scram_credentials_request_upsertion upsertion = {
-            .name = call->params[0],
-            .mechanism = (int8_t)(m + 1),
-            .iterations = change->iterations,
-            .salt = {change->salts[m], SCRAM_SALT},
-            .salted_password = {change->salted[m], (int32_t)digest_size(sasl_digest(mechanisms[m]))}};
-        struct alter_user_scram_credentials_request request = {.upsertions = {&upsertion, 1}};
-        if (change->wanted[m])
-            change->answers[m] =
-                rest_ask(call, REST_ANY_BROKER, API_ALTER_USER_SCRAM_CREDENTIALS, 0, &request);
-    }
-    rest_then(call, reply_changed);
-}
-
 static void put_password(struct rest_call *call)
 {
     struct env *env = call->admin->runtime->env;
     rest_allow_parameters(call, "");
     rest_allow_members(call, call->body, "password,mechanism,iterations");
-    struct user_change *change = new_change(call, rest_member_str(call, call->body, "mechanism", false));
-    const json_t *password = rest_member(call, call->body, "password", true);
-    size_t size = json_string_length(password);
-    change->iterations =
+    int32_t iterations =
         (int32_t)rest_member_int(call, call->body, "iterations",
                                  (struct rest_range){SCRAM_ROUNDS_MIN, SCRAM_ROUNDS_MAX, SCRAM_ROUNDS_MIN});
-    if (size == 0 || size > PASSWORD_MAX)
-        rest_fail(call, 400, "UNACCEPTABLE_CREDENTIAL", "password must be a string of 1 to %d bytes",
-                  PASSWORD_MAX);
+    struct user_change *change =
+        new_change(call, rest_member_str(call, call->body, "mechanism", false), iterations);
+    const json_t *password = rest_member(call, call->body, "password", true);
+    size_t size = json_string_length(password);
+    if (users_check_password((struct str){json_string_value(password), (int32_t)size}))
+        rest_fail(call, 400, "UNACCEPTABLE_CREDENTIAL",
+                  "password must be a string of 1 to %d bytes without NUL characters", USER_PASSWORD_MAX);
+
     /* The controller checks this too, but only after the work is done. */
     if (call->ended || !rest_authorize(call, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME))
         return;
     memcpy(change->password, json_string_value(password), size);
     change->password_size = (int32_t)size;
-    env->ops->random(env, change->salts, sizeof change->salts);
-    change->job = (struct job){.work = salt_password, .done = on_salted, .lane = mechanisms};
+    for (int i = 0; i < change->plan.count; i++)
+        env->ops->random(env, change->plan.credentials[i].salt, SCRAM_SALT);
+    change->job = (struct job){.work = salt_password, .done = on_salted, .lane = rest_user_routes};
     change->salting = true;
-    rest_then_after(call, REST_TIMEOUT_MS, store_credentials);
+    rest_then_after(call, REST_TIMEOUT_MS, send_change);
     env->ops->submit(env, &change->job);
 }
 
