@@ -25,6 +25,7 @@ sys.path.insert(0, os.path.join(HERE, "..", "integration"))
 from bad_disk import break_disk, failing_disks  # noqa: E402
 from clients import move_replica  # noqa: E402
 from cluster import CONTROLLER_PORT, GUARD_S, Cluster, wait_for  # noqa: E402
+from wire_numbers import crc32c, uvarint  # noqa: E402
 
 TOPIC = "good"
 RECORD = b"\x18\0\0\0\x01\x0cgood!!\0"
@@ -37,18 +38,6 @@ OTHERS_SETTINGS = ALL_SETTINGS.replace(b"\1" b"1", b"\1" b"2")  # Node 1 is atta
 TOPIC_SETTINGS = struct.pack(">ihhihibh4si??", 27, 32, 3, 1, -1, 1, 2, 4, TOPIC.encode(), -1, True, True)
 
 # ---- requests by hand ----
-
-
-def crc32c(data):
-    table = []
-    for byte in range(256):
-        for _ in range(8):
-            byte = byte >> 1 ^ (0x82F63B78 if byte & 1 else 0)
-        table.append(byte)
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc = crc >> 8 ^ table[(crc ^ byte) & 255]
-    return crc ^ 0xFFFFFFFF
 
 
 def produce(records, codec=0, topic=TOPIC):
@@ -135,18 +124,10 @@ def idle(address):
     del held
 
 
-def varint(value):
-    out = b""
-    while value > 127:
-        out += bytes([value & 127 | 128])
-        value >>= 7
-    return out + bytes([value])
-
-
 def opening(size):
     """Of a record whose value has so many bytes; all of them are zero."""
-    start = b"\0\0\0\x01" + varint(size * 2)
-    return varint((len(start) + size + 1) * 2) + start
+    start = b"\0\0\0\x01" + uvarint(size * 2)
+    return uvarint((len(start) + size + 1) * 2) + start
 
 
 # By hand, as packing a gigabyte takes longer than all the attacks.
@@ -161,7 +142,7 @@ def gzip_bomb():
 def snappy_bomb():
     """Copies of 64 bytes from one byte before; it has none that are longer."""
     head, count = opening(20 * MB), 20 * MB // 64
-    return varint(len(head) + 1 + count * 64) + bytes([(len(head) - 1) << 2]) + head + b"\0\0" + b"\xfe\x01\0" * count
+    return uvarint(len(head) + 1 + count * 64) + bytes([(len(head) - 1) << 2]) + head + b"\0\0" + b"\xfe\x01\0" * count
 
 
 def lz4_bomb():

@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 
 from clients import delete_records
 from cluster import GUARD_S, wait_for
-from kafka.record.util import calc_crc32c
 from mirror_tools import ask_leader, header, leader, stored
-from schemas import call, uvarint
+from schemas import call
+from wire_numbers import crc32c, uvarint
 
 TRANSACTIONAL, CONTROL = 16, 32
 TIME = 1_700_000_000_000
@@ -31,7 +31,7 @@ def batch(records, producer=(-1, -1, -1), attributes=0):
     body = struct.pack(">hiqqqhii", attributes, max(0, len(records) - 1), TIME, TIME, *producer, len(records))
     for delta, (key, value) in enumerate(records):
         body += sized(b"\0\0" + uvarint(2 * delta) + sized(key) + sized(value) + b"\0")
-    return struct.pack(">qiibI", 0, len(body) + 9, 0, 2, calc_crc32c(body)) + body
+    return struct.pack(">qiibI", 0, len(body) + 9, 0, 2, crc32c(body)) + body
 
 
 def is_empty_marker(data):

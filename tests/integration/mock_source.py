@@ -6,20 +6,15 @@ import threading
 import time
 import zlib
 
-from kafka.record.util import calc_crc32c
-
 from cluster import BROKER_PORT, own_address
 from mirror_tools import header
-from schemas import Codec, api_keys, uvarint
+from schemas import Codec, api_keys
+from wire_numbers import crc32c, varint
 
 VERSIONS = {"api_versions": 2, "metadata": 7, "fetch": 10, "list_offsets": 4, "offset_for_leader_epoch": 2, "describe_configs": 2,
             "list_groups": 2, "describe_acls": 1}
 OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC, SECURITY_DISABLED, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH = 1, 3, 54, 74, 75
 TRANSACTIONAL, CONTROL = 16, 32
-
-
-def varint(number):
-    return uvarint(number << 1 ^ number >> 63)
 
 
 def batch(values, offset=0, epoch=-1, producer=(-1, -1, -1), timestamp=None, attributes=0):
@@ -28,13 +23,13 @@ def batch(values, offset=0, epoch=-1, producer=(-1, -1, -1), timestamp=None, att
     records = [b"\0\0" + varint(delta) + (varint(len(value)) + value) * 2 + b"\0" for delta, value in enumerate(values) if value is not None]
     rest = struct.pack(">hiqqqhii", attributes, len(values) - 1, timestamp, timestamp, *producer, len(records))
     rest += b"".join(varint(len(record)) + record for record in records)
-    return struct.pack(">qiibI", offset, len(rest) + 9, epoch, 2, calc_crc32c(rest)) + rest
+    return struct.pack(">qiibI", offset, len(rest) + 9, epoch, 2, crc32c(rest)) + rest
 
 
 def marker(offset, producer_id, commit):
     record, now = b"\0\0\0" + varint(4) + struct.pack(">hh", 0, commit) + varint(6) + bytes(7), int(time.time() * 1000)
     rest = struct.pack(">hiqqqhii", TRANSACTIONAL | CONTROL, 0, now, now, producer_id, 0, -1, 1) + varint(len(record)) + record
-    return struct.pack(">qiibI", offset, len(rest) + 9, 0, 2, calc_crc32c(rest)) + rest
+    return struct.pack(">qiibI", offset, len(rest) + 9, 0, 2, crc32c(rest)) + rest
 
 
 def message_v1(value, offset):

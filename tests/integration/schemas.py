@@ -9,6 +9,7 @@ import struct
 from typing import NamedTuple
 
 from cluster import GUARD_S, ROOT
+from wire_numbers import uvarint
 
 NUMBERS = {"bool": ">?", "int8": ">b", "int16": ">h", "int32": ">i", "int64": ">q", "uuid": "16s"}
 
@@ -56,10 +57,6 @@ def schema(api, side):
         levels[depth - 1].append(field)
         levels[depth:] = [field.fields]
     return levels[0], versions(flexible) if flexible else range(0)
-
-
-def uvarint(number):
-    return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + uvarint(number >> 7)
 
 
 class Codec:

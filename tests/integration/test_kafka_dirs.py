@@ -13,24 +13,9 @@ import pytest
 
 from clients import ask, delete_records, describe_dirs, kcat, move_replica, read_all, text
 from cluster import CAIRN, GUARD_S, OneController, wait_for
+from wire_numbers import crc32c, varint
 
 TIME = 4_000_000_000_000  # Not old enough for any retention.
-
-
-def varint(number):
-    number, out = number << 1 ^ number >> 63, b""
-    while number > 127:
-        number, out = number >> 7, out + bytes([number & 127 | 128])
-    return out + bytes([number])
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
-    return crc ^ 0xFFFFFFFF
 
 
 def batch(base, last, records, control=False):

@@ -10,10 +10,10 @@ import time
 import confluent_kafka
 import pytest
 from kafka.record import MemoryRecordsBuilder
-from kafka.record.util import calc_crc32c
 
 from clients import Writer, ask, committed_offsets, delete_records, lines_of, read_all, text
 from cluster import GUARD_S, PATIENT, wait_for
+from wire_numbers import crc32c
 
 QUICK = {"log_cleaner_backoff_ms": 50, "log_cleaner_min_cleanable_ratio": 0.01}
 
@@ -400,7 +400,7 @@ def test_all_replicas_store_the_time_of_the_leader_and_the_codec_of_the_topic(cl
             size, checksum, attributes, latest = struct.unpack_from(">8xi5xIh12xq", rest)
             batch, rest = rest[:12 + size], rest[12 + size:]
             assert attributes == append_time | codec and began <= latest <= ended
-            assert checksum == calc_crc32c(batch[21:]) and (value in batch) == (codec == 0)
+            assert checksum == crc32c(batch[21:]) and (value in batch) == (codec == 0)
             times.append(latest)
         assert not rest
         assert lines_of(cluster, topic, "%T %s", fetch_wait_max_ms=10) == ["%d %s" % (ms, value.decode()) for ms in times]

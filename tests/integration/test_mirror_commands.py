@@ -8,10 +8,10 @@ import subprocess
 import threading
 
 import pytest
-from kafka.record.util import calc_crc32c
 
 from clients import delete_records
 from cluster import CAIRN, GUARD_S, PATIENT, OneController, own_address, wait_for
+from wire_numbers import crc32c
 
 QUICK = ("--config", "metadata.max.age.ms=100")
 
@@ -42,7 +42,7 @@ def alter_record(cluster, topic, old, new):
     with open(path, "r+b") as file:
         data, pos = bytearray(file.read().replace(old, new)), 0
         while pos < len(data) and (size := struct.unpack_from(">i", data, pos + 8)[0]):
-            struct.pack_into(">I", data, pos + 17, calc_crc32c(bytes(data[pos + 21:pos + 12 + size])))
+            struct.pack_into(">I", data, pos + 17, crc32c(bytes(data[pos + 21:pos + 12 + size])))
             pos += 12 + size
         file.seek(0)
         file.write(data)

@@ -4,19 +4,12 @@ import socket
 import struct
 import time
 
-from kafka.record.util import calc_crc32c, encode_varint
-
 from clients import ask, produce, read_all
 from cluster import GUARD_S
+from wire_numbers import crc32c, varint
 
 CORRUPT_MESSAGE, UNSUPPORTED_VERSION, INVALID_RECORD = 2, 35, 87
 METADATA, API_VERSIONS, GZIP = 3, 18, 1
-
-
-def varint(number):
-    out = bytearray()
-    encode_varint(number, out.append)
-    return bytes(out)
 
 
 def record(delta, value=b"v"):
@@ -27,7 +20,7 @@ def record(delta, value=b"v"):
 def batch(records, count, last_delta=None, magic=2, codec=0):
     now = int(time.time() * 1000)
     rest = struct.pack(">hiqqqhii", codec, count - 1 if last_delta is None else last_delta, now, now, -1, -1, -1, count) + records
-    return struct.pack(">qiibI", 0, len(rest) + 9, 0, magic, calc_crc32c(rest)) + rest
+    return struct.pack(">qiibI", 0, len(rest) + 9, 0, magic, crc32c(rest)) + rest
 
 
 def test_a_batch_that_is_wrong_leaves_the_log_as_it_was(clusters):

@@ -13,6 +13,7 @@ import pytest
 from clients import committed_offsets, kcat, lines_of
 from cluster import CAIRN, GUARD_S, wait_for
 from confluent_kafka import TopicPartition
+from wire_numbers import crc32c
 
 TIERED = {"remote_storage_enable": "true"}
 
@@ -277,13 +278,8 @@ def test_an_open_transaction_holds_the_cut_back(single, tmp_path):
 
 def write_state_without_topics(path, confirmed_ms):
     data = b"CRNK" + struct.pack(">hb4q3i", 1, 1, confirmed_ms, 1, confirmed_ms, 200, 0, 0, 0)
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
     with open(path, "wb") as file:
-        file.write(data + struct.pack(">I", crc ^ 0xFFFFFFFF))
+        file.write(data + struct.pack(">I", crc32c(data)))
 
 
 def test_a_topic_that_never_caught_up_is_named_and_old_checkpoints_do_not_hold_the_cut(single, tmp_path):

@@ -7,7 +7,6 @@ import time
 import pytest
 from clients import Writer, delete_records, describe_dirs
 from cluster import GUARD_S, ROOT, wait_for
-from kafka.record.util import calc_crc32c
 from mirror_tools import Mirror, fetched, header, split, stored
 from schemas import call
 from tiered_tools import (
@@ -23,6 +22,7 @@ from tiered_tools import (
     remote_metrics,
     shared,
 )
+from wire_numbers import crc32c
 
 ON = {"remote.storage.enable": "true"}
 HOUR_MS = 3600000
@@ -299,10 +299,6 @@ def decode(layout, kind, data):
     value = int.from_bytes(data[:size], "big", signed=kind[0] == "i")
     del data[:size]
     return value
-
-
-def crc32c(data):
-    return calc_crc32c(bytes(data))
 
 
 def test_the_objects_are_as_the_docs_say(cluster):

@@ -9,6 +9,7 @@ import pytest
 
 from clients import ask, delete_records, packed, produce, text
 from cluster import PATIENT, wait_for
+from wire_numbers import crc32c, uvarint, varint
 
 LATEST, EARLIEST, MAX_TIMESTAMP = -1, -2, -3
 GZIP = 1
@@ -16,25 +17,8 @@ UNKNOWN_SERVER_ERROR, INVALID_REQUEST, GROUP_MAX_SIZE_REACHED = -1, 42, 81
 COORDINATOR_NOT_READY = {14, 15, 16}
 
 
-def uvarint(number):
-    return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + uvarint(number >> 7)
-
-
-def varint(number):
-    return uvarint(number << 1 ^ number >> 63)
-
-
 def blob(data):
     return struct.pack(">i", len(data)) + data
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
-    return crc ^ 0xFFFFFFFF
 
 
 def gzip_batch(*timestamps):
