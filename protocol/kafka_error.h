@@ -1,7 +1,5 @@
 /*
  * kafka_error.h - what a request did wrong, in Kafka's numbers.
- *
- * An operating error (common/err.h) becomes one of these in one place: kafka_error_of().
  */
 #ifndef PROTOCOL_KAFKA_ERROR_H
 #define PROTOCOL_KAFKA_ERROR_H
@@ -161,8 +159,5 @@ enum kafka_error {
 
 /* "NOT_LEADER_OR_FOLLOWER"; "UNKNOWN" for a code that we do not know. */
 const char *kafka_error_name(int16_t code);
-
-/* What a client is told about a failure of ours. */
-int16_t kafka_error_of(enum err err);
 
 #endif

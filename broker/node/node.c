@@ -445,12 +445,6 @@ void node_settle(struct node *node)
         data_loops_settle(node);
 }
 
-void node_tick(struct node *node)
-{
-    timers_fire(&node->runtime.timers, env_now(node->runtime.env));
-    node_settle(node);
-}
-
 int64_t node_next_ms(const struct node *node)
 {
     return turns_wait(&node->server.turns) ? 0 : timers_next(&node->runtime.timers);

@@ -63,7 +63,6 @@ void node_save(struct node *node);
 void node_destroy(struct node *node); /* At once, as a crash would. No job may be under way. */
 
 void node_settle(struct node *node); /* After each event or bunch of events. */
-void node_tick(struct node *node);   /* When node_next_ms() has come. */
 int64_t node_next_ms(const struct node *node);
 /*
  * Verifies the invariants of every component, and aborts if one is broken. They hold after node_settle() on a

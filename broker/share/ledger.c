@@ -13,21 +13,6 @@ struct str share_id_key(struct share_id id, struct arena *arena)
     return arena_printf(arena, "%.*s:%s:%d", STR_ARG(id.group), uuid_print(id.topic_id, text), id.partition);
 }
 
-bool share_id_parse(struct str key)
-{
-    int32_t colons[2] = {-1, -1}; /* The last two: a group's name may have some too. */
-    int32_t number;
-    struct uuid topic_id;
-    for (int32_t i = 0; i < key.size; i++)
-        if (key.data[i] == ':') {
-            colons[0] = colons[1];
-            colons[1] = i;
-        }
-    return colons[0] > 0 &&
-           uuid_parse((struct str){key.data + colons[0] + 1, colons[1] - colons[0] - 1}, &topic_id) &&
-           item_number((struct str){key.data + colons[1] + 1, key.size - colons[1] - 1}, &number);
-}
-
 /* ---- the ledgers of a shard ---- */
 
 size_t share_map_key(struct share_id id, uint8_t key[SHARE_KEY_MAX])

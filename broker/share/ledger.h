@@ -26,7 +26,6 @@ enum { SHARE_KEY_MAX = sizeof(struct uuid) + 4 + INT16_MAX };
 size_t share_map_key(struct share_id id, uint8_t key[SHARE_KEY_MAX]); /* For maps. */
 /* What it is hashed by: GROUP:TOPIC-ID:PARTITION. */
 struct str share_id_key(struct share_id id, struct arena *arena);
-bool share_id_parse(struct str key); /* Is it such a text? */
 
 struct ledger {
     char *group;

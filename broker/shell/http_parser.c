@@ -438,11 +438,3 @@ void http_acceptor_pause(struct http_acceptor *acceptor, bool paused)
     else
         evconnlistener_enable(acceptor->listener);
 }
-
-void http_acceptor_free(struct http_acceptor *acceptor)
-{
-    verify(!acceptor->accepted);
-    list_unlink(&acceptor->link);
-    evhttp_free(acceptor->server);
-    mem_free(acceptor);
-}

@@ -24,6 +24,5 @@ typedef void http_on_accept(void *context, int fd, struct http_parser *parser);
 struct http_acceptor *http_acceptor_new(struct event_base *base, int fd, http_on_accept *on_accept,
                                         void *context);
 void http_acceptor_pause(struct http_acceptor *acceptor, bool paused);
-void http_acceptor_free(struct http_acceptor *acceptor); /* When its parsers are freed. */
 
 #endif
