@@ -22,8 +22,11 @@ int cli_explain(const char *word)
     }
     if (found)
         return 2;
+    if (word[0] == '-')
+        fprintf(stderr, "cairn: options follow the command, as in: cairn topic list -o json\n");
     bool near = guess.best && guess.away <= 2;
-    fprintf(stderr, "cairn: unknown command %s%s%s%s `cairn help` lists all commands.\n", word,
-            near ? "; did you mean " : ".", near ? guess.best : "", near ? "?" : "");
+    fprintf(stderr, "cairn: unknown command %.*s%s%s%s `cairn help` lists all commands.\n",
+            (int)strcspn(word, "="), word, near ? "; did you mean " : ".", near ? guess.best : "",
+            near ? "?" : "");
     return 2;
 }

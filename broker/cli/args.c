@@ -14,10 +14,24 @@ enum option_kind { OPTION_UNKNOWN, OPTION_FLAG, OPTION_VALUE, OPTION_MANY };
 /* Options that every command has. */
 static const char common_usage[] = "[--bootstrap-server HOST:PORT] [--command-config FILE] [-o FORMAT]";
 
-static enum option_kind kind_in(const char *usage, const char *name)
+/* The size of an option's name: "--name=value" has its value in the same word. */
+static size_t name_size(const char *word)
 {
-    size_t size = strlen(name);
-    for (const char *at = strstr(usage, name); at; at = strstr(at + 1, name)) {
+    return strcspn(word, "=");
+}
+
+static const char *attached_value(const char *word)
+{
+    const char *equals = strchr(word, '=');
+    return equals ? equals + 1 : NULL;
+}
+
+static enum option_kind kind_in(const char *usage, const char *word)
+{
+    size_t size = name_size(word);
+    for (const char *at = usage; *at; at++) {
+        if (strncmp(at, word, size) != 0)
+            continue;
         char before = at == usage ? ' ' : at[-1];
         if ((before != ' ' && before != '[' && before != '|') || !strchr(" ]|", at[size]))
             continue;
@@ -45,9 +59,9 @@ static bool ends_options(const char *word)
     return strcmp(word, "--") == 0;
 }
 
-static bool takes_value(const struct args *args, const char *word)
+static bool takes_next_word(const struct args *args, const char *word)
 {
-    return is_option(word) && kind_of(args, word) >= OPTION_VALUE;
+    return is_option(word) && !attached_value(word) && kind_of(args, word) >= OPTION_VALUE;
 }
 
 /* Operands that the usage text wants: the words in capitals outside of brackets. */
@@ -81,6 +95,20 @@ static struct str operand_name(const char *usage, int index)
     return STR("an argument");
 }
 
+/* The messages leave out what follows "=", which may be a password. */
+static bool check_option(const struct args *args, const char *word)
+{
+    enum option_kind kind = kind_of(args, word);
+    if (kind == OPTION_UNKNOWN)
+        fprintf(stderr, "cairn: unknown option for this command: %.*s\n", (int)name_size(word), word);
+    else if (kind == OPTION_FLAG && attached_value(word))
+        fprintf(stderr, "cairn: %.*s takes no value; give it alone, or leave it out\n", (int)name_size(word),
+                word);
+    else
+        return true;
+    return false;
+}
+
 bool args_check(const struct args *args)
 {
     int operands = 0, min, max;
@@ -93,24 +121,26 @@ bool args_check(const struct args *args)
             operands++;
             continue;
         }
-        enum option_kind kind = kind_of(args, args->argv[i]);
-        if (kind == OPTION_UNKNOWN) {
-            fprintf(stderr, "cairn: unknown option for this command: %s\n", args->argv[i]);
+        if (!check_option(args, args->argv[i]))
             return false;
-        }
-        if (kind != OPTION_FLAG && ++i == args->argc) {
+        if (takes_next_word(args, args->argv[i]) && ++i == args->argc) {
             fprintf(stderr, "cairn: %s needs a value\n", args->argv[i - 1]);
             return false;
         }
+    }
+    if (!*arg_text(args, "--dir", ".")) { /* As from an unset variable. Paths would begin at the root. */
+        fprintf(stderr, "cairn: --dir is empty; give a directory, or leave the option out\n");
+        return false;
     }
     count_operands(args->usage, &min, &max);
     if (operands < min)
         fprintf(stderr, "cairn: %.*s is missing\n", STR_ARG(operand_name(args->usage, operands)));
     if (operands > max) {
-        const char *extra = NULL;
+        const char *extra = "";
         for (int i = 0, at = 0; i <= max; i++)
             extra = arg_operand(args, &at);
-        fprintf(stderr, "cairn: unexpected argument: %s\n", extra);
+        fprintf(stderr, "cairn: unexpected argument: %.*s%s\n", (int)name_size(extra), extra,
+                attached_value(extra) ? "=..." : "");
     }
     return operands >= min && operands <= max;
 }
@@ -119,10 +149,8 @@ const char *arg_next(const struct args *args, const char *name, int *at)
 {
     while (*at < args->argc && !ends_options(args->argv[*at])) {
         const char *word = args->argv[(*at)++];
-        if (!takes_value(args, word))
-            continue;
-        const char *value = args->argv[(*at)++];
-        if (strcmp(word, name) == 0)
+        const char *value = takes_next_word(args, word) ? args->argv[(*at)++] : attached_value(word);
+        if (value && str_is((struct str){word, (int32_t)name_size(word)}, name))
             return value;
     }
     return NULL;
@@ -136,7 +164,7 @@ const char *arg_operand(const struct args *args, int *at)
             return word;
         if (ends_options(word))
             *at = -*at; /* After "--" the position is kept negated. */
-        else if (takes_value(args, word))
+        else if (takes_next_word(args, word))
             (*at)++;
     }
     return *at < 0 && -*at < args->argc ? args->argv[-(*at)--] : NULL;
@@ -156,7 +184,7 @@ bool arg_flag(const struct args *args, const char *name)
     for (int i = 0; i < args->argc && !ends_options(args->argv[i]); i++) {
         if (strcmp(args->argv[i], name) == 0)
             return true;
-        if (takes_value(args, args->argv[i]))
+        if (takes_next_word(args, args->argv[i]))
             i++;
     }
     return false;

@@ -3,7 +3,7 @@
  *
  * "NAME... [--partitions N] [--config KEY=VALUE]... [--force]": an option takes a value when a word in
  * capitals follows it, and may come again when dots follow that. Words that are not options are operands,
- * and so are all words after "--".
+ * and so are all words after "--". A value is the next word, or follows the option's name after "=".
  */
 #ifndef BROKER_CLI_ARGS_H
 #define BROKER_CLI_ARGS_H

@@ -113,8 +113,8 @@ static bool check_names(const struct args *args, int8_t type, bool with_value)
         if (with_value != (word[size] == '=')) {
             fprintf(stderr,
                     with_value ? "cairn: expected NAME=VALUE, not %s\n"
-                               : "cairn: expected a config name without a value, not %s\n",
-                    word);
+                               : "cairn: expected a config name without a value, not %s=...\n",
+                    name);
             good = false;
         } else if (!option) {
             good = complain_unknown(type == RESOURCE_TOPIC   ? " for topics"

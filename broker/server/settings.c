@@ -67,14 +67,21 @@ static enum err read_environment(struct draft *draft, struct buf *why)
 static enum err read_overrides(struct draft *draft, int argc, char **argv, struct buf *why)
 {
     for (int i = 0; i < argc; i++) {
-        const char *value =
-            i + 1 < argc && strcmp(argv[i], "--override") == 0 ? strchr(argv[i + 1], '=') : NULL;
-        if (!value) {
-            buf_printf(why, "expected --override NAME=VALUE, not %s", argv[i]);
+        const char *word = argv[i], *setting = "";
+        int32_t name_size = (int32_t)strcspn(word, "=");
+        bool is_override = str_is((struct str){word, name_size}, "--override");
+        if (is_override && word[name_size])
+            setting = word + name_size + 1;
+        else if (is_override && i + 1 < argc)
+            setting = argv[++i];
+
+        const char *value = strchr(setting, '=');
+        if (!value) { /* What follows "=" may be a password. */
+            buf_printf(why, "expected --override NAME=VALUE, not %.*s%s", name_size, word,
+                       word[name_size] ? "=..." : "");
             return ERR_INVALID;
         }
-        i++;
-        draft_add(draft, (struct draft_line){.name = {argv[i], (int32_t)(value - argv[i])},
+        draft_add(draft, (struct draft_line){.name = {setting, (int32_t)(value - setting)},
                                              .value = str_of(value + 1)});
     }
     return OK;

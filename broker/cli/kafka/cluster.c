@@ -14,7 +14,7 @@ static void unregister(struct admin *admin)
 {
     struct unregister_broker_request *request = wire_new(&admin->arena, unregister_broker_request);
     opts_need(admin->opts, "id");
-    request->broker_id = (int32_t)opts_int(admin->opts, "id", 0);
+    request->broker_id = opts_int32(admin->opts, "id", 0);
     const struct unregister_broker_response *response =
         admin_ask(admin, ANY_BROKER, API_UNREGISTER_BROKER, 0, request);
     if (response->error_code)

@@ -152,7 +152,7 @@ static void check_owners(const struct config_command *command)
     bool defaults = strcmp(owner->type, "topics") != 0 && strcmp(owner->type, "groups") != 0 &&
                     strcmp(owner->type, "client-metrics") != 0 && strcmp(owner->type, "broker-loggers") != 0;
     if (strncmp(owner->type, "broker", 6) == 0 && owner->name &&
-        owner->name[strspn(owner->name, "0123456789")])
+        (owner->name[strspn(owner->name, "0123456789")] || strtoll(owner->name, NULL, 10) > INT32_MAX))
         opts_fail(opts, "The entity name for %s must be a valid integer broker id, but it is: %s",
                   owner->type, owner->name);
     if (opts_has(opts, "describe") && !defaults && owner->name && !*owner->name)

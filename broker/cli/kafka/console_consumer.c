@@ -126,7 +126,7 @@ static void read_settings(struct console *console, struct props *props, struct a
     console->intake.from = read_start(opts, props);
     console->left = opts_int(opts, "max-messages", -1);
     console->intake.timeout_ms = opts_int(opts, "timeout-ms", -1);
-    console->intake.partition = opts_int(opts, "partition", -1);
+    console->intake.partition = opts_int32(opts, "partition", -1);
 }
 
 static bool wants_committed(const struct opts *opts, const struct props *props)

@@ -48,7 +48,7 @@ static int by_name(const void *a, const void *b)
 static void describe(struct admin *admin)
 {
     struct api_versions_request *request = wire_new(&admin->arena, api_versions_request);
-    int32_t node = (int32_t)opts_int(admin->opts, "node-id", ANY_BROKER);
+    int32_t node = opts_int32(admin->opts, "node-id", ANY_BROKER);
     request->client_software_name = STR("cairn");
     request->client_software_version = STR(KAFKA_RELEASE);
     if (node != ANY_BROKER && !client_peer(admin->client, node))

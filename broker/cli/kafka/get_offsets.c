@@ -58,19 +58,20 @@ static void add_topics(struct places *places, struct admin *admin, const struct 
             int32_t index = all->topics.items[t].partitions.items[p].partition_index;
             bool wanted = !partitions || !*partitions;
             for (const char *at = partitions; !wanted && at && *at; at += strcspn(at, ","), at += *at == ',')
-                wanted = atoi(at) == index;
+                wanted = opts_id(admin->opts, at, strcspn(at, ",")) == index;
             if (wanted)
                 places_add(places, all->topics.items[t].name, index);
         }
 }
 
 /* One of "topic", "topic:3", "topic:1-3", "topic:-3", ":3": the part behind the colon. */
-static bool is_within(const char *range, int32_t partition)
+static bool is_within(const struct opts *opts, const char *range, int32_t partition)
 {
     const char *dash = strchr(range, '-');
     if (!dash)
-        return !*range || atoi(range) == partition;
-    return partition >= atoi(dash == range ? "0" : range) && (!dash[1] || partition < atoi(dash + 1));
+        return !*range || opts_id(opts, range, strlen(range)) == partition;
+    int32_t first = dash == range ? 0 : opts_id(opts, range, (size_t)(dash - range));
+    return partition >= first && (!dash[1] || partition < opts_id(opts, dash + 1, strlen(dash + 1)));
 }
 
 static void add_ranges(struct places *places, struct admin *admin, const struct metadata_response *all,
@@ -92,7 +93,7 @@ static void add_ranges(struct places *places, struct admin *admin, const struct 
                  names_have(&topics, all->topics.items[t].name) && p < all->topics.items[t].partitions.count;
                  p++) {
                 int32_t index = all->topics.items[t].partitions.items[p].partition_index;
-                if (is_within(colon ? colon + 1 : "", index) &&
+                if (is_within(admin->opts, colon ? colon + 1 : "", index) &&
                     !places_find(places, all->topics.items[t].name, index))
                     places_add(places, all->topics.items[t].name, index);
             }

@@ -40,7 +40,7 @@ static void read_partitions(struct places *places, struct admin *admin)
 {
     const char *topic = opts_text(admin->opts, "topic"), *path = opts_text(admin->opts, "path-to-json-file");
     if (topic)
-        places_add(places, str_of(topic), (int32_t)opts_int(admin->opts, "partition", 0));
+        places_add(places, str_of(topic), opts_int32(admin->opts, "partition", 0));
     if (!path)
         return;
     struct json_list list = places_json(admin, path, "partitions");

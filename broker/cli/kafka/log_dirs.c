@@ -59,7 +59,7 @@ static void check_brokers(struct admin *admin, const char *brokers)
         size_t size = strcspn(at, ",");
         bool found = false;
         for (int32_t i = 0; i < admin->cluster->brokers.count; i++)
-            found |= admin->cluster->brokers.items[i].broker_id == atoi(at);
+            found |= admin->cluster->brokers.items[i].broker_id == opts_id(admin->opts, at, size);
         if (!found) {
             fprintf(
                 stderr,

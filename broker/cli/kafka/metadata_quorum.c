@@ -145,7 +145,7 @@ static void remove_controller(struct admin *admin)
     opts_need(opts, "controller-id");
     opts_need(opts, "controller-directory-id");
     const char *directory = opts_text(opts, "controller-directory-id");
-    request->voter_id = (int32_t)opts_int(opts, "controller-id", 0);
+    request->voter_id = opts_int32(opts, "controller-id", 0);
     request->cluster_id = STR_NULL;
     if (request->voter_id < 0)
         opts_fail(opts, "Invalid negative --controller-id: %d", request->voter_id);

@@ -263,6 +263,25 @@ int64_t opts_int(const struct opts *opts, const char *name, int64_t otherwise)
     return value;
 }
 
+int32_t opts_int32(const struct opts *opts, const char *name, int32_t otherwise)
+{
+    int64_t value = opts_int(opts, name, otherwise);
+    if (value < INT32_MIN || value > INT32_MAX)
+        opts_fail(opts, "Cannot parse argument '%s' of option %s", opts_text(opts, name), name);
+    return (int32_t)value;
+}
+
+int32_t opts_id(const struct opts *opts, const char *text, size_t size)
+{
+    char *end;
+    long id = strtol(text, &end, 10);
+    while (end < text + size && *end == ' ')
+        end++;
+    if (size == 0 || end != text + size || id < INT32_MIN || id > INT32_MAX)
+        opts_fail(opts, "For input string: \"%.*s\"", (int)size, text);
+    return (int32_t)id;
+}
+
 struct str opts_trim(const char *text)
 {
     size_t size = strlen(text);

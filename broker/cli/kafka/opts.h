@@ -63,6 +63,9 @@ bool opts_has(const struct opts *opts, const char *name);
 /* NULL: not given, or without a value. Given twice is an error. */
 const char *opts_text(const struct opts *opts, const char *name);
 int64_t opts_int(const struct opts *opts, const char *name, int64_t otherwise);
+int32_t opts_int32(const struct opts *opts, const char *name, int32_t otherwise);
+/* A broker or partition id in the first `size` bytes of `text`. Anything else ends the command. */
+int32_t opts_id(const struct opts *opts, const char *text, size_t size);
 /* One after the other: for (int at = 0; (v = opts_next(opts, "config", &at));) */
 const char *opts_next(const struct opts *opts, const char *name, int *at);
 

@@ -322,7 +322,7 @@ static int32_t read_brokers(struct admin *admin, struct meta_broker *brokers)
         const struct describe_cluster_response_broker *broker = &admin->cluster->brokers.items[i];
         bool wanted = false;
         for (const char *at = list; *at; at += strcspn(at, ","), at += *at == ',')
-            wanted |= atoi(at) == broker->broker_id;
+            wanted |= opts_id(admin->opts, at, strcspn(at, ",")) == broker->broker_id;
         if (!wanted)
             continue;
         brokers[count++] =

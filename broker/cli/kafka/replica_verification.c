@@ -253,7 +253,7 @@ static void choose(struct verification *verification)
 
 static int run(struct opts *opts)
 {
-    struct verification verification = {.fetch_size = (int32_t)opts_int(opts, "fetch-size", 1024 * 1024)};
+    struct verification verification = {.fetch_size = opts_int32(opts, "fetch-size", 1024 * 1024)};
     int64_t pause_ms = opts_int(opts, "max-wait-ms", 1000),
             every_ms = opts_int(opts, "report-interval-ms", 30000);
     opts_need(opts, "broker-list");

@@ -45,17 +45,6 @@ struct assignment {
     struct create_topics_request_assignment *items;
 };
 
-static int32_t read_id(const struct opts *opts, const char *text, size_t size)
-{
-    char *end;
-    long id = strtol(text, &end, 10);
-    while (end < text + size && *end == ' ')
-        end++;
-    if (size == 0 || end != text + size || id < INT32_MIN || id > INT32_MAX)
-        opts_fail(opts, "For input string: \"%.*s\"", (int)size, text);
-    return (int32_t)id;
-}
-
 /* "1:2,2:3" */
 static struct assignment read_assignment(struct admin *admin)
 {
@@ -71,7 +60,7 @@ static struct assignment read_assignment(struct admin *admin)
         partition->broker_ids.items = arena_alloc(&admin->arena, (left + 1) * sizeof(int32_t));
         for (const char *end = at + left;; at++) {
             size_t size = strcspn(at, ":,");
-            int32_t id = read_id(admin->opts, at, size);
+            int32_t id = opts_id(admin->opts, at, size);
             for (int32_t i = 0; i < partition->broker_ids.count; i++)
                 if (partition->broker_ids.items[i] == id)
                     opts_fail(admin->opts, "Partition replica lists may not contain duplicate entries: %d",
@@ -181,10 +170,8 @@ static void alter(struct admin *admin)
         struct create_partitions_request_topic *topic = &request->topics.items[i];
         int32_t old = partitions_of(all, names.items[i]);
         topic->name = names.items[i];
-        int64_t count = opts_int(admin->opts, "partitions", 0);
-        if (count < INT32_MIN || count > INT32_MAX)
-            opts_fail(admin->opts, "Cannot parse argument '%lld' of option partitions", (long long)count);
-        topic->count = (int32_t)count;
+        int32_t count = opts_int32(admin->opts, "partitions", 0);
+        topic->count = count;
         topic->assignments.count = -1;
         if (assignment.count == 0)
             continue;

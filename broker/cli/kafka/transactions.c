@@ -179,9 +179,9 @@ static const producers_view *find_producers(struct admin *admin, struct places *
 {
     opts_need(admin->opts, "topic");
     opts_need(admin->opts, "partition");
-    struct place *place = places_add(places, str_of(opts_text(admin->opts, "topic")),
-                                     (int32_t)opts_int(admin->opts, "partition", 0));
-    int32_t broker = (int32_t)opts_int(admin->opts, "broker-id", -1);
+    struct place *place =
+        places_add(places, str_of(opts_text(admin->opts, "topic")), opts_int32(admin->opts, "partition", 0));
+    int32_t broker = opts_int32(admin->opts, "broker-id", -1);
     places_lead(admin, places);
     const producers_view *found = NULL;
     if (broker >= 0 && !client_peer(admin->client, broker))
@@ -234,8 +234,8 @@ static producer_view find_open(struct admin *admin, struct places *places)
             opts_fail(opts, "Missing required argument --%s",
                       opts_has(opts, "producer-epoch") ? "coordinator-epoch" : "producer-epoch");
         return (producer_view){.producer_id = opts_int(opts, "producer-id", -1),
-                               .producer_epoch = (int32_t)opts_int(opts, "producer-epoch", -1),
-                               .coordinator_epoch = (int32_t)opts_int(opts, "coordinator-epoch", 0)};
+                               .producer_epoch = opts_int32(opts, "producer-epoch", -1),
+                               .coordinator_epoch = opts_int32(opts, "coordinator-epoch", 0)};
     }
     int64_t start = opts_int(opts, "start-offset", -1);
     for (int32_t i = 0; i < partition->active_producers.count; i++)
@@ -258,6 +258,9 @@ static void abort_one(struct admin *admin)
     wire_array(&admin->arena, &request->markers, write_txn_markers_request_marker, 1);
     struct write_txn_markers_request_marker *marker = &request->markers.items[0];
     marker->producer_id = producer.producer_id;
+    if (producer.producer_epoch < INT16_MIN || producer.producer_epoch > INT16_MAX)
+        opts_fail(admin->opts, "Cannot parse argument '%d' of option producer-epoch",
+                  producer.producer_epoch);
     marker->producer_epoch = (int16_t)producer.producer_epoch;
     marker->coordinator_epoch = producer.coordinator_epoch > 0 ? producer.coordinator_epoch : 0;
     wire_array(&admin->arena, &marker->topics, write_txn_markers_request_topic, 1);
@@ -330,9 +333,9 @@ static void select_partitions(struct admin *admin, struct places *places, int32_
 static void find_hanging(struct admin *admin)
 {
     const struct opts *opts = admin->opts;
-    int32_t broker = (int32_t)opts_int(opts, "broker-id", -1);
+    int32_t broker = opts_int32(opts, "broker-id", -1);
     int64_t now = env_wall(&admin->client->shell.env),
-            limit = opts_int(opts, "max-transaction-timeout", 15) * 60000;
+            limit = opts_int32(opts, "max-transaction-timeout", 15) * 60000LL;
     struct places places = {0};
     if (!opts_has(opts, "topic") && broker < 0)
         opts_fail(opts,
