@@ -33,8 +33,9 @@ const struct command commands[] = {
     {"produce", cli_produce,
      "TOPIC [--partition N] [--key-separator TEXT] [--header NAME=VALUE]... [--acks WHICH] [--compression "
      "CODEC] "
-     "[--timeout SECONDS]",
-     "Produce each line of standard input as a record"},
+     "[--timeout SECONDS] [--raw]",
+     "Produce each line of standard input as a record; TEXT may have escapes, as in `consume --format`;\n"
+     "      --raw keeps the CR of a CRLF, a byte order mark and UTF-16 as they are"},
     {"consume", cli_consume,
      "TOPIC... [--group GROUP] [--from WHERE] [--partition N]... [--count N] [--until-end] [--format TEXT] "
      "[--contains TEXT]",

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
+#include "broker/cli/escapes.h"
 #include "broker/cli/sink.h"
 #include "broker/client/member.h"
 #include "broker/client/searcher.h"
@@ -54,24 +55,6 @@ static void put_headers(struct buf *out, struct record record) /* A copy: readin
     }
 }
 
-static int hex_digit(char c)
-{
-    return c >= '0' && c <= '9' ? c - '0' : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 'a' + 10 : -1;
-}
-
-/* Behind a backslash. Yields how many characters it took. */
-static int put_escape(struct buf *out, const char *at)
-{
-    static const char names[] = "nrt0e\\", values[] = "\n\r\t\0\033\\";
-    if (*at == 'x' && hex_digit(at[1]) >= 0 && hex_digit(at[2]) >= 0) {
-        buf_put_u8(out, (uint8_t)(hex_digit(at[1]) << 4 | hex_digit(at[2])));
-        return 3;
-    }
-    const char *name = *at ? strchr(names, *at) : NULL;
-    buf_put_u8(out, name ? (uint8_t)values[name - names] : '\\');
-    return name ? 1 : 0;
-}
-
 static const char field_letters[] = "sSkKTtpoh%";
 
 static void put_field(struct buf *out, char letter, const struct reading *from, const struct record *record)
@@ -111,7 +94,7 @@ static void put_formatted(struct buf *out, const struct output *output, const st
             (output->terminal ? put_printable_field : put_field)(out, at[1], from, record);
             at += 2;
         } else if (*at) {
-            at += 1 + put_escape(out, at + 1);
+            at = escapes_put_one(out, at);
         }
     }
 }

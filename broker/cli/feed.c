@@ -3,39 +3,58 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { READ_SIZE = 256 * 1024, LINE_MAX_SIZE = 100 * 1024 * 1024 };
+enum { READ_SIZE = 256 * 1024, LINE_MAX_SIZE = 100 * 1024 * 1024, LAST_RESPONSES_MS = 5000 };
 
-struct input {
-    struct buf data;
-    size_t at, searched; /* Where the next line begins; up to where no end of it was found. */
-    bool ended;
-    struct event event;
+static const int stop_signals[] = {SIGINT, SIGTERM, SIGHUP};
+
+struct load {
+    struct feed *feed;
+    struct client *client;
+    char *chunk; /* READ_SIZE bytes. */
+    struct event readable, signals[countof(stop_signals)];
+    int signal;
+    bool ended;          /* No more lines are taken. */
+    struct buf error;    /* Why the next line cannot be read. */
+    bool last_was_alone; /* The next record waits for the last one's response. */
+    bool last_was_keyless;
+    bool takes_keyless; /* The topic has accepted a record without a key, so it is not compacted. */
 };
 
-static bool next_line(struct input *input, struct str *line)
+static const struct feed *running; /* For a login that fails on a new connection, which ends the process. */
+
+static void report_at_exit(void)
 {
-    char *start = (char *)input->data.data + input->at;
-    size_t left = input->data.size - input->at;
-    char *end = left > input->searched ? memchr(start + input->searched, '\n', left - input->searched) : NULL;
-    if (!end) {
-        input->searched = left;
-        if (!input->ended || left == 0)
-            return false;
-    }
-    *line = (struct str){start, (int32_t)(end ? end - start : (ptrdiff_t)left)};
-    return true;
+    if (running)
+        feed_report(running);
 }
 
-static void drop_line(struct input *input, struct str line)
+/* ---- signals ---- */
+
+static void on_signal(evutil_socket_t number, short what, void *context)
 {
-    input->at += (size_t)line.size + 1;
-    input->at = input->at < input->data.size ? input->at : input->data.size;
-    input->searched = 0;
+    struct load *load = context;
+    (void)what;
+    load->signal = number;
+    load->ended = true;
 }
+
+static void catch_signals(struct load *load)
+{
+    for (size_t i = 0; i < countof(stop_signals); i++) {
+        struct sigaction action;
+        bool is_ignored = sigaction(stop_signals[i], NULL, &action) == 0 && action.sa_handler == SIG_IGN;
+        evsignal_assign(&load->signals[i], load->client->shell.base, stop_signals[i], on_signal, load);
+        if (!is_ignored) /* As under nohup. */
+            evsignal_add(&load->signals[i], NULL);
+    }
+}
+
+/* ---- reading ---- */
 
 static bool is_readable(void)
 {
@@ -43,25 +62,15 @@ static bool is_readable(void)
     return poll(&in, 1, 0) > 0;
 }
 
-static void read_more(struct input *input)
+static void read_more(struct load *load)
 {
-    size_t left = input->data.size - input->at;
-    if (left > LINE_MAX_SIZE) {
-        fprintf(stderr, "cairn: an input line is longer than the limit of %d bytes\n", LINE_MAX_SIZE);
-        exit(1);
+    ssize_t got = read(STDIN_FILENO, load->chunk, READ_SIZE);
+    if (got >= 0) {
+        lines_add(&load->feed->lines, (struct str){load->chunk, (int32_t)got});
+    } else if (errno != EINTR && errno != EAGAIN) {
+        buf_printf(&load->error, "cannot read standard input: %s", strerror(errno));
+        load->ended = true;
     }
-    if (input->at)
-        memmove(input->data.data, input->data.data + input->at, left);
-    input->at = 0;
-    input->data.size = left;
-    buf_reserve(&input->data, READ_SIZE);
-    ssize_t got = read(STDIN_FILENO, input->data.data + left, input->data.cap - left);
-    if (got < 0 && errno != EINTR && errno != EAGAIN) {
-        fprintf(stderr, "cairn: cannot read standard input: %s\n", strerror(errno));
-        exit(1);
-    }
-    input->data.size += got > 0 ? (size_t)got : 0;
-    input->ended = got == 0;
 }
 
 static void on_input(evutil_socket_t fd, short what, void *context)
@@ -71,62 +80,154 @@ static void on_input(evutil_socket_t fd, short what, void *context)
     (void)context;
 }
 
-static void settle(struct writer *writer)
+static bool peek_line(struct load *load, struct str *line)
 {
-    while (!writer_idle(writer)) {
-        writer_flush(writer);
-        client_turn(writer->routes->client, INT64_MAX);
+    struct lines *lines = &load->feed->lines;
+    switch (lines_peek(lines, line)) {
+    case LINES_READY: return true;
+    case LINES_NEED_INPUT: return false;
+    case LINES_END: break;
+    case LINES_TOO_LONG:
+        buf_printf(&load->error, "it is longer than the limit of %d bytes", LINE_MAX_SIZE);
+        break;
+    case LINES_INVALID:
+        buf_printf(&load->error,
+                   "the input begins as UTF-%d, but this line is not valid in that encoding; save all of it "
+                   "as UTF-8, or use --raw for binary data",
+                   8 * lines->encoding.unit_size);
+        break;
     }
+    load->ended = true;
+    return false;
+}
+
+/* ---- writing ---- */
+
+/* Returns false if the record has to wait for responses. */
+static bool put_record(struct load *load, const struct record_data *record)
+{
+    struct feed *feed = load->feed;
+    bool is_alone = feed->one_by_one || writer_may_be_too_large(feed->writer, record);
+    bool is_keyless = record->key.size < 0;
+    bool changes_kind = !load->takes_keyless && is_keyless != load->last_was_keyless;
+    if ((is_alone || load->last_was_alone || changes_kind) && !writer_idle(feed->writer))
+        return false;
+    if (!writer_put(feed->writer, feed->partition, record))
+        return false;
+
+    load->takes_keyless |= changes_kind && !is_keyless;
+    load->last_was_alone = is_alone;
+    load->last_was_keyless = is_keyless;
+    return true;
 }
 
 /* Puts in all lines that are whole. false: there is no room for the next one. */
-static bool put_lines(struct feed *feed, struct input *input)
+static bool put_lines(struct load *load)
 {
+    struct feed *feed = load->feed;
     struct str line;
-    int64_t now = env_wall(&feed->writer->routes->client->shell.env);
-    while (!input->ended || input->at < input->data.size) {
-        if (!next_line(input, &line))
-            return true;
+    int64_t now = env_wall(&load->client->shell.env);
+    while (peek_line(load, &line)) {
         struct record_data record = {.timestamp = now};
-        if (!feed->make(feed->context, line, &record)) {
-            input->ended = true;
-            input->at = input->data.size;
-            return true;
-        }
-        if (!writer_put(feed->writer, feed->partition, &record))
+        load->ended = !feed->make(feed->context, line, &record);
+        if (load->ended)
+            break;
+        if (!put_record(load, &record))
             return false;
-        drop_line(input, line);
+
+        lines_drop(&feed->lines);
         feed->count++;
-        if (feed->one_by_one)
-            settle(feed->writer);
     }
     return true;
 }
 
-void feed_run(struct feed *feed)
+static void take_input(struct load *load)
 {
-    struct client *client = feed->writer->routes->client;
-    struct input input = {0};
+    struct feed *feed = load->feed;
     bool asked = false;
-    event_assign(&input.event, client->shell.base, STDIN_FILENO, EV_READ, on_input, &input);
-    while (!feed->writer->failure.size) {
-        bool room = put_lines(feed, &input);
-        if (room && input.ended)
+    event_assign(&load->readable, load->client->shell.base, STDIN_FILENO, EV_READ, on_input, NULL);
+    while (!feed->writer->failure.size && !load->ended) {
+        bool room = put_lines(load);
+        if (load->ended)
             break;
         if (room && feed->prompt && !asked)
             asked = fputs(feed->prompt, stdout) >= 0 && fflush(stdout) == 0;
+
         if (room && is_readable()) {
-            read_more(&input);
+            read_more(load);
             asked = false;
-            client_turn(client, 0);
+            client_turn(load->client, 0); /* Ctrl-C is seen before the half line that it leaves in a pipe. */
             continue;
         }
+
         writer_flush(feed->writer);
         if (room)
-            event_add(&input.event, NULL);
-        client_turn(client, INT64_MAX);
-        event_del(&input.event);
+            event_add(&load->readable, NULL);
+        client_turn(load->client, INT64_MAX);
+        event_del(&load->readable);
     }
-    settle(feed->writer);
-    buf_free(&input.data);
+}
+
+/* After a failure or a signal it waits only briefly. */
+static void await_responses(struct load *load)
+{
+    struct writer *writer = load->feed->writer;
+    int64_t until_ms = INT64_MAX, timeout_ms = writer->how.give_up_ms;
+    writer_flush(writer);
+
+    while (!writer_idle(writer) || writer->in_flight) {
+        int64_t now_ms = client_now(load->client);
+        if (until_ms == INT64_MAX && (load->signal || writer->failure.size))
+            until_ms = now_ms + (timeout_ms < LAST_RESPONSES_MS ? timeout_ms : LAST_RESPONSES_MS);
+        if (now_ms >= until_ms)
+            return;
+        client_turn(load->client, until_ms);
+    }
+}
+
+/* Returns false if the load has not failed. */
+static bool print_cause(const struct load *load)
+{
+    const struct writer *writer = load->feed->writer;
+    bool ends_typing = isatty(STDIN_FILENO) && writer->open == 0;
+    if (writer->failure.size)
+        fprintf(stderr, "%s: %sline %lld: %.*s\n", load->feed->failure_prefix,
+                writer->failed_count > 1 ? "the batch that begins with " : "",
+                (long long)writer->failed_number, (int)writer->failure.size, (char *)writer->failure.data);
+    else if (load->error.size)
+        fprintf(stderr, "cairn: line %lld: %.*s\n", (long long)load->feed->count + 1, (int)load->error.size,
+                (char *)load->error.data);
+    else if (load->signal && !ends_typing)
+        fprintf(stderr, "cairn: stopped by a signal: %s\n", strsignal(load->signal));
+    else
+        return false;
+    return true;
+}
+
+bool feed_run(struct feed *feed)
+{
+    struct load load = {.feed = feed, .client = feed->writer->routes->client, .chunk = mem_alloc(READ_SIZE)};
+    verify(feed->writer->count == 0);
+    feed->lines.size_max = LINE_MAX_SIZE;
+    running = feed;
+    mem_require(atexit(report_at_exit) == 0);
+    catch_signals(&load);
+
+    take_input(&load);
+    await_responses(&load);
+    running = NULL;
+    verify(feed->writer->count == feed->count);
+
+    bool failed = print_cause(&load);
+    if (failed)
+        feed_report(feed);
+
+    for (size_t i = 0; i < countof(load.signals); i++)
+        evsignal_del(&load.signals[i]);
+    lines_free(&feed->lines);
+    buf_free(&load.error);
+    mem_free(load.chunk);
+    if (load.signal)
+        raise(load.signal); /* A shell stops its script only if the command dies of the signal. */
+    return !failed;
 }

@@ -2,25 +2,31 @@
 #define _GNU_SOURCE
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
+#include "broker/cli/escapes.h"
 #include "broker/cli/feed.h"
 #include "broker/cli/table.h"
 
 #include <stdio.h>
 #include <string.h>
 
-struct shape {             /* What a line is made into. */
-    const char *separator; /* Between key and value; NULL: there are no keys. */
+struct shape {            /* What a line is made into. */
+    const char *option;   /* --key-separator as it was given; NULL: there are no keys. */
+    struct buf separator; /* The bytes between key and value. */
+    bool has_split;       /* Some line had the separator. */
     VEC(struct record_header) headers;
     int32_t partition;
+    const struct feed *feed;
+    int64_t seen_count, keyless_count; /* Lines, and those of them that lacked the separator. */
 };
 
 static bool read_shape(const struct args *args, struct shape *shape)
 {
     const char *text;
-    *shape = (struct shape){.separator = arg_text(args, "--key-separator", NULL)};
+    *shape = (struct shape){.option = arg_text(args, "--key-separator", NULL)};
     shape->partition = (int32_t)arg_int(args, "--partition", ANY_PARTITION, 0, INT32_MAX);
-    if (shape->separator && !*shape->separator) {
-        fprintf(stderr, "cairn: --key-separator is empty\n");
+    if (shape->option && !*shape->option) {
+        fprintf(stderr,
+                "cairn: --key-separator is empty; give one such as : or '\\t', or leave the option out\n");
         return false;
     }
     for (int at = 0; (text = arg_next(args, "--header", &at));) {
@@ -33,16 +39,68 @@ static bool read_shape(const struct args *args, struct shape *shape)
                  ((struct record_header){{text, (int32_t)(equals - text)},
                                          {(const uint8_t *)equals + 1, (int32_t)strlen(equals + 1)}}));
     }
+    escapes_put(&shape->separator, shape->option ? shape->option : "");
     return true;
+}
+
+/* The first line with a separator decides whether the input has the escape's byte or its backslash and
+ * letter. */
+static const char *find_separator(struct shape *shape, struct str line)
+{
+    const char *found = memmem(line.data, (size_t)line.size, shape->separator.data, shape->separator.size);
+    if (shape->has_split)
+        return found;
+
+    size_t size = strlen(shape->option);
+    const char *literal = memmem(line.data, (size_t)line.size, shape->option, size);
+    if (literal && size != shape->separator.size && (!found || literal == found)) {
+        fprintf(stderr,
+                "cairn: warning: line %lld has the characters %s themselves, so they are the key separator; "
+                "double each backslash in --key-separator to say so\n",
+                (long long)shape->feed->count + 1, shape->option);
+        shape->separator.size = 0;
+        buf_put(&shape->separator, shape->option, size);
+        found = literal;
+    }
+    shape->has_split = found != NULL;
+    return found;
+}
+
+static void warn_of_format(const struct lines *lines, struct str first)
+{
+    int32_t unit_size = lines->encoding.unit_size;
+    if (unit_size > 1 && !lines->has_mark)
+        fprintf(
+            stderr,
+            "cairn: warning: the input looks like UTF-%d and is converted to UTF-8; --raw keeps its bytes\n",
+            8 * unit_size);
+    if (unit_size == 1 && encoding_detect(first, ENCODING_TWO_ASCII).unit_size > 1)
+        fprintf(stderr, "cairn: warning: line 1 may be UTF-16 or UTF-32, but is produced as it is; save text "
+                        "as UTF-8, or use --raw for binary data\n");
+    if (memchr(first.data, '\r', (size_t)first.size))
+        fprintf(stderr, "cairn: warning: line 1 has a CR without LF, which is not a line end; convert such "
+                        "line ends with tr '\\r' '\\n', or use --raw for binary data\n");
+}
+
+static void warn_of_line(struct shape *shape, struct str line, bool has_key)
+{
+    if (shape->seen_count > shape->feed->count) /* It comes again because there was no room. */
+        return;
+
+    if (++shape->seen_count == 1 && !shape->feed->lines.raw)
+        warn_of_format(&shape->feed->lines, line);
+    if (shape->option && !has_key && ++shape->keyless_count == 1)
+        fprintf(stderr, "cairn: warning: line %lld has no key separator '%s', so its record has no key\n",
+                (long long)shape->seen_count, shape->option);
 }
 
 static bool make_record(void *context, struct str line, struct record_data *record)
 {
-    const struct shape *shape = context;
-    const char *found = shape->separator && line.size
-                            ? memmem(line.data, (size_t)line.size, shape->separator, strlen(shape->separator))
-                            : NULL;
-    int32_t skip = found ? (int32_t)(found - line.data) + (int32_t)strlen(shape->separator) : 0;
+    struct shape *shape = context;
+    const char *found = shape->option ? find_separator(shape, line) : NULL;
+    int32_t skip = found ? (int32_t)(found - line.data) + (int32_t)shape->separator.size : 0;
+    warn_of_line(shape, line, found != NULL);
+
     record->headers = shape->headers.items;
     record->header_count = (int32_t)shape->headers.count;
     record->key = found ? (struct bytes){(const uint8_t *)line.data, (int32_t)(found - line.data)}
@@ -81,13 +139,17 @@ int cli_produce(const struct args *args)
         return 1;
     }
     struct writer *writer = writer_new(&routes, topic, &how);
-    struct feed feed = {
-        .writer = writer, .partition = shape.partition, .make = make_record, .context = &shape};
-    feed_run(&feed);
-    bool failed = writer->failure.size;
-    if (failed)
-        fprintf(stderr, "cairn: failed to produce some records: %.*s\n", (int)writer->failure.size,
-                writer->failure.data);
+    struct feed feed = {.writer = writer,
+                        .partition = shape.partition,
+                        .make = make_record,
+                        .context = &shape,
+                        .failure_prefix = "cairn: failed to produce some records",
+                        .lines = {.raw = arg_flag(args, "--raw")}};
+    shape.feed = &feed;
+    bool failed = !feed_run(&feed);
+    if (shape.keyless_count > 1 && !failed)
+        fprintf(stderr, "cairn: warning: %lld of %lld records have no key\n", (long long)shape.keyless_count,
+                (long long)feed.count);
     if (table.json && !failed) {
         table_text(&table, str_of(topic->name));
         table_int(&table, feed.count);
@@ -97,5 +159,6 @@ int cli_produce(const struct args *args)
     routes_free(&routes);
     client_close(client);
     vec_free(&shape.headers);
+    buf_free(&shape.separator);
     return failed;
 }

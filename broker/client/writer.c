@@ -2,6 +2,7 @@
 #include "broker/client/writer.h"
 
 #include "common/murmur2.h"
+#include "common/sort.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -16,6 +17,8 @@ struct batch {
     size_t plain_size; /* Of its records before compression. */
     int64_t opened_ms, born_ms, sent_ms;
     bool sent, tried; /* The latter stays when it has to go again. */
+    int unsettled;    /* Attempts that may have written it: all but those that were rejected for certain. */
+    struct writer_ranges numbers;
 };
 
 /* What goes to one partition. */
@@ -23,6 +26,7 @@ struct lane {
     struct writer *writer;
     int32_t partition;
     struct batch_writer open;
+    struct writer_ranges open_numbers;
     int64_t opened_ms;
     struct list sealed; /* Not acknowledged yet, oldest first. */
     int sealed_count, in_flight;
@@ -110,6 +114,7 @@ static void free_batch(struct batch *batch)
     lane->writer->bytes -= batch->data.size;
     lane->writer->open -= lane->sealed_count == 0 && lane->open.count == 0;
     buf_free(&batch->data);
+    vec_free(&batch->numbers);
     mem_free(batch);
 }
 
@@ -124,6 +129,7 @@ void writer_free(struct writer *writer)
         while (!list_empty(&lane->sealed))
             free_batch((struct batch *)(void *)lane->sealed.next);
         buf_free(&lane->open.records);
+        vec_free(&lane->open_numbers);
         mem_free(lane);
     }
     vec_free(&writer->lanes);
@@ -132,12 +138,15 @@ void writer_free(struct writer *writer)
     mem_free(writer);
 }
 
-static void give_up(struct writer *writer, const struct lane *lane, int16_t error, struct str why)
+static void give_up(struct writer *writer, const struct batch *batch, int16_t error, struct str why)
 {
     if (writer->failure.size)
         return;
-    buf_printf(&writer->failure, "partition %d of %s: %s%s%.*s%s", lane->partition, writer->topic->name,
-               kafka_error_name(error), why.size > 0 ? " (" : "", STR_ARG(why), why.size > 0 ? ")" : "");
+    writer->failed_number = batch->numbers.items[0].first;
+    writer->failed_count = batch->count;
+    buf_printf(&writer->failure, "partition %d of %s: %s%s%.*s%s", batch->lane->partition,
+               writer->topic->name, kafka_error_name(error), why.size > 0 ? " (" : "", STR_ARG(why),
+               why.size > 0 ? ")" : "");
 }
 
 /* ---- answers ---- */
@@ -152,15 +161,37 @@ static void acknowledge(struct batch *batch, int64_t base_offset)
         writer->how.acked(writer->how.context, &ack);
 }
 
+/* Other errors may follow the append, as NOT_LEADER_OR_FOLLOWER does when the leader changes before the
+ * commit. */
+static bool precedes_append(int16_t error)
+{
+    switch (error) {
+    case KE_MESSAGE_TOO_LARGE:
+    case KE_RECORD_LIST_TOO_LARGE:
+    case KE_CORRUPT_MESSAGE:
+    case KE_INVALID_RECORD:
+    case KE_INVALID_TIMESTAMP:
+    case KE_INVALID_TOPIC_EXCEPTION:
+    case KE_POLICY_VIOLATION:
+    case KE_TOPIC_AUTHORIZATION_FAILED:
+    case KE_CLUSTER_AUTHORIZATION_FAILED:
+    case KE_NOT_ENOUGH_REPLICAS:
+    case KE_OUT_OF_ORDER_SEQUENCE_NUMBER: return true;
+    default: return false;
+    }
+}
+
 static void refused(struct batch *batch, int16_t error, struct str why)
 {
     struct lane *lane = batch->lane;
     struct writer *writer = lane->writer;
     bool oldest = lane->sealed.next == &batch->link;
+    batch->unsettled -= precedes_append(error);
+    writer->has_lost |= error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER && oldest;
     if (error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER && oldest)
-        give_up(writer, lane, error, STR("acknowledged records are missing from the log"));
+        give_up(writer, batch, error, STR("acknowledged records are missing from the log"));
     else if (error != KE_OUT_OF_ORDER_SEQUENCE_NUMBER && !routes_heal(error))
-        give_up(writer, lane, error, why);
+        give_up(writer, batch, error, why);
     lane->error = error;
     lane->again = true;
 }
@@ -174,8 +205,11 @@ static void on_reply(void *context, enum err err, void *body, struct arena *aren
     const struct produce_response_partition *result = NULL;
     (void)arena;
     lane->in_flight--;
+    writer->in_flight--;
     if (writer->closing)
         return;
+    if (err == ERR_CLOSED && client_peer(writer->routes->client, lane->sent_to)->refused)
+        batch->unsettled--; /* There was no connection to send it on. */
     if (!err) {
         tally_add(&writer->tallies.latency_ms, client_now(writer->routes->client) - batch->sent_ms);
         tally_add(&writer->tallies.throttle_ms, response->throttle_time_ms);
@@ -222,7 +256,9 @@ static void send_batch(struct batch *batch, struct peer *peer)
     request->topics.items[0].partitions.items[0].records =
         (struct records){.data = batch->data.data, .size = (int32_t)batch->data.size};
     batch->sent = true;
+    batch->unsettled++;
     lane->in_flight++;
+    writer->in_flight++;
     lane->sent_to = writer->topic->partitions[lane->partition].leader;
     lane->sent_ms = client_now(writer->routes->client);
     note_sending(batch, lane->sent_ms);
@@ -248,6 +284,8 @@ static void seal(struct lane *lane)
         meta.base_sequence = (int32_t)(lane->next & INT32_MAX);
     }
     *batch = (struct batch){.lane = lane, .first = lane->next, .count = lane->open.count};
+    batch->numbers = lane->open_numbers;
+    lane->open_numbers = (struct writer_ranges){0};
     batch->plain_size = lane->open.records.size;
     batch->opened_ms = lane->opened_ms;
     batch->born_ms = client_now(writer->routes->client);
@@ -331,10 +369,18 @@ static void look_for_trouble(struct timer *timer)
             tell_of_waiting(writer, lane);
         if (lane->sealed_count &&
             now - ((struct batch *)(void *)lane->sealed.next)->born_ms > writer->how.give_up_ms)
-            give_up(writer, lane, lane->error ? lane->error : KE_REQUEST_TIMED_OUT,
-                    STR("the delivery timeout expired"));
+            give_up(writer, (struct batch *)(void *)lane->sealed.next,
+                    lane->error ? lane->error : KE_REQUEST_TIMED_OUT, STR("the delivery timeout expired"));
     }
     timer_set(&writer->routes->client->timers, timer, now + LOOK_MS);
+}
+
+static int32_t random_partition(const struct writer *writer)
+{
+    struct env *env = &writer->routes->client->shell.env;
+    uint32_t number;
+    env->ops->random(env, &number, sizeof number);
+    return (int32_t)(number % writer->lanes.count);
 }
 
 struct writer *writer_new(struct routes *routes, struct routed_topic *topic, const struct writer_how *how)
@@ -348,9 +394,11 @@ struct writer *writer_new(struct routes *routes, struct routed_topic *topic, con
     } else if (how->all) {
         get_id(writer);
     }
-    int64_t most = largest_batch(writer) - BATCH_HEADER;
+    int64_t limit = largest_batch(writer), most = limit - BATCH_HEADER;
+    writer->safe_size = limit == INT32_MAX ? WRITER_BATCH : limit;
     writer->batch_max = most < WRITER_BATCH ? (size_t)(most > 0 ? most : 0) : WRITER_BATCH;
     add_lanes(writer);
+    writer->sticky = random_partition(writer);
     routes_watch(routes, &writer->watch, on_routes);
     look_for_trouble(&writer->timer);
     return writer;
@@ -387,16 +435,31 @@ static size_t size_of(const struct record_data *record)
     return size;
 }
 
+bool writer_may_be_too_large(const struct writer *writer, const struct record_data *record)
+{
+    return (int64_t)size_of(record) + BATCH_HEADER > writer->safe_size;
+}
+
+static void add_range(struct writer_ranges *ranges, struct writer_range range)
+{
+    struct writer_range *last = ranges->count ? &vec_last(ranges) : NULL;
+    if (last && last->first + last->count == range.first && last->is_uncertain == range.is_uncertain)
+        last->count += range.count;
+    else
+        vec_push(ranges, range);
+}
+
 bool writer_put(struct writer *writer, int32_t partition, const struct record_data *record)
 {
     struct lane *lane = choose(writer, partition, record->key);
     if (writer->bytes >= WRITER_BYTES || writer->failure.size)
         return false;
-    if (lane->open.count && lane->open.records.size + size_of(record) > writer->batch_max) {
+    while (lane->open.count && lane->open.records.size + size_of(record) > writer->batch_max) {
         if (lane->sealed_count >= WRITER_IN_FLIGHT)
             return false;
         seal(lane);
         pump(lane);
+        lane = choose(writer, partition, record->key);
     }
     if (partition == ANY_PARTITION && !lane->open.count)
         routes_refresh(writer->routes);
@@ -406,6 +469,7 @@ bool writer_put(struct writer *writer, int32_t partition, const struct record_da
     writer->open += lane->sealed_count == 0 && lane->open.count == 0;
     size_t before = lane->open.records.size;
     batch_add(&lane->open, record);
+    add_range(&lane->open_numbers, (struct writer_range){.first = ++writer->count, .count = 1});
     writer->bytes += lane->open.records.size - before;
     return true;
 }
@@ -418,4 +482,35 @@ void writer_flush(struct writer *writer)
     for (size_t i = 0; i < writer->lanes.count; i++)
         if (writer->lanes.items[i]->open.count)
             pump(writer->lanes.items[i]);
+}
+
+/* ---- what is not acknowledged ---- */
+
+static void add_ranges(struct writer_ranges *to, const struct writer_ranges *from, bool is_uncertain)
+{
+    for (size_t i = 0; i < from->count; i++)
+        add_range(to, (struct writer_range){from->items[i].first, from->items[i].count, is_uncertain});
+}
+
+static int compare_ranges(const void *a, const void *b)
+{
+    return compare_ints(((const struct writer_range *)a)->first, ((const struct writer_range *)b)->first);
+}
+
+void writer_list_unacknowledged(const struct writer *writer, struct writer_ranges *ranges)
+{
+    struct writer_ranges all = {0};
+    for (size_t i = 0; i < writer->lanes.count; i++) {
+        struct lane *lane = writer->lanes.items[i];
+        list_each(&lane->sealed, link) {
+            const struct batch *batch = (struct batch *)(void *)link;
+            add_ranges(&all, &batch->numbers, batch->unsettled > 0);
+        }
+        add_ranges(&all, &lane->open_numbers, false);
+    }
+
+    sort_array(&all, compare_ranges);
+    for (size_t i = 0; i < all.count; i++)
+        add_range(ranges, all.items[i]);
+    vec_free(&all);
 }

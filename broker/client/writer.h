@@ -5,6 +5,8 @@
  * caller has no more at hand (writer_flush) and the partition waits for nothing: a single record leaves at
  * once, and under load batches grow by themselves.
  *
+ * Records without a key begin at a random partition, and move to the next one with each batch.
+ *
  * RETRIES. A log knows the last five batches of each producer by their sequence numbers: it takes one that
  * comes twice as one, and refuses one before which another is missing. So at most five are under way for a
  * partition; when one fails, nothing new is sent until all answers are in, and then all that were not
@@ -46,6 +48,18 @@ struct writer_tallies { /* Of requests, which have one batch each. What is sent 
     int64_t retried;                      /* Records. */
 };
 
+/* Records by their numbers: the first record that was put in, for whichever partition, has the number 1. */
+struct writer_range {
+    int64_t first;
+    int32_t count;
+    bool is_uncertain; /* They were sent, and may be in the log. */
+};
+
+struct writer_ranges {
+    struct writer_range *items;
+    size_t count, cap;
+};
+
 struct lane;
 
 struct writer {
@@ -60,9 +74,15 @@ struct writer {
     VEC(struct lane *) lanes; /* One for each partition. */
     int32_t sticky;           /* Where records without a key go at the moment. */
     bool flushing, closing;
-    bool said;          /* That records wait for a leader. */
-    int32_t open;       /* Partitions that have something to be acknowledged. */
-    struct buf failure; /* Why it gave up; empty: it did not. */
+    bool has_lost;         /* A log lacks records that were acknowledged. */
+    bool said;             /* That records wait for a leader. */
+    int32_t open;          /* Partitions that have something to be acknowledged. */
+    struct buf failure;    /* Why it gave up; empty: it did not. */
+    int64_t failed_number; /* The first record of the batch that it gave up on. */
+    int32_t failed_count;  /* The records in that batch. */
+    int32_t in_flight;     /* Requests, of all partitions. */
+    int64_t count;         /* Records that were put in. */
+    int64_t safe_size; /* The topic's max.message.bytes, or the size of a full batch if that is unknown. */
     struct writer_tallies tallies;
 };
 
@@ -75,6 +95,10 @@ enum { ANY_PARTITION = -1 }; /* By the key, as Kafka's Java clients do; without 
 /* false: there is no room now. Flush, let client_turn() run, and try again. */
 bool writer_put(struct writer *writer, int32_t partition, const struct record_data *record);
 void writer_flush(struct writer *writer); /* Nothing more is at hand. */
+
+bool writer_may_be_too_large(const struct writer *writer, const struct record_data *record);
+/* Fills an empty list, in the order of the numbers. The caller frees it by vec_free(). */
+void writer_list_unacknowledged(const struct writer *writer, struct writer_ranges *ranges);
 
 static inline bool writer_idle(const struct writer *writer) /* All is acknowledged, or it gave up. */
 {

@@ -1,4 +1,5 @@
 /* input.c - times and texts that people hand to the commands; see fuzz.h. */
+#include "broker/cli/lines.h"
 #include "common/date.h"
 #include "common/encoding.h"
 #include "common/utf8.h"
@@ -28,9 +29,45 @@ void fuzz_date(const uint8_t *data, size_t size)
     mem_free(copy);
 }
 
+/* Appends each line with an LF, and then how the input ended. */
+static void read_lines(struct str bytes, int32_t read_size, struct buf *out)
+{
+    struct lines lines = {.size_max = 200};
+    struct str line;
+    enum lines_result result;
+    while ((result = lines_peek(&lines, &line)) == LINES_READY || result == LINES_NEED_INPUT) {
+        if (result == LINES_READY) {
+            buf_put(out, line.data, (size_t)line.size);
+            buf_put_u8(out, '\n');
+            lines_drop(&lines);
+            continue;
+        }
+
+        int32_t size = bytes.size < read_size ? bytes.size : read_size;
+        lines_add(&lines, (struct str){bytes.data, size});
+        bytes = (struct str){bytes.data + size, bytes.size - size};
+    }
+    buf_put_u8(out, (uint8_t)result);
+    lines_free(&lines);
+}
+
+/* The lines do not depend on where the reads end. */
+static void check_lines(struct str bytes)
+{
+    struct buf whole = {0}, in_parts = {0};
+    read_lines(bytes, INT32_MAX, &whole);
+    read_lines(bytes, 1 + bytes.size / 64, &in_parts);
+    verify(whole.size == in_parts.size);
+    verify(memcmp(whole.data, in_parts.data, whole.size) == 0);
+    buf_free(&whole);
+    buf_free(&in_parts);
+}
+
 void fuzz_encoding(const uint8_t *data, size_t size)
 {
     struct str bytes = {(const char *)data, (int32_t)size};
+    check_lines(bytes);
+
     for (int evidence = ENCODING_MARK_ONLY; evidence <= ENCODING_TWO_ASCII; evidence++) {
         struct encoding encoding = encoding_detect(bytes, (enum encoding_evidence)evidence);
         struct buf text = {0};

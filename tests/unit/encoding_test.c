@@ -1,4 +1,5 @@
 /* encoding_test.c - any text comes back from any Unicode encoding. */
+#include "broker/cli/lines.h"
 #include "common/encoding.h"
 #include "common/prng.h"
 #include "common/utf8.h"
@@ -72,5 +73,53 @@ Test(encoding, an_invalid_unit_is_replaced_or_ends_the_valid_part)
         cr_expect(str_is(text_of(&out), "x\xef\xbf\xbdy"), "case %zu", i);
         cr_expect_eq(encoding_decode_valid(texts[i], encoding, &out), encoding.unit_size);
         buf_free(&out);
+    }
+}
+
+/* Reads a few bytes at a time, and appends each line with an LF. */
+static void read_lines(struct prng *prng, struct str file, struct buf *out)
+{
+    struct lines lines = {.size_max = INT32_MAX};
+    struct str line;
+    for (int32_t pos = 0, size; !lines.ended; pos += size) {
+        size = 1 + (int32_t)prng_below(prng, 9);
+        size = size < file.size - pos ? size : file.size - pos;
+        lines_add(&lines, (struct str){file.data + pos, size});
+
+        for (; lines_peek(&lines, &line) == LINES_READY; lines_drop(&lines)) {
+            buf_put(out, line.data, (size_t)line.size);
+            buf_put_u8(out, '\n');
+        }
+    }
+    cr_assert_eq(lines_peek(&lines, &line), LINES_END);
+    lines_free(&lines);
+}
+
+Test(encoding, lines_come_back_wherever_the_reads_end)
+{
+    for (uint64_t seed = 0; seed < 2000; seed++) {
+        struct prng prng = {seed};
+        struct encoding encoding = encodings[seed % countof(encodings)];
+        struct buf file = {0}, expected = {0}, read = {0};
+        for (int line = 0; line < 8; line++) {
+            if (line % 4 == 0)
+                put_character(&file, 0xfeff, encoding);
+            for (uint64_t i = 0, count = prng_below(&prng, 5) + (line == 7); i < count; i++) {
+                uint32_t code = i ? any_character(&prng) : 0x4e0a; /* One of its bytes is that of an LF. */
+                put_character(&file, code, encoding);
+                utf8_put(&expected, code);
+            }
+            if (prng_below(&prng, 2))
+                put_character(&file, '\r', encoding);
+            if (line < 7 || seed % 2)
+                put_character(&file, '\n', encoding);
+            buf_put_u8(&expected, '\n');
+        }
+
+        read_lines(&prng, text_of(&file), &read);
+        cr_assert(str_eq(text_of(&read), text_of(&expected)), "seed %d", (int)seed);
+        buf_free(&file);
+        buf_free(&expected);
+        buf_free(&read);
     }
 }

@@ -224,14 +224,12 @@ static int run(struct opts *opts)
                         .make = make_record,
                         .context = &shape,
                         .prompt = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) ? ">" : NULL,
+                        .failure_prefix = "Not everything was written",
+                        .lines = {.raw = true}, /* Kafka's tool converts nothing. */
                         .one_by_one = opts_has(opts, "sync")};
     shape.feed = &feed;
     feed.writer = writer_new(&routes, routes_find(&routes, opts_text(opts, "topic"), true), &how);
-    feed_run(&feed);
-    bool failed = feed.writer->failure.size || shape.failure.size;
-    if (feed.writer->failure.size)
-        fprintf(stderr, "Not everything was written: %.*s\n", (int)feed.writer->failure.size,
-                (char *)feed.writer->failure.data);
+    bool failed = !feed_run(&feed) || shape.failure.size;
     if (shape.failure.size)
         fprintf(stderr, "org.apache.kafka.common.KafkaException: %.*s\n", (int)shape.failure.size,
                 (char *)shape.failure.data);
