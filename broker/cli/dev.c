@@ -7,6 +7,7 @@
 #include "broker/cli/table.h"
 #include "broker/client/cluster.h"
 #include "broker/net/listeners.h"
+#include "broker/shell/file_modes.h"
 #include "broker/shell/shell.h"
 
 #include <errno.h>
@@ -45,7 +46,8 @@ static struct dev_voters voters_of(const struct dev *dev)
 
 static bool write_properties(const struct dev *dev, int id, const char *path)
 {
-    FILE *file = fopen(path, "wex");
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, file_mode_for(path));
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "w");
     if (!file)
         return errno == EEXIST; /* Somebody may have changed it: it stays. */
     char data[LOCAL_PATH];

@@ -160,7 +160,8 @@ void *rest_require(struct rest_call *call, const struct rest_answer *answer)
         return answer->response;
     if (link && link->act_as->error)
         rest_fail(call, 503, "BROKER_NOT_AVAILABLE",
-                  "broker %d does not let this node act for a client (%s); add the nodes to super.users",
+                  "broker %d does not let this node act for a client (%s); add the nodes to super.users, or "
+                  "try again if this node has just started",
                   answer->broker, kafka_error_name(link->act_as->error));
     else if (answer->err == ERR_TIMEOUT)
         rest_fail(call, 504, "REQUEST_TIMED_OUT",

@@ -11,6 +11,7 @@
 #include "broker/server/keys.h"
 #include "broker/server/live_listeners.h"
 #include "broker/server/log4j.h"
+#include "broker/server/private_files.h"
 #include "broker/server/settings.h"
 #include "broker/shell/event_table.h"
 #include "broker/shell/file_cache.h"
@@ -445,6 +446,8 @@ int cli_server(int argc, char **argv)
                                       (struct listener_sockets){&process, get_socket, set_socket});
     process.node->admin->certificates = http_certificates_of(process.keys);
     process.node->admin->awaits_listeners = process.node->runtime.roles.broker;
+    private_files_restrict(&process.node->log_dirs);
+    private_files_log_warnings(&process.node->runtime, argc > 0 && *argv[0] != '-' ? argv[0] : NULL);
     settings_log_warnings(&process.node->runtime.logger);
     access_log_warnings(process.node->admin, &admin_listeners);
     config_report_log(&config, &process.node->runtime.logger);

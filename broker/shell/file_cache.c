@@ -3,6 +3,7 @@
 #include "broker/shell/file_cache.h"
 
 #include "broker/metadata/image.h"
+#include "broker/shell/file_modes.h"
 #include "common/list.h"
 #include "common/map.h"
 #include "common/mem.h"
@@ -268,7 +269,7 @@ bool file_cache_make_room(const char *path)
 static int open_fd(const char *path, int flags, bool with_spares)
 {
     for (int tries = 0;; tries++) {
-        int fd = open(path, flags | O_CLOEXEC, 0644);
+        int fd = open(path, flags | O_CLOEXEC, flags & O_CREAT ? file_mode_for(path) : 0);
         if (fd >= 0 || (errno != EMFILE && errno != ENFILE) || tries == ROOM_TRIES ||
             !make_room_now(with_spares))
             return fd;

@@ -1,6 +1,7 @@
 /* checkpoint.c - see checkpoint.h. */
 #include "broker/tier/checkpoint.h"
 
+#include "broker/metadata/dynamic_configs.h"
 #include "common/crc32c.h"
 #include "common/cursor.h"
 #include "storage/tier.h"
@@ -58,13 +59,46 @@ static void put_text(struct buf *out, struct str text)
         buf_put(out, text.data, (size_t)text.size);
 }
 
+/*
+ * Would a reader of the store get a login from this broker config? A restored broker opens only the listeners
+ * of its file, so it has no use for a JAAS config. A private key goes with the rest of its keystore's
+ * configs.
+ */
+static bool is_login(const struct image *image, struct str broker, struct str key)
+{
+    const struct option *option = dynamic_config_of(key).option;
+    if (!option)
+        return false;
+    if (!strstr(option->name, "ssl.keystore.") && !strstr(option->name, "ssl.key."))
+        return option->type == OPTION_PASSWORD && !strstr(option->name, "ssl.truststore.");
+
+    char name[OPTION_NAME_MAX];
+    text_join(name, sizeof name, (struct str){key.data, key.size - (int32_t)strlen(option->name)},
+              "ssl.keystore.key");
+    return image_config(image, RESOURCE_BROKER, broker, name) != NULL;
+}
+
 /* A mirror's settings have the credentials for another cluster. */
+static bool is_left_out(const struct image *image, const struct meta_record *record)
+{
+    if (record->type != META_CONFIG)
+        return false;
+    if (record->config.type == RESOURCE_BROKER)
+        return is_login(image, record->config.name, record->config.key);
+    return record->config.type == RESOURCE_MIRROR || record->config.type == RESOURCE_MIRROR_ACL;
+}
+
+struct image_out {
+    const struct image *image;
+    struct buf *out;
+};
+
 static void put_record(void *context, const struct meta_record *record)
 {
-    struct buf *out = context;
+    const struct image_out *to = context;
+    struct buf *out = to->out;
     size_t start = out->size;
-    if (record->type == META_CONFIG &&
-        (record->config.type == RESOURCE_MIRROR || record->config.type == RESOURCE_MIRROR_ACL))
+    if (is_left_out(to->image, record))
         return;
     buf_put_u32(out, 0);
     meta_encode(record, out);
@@ -125,7 +159,7 @@ void checkpoint_encode(const struct tier_checkpoint *checkpoint, struct buf *out
     buf_put_u64(out, (uint64_t)checkpoint->stamp.interval_ms);
     verify(out->size - start == HEADER_BYTES);
     if (checkpoint->kind == CHECKPOINT_METADATA)
-        image_each_record(checkpoint->image, put_record, out);
+        image_each_record(checkpoint->image, put_record, &(struct image_out){checkpoint->image, out});
     if (checkpoint->kind == CHECKPOINT_STATE)
         put_state(out, checkpoint);
     for (size_t i = 0; checkpoint->kind == CHECKPOINT_RENEWAL && i < countof(checkpoint->renews); i++)

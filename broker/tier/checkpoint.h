@@ -65,7 +65,7 @@ struct checkpoint_groups { /* All offsets in one partition of __consumer_offsets
 struct tier_checkpoint { /* All zero: an empty one. Texts are borrowed. */
     enum checkpoint_kind kind;
     struct checkpoint_stamp stamp;
-    struct image *image; /* Of CHECKPOINT_METADATA. Mirrors are left out when it is encoded. */
+    struct image *image; /* Of CHECKPOINT_METADATA. It is encoded without mirrors and logins. */
     VEC(struct checkpoint_topic) topics; /* These three are of CHECKPOINT_STATE. */
     VEC(struct checkpoint_partition) partitions;
     VEC(struct checkpoint_groups) groups;

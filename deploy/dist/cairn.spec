@@ -45,7 +45,7 @@ fi
 
 %files
 %dir /etc/cairn
-%config(noreplace) /etc/cairn/server.properties
+%attr(0640, root, cairn) %config(noreplace) /etc/cairn/server.properties
 /usr/bin/cairn
 /usr/lib/cairn
 /usr/lib/systemd/system/cairn.service

@@ -17,7 +17,7 @@ for name in $("$busybox" --list); do
     [ -e "$root/bin/$name" ] || ln -s busybox "$root/bin/$name"
 done
 
-install -D -m 644 -o 1000 -g 1000 /dev/null "$root/etc/kafka/kafka.properties"
+install -D -m 600 -o 1000 -g 1000 /dev/null "$root/etc/kafka/kafka.properties"
 install -d -o 1000 -g 1000 "$root/etc/confluent/docker" "$root/home/cairn"
 install -o 1000 -g 1000 "$here/configure.sh" "$root/etc/confluent/docker/configure"
 install "$here/launch.sh" "$root/etc/confluent/docker/launch"

@@ -59,6 +59,7 @@ void fuzz_mirror_settings(const uint8_t *data, size_t size);
 /* tier.c */
 void fuzz_tier_index(const uint8_t *data, size_t size);
 void fuzz_tier_state(const uint8_t *data, size_t size);
+void fuzz_signers(const uint8_t *data, size_t size);
 void fuzz_tier_claim(const uint8_t *data, size_t size);
 void fuzz_tier_key(const uint8_t *data, size_t size);
 /* texts.c */

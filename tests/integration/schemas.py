@@ -11,7 +11,7 @@ from typing import NamedTuple
 from cluster import GUARD_S, ROOT
 from wire_numbers import uvarint
 
-NUMBERS = {"bool": ">?", "int8": ">b", "int16": ">h", "int32": ">i", "int64": ">q", "uuid": "16s"}
+NUMBERS = {"bool": ">?", "int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i", "int64": ">q", "uuid": "16s"}
 
 
 class Field(NamedTuple):
