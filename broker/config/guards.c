@@ -28,8 +28,7 @@ static const struct java_guard {
      "remove the key to run without the policy, and limit who alters configs with ACLs", false},
     {"client.quota.callback.class", "", "remove the key, and set the quotas with kafka-configs", false},
     {"principal.builder.class",
-     SECURITY "authenticator.DefaultKafkaPrincipalBuilder," STRIMZI_PACKAGE
-              "server.OAuthKafkaPrincipalBuilder",
+     SECURITY "authenticator.DefaultKafkaPrincipalBuilder," STRIMZI_PRINCIPAL_BUILDER,
      "remove the key, map certificates to users with ssl.principal.mapping.rules, and check the names in "
      "your ACLs",
      false},
@@ -88,23 +87,6 @@ static bool may_use_tls(const struct config *config)
            mentions(config_text(config, "listener.security.protocol.map"), "SSL");
 }
 
-const char *guard_oauth_cure(const char *key, const char *value)
-{
-    if (!mentions(key, "oauthbearer.") && !mentions(value, "oauth"))
-        return NULL;
-
-    if (text_ends_with(key, "sasl.login.callback.handler.class"))
-        return "set it to " OAUTH_PACKAGE
-               "OAuthBearerLoginCallbackHandler. For this node's own logins, set " OAUTH_TOKEN_URL
-               ", and clientId and clientSecret in sasl.jaas.config";
-    if (!text_ends_with(key, "sasl.server.callback.handler.class"))
-        return NULL;
-    if (mentions(value, "OverPlain"))
-        return "OAuth over PLAIN is not supported, so move its clients to OAUTHBEARER, and take PLAIN out of "
-               "the listener's sasl.enabled.mechanisms together with its keys";
-    return OAUTH_VALIDATOR_ADVICE;
-}
-
 void guard_explain_java(const char *cure, struct buf *reason)
 {
     buf_printf(
@@ -119,7 +101,7 @@ bool guard_needs_java(const struct config *config, const char *name, const char 
     if (!guard || is_built_in(guard, value) || (guard->tls_only && !may_use_tls(config)))
         return false;
 
-    const char *cure = guard_oauth_cure(name, value);
+    const char *cure = oauth_class_advice(name, value);
     guard_explain_java(cure ? cure : guard->cure, reason);
     return true;
 }

@@ -11,9 +11,6 @@
 /* Does the config `name`, without a listener prefix, ask for Java code that Cairn has no equivalent of? */
 bool guard_needs_java(const struct config *config, const char *name, const char *value, struct buf *reason);
 void guard_explain_java(const char *cure, struct buf *reason); /* Appends that reason, with this advice. */
-/* The advice for a callback handler of OAuth that Cairn lacks. `key` may have a prefix. NULL: it is another
- * key. */
-const char *guard_oauth_cure(const char *key, const char *value);
 
 /* Would a node be less protected with `in_force` (NULL: unset) for the config `name` than with `wanted`? */
 bool guard_is_lost(const char *name, const char *wanted, const char *in_force);

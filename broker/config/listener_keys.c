@@ -2,8 +2,8 @@
 #include "broker/config/listener_keys.h"
 
 #include "broker/config/guards.h"
+#include "broker/sasl/oauth.h"
 #include "broker/sasl/providers.h"
-#include "broker/sasl/strimzi.h"
 
 #include <ctype.h>
 
@@ -178,7 +178,7 @@ static bool needs_java(const struct config *config, const struct listener_key *k
         return false;
 
     size_t start = reason->size;
-    const char *cure = guard_oauth_cure(key->rest, value);
+    const char *cure = oauth_class_advice(key->rest, value);
     bool is_misplaced =
         cure && strimzi_is_validator(value) && key->mechanism && mechanism_of(key) != SASL_OAUTHBEARER;
     if (!is_misplaced && !guard_needs_java(config, key->name, value, reason))

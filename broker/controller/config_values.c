@@ -141,6 +141,21 @@ static bool check_dynamic_value(const struct controller *controller, const struc
     return !group_option(own) || !check_group_config(controller->settings.config, own, value, why);
 }
 
+static void explain_class(struct str key, struct str value, struct buf *why)
+{
+    char name[OPTION_NAME_MAX], class[OPTION_NAME_MAX];
+    text_join(name, sizeof name, key, "");
+    text_join(class, sizeof class, value, "");
+
+    /* A handler for the node's own login is never a dynamic config, so no other one can be advised. */
+    const char *advice = strstr(name, "sasl.server.") ? oauth_class_advice(name, class) : NULL;
+    buf_printf(why, "%s: Cairn cannot load Java classes, so this one would not be enforced", name);
+    if (advice)
+        buf_printf(why, "; %s", advice);
+    else
+        buf_printf(why, ". Leave the config unset.");
+}
+
 /* A value that is only stored needs the right type. A class would decide who gets in, so it must not be
  * ignored. */
 static bool check_stored_value(const struct option *option, struct str key, struct str value, struct buf *why)
@@ -148,11 +163,9 @@ static bool check_stored_value(const struct option *option, struct str key, stru
     if (option->type == OPTION_CLASS && value.size > 0 &&
         !str_is(value, "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder") &&
         !str_is(value, "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory") &&
-        !str_is(value, "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler")) {
-        buf_printf(why,
-                   "%.*s: Cairn cannot load Java classes, so this one would not be enforced. Leave the "
-                   "config unset.",
-                   STR_ARG(key));
+        !str_is(value, "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler") &&
+        !str_is(value, STRIMZI_VALIDATOR) && !str_is(value, STRIMZI_PRINCIPAL_BUILDER)) {
+        explain_class(key, value, why);
         return false;
     }
     struct option plain = {.name = option->name, .type = option->type};

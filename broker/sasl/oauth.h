@@ -38,6 +38,8 @@ const char *oauth_option(const struct sasl_provider_args *args, const char *name
 int64_t oauth_number(const struct sasl_provider_args *args, const char *name, int64_t fallback);
 /* Is it this class of OAUTH_PACKAGE, or of its subpackage "secured" as before Kafka 3.4? */
 bool oauth_class_is(const char *class, const char *name);
+/* What to do about an OAuth callback handler that Cairn lacks. NULL: the config is about something else. */
+const char *oauth_class_advice(const char *key, const char *value);
 /* Removes `prefix` from the front of `name`, if it is there. */
 bool oauth_take_prefix(struct str *name, const char *prefix);
 bool oauth_option_is_read(struct str name); /* Does either provider read this JAAS option? */

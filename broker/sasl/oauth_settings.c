@@ -48,6 +48,23 @@ bool oauth_class_is(const char *class, const char *name)
     return str_is(rest, name);
 }
 
+const char *oauth_class_advice(const char *key, const char *value)
+{
+    if (!strstr(key, "oauthbearer.") && !strstr(value, "oauth"))
+        return NULL;
+
+    if (text_ends_with(key, "sasl.login.callback.handler.class"))
+        return "set it to " OAUTH_PACKAGE
+               "OAuthBearerLoginCallbackHandler. For this node's own logins, set " OAUTH_TOKEN_URL
+               ", and clientId and clientSecret in sasl.jaas.config";
+    if (!text_ends_with(key, "sasl.server.callback.handler.class"))
+        return NULL;
+    if (strstr(value, "OverPlain"))
+        return "OAuth over PLAIN is not supported, so move its clients to OAUTHBEARER, and take PLAIN out of "
+               "the listener's sasl.enabled.mechanisms together with its keys";
+    return OAUTH_VALIDATOR_ADVICE;
+}
+
 bool oauth_option_is_read(struct str name)
 {
     return str_is(name, "clientId") || str_is(name, "clientSecret") || str_is(name, "scope") ||

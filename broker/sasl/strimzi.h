@@ -19,6 +19,7 @@
 
 #define STRIMZI_PACKAGE "io.strimzi.kafka.oauth."
 #define STRIMZI_VALIDATOR STRIMZI_PACKAGE "server.JaasServerOauthValidatorCallbackHandler"
+#define STRIMZI_PRINCIPAL_BUILDER STRIMZI_PACKAGE "server.OAuthKafkaPrincipalBuilder"
 #define STRIMZI_JWKS_URL "oauth.jwks.endpoint.uri"
 
 enum { STRIMZI_PATH_DEPTH_MAX = 16 };

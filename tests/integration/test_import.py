@@ -260,10 +260,10 @@ def test_an_authorizer_is_to_be_replaced_and_not_dropped(node):
 def test_strimzis_validator_is_imported_unless_an_option_is_refused(node):
     def overrides(options):
         configs = {"sasl.enabled.mechanisms": "OAUTHBEARER,SCRAM-SHA-256",
-                   "oauthbearer.sasl.server.callback.handler.class": VALIDATOR,
                    "oauthbearer.sasl.jaas.config": jaas(provider.jwks_url, options)}
         return [word for name, value in configs.items() for word in ("--override", f"listener.name.sasl.{name}={value}")]
 
+    append(node, config(4, "1", "listener.name.sasl.oauthbearer.sasl.server.callback.handler.class", VALIDATOR))
     with IdentityProvider() as provider:
         assert "oauth.custom.claim.check" in refusal(node, *overrides({"custom.claim.check": "@.a"}))
         imported(node, *overrides({}))

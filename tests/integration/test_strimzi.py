@@ -144,6 +144,7 @@ def test_a_listener_that_is_added_is_checked_as_strictly(start, provider):
         change = f"{OWN}sasl.jaas.config=[{jaas(None, options)}]"
         assert error in node.cluster.run("kafka-configs", "--alter", "--broker", 1, "--add-config", change).stderr
 
+    assert VALIDATOR in add_listener(node, {"oauthbearer." + HANDLER: "com.example.Validator"}).stderr
     assert add({"username.claim": "iss"}).returncode == 0
     assert outcome(node.added, token()) == "User:" + ISSUER
 

@@ -9,6 +9,7 @@
 #include "broker/config/config_review.h"
 #include "broker/config/guards.h"
 #include "broker/metadata/dynamic_configs.h"
+#include "broker/sasl/oauth.h"
 #include "broker/server/startup_check.h"
 #include "broker/shell/config_file.h"
 #include "broker/shell/lookup.h"
@@ -221,6 +222,16 @@ void import_config_change_directories(struct import *import)
     buf_free(&cordons);
 }
 
+/* A validator of tokens goes with its listener's JAAS config. */
+static bool goes_into_file(struct str key)
+{
+    char name[OPTION_NAME_MAX];
+    text_join(name, sizeof name, key, "");
+
+    return dynamic_config_of(key).effect == DYNAMIC_STATIC_ONLY ||
+           text_ends_with(name, ".oauthbearer.sasl.server.callback.handler.class");
+}
+
 /* Kafka applies these from the metadata, among them listeners and ssl.client.auth; Cairn only from its file.
  */
 static void change_static_only(struct import *import, struct str broker)
@@ -229,7 +240,7 @@ static void change_static_only(struct import *import, struct str broker)
     struct str key;
     const char *value;
     for (size_t at = 0; set && map_next_key(&set->values, &at, &key, &value);) {
-        if (dynamic_config_of(key).effect != DYNAMIC_STATIC_ONLY)
+        if (!goes_into_file(key))
             continue;
         if (is_overridden(import, key)) {
             findings_differ(&import->findings,
@@ -329,7 +340,7 @@ static void write_text(struct import *import)
 static const char *advise_override(struct import *import, struct str key)
 {
     const char *name = arena_printf(&import->arena, "%.*s", STR_ARG(key)).data;
-    bool is_needed = strcmp(name, "authorizer.class.name") == 0 || guard_oauth_cure(name, "");
+    bool is_needed = strcmp(name, "authorizer.class.name") == 0 || oauth_class_advice(name, "");
 
     return arena_printf(&import->arena, "To import %s, add --override %s=%s",
                         is_needed ? "with another class" : "without it", name, is_needed ? "CLASS" : "")
@@ -369,7 +380,7 @@ static void review_dynamic_plugins(struct import *import, const struct config *c
         struct dynamic_config dynamic = dynamic_config_of(key);
         struct buf why = {0};
         /* Those that went into the new file are reviewed with it. */
-        if (!dynamic.option || dynamic.effect == DYNAMIC_STATIC_ONLY || is_overridden(import, key) ||
+        if (!dynamic.option || goes_into_file(key) || is_overridden(import, key) ||
             (above && map_get_str(&above->values, key)))
             continue;
         if (guard_needs_java(config, dynamic.option->name, value, &why))
