@@ -272,26 +272,19 @@ int cli_topic_offsets(const struct args *args)
     return 0;
 }
 
-static bool refuses_internal(const struct args *args)
+static void warn_of_internal(const struct args *args)
 {
     const char *name;
     for (int at = 0; (name = arg_operand(args, &at));) {
         const char *objection = topic_deletion_objection(str_of(name));
-        if (objection) {
-            fprintf(
-                stderr,
-                "cairn: cannot delete %s: %s. No topic was deleted; add --internal to delete it anyway.\n",
-                name, objection);
-            return true;
-        }
+        if (objection)
+            fprintf(stderr, "cairn: warning: deleting %s, although %s\n", name, objection);
     }
-    return false;
 }
 
 int cli_topic_delete(const struct args *args)
 {
-    if (!arg_flag(args, "--internal") && refuses_internal(args))
-        return 1;
+    warn_of_internal(args);
 
     struct arena arena = {0};
     struct delete_topics_request *request = wire_new(&arena, delete_topics_request);

@@ -5,8 +5,8 @@
 #include "common/buf.h"
 
 /*
- * Why neither this topic nor its records should be deleted, or NULL. DeleteTopics and `kafka-topics` do not
- * apply this rule, because Kafka lets them delete an internal topic.
+ * Why neither this topic nor its records should be deleted, or NULL. The HTTP API refuses, and `cairn`
+ * warns. DeleteTopics and `kafka-topics` do neither, as in Kafka.
  */
 const char *topic_deletion_objection(struct str topic);
 

@@ -189,15 +189,15 @@ def test_an_internal_topic_is_not_deleted_by_accident(shared: Cluster, topic: st
     for method, path, body in ("DELETE", topic.replace("_", "%5F"), None), ("POST", f"{topic}/delete-records", {"offset": -1}):
         assert "internal topic" in admin.call(method, f"/v1/topics/{path}", body, 400)["error"]["message"]
         eve.call(method, f"/v1/topics/{path}", body, 403)
-    assert "--internal" in shared.cairn("topic", "delete", "orders", topic, status=1)
 
     assert authors(shared, "authorization denied", resource=topic) == ["eve"] * 2
-    assert authors(shared, "topic deleted", resource=topic) == authors(shared, "topic deleted", resource="orders") == []
+    assert authors(shared, "topic deleted", resource=topic) == []
 
 
 def test_an_internal_topic_can_be_deleted_on_purpose(clusters: Callable[..., Cluster]) -> None:
     cluster = clusters(nodes=1, audit_log_enable="true")
-    for command in ("topic", "delete", "--internal"), ("kafka-topics", "--delete", "--topic"):
+    for command in ("topic", "delete"), ("kafka-topics", "--delete", "--topic"):
         cluster.create("__transaction_state")
-        cluster.cairn(*command, "__transaction_state")
+        done = cluster.run(*command, "__transaction_state")
+        assert (done.returncode, "internal topic" in done.stderr) == (0, command[0] == "topic")
     assert authors(cluster, "topic deleted", resource="__transaction_state") == ["ANONYMOUS"] * 2
