@@ -23,6 +23,7 @@ static void drop_front(struct buf *buf, size_t size)
 /* A byte order mark is believed, unless the input ends with a plain LF and has none in that encoding. */
 static struct encoding confirm_marked(struct str sample, struct encoding encoding, bool is_final)
 {
+    verify(sample.size > 0);
     for (int32_t pos = 0; sample.size - pos >= encoding.unit_size; pos += encoding.unit_size)
         if (encoding_unit(sample.data + pos, encoding) == '\n')
             return encoding;
