@@ -54,7 +54,23 @@ static struct {
     bool file_differs; /* The queue's audit lines have changed since it was written. */
     bool write_failed; /* The writer has met an error since the last flush began. */
     bool has_writer, closed;
-} output = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
+} output = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+static void init_changed(void)
+{
+    pthread_condattr_t attributes;
+    pthread_condattr_init(&attributes);
+    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+    pthread_cond_init(&output.changed, &attributes);
+    pthread_condattr_destroy(&attributes);
+}
+
+static pthread_cond_t *changed(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, init_changed);
+    return &output.changed;
+}
 
 static int64_t now_ms(void)
 {
@@ -66,7 +82,7 @@ static int64_t now_ms(void)
 static void wait_until(int64_t ms)
 {
     struct timespec until = {ms / 1000, ms % 1000 * 1000000};
-    pthread_cond_clockwait(&output.changed, &output.lock, CLOCK_MONOTONIC, &until);
+    pthread_cond_timedwait(changed(), &output.lock, &until);
 }
 
 /* ---- the queue ---- */
@@ -282,7 +298,7 @@ static void write_or_wait(void)
         pop();
     } else if (output.stream.failed) {
         output.write_failed = true;
-        pthread_cond_broadcast(&output.changed);
+        pthread_cond_broadcast(changed());
     }
 }
 
@@ -304,7 +320,7 @@ static void *run_writer(void *unused)
     }
 
     output.has_writer = false;
-    pthread_cond_broadcast(&output.changed);
+    pthread_cond_broadcast(changed());
     pthread_mutex_unlock(&output.lock);
     return unused;
 }
@@ -356,7 +372,7 @@ static void add_line(int kind, const char *text, size_t size)
     } else {
         push(kind, text, size, 0);
         if (was_empty && !write_first())
-            pthread_cond_broadcast(&output.changed);
+            pthread_cond_broadcast(changed());
     }
 
     ensure_writer();
@@ -420,7 +436,7 @@ bool log_output_flush(int64_t ms)
     push_reports();
     ensure_writer();
     output.write_failed = false;
-    pthread_cond_broadcast(&output.changed);
+    pthread_cond_broadcast(changed());
 
     while (output.first && !output.write_failed && now_ms() < end_ms) {
         wait_until(now_ms() + RETRY_MS);
@@ -437,7 +453,7 @@ void log_output_close(void)
     int64_t end_ms = now_ms() + CLOSE_MS;
     pthread_mutex_lock(&output.lock);
     output.closed = true;
-    pthread_cond_broadcast(&output.changed);
+    pthread_cond_broadcast(changed());
     while (output.has_writer && now_ms() < end_ms)
         wait_until(end_ms);
 
