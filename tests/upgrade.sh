@@ -14,7 +14,7 @@ if [ -n "${OTHER:-}" ]; then
     exit
 fi
 
-[ $# -gt 0 ] || set -- 3484347 95c57730
+[ $# -gt 0 ] || set -- 3484347 95c57730 bdada5b3
 for commit; do
     dir=build/released/$commit
     if [ ! -x "$dir/build/release/cairn" ]; then

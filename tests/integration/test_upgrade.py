@@ -56,9 +56,10 @@ def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
     written = cluster.write("t")
     cluster.wait_offloaded("t")
     released_objects = set(cluster.objects("t"))
+    has_claims = "SupportedMaxVersion: 4" in re.search(r"cairn.version.*", cluster.cairn("kafka-features", "describe"))[0]
 
     for number, binary in (1, CAIRN), (1, OTHER), (1, CAIRN), (2, CAIRN), (3, CAIRN):
-        assert cluster.level() == 2
+        assert cluster.level() == (4 if has_claims else 2)
         cluster.replace_binary(cluster.nodes[number], binary, "t")
         written += cluster.write("t")
         cluster.wait_offloaded("t", len(written) - 100)
