@@ -47,7 +47,9 @@ bool access_has_https(const struct admin *admin);
 bool access_has_client_auth(
     const struct admin *admin); /* HTTPS, with its own or the general ssl.client.auth. */
 bool access_takes_certificates(const struct admin *admin); /* As a login by themselves. */
-/* Does any login check certificates by this listener's truststore? It may be ADMIN_LISTENER. */
+/* Over HTTPS, ssl.client.auth=required guards /metrics also where a certificate is no login. */
+bool access_admits_scraper(const struct http_conn *conn);
+/* Does any request check certificates by this listener's truststore? It may be ADMIN_LISTENER. */
 bool access_uses_truststore(const struct admin *admin, int listener);
 /* Appends the principal that the client's certificate logs in as. false: it is no login. */
 bool access_put_certificate_user(const struct http_conn *conn, struct buf *user);

@@ -2,6 +2,8 @@
  * access.h. */
 #include "broker/http/access.h"
 
+#include "broker/metadata/dynamic_configs.h"
+
 #define ADMIN_PREFIX "listener.name.admin."
 
 /* ---- listeners ---- */
@@ -122,10 +124,34 @@ bool access_takes_certificates(const struct admin *admin)
     return false;
 }
 
+static bool metrics_need_certificate(const struct admin *admin)
+{
+    const struct map *dynamic = node_own_settings(admin->view, admin->view->image);
+    const char *value = dynamic ? listener_marked_value(dynamic, "ssl.client.auth") : NULL;
+    if (!value || config_given(admin->runtime->config, ADMIN_PREFIX "ssl.client.auth"))
+        value = config_listener_text(admin->runtime->config, "ADMIN", "ssl.client.auth");
+
+    return value && str_is_any_case(str_of(value), "required");
+}
+
+bool access_admits_scraper(const struct http_conn *conn)
+{
+    const struct admin *admin = conn->http->owner;
+    const struct client_certificates *certificates = &admin->certificates;
+    if (!admin->full || !certificates->owner || !conn->socket || !certificates->uses_tls(conn->socket))
+        return true;
+
+    return !metrics_need_certificate(admin) || is_trusted(conn, ADMIN_LISTENER);
+}
+
 bool access_uses_truststore(const struct admin *admin, int listener)
 {
-    return admin->full && (takes_certificate_alone(admin, listener) ||
-                           (listener != ADMIN_LISTENER && needs_certificate(admin, listener)));
+    if (!admin->full)
+        return false;
+
+    return takes_certificate_alone(admin, listener) ||
+           (listener == ADMIN_LISTENER ? metrics_need_certificate(admin)
+                                       : needs_certificate(admin, listener));
 }
 
 /* A truststore or rules of the admin listener's own can keep out a client that an SSL listener admits. */

@@ -241,6 +241,12 @@ static void on_request(struct http_conn *conn, const struct http_request *reques
     conn->request.path = without_proxy_path(admin, request->path);
 
     const struct route *route = find_route(request->path);
+    if (route && route->audience == SCRAPERS && !access_admits_scraper(conn)) {
+        access_fail(conn, 403, "CERTIFICATE_REQUIRED",
+                    "ssl.client.auth=required applies to /metrics; present a trusted client certificate, or "
+                    "set listener.name.admin.ssl.client.auth=none");
+        return;
+    }
     if (route && route->audience != USERS) {
         answer(conn, NULL);
         return;

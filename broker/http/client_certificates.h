@@ -18,6 +18,7 @@ struct client_certificates {
     void *owner; /* NULL: there is no TLS, as in the simulator. */
     /* What a TLS listener demands of a new connection. */
     enum client_auth (*client_auth)(void *owner, int listener);
+    bool (*uses_tls)(struct socket *socket);
     bool (*is_presented)(struct socket *socket);
     bool (*is_trusted)(void *owner, int listener, struct socket *socket);
     /* Appends the principal of a trusted certificate. false: no rule of the listener maps it. */

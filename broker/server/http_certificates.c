@@ -39,7 +39,8 @@ static bool put_user(void *keys, int listener, struct socket *socket, struct buf
 
 struct client_certificates http_certificates_of(struct keys *keys)
 {
-    return (struct client_certificates){keys, client_auth, tls_peer_has_certificate, is_trusted, put_user};
+    return (struct client_certificates){keys,       client_auth, tls_peer_uses_tls, tls_peer_has_certificate,
+                                        is_trusted, put_user};
 }
 
 void http_certificates_prepare(const struct keys *keys, struct admin *admin)

@@ -74,6 +74,11 @@ void tls_disable_resumption(struct tls *tls)
 
 /* ---- afterwards ---- */
 
+bool tls_peer_uses_tls(struct socket *socket)
+{
+    return tls_session(socket) != NULL;
+}
+
 bool tls_peer_has_certificate(struct socket *socket)
 {
     const SSL *ssl = tls_session(socket);

@@ -20,6 +20,7 @@ void tls_collect_certificates(struct tls *tls, struct tls *const *listeners, int
 /* A resumed TLS session lacks the intermediate certificates that tls_peer_is_trusted() needs. */
 void tls_disable_resumption(struct tls *tls);
 
+bool tls_peer_uses_tls(struct socket *socket);
 bool tls_peer_has_certificate(struct socket *socket); /* The socket may be one without TLS. */
 /* Would a handshake with `listener` accept the client's certificate at this time? */
 bool tls_peer_is_trusted(const struct tls *listener, struct socket *socket);

@@ -222,6 +222,8 @@ def test_a_certificate_alone_logs_in_as_it_does_at_a_listener(node, pki, protoco
     for certificate in "apps/ann", "apps/bob", "general/ann", None:
         assert pki.client(certificate).get("/v1/session")["principal"] == principals.get(certificate)
         assert status(pki.client(certificate), "/livez") == 200
+        may_scrape = certificate == "general/ann" or "listener.name.admin.ssl.client.auth" in settings
+        assert status(pki.client(certificate), "/metrics") == (200 if may_scrape else 403)
 
     for certificate in principals:
         session = session_of(pki.client(certificate))
