@@ -139,6 +139,7 @@ void api_close(struct apis *all)
 void api_free(struct apis *all)
 {
     map_free(&all->security.password_verdicts);
+    map_free(&all->security.password_checks);
     map_free(&all->common.txn_questions); /* Each has had its answer now, if only that there is none. */
     first_topics_free(&all->common);
     produce_free(&all->produce);

@@ -1,8 +1,12 @@
 """SCRAM users through every front end: cairn user, kafka-configs and the HTTP API."""
 import base64
+import functools
 import hashlib
 import hmac
 import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 
@@ -12,9 +16,10 @@ from listener_tools import Connection
 from schemas import call
 
 BOTH = ["SCRAM-SHA-256", "SCRAM-SHA-512"]
+salt_password = functools.cache(hashlib.pbkdf2_hmac)
 
 
-def logs_in(node, mechanism, user, password):
+def logs_in(node, mechanism, user, password, before_proof=lambda: None):
     digest = "sha" + mechanism[-3:]
     connection = Connection(node, SASL_PORT)
     connection.call("sasl_handshake", 1, mechanism=mechanism)
@@ -22,11 +27,12 @@ def logs_in(node, mechanism, user, password):
     challenge = connection.call("sasl_authenticate", 0, auth_bytes=f"n,,{first}".encode())["auth_bytes"].decode()
     fields = dict(field.split("=", 1) for field in challenge.split(","))
 
-    salted = hashlib.pbkdf2_hmac(digest, password.encode(), base64.b64decode(fields["s"]), int(fields["i"]))
+    salted = salt_password(digest, password.encode(), base64.b64decode(fields["s"]), int(fields["i"]))
     key, last = hmac.digest(salted, b"Client Key", digest), f"c=biws,r={fields['r']}"
     signature = hmac.digest(hashlib.new(digest, key).digest(), f"{first},{challenge},{last}".encode(), digest)
     proof = base64.b64encode(bytes(a ^ b for a, b in zip(key, signature, strict=True))).decode()
 
+    before_proof()
     with connection.socket:
         accepted = connection.call("sasl_authenticate", 0, auth_bytes=f"{last},p={proof}".encode())["error_code"] == 0
         assert connection.is_served() == accepted
@@ -131,6 +137,31 @@ def test_an_empty_password_that_a_client_has_stored_does_not_log_in(cluster):
 
     SET["cairn"](cluster, "stored", "secret")
     assert ways_in(cluster, "stored", "secret") == [*BOTH, "HTTP"]
+
+
+@pytest.mark.parametrize("password", ["secret", ""])
+def test_logins_at_the_same_time_share_the_check_for_an_empty_password(cluster, password):
+    node = cluster.nodes[1]
+
+    def jobs_cpu_ns():
+        return sum(int((task / "schedstat").read_text().split()[0])
+                   for task in Path(f"/proc/{node.process.pid}/task").iterdir()
+                   if (task / "comm").read_text() == "cairn-job\n")
+
+    def cost_of(count):
+        user, together = f"crowd{count}{password}", threading.Barrier(count, timeout=GUARD_S)
+        call(node, "alter_user_scram_credentials", 0, deletions=[], upsertions=[{
+            "name": user, "mechanism": 2, "iterations": 16384, "salt": user.encode(),
+            "salted_password": salt_password("sha512", password.encode(), user.encode(), 16384)}])
+        assert listed(cluster, user) == BOTH[1:]
+
+        before = jobs_cpu_ns()
+        with ThreadPoolExecutor(count) as pool:
+            results = set(pool.map(lambda _: logs_in(node, BOTH[1], user, password, together.wait), range(count)))
+        assert results == {bool(password)}
+        return jobs_cpu_ns() - before
+
+    assert cost_of(100) < 15 * cost_of(1)
 
 
 def test_an_empty_password_of_the_nodes_stops_the_start(clusters):

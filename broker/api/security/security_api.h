@@ -10,6 +10,7 @@ struct security_api {
     struct server *server;
     struct listener_auth *auth;
     struct map password_verdicts; /* The results of empty_passwords.h, by the credential's stored key. */
+    struct map password_checks;   /* Its checks in progress, by the same key. */
 };
 
 static inline struct security_api *security_api_of(const struct request *request)
