@@ -8,11 +8,12 @@ value() { sed -n "s/^$1=//p" $unit; }
 
 case $* in
 'enable --now cairn')
-    if [ "$(value DynamicUser)" = yes ]; then uid=61184; else uid=$(id -u "$(value User)"); fi
+    uid=61184 gid=61184
+    [ "$(value DynamicUser)" = yes ] || uid=$(id -u "$(value User)") gid=$(id -g "$(value User)")
     install -d -m "$(value StateDirectoryMode)" -o "$uid" "/var/lib/$(value StateDirectory)"
     read -ra command < <(value ExecStart)
     cd /
-    setpriv --reuid "$uid" --regid "$uid" --clear-groups "${command[@]}" >>/var/log/cairn.log 2>&1 &
+    setpriv --reuid "$uid" --regid "$gid" --clear-groups "${command[@]}" >>/var/log/cairn.log 2>&1 &
     echo $! >/run/cairn.pid
     ;;
 'disable --now cairn')
