@@ -531,7 +531,7 @@ const struct option broker_options[] = {
     {.name = "audit.log.enable", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC, .value = "false",
      .doc = "Log failed logins, requests that ACLs deny, changes of ACLs, users, configs and nodes, and deletions of data, each as one JSON line. Set it on brokers and controllers."},
     {.name = "audit.log.max.rate", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "100", .min = 1, .max = INT32_MAX,
-     .doc = "Audit lines per second, for each kind of event, with bursts of 100 times as many. Lines beyond that are dropped, and their number is logged."},
+     .doc = "Audit lines per second, for each kind of event, with bursts of 100 times as many. Lines beyond that are dropped, and their number is logged. Events of the kind change have no limit unless this is set."},
     {.name = "log.format", .type = OPTION_STRING, .scope = OPTION_STATIC, .value = "text", .choices = "text|json",
      .doc = "Format of this node's log output, one event per line: text (key=value pairs) or json."},
 };

@@ -15,6 +15,7 @@ void audit_open(struct audit *audit, const struct logger *logger, const struct c
     audit->output = logger->env->ops->audit;
     int64_t per_second = config_int(config, "audit.log.max.rate");
     audit->pace = (struct pace){US_PER_S / per_second, BURST_S * per_second};
+    audit->limits_changes = config_given(config, "audit.log.max.rate") != NULL;
     audit->paid_us = audit->own_paid_us;
 }
 
@@ -22,6 +23,9 @@ bool audit_admits(struct audit *audit, enum audit_kind kind)
 {
     if (!audit_is_on(audit))
         return false;
+    if (kind == AUDIT_CHANGE && !audit->limits_changes)
+        return true;
+
     int64_t now_ms = env_now(audit->logger.env);
     if (pace_admits(&audit->paid_us[kind], now_ms * US_PER_MS, audit->pace))
         return true;

@@ -22,7 +22,8 @@ struct audit {            /* All zero: it is off. */
     struct logger logger; /* For the lines that audit_admits() allows. */
     const struct audit_ops *output;
     struct pace pace;
-    int64_t *paid_us; /* By kind: the control loop's `own_paid_us`, since the rates are the node's. */
+    bool limits_changes; /* The operator has set the rate. The default does not apply to AUDIT_CHANGE. */
+    int64_t *paid_us;    /* By kind: the control loop's `own_paid_us`, since the rates are the node's. */
     int64_t own_paid_us[AUDIT_KINDS];
 };
 

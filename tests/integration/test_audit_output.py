@@ -234,6 +234,17 @@ def test_a_file_that_fills_up_within_a_line_gets_whole_lines(clusters: Clusters,
     wait_for(lambda: resources(parse(node.log())) == names(3), "the lines")
 
 
+def test_the_default_rate_limit_drops_no_change(clusters: Clusters) -> None:
+    settings = {key: value for key, value in SETTINGS.items() if key != "audit_log_max_rate"}
+    node = clusters(nodes=1, start=False, log_format="json", **settings).nodes[1]
+    node.cluster.start()
+    topics = [f"t{number}" for number in range(15000)]
+    for first in range(0, len(topics), 5000):
+        forbid(node, topics[first:first + 5000])
+    assert node.stop() == 0
+    assert resources(parse(node.log())) == topics
+
+
 def test_drops_by_the_rate_limit_are_stated_before_an_exit(clusters: Clusters) -> None:
     node = new_node(clusters, audit_log_max_rate=1)
     node.cluster.start()
