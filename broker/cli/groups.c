@@ -66,7 +66,8 @@ static void put_topic(struct group_view *view, struct routes *routes, struct str
         table_int(table, partition->committed);
         put_known(table, partition->end >= 0, partition->end);
         put_known(table, partition->lag >= 0, partition->lag);
-        put_known(table, partition->lag >= 0, since < 0 || since > now_ms ? 0 : (now_ms - since) / 1000);
+        put_known(table, partition->lag >= 0 && since != LAG_UNREADABLE,
+                  since < 0 || since > now_ms ? 0 : (now_ms - since) / 1000);
         table_text(table, owners.id);
         table_text(table, owners.client_id);
         table_text(table, owners.host);

@@ -5,6 +5,8 @@
 #include "broker/operations/groups.h"
 #include "protocol/record_iter.h"
 
+enum { REMOTE_WAIT_MS = 3000 };
+
 /* The first batch at or after the offset. ERR_MISSING: there is none. */
 static enum err fetch_batch(struct routes *routes, const struct routed_topic *topic, int32_t partition,
                             int64_t offset, struct arena *arena, struct record_batch *batch)
@@ -19,15 +21,28 @@ static enum err fetch_batch(struct routes *routes, const struct routed_topic *to
     request->topics.items[0].partitions.items[0].partition = partition;
     request->topics.items[0].partitions.items[0].fetch_offset = offset;
     request->topics.items[0].partitions.items[0].partition_max_bytes = 1;
-    void *body;
-    if (topic->partitions[partition].leader < 0 ||
-        client_ask(routes->client, topic->partitions[partition].leader, API_FETCH, 13, request, arena, &body))
-        return ERR_CLOSED;
-    const struct fetch_response *response = body;
-    if (!response->topics.count || client_first(response->topics.items[0].partitions)->error_code)
-        return ERR_INVALID;
-    const struct records *records = &response->topics.items[0].partitions.items[0].records;
-    return records->size > 0 ? batch_view(records->data, (size_t)records->size, batch) : ERR_MISSING;
+
+    /* Records in the remote store come only to a fetch that waits, and none must wait at the log's end. */
+    for (int attempt = 0; attempt < 2; attempt++) {
+        void *body;
+        if (topic->partitions[partition].leader < 0 ||
+            client_ask(routes->client, topic->partitions[partition].leader, API_FETCH, 13, request, arena,
+                       &body))
+            return ERR_CLOSED;
+        const struct fetch_response *response = body;
+        if (!response->topics.count || client_first(response->topics.items[0].partitions)->error_code)
+            return ERR_INVALID;
+
+        const struct records *records = &response->topics.items[0].partitions.items[0].records;
+        if (records->size > 0)
+            return batch_view(records->data, (size_t)records->size, batch);
+        if (offset >= response->topics.items[0].partitions.items[0].high_watermark)
+            return ERR_MISSING;
+
+        request->min_bytes = 1;
+        request->max_wait_ms = REMOTE_WAIT_MS;
+    }
+    return ERR_TIMEOUT;
 }
 
 /* Where its log begins; -1: nobody can tell. */

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import re
 import struct
+import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -12,6 +13,7 @@ from cluster import PATIENT, Cluster, Node, wait_for
 from http_api import Api
 from schemas import call
 from share_client import ACCEPT, ShareConsumer, set_group
+from tiered_tools import TieredCluster
 
 MEMBER = "A" * 22
 SESSION_MS = 600000
@@ -159,3 +161,18 @@ def test_a_classic_group_is_described_while_the_other_types_are_disabled(cluster
     assert columns(cluster.ask("group", "describe", "g"), "committed", "lag") == [(0, 0)]
     assert columns(kafka_rows(cluster, "kafka-consumer-groups", "g"), "CURRENT-OFFSET", "LAG") == [("0", "0")]
     assert columns(Api(cluster.nodes[1]).get("/v1/groups/g")["partitions"], "committedOffset", "lag") == [(0, 0)]
+
+
+@pytest.mark.parametrize("cluster_class", [TieredCluster])
+def test_the_age_of_a_remote_record_is_read_or_unknown(clusters):
+    cluster = clusters(1, **SETTINGS)
+    cluster.tiered("t")
+    cluster.fill("t", first_ms=int(time.time() - 3600) * 1000)
+    cluster.wait_offloaded("t")
+    commit(coordinator(cluster, "g"), "g", 5)
+
+    with cluster.store_gone():
+        assert columns(cluster.ask("group", "describe", "g"), "lag", "lag_s") == [(295, None)]
+
+    known, = wait_for(lambda: [row for row in cluster.ask("group", "describe", "g") if row["lag_s"] is not None], "the age")
+    assert known["lag_s"] >= 3599
