@@ -112,26 +112,29 @@ static enum err choose_key(const struct kerberos_identity *identity, const struc
     return err;
 }
 
-static bool acquire_key(const struct kerberos_identity *identity, const struct kerberos_keys *keys,
-                        gss_cred_id_t *key, struct status *status)
+static bool acquire_key(const struct kerberos_identity *identity, const char *keytab, gss_cred_id_t *key,
+                        struct status *status)
 {
     const struct kerberos_library *lib = identity->lib;
     gss_key_value_element_desc elements[2];
     gss_key_value_set_desc store = {0, elements};
     gss_name_t name = GSS_C_NO_NAME;
     OM_uint32 ignored;
-    elements[store.count++] = (gss_key_value_element_desc){"keytab", keys->name};
+    if (keytab)
+        elements[store.count++] = (gss_key_value_element_desc){"keytab", keytab};
     if (lib->replay_cache[0])
         elements[store.count++] = (gss_key_value_element_desc){"rcache", lib->replay_cache};
     if (import_name(lib, identity->principal, &name, status))
-        status->major = lib->gss_acquire_cred_from(&status->minor, name, GSS_C_INDEFINITE, lib->mechanisms,
-                                                   GSS_C_ACCEPT, &store, key, NULL, NULL);
+        status->major =
+            lib->gss_acquire_cred_from(&status->minor, name, GSS_C_INDEFINITE, lib->mechanisms, GSS_C_ACCEPT,
+                                       store.count ? &store : NULL, key, NULL, NULL);
     lib->gss_release_name(&ignored, &name);
     return !GSS_ERROR(status->major);
 }
 
-static enum err accept_round(const struct kerberos_identity *identity, struct kerberos_context *context,
-                             struct kerberos_round *round, struct buf *why)
+/* If `keytab` is NULL, the library uses its default one. */
+static struct status accept_with(const struct kerberos_identity *identity, const char *keytab,
+                                 struct kerberos_context *context, struct kerberos_round *round)
 {
     const struct kerberos_library *lib = identity->lib;
     gss_buffer_desc input = buffer_of(round->input.data, round->input.size);
@@ -139,29 +142,47 @@ static enum err accept_round(const struct kerberos_identity *identity, struct ke
     gss_cred_id_t key = GSS_C_NO_CREDENTIAL;
     gss_name_t peer = GSS_C_NO_NAME;
     struct status status;
-    struct kerberos_keys keys;
+    OM_uint32 ignored;
 
-    if (choose_key(identity, &round->input, &keys, why))
-        return ERR_INVALID;
-
-    if (acquire_key(identity, &keys, &key, &status))
+    if (acquire_key(identity, keytab, &key, &status))
         status.major = lib->gss_accept_sec_context(&status.minor, &context->handle, key, &input, NULL, &peer,
                                                    NULL, &output, NULL, NULL, NULL);
     if (status.major == GSS_S_COMPLETE)
         status.major = lib->gss_display_name(&status.minor, peer, &peer_text, NULL);
     round->established = status.major == GSS_S_COMPLETE;
+
+    round->output.size = 0;
+    take_buffer(lib, &output, &round->output);
+    take_buffer(lib, &peer_text, &round->peer);
+    lib->gss_release_name(&ignored, &peer);
+    lib->gss_release_cred(&ignored, &key);
+    return status;
+}
+
+static enum err accept_round(const struct kerberos_identity *identity, struct kerberos_context *context,
+                             struct kerberos_round *round, struct buf *why)
+{
+    const struct kerberos_library *lib = identity->lib;
+    size_t start = why->size;
+    struct kerberos_keys keys;
+
+    if (choose_key(identity, &round->input, &keys, why))
+        return ERR_INVALID;
+
+    struct status status = accept_with(identity, keys.name, context, round);
     bool good = round->established || status.major == GSS_S_CONTINUE_NEEDED;
     if (!good) {
         buf_printf(why, "cannot accept the Kerberos ticket as %s with kvno %u of the keytab %s",
                    identity->principal, (unsigned)keys.version, kerberos_keytab_name(identity));
         kerberos_put_status(lib, status.major, status.minor, why);
     }
-    if (round->established)
+    if (!good && keys.has_alternatives && context->handle == GSS_C_NO_CONTEXT)
+        good = accept_with(identity, identity->keytab, context, round).major == GSS_S_COMPLETE;
+
+    if (round->established) {
+        why->size = start;
         put_default_realm(lib, &round->default_realm);
-    take_buffer(lib, &output, &round->output);
-    take_buffer(lib, &peer_text, &round->peer);
-    lib->gss_release_name(&status.minor, &peer);
-    lib->gss_release_cred(&status.minor, &key);
+    }
     kerberos_keys_close(lib, &keys);
     return good ? OK : ERR_INVALID;
 }

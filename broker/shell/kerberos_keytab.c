@@ -2,7 +2,8 @@
  * kerberos_keytab.c - finds a principal's keys in a keytab as Java does; see kerberos_parts.h.
  *
  * MIT Kerberos needs the exact name and key version. So it gets a keytab in memory, in which the chosen keys
- * have the name and the version that it will look for.
+ * have the name and the version that it will look for. If they fail, it gets the file, from which it chooses
+ * differently where a version occurs twice or an 8-bit version has wrapped.
  */
 #include "broker/shell/kerberos_parts.h"
 
@@ -21,6 +22,13 @@ struct search {
 const char *kerberos_keytab_name(const struct kerberos_identity *identity)
 {
     return identity->keytab ? identity->keytab : "(the default)";
+}
+
+krb5_error_code kerberos_keytab_open(const struct kerberos_identity *identity, krb5_context krb5,
+                                     krb5_keytab *keytab)
+{
+    return identity->keytab ? identity->lib->krb5_kt_resolve(krb5, identity->keytab, keytab)
+                            : identity->lib->krb5_kt_default(krb5, keytab);
 }
 
 static bool is_same_text(const krb5_data *a, const krb5_data *b, bool ignores_case)
@@ -74,8 +82,7 @@ static enum err run_search(struct search *search, int parse_flags, struct buf *w
     krb5_error_code code =
         lib->krb5_parse_name_flags(search->krb5, identity->principal, parse_flags, &search->principal);
     if (!code)
-        code = identity->keytab ? lib->krb5_kt_resolve(search->krb5, identity->keytab, &keytab)
-                                : lib->krb5_kt_default(search->krb5, &keytab);
+        code = kerberos_keytab_open(identity, search->krb5, &keytab);
     if (!code)
         code = collect(search, keytab, false);
     if (code == KRB5_KT_END)
@@ -160,6 +167,15 @@ static enum err add_key_for(const struct search *search, const struct kerberos_k
     return OK;
 }
 
+static bool has_type_twice(const struct search *search)
+{
+    for (size_t i = 0; i < search->entries.count; i++)
+        for (size_t j = 0; j < i; j++)
+            if (search->entries.items[i].key.enctype == search->entries.items[j].key.enctype)
+                return true;
+    return false;
+}
+
 enum err kerberos_keys_open(const struct kerberos_identity *identity, const struct kerberos_key_id *ticket,
                             struct kerberos_keys *keys, struct buf *why)
 {
@@ -178,6 +194,7 @@ enum err kerberos_keys_open(const struct kerberos_identity *identity, const stru
         err = add_key_for(&search, ticket, keys, why);
     for (size_t i = 0; !err && !ticket && i < search.entries.count; i++)
         add_key(&search, search.entries.items[i], keys);
+    keys->has_alternatives = has_type_twice(&search);
     end_search(&search);
 
     if (err)

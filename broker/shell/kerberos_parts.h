@@ -110,10 +110,13 @@ struct kerberos_keys {
     krb5_context krb5;
     krb5_keytab keytab;
     char name[40];
-    uint32_t version; /* The version that the file gives the key that was chosen for a ticket. */
+    uint32_t version;      /* The version that the file gives the key that was chosen for a ticket. */
+    bool has_alternatives; /* Two keys have one type, so the library may choose another from the file. */
 };
 
 const char *kerberos_keytab_name(const struct kerberos_identity *identity); /* For messages. */
+krb5_error_code kerberos_keytab_open(const struct kerberos_identity *identity, krb5_context krb5,
+                                     krb5_keytab *keytab);
 NODISCARD enum err kerberos_check_keytab(const struct kerberos_identity *identity, struct buf *why);
 /* Reads the one key to try on `ticket`, or all keys if that is NULL. After an error nothing is open. */
 NODISCARD enum err kerberos_keys_open(const struct kerberos_identity *identity,

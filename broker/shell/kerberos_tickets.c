@@ -35,6 +35,20 @@ static int64_t ms_of(krb5_timestamp timestamp)
 
 /* ---- keytabs ---- */
 
+static bool log_in_by_file(const struct attempt *attempt, krb5_principal principal, krb5_creds *ticket)
+{
+    const struct kerberos_library *lib = attempt->lib;
+    krb5_keytab file;
+
+    if (kerberos_keytab_open(attempt->identity, attempt->krb5, &file))
+        return false;
+
+    krb5_error_code code =
+        lib->krb5_get_init_creds_keytab(attempt->krb5, ticket, principal, file, 0, NULL, NULL);
+    lib->krb5_kt_close(attempt->krb5, file);
+    return !code;
+}
+
 static bool log_in_by_keytab(const struct attempt *attempt, krb5_creds *ticket)
 {
     const struct kerberos_library *lib = attempt->lib;
@@ -49,6 +63,10 @@ static bool log_in_by_keytab(const struct attempt *attempt, krb5_creds *ticket)
     krb5_error_code code = lib->krb5_parse_name_flags(attempt->krb5, identity->principal, 0, &principal);
     if (!code)
         code = lib->krb5_get_init_creds_keytab(attempt->krb5, ticket, principal, keys.keytab, 0, NULL, NULL);
+
+    bool is_wrong_key = code == KRB5KDC_ERR_PREAUTH_FAILED || code == KRB5KRB_AP_ERR_BAD_INTEGRITY;
+    if (is_wrong_key && keys.has_alternatives && log_in_by_file(attempt, principal, ticket))
+        code = 0;
     if (code) {
         buf_printf(attempt->why, "Kerberos login of %s with the keytab %s failed", identity->principal,
                    kerberos_keytab_name(identity));

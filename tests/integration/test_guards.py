@@ -24,7 +24,7 @@ from oauth_tools import message, validator_settings
 from stores import Identity
 
 OWN = "listener.name.guarded."
-Client = namedtuple("Client", "certificate password token", defaults=[None] * 3)
+Client = namedtuple("Client", "certificate password token kdc service", defaults=[None] * 4 + ["kafka"])
 
 
 @pytest.fixture(scope="module")
@@ -54,6 +54,8 @@ class Site:
         wait_for(lambda: is_open(self.node, PORT), "the listener")
 
     def kafka_admits(self, client):
+        if client.kdc:
+            return has_ticket_login(self, client)
         with contextlib.suppress(ConnectionError, ssl.SSLError):
             connection = Connection(self.node, PORT, tls_client(client.certificate) if "SSL" in self.protocol else None)
             if client.password or client.token:
@@ -122,12 +124,22 @@ def ticket(site):
     site.file["sasl.kerberos.service.name"] = "kafka"
     site.configs[OWN + "gssapi.sasl.jaas.config"] = site.kdc.jaas("kafka/" + site.node.host)
 
+    # One stranger's ticket is from another KDC of the same realm name, and one is for a service in the default keytab.
+    (site.directory / "other").mkdir()
+    other = site.cleanup.enter_context(Kdc(site.directory / "other"))
+    other.add("kafka/" + site.node.host)
+    site.node.cluster.environment["KRB5_KTNAME"] = str(site.kdc.add("http/" + site.node.host))
+    site.strangers += [Client(kdc=other), Client(kdc=site.kdc, service="http")]
 
-def has_ticket_login(site):
-    path = site.directory / "client"
-    path.write_text("".join(f"{name}={value}\n" for name, value in site.kdc.java_settings("alice").items()))
+
+def has_ticket_login(site, client):
+    if not is_open(site.node, PORT):
+        return False
+
+    path, settings = site.directory / "client", client.kdc.java_settings("alice") | {"sasl.kerberos.service.name": client.service}
+    path.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
     return subprocess.run([CAIRN, "topic", "list", "--bootstrap-server", f"{site.node.host}:{PORT}", "--command-config", path],
-                          env=os.environ | site.kdc.environment, capture_output=True, timeout=GUARD_S).returncode == 0
+                          env=os.environ | client.kdc.environment, capture_output=True, timeout=GUARD_S).returncode == 0
 
 
 # ---- faults: each strikes the running node and yields; once that has stopped, it yields what the next start must log ----
@@ -177,6 +189,7 @@ def failing_key_server(site):
 
 
 def lost_keytab(site):
+    site.wait_logged("cannot accept the Kerberos ticket")  # The strangers did get tickets.
     site.kdc.keytab_of("kafka/" + site.node.host).unlink()
     yield
     yield "keytab"
@@ -213,7 +226,7 @@ def test_a_fault_admits_nobody_new(site, guard, fault, origin):
     guard(site)
     site.start(is_added=origin == "added")
     if guard is ticket:
-        assert has_ticket_login(site)
+        assert site.kafka_admits(Client(kdc=site.kdc))
     else:
         wait_for(lambda: site.kafka_admits(site.rightful), "the rightful client")
         assert site.http_admits(site.rightful)

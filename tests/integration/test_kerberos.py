@@ -157,7 +157,9 @@ def test_the_key_for_a_ticket_is_chosen_as_in_java(start, kdc, command, tmp_path
     accepted = [[key(1, "good")], [key(0, "good"), key(9, "bad")], [key(70000, "good"), key(2, "bad")],
                 [key(0, "bad"), key(version, "good"), key(version + 1, "bad")], [key(2, "bad"), key(2, "good")],
                 [key(version, "bad", cipher=weaker), key(1, "good"), key(version, "bad", "host/other")],
-                [key(1, "good", name.upper())]]
+                [key(1, "good", name.upper())],
+                # Only MIT Kerberos chooses the right key of these two.
+                [key(version, "good"), key(version, "bad")], [key(255, "bad"), key(version % 256, "good")]]
     refused = [[key(1, "bad")], [key(1, "good"), key(2, "bad")], [key(version, "bad"), key(version + 1, "good")],
                [key(0, "bad"), key(9, "good")], [key(version, "good", cipher=weaker)],
                [key(1, "bad"), key(version, "good", name.replace("kafka/", "kaf/ka"))]]
@@ -172,6 +174,8 @@ def test_the_key_for_a_ticket_is_chosen_as_in_java(start, kdc, command, tmp_path
     assert REFUSED in command(node, {**kdc.java_settings("alice"), "sasl.kerberos.service.name": "http"}, status=1)
 
     command(node, kdc.java_settings(name, kdc.write_keytab(tmp_path / "own", [key(1, "bad", name.upper()), key(2, "good", name.upper())])))
+    for passwords in ("good", "bad"), ("bad", "good"):
+        command(node, kdc.java_settings(name, kdc.write_keytab(tmp_path / "own", [key(version, each) for each in passwords])))
 
 
 def test_a_ticket_as_large_as_those_of_active_directory_is_accepted(start, kdc, command):
