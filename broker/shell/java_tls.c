@@ -4,7 +4,11 @@
 #include "broker/shell/lookup.h"
 #include "common/java_options.h"
 
+#include <errno.h>
+#include <openssl/err.h>
 #include <openssl/x509v3.h>
+#include <stdio.h>
+#include <unistd.h>
 
 #define SECURITY_FILE "java.security.properties"
 #define USE_CONFIGS \
@@ -40,7 +44,19 @@ static bool is_true(const char *name)
     return str_is_any_case(str_of(java_property(name)), "true");
 }
 
+/* An error is only for an option by which Kafka would reject a certificate. Others get this warning. */
+static void warn_unapplied(struct tls *tls, const char *option, struct str detail)
+{
+    buf_printf(&tls->warnings, "%sthe JVM option -D%s is not enforced: %.*s", tls->warnings.size ? "; " : "",
+               option, STR_ARG(detail));
+}
+
 /* ---- the file of security properties ---- */
+
+struct security_review {
+    struct tls *tls;
+    struct buf refused, unapplied;
+};
 
 /* Is this entry of a disabledAlgorithms property something that Cairn rejects anyway? */
 static bool is_always_disabled(struct str entry)
@@ -51,31 +67,60 @@ static bool is_always_disabled(struct str entry)
                         "DH keySize < 1024,RSA keySize < 2048,DSA keySize < 2048,DH keySize < 2048";
 
     for (struct str item; list_next(&known, &item);)
-        if (str_eq(item, entry))
+        if (item.size == entry.size && strncasecmp(item.data, entry.data, (size_t)item.size) == 0)
             return true;
     return false;
 }
 
-static enum err check_security_property(void *why, struct str name, struct str value)
+/* Versions, ciphers and key exchanges are not in certificates. OpenSSL rejects SHA-1 in them. The
+ * included curves are a default of the JDK. */
+static bool may_reject_certificates(struct str entry)
 {
-    if (!str_is(name, "jdk.tls.disabledAlgorithms") && !str_is(name, "jdk.certpath.disabledAlgorithms") &&
-        !str_is(name, "jdk.security.caDistrustPolicies") && !str_is(name, "include"))
+    const char *others =
+        "TLS,SSL,DTLS,DH,DiffieHellman,ECDH,AES,DES,RC2,RC4,ChaCha20,Hmac,SHA1,rsa_pkcs1_sha1,"
+        "ecdsa_sha1,dsa_sha1,include jdk.disabled.namedCurves";
+
+    for (struct str start; list_next(&others, &start);)
+        if (start.size <= entry.size && strncasecmp(start.data, entry.data, (size_t)start.size) == 0)
+            return false;
+    return true;
+}
+
+static enum err check_security_property(void *context, struct str name, struct str value)
+{
+    struct security_review *review = context;
+    bool has_algorithms =
+        str_is(name, "jdk.tls.disabledAlgorithms") || str_is(name, "jdk.certpath.disabledAlgorithms");
+    bool includes = str_is(name, "include");
+
+    /* The policies that distrust public CAs are on in every JDK, so a file that names them adds nothing. */
+    if (!has_algorithms && !includes && !str_is(name, "jdk.security.caDistrustPolicies"))
         return OK;
 
     char *list = mem_copy_str(value);
     struct str entry;
-    enum err err = OK;
-    for (const char *at = list; !err && list_next(&at, &entry);)
-        if (!is_always_disabled(entry)) {
-            buf_printf(why, "Cairn cannot enforce '%.*s' in %.*s", STR_ARG(entry), STR_ARG(name));
-            err = ERR_INVALID;
-        }
+    for (const char *at = list; !review->refused.size && list_next(&at, &entry);) {
+        if (is_always_disabled(entry))
+            continue;
+
+        if (tls_verifies_peer(review->tls) &&
+            (includes || (has_algorithms && may_reject_certificates(entry))))
+            buf_printf(&review->refused, "Cairn cannot enforce '%.*s' in %.*s", STR_ARG(entry),
+                       STR_ARG(name));
+        else
+            buf_printf(&review->unapplied, "%s%.*s", review->unapplied.size ? ", " : "", STR_ARG(entry));
+    }
 
     mem_free(list);
-    return err;
+    return review->refused.size ? ERR_INVALID : OK;
 }
 
-static enum err check_security_file(struct buf *why)
+static struct str text_of(const struct buf *buf)
+{
+    return (struct str){(const char *)buf->data, (int32_t)buf->size};
+}
+
+static enum err check_security_file(struct tls *tls, struct buf *why)
 {
     const char *path = java_property(SECURITY_FILE);
     if (!path || !*path)
@@ -85,17 +130,26 @@ static enum err check_security_file(struct buf *why)
     if (strncmp(path, "file:", strlen("file:")) == 0)
         path += strlen("file:");
 
-    struct buf text = {0}, cause = {0};
-    bool good = lookup_world.read(path, &text, &cause) &&
-                !properties_parse((struct str){(char *)text.data, (int32_t)text.size},
-                                  check_security_property, &cause);
-    if (!good)
-        buf_printf(why, "the JVM option -D" SECURITY_FILE "=%s: %.*s; " USE_CONFIGS, path, (int)cause.size,
-                   cause.size ? (char *)cause.data : "");
+    /* Java skips a file that does not exist. It may find one by a URL or a ${property}. */
+    bool is_absent = !strpbrk(path, ":%$") && access(path, F_OK) != 0 && errno == ENOENT;
+    bool is_needed = tls_verifies_peer(tls) && !is_absent && strcmp(path, "/dev/null") != 0;
+    struct security_review review = {.tls = tls};
+    struct buf text = {0};
+    enum err err = is_needed ? ERR_INVALID : OK;
+
+    struct buf *problem = is_needed ? &review.refused : &review.unapplied;
+    if (lookup_world.read(path, &text, problem) && !properties_check(text_of(&text), problem))
+        err = properties_parse(text_of(&text), check_security_property, &review);
+    if (err)
+        buf_printf(why, "the JVM option -D" SECURITY_FILE "=%s: %.*s; " USE_CONFIGS, path,
+                   STR_ARG(text_of(&review.refused)));
+    else if (review.unapplied.size)
+        warn_unapplied(tls, SECURITY_FILE, text_of(&review.unapplied));
 
     buf_free(&text);
-    buf_free(&cause);
-    return good ? OK : ERR_INVALID;
+    buf_free(&review.refused);
+    buf_free(&review.unapplied);
+    return err;
 }
 
 /* ---- system properties ---- */
@@ -109,10 +163,34 @@ static enum err reject_if_set(const char *name, const char *advice, struct buf *
     return ERR_INVALID;
 }
 
-enum err java_tls_check_options(const struct config *config, const struct tls *tls, struct buf *why)
+/* As in Java, a name that is unknown is skipped. */
+static enum err apply_groups(struct tls *tls, struct buf *why)
+{
+    const char *option = "jdk.tls.namedGroups", *at = java_property(option);
+    char accepted[OPTION_NAME_MAX] = "", longer[2 * OPTION_NAME_MAX];
+
+    for (struct str item; list_next(&at, &item);) {
+        (void)snprintf(longer, sizeof longer, "%s%s%.*s", accepted, *accepted ? ":" : "", STR_ARG(item));
+        if (SSL_CTX_set1_groups_list(tls->context, longer) == 1)
+            text_join(accepted, sizeof accepted, str_of(longer), "");
+    }
+
+    ERR_clear_error();
+    return *accepted ? OK : reject_if_set(option, "add a group such as x25519 or secp256r1", why);
+}
+
+const char *java_tls_cipher_suites(enum tls_side side)
+{
+    const char *suites =
+        java_property(side == TLS_SERVER ? "jdk.tls.server.cipherSuites" : "jdk.tls.client.cipherSuites");
+    return suites && *suites ? suites : NULL;
+}
+
+enum err java_tls_apply_options(struct tls *tls, struct buf *why)
 {
     const char *revocation = "com.sun.net.ssl.checkRevocation";
-    bool server = tls->side == TLS_SERVER;
+    const char *schemes =
+        tls->side == TLS_SERVER ? "jdk.tls.server.SignatureSchemes" : "jdk.tls.client.SignatureSchemes";
 
     if (process_options()->unreadable && tls_verifies_peer(tls)) {
         buf_printf(
@@ -129,14 +207,13 @@ enum err java_tls_check_options(const struct config *config, const struct tls *t
             "with ACLs or replace their CA, and then remove the option",
             why);
 
-    enum err err = reject_if_set("jdk.tls.namedGroups", USE_CONFIGS, why);
-    if (!err)
-        err = reject_if_set(server ? "jdk.tls.server.SignatureSchemes" : "jdk.tls.client.SignatureSchemes",
-                            USE_CONFIGS, why);
-    if (!err && !tls_setting(config, tls->listener, "ssl.cipher.suites"))
-        err = reject_if_set(server ? "jdk.tls.server.cipherSuites" : "jdk.tls.client.cipherSuites",
-                            "remove it, and list the suites in ssl.cipher.suites", why);
-    return err ? err : check_security_file(why);
+    if (tls_verifies_peer(tls) && reject_if_set(schemes, USE_CONFIGS, why))
+        return ERR_INVALID;
+    if (!str_empty(str_of(java_property(schemes))))
+        warn_unapplied(tls, schemes, str_of(java_property(schemes)));
+
+    enum err err = apply_groups(tls, why);
+    return err ? err : check_security_file(tls, why);
 }
 
 /* ---- chains ---- */

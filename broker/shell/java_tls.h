@@ -2,7 +2,8 @@
  * java_tls.h - what the JVM options in this process's environment say about TLS.
  *
  * WHY. With the same KAFKA_OPTS, Cairn must trust no certificate that Kafka would reject. It applies the
- * default truststore and the limits on a chain. An option that restricts TLS in another way is an error.
+ * default truststore, cipher suites and groups, and the limits on a chain. Another option that restricts
+ * certificates is an error.
  *
  * SPEC: TrustStoreManager, PKIXValidator and EndEntityChecker of OpenJDK.
  */
@@ -16,10 +17,11 @@
 /* A system property, which lasts as long as the process. NULL: it is not set. */
 const char *java_property(const char *name);
 
-/* ERR_INVALID: an option would restrict `tls` in Kafka, and cannot be applied. Its verify mode must be set.
+/* The verify mode of `tls` must be set. ERR_INVALID: an option cannot be applied, and must not be left out.
  */
-NODISCARD enum err java_tls_check_options(const struct config *config, const struct tls *tls,
-                                          struct buf *why);
+NODISCARD enum err java_tls_apply_options(struct tls *tls, struct buf *why);
+/* The default of ssl.cipher.suites. NULL: no option sets it. */
+const char *java_tls_cipher_suites(enum tls_side side);
 
 /* Java's further checks of a chain that OpenSSL has verified. Returns X509_V_OK or OpenSSL's error code. */
 int java_tls_check_chain(X509_STORE_CTX *verified, enum tls_side side);

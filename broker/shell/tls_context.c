@@ -105,7 +105,7 @@ enum err tls_load(struct tls *tls, const struct config *config, bool as_heir, st
     enum err err = tls->side == TLS_SERVER ? read_client_auth(config, &fresh, why)
                                            : read_server_auth(config, &fresh, why);
     if (!err)
-        err = java_tls_check_options(config, &fresh, why);
+        err = java_tls_apply_options(&fresh, why);
     if (!err)
         err = tls_read_protocols(config, &fresh, why);
     if (!err)

@@ -6,6 +6,8 @@
  */
 #include "broker/shell/tls_parts.h"
 
+#include "broker/shell/java_tls.h"
+
 #include <openssl/err.h>
 #include <stdio.h>
 
@@ -104,15 +106,16 @@ static int enable_suites(struct tls *tls, const char *list)
 
 enum err tls_read_protocols(const struct config *config, struct tls *tls, struct buf *why)
 {
-    const char *suites = tls_setting(config, tls->listener, "ssl.cipher.suites");
+    const char *own = tls_setting(config, tls->listener, "ssl.cipher.suites");
+    const char *suites = own ? own : java_tls_cipher_suites(tls->side);
     int enabled;
     enum err err = read_versions(config, tls, &enabled, why);
     if (err)
         return err;
     int versions = enabled & (suites ? enable_suites(tls, suites) : default_versions(config, tls, enabled));
     if (!versions) {
-        buf_printf(why,
-                   "ssl.cipher.suites has no supported suite for a version in ssl.enabled.protocols; add %s",
+        buf_printf(why, "%s has no supported suite for a version in ssl.enabled.protocols; add %s",
+                   own ? "ssl.cipher.suites" : "the JVM option -Djdk.tls.*.cipherSuites",
                    enabled & TLS13 ? "one such as TLS_AES_256_GCM_SHA384"
                                    : "one such as TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384, or enable TLSv1.3");
         return ERR_INVALID;

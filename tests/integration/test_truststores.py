@@ -1,5 +1,6 @@
 """Which certificates are trusted: the entries of a store, and the JVM options of Kafka's environment."""
 import os
+import re
 import ssl
 import subprocess
 from types import SimpleNamespace
@@ -67,12 +68,65 @@ def test_what_cannot_be_honoured_stops_the_start(prepare, pki, tmp_path):
         ("-Dcom.sun.net.ssl.checkRevocation=TRUE", {"ssl.truststore.location": pki.store}, "neither CRLs nor OCSP"),
         (f"-Djava.security.properties==file://{tmp_path}/security", {}, "'EC keySize < 384'"),
         ("-Djdk.tls.server.SignatureSchemes=ed25519", {}, "SignatureSchemes"),
-        ("-Djdk.tls.server.cipherSuites=TLS_AES_256_GCM_SHA384", {}, "list the suites in ssl.cipher.suites"),
+        ("-Djdk.tls.server.cipherSuites=TLS_UNKNOWN", {}, "cipherSuites has no supported suite"),
+        ("-Djdk.tls.namedGroups=unknown", {}, "add a group"),
+        (f"-Djava.security.properties={tmp_path}", {}, "not a regular file"),
         ("", {"ssl.truststore.location": pki.store, "listener.name.apps.ssl.truststore.location": ""}, "is empty"),
     ]:
         done = subprocess.run(node.configure(**configs), env={**os.environ, "KAFKA_OPTS": options}, capture_output=True,
                               text=True, timeout=GUARD_S)
         assert done.returncode == 1 and cause in done.stderr, (options, done.stderr)
+
+
+@pytest.mark.parametrize("auth, text, warning", [
+    ("required", None, "/security: "), ("none", "jdk.certpath.disabledAlgorithms=RSA keySize < 4096", "4096"),
+    ("required", "jdk.tls.disabledAlgorithms=sslv3, TLS_RSA_*, DH keySize < 768, include jdk.disabled.namedCurves\n"
+                 "jdk.security.caDistrustPolicies=SYMANTEC_TLS", "TLS_RSA_")])
+def test_security_properties_that_reject_no_client_give_a_warning(prepare, pki, tmp_path, auth, text, warning):
+    if text:
+        (tmp_path / "security").write_text(text)
+    node = prepare({"ssl.client.auth": auth, "ssl.truststore.location": pki.store}, KAFKA_OPTS=f"-Djava.security.properties={tmp_path}/security")
+    node.cluster.start()
+    assert admitted(node, pki.member)
+    wait_for(lambda: re.search("is not enforced: .*" + warning, node.log()), "the warning")
+
+
+def test_the_groups_and_cipher_suites_of_the_jvm_options_apply(prepare):
+    suite = "TLS_AES_128_GCM_SHA256"
+    node = prepare({"ssl.client.auth": "none"}, KAFKA_OPTS=f"-Djdk.tls.namedGroups=secp256r1,unknown,secp384r1,other -Djdk.tls.server.cipherSuites={suite}")
+    node.cluster.start()
+    assert Connection(node, PORT, tls_client()).socket.cipher()[0] == suite
+
+    for curve, is_listed in ("prime256v1", True), ("secp384r1", True), ("secp521r1", False):
+        context = tls_client()
+        context.set_ecdh_curve(curve)
+        assert serves(node, PORT, context) == is_listed
+
+
+def test_nodes_verify_each_other_with_the_store_of_the_jvm_options(clusters, pki):
+    def start(identity):
+        cluster = clusters(nodes=2, start=False, environment={"SSL_CERT_FILE": str(pki.system.crt), "KAFKA_OPTS": f"{STORE}={pki.store}"})
+        cluster.settings |= {MAP: protocols(CONTROLLER="SSL"), "ssl.keystore.location": identity.pem, "ssl.endpoint.identification.algorithm": ""}
+        return [node.start() for node in cluster.nodes.values()]
+
+    start(pki.broker)[0].cluster.wait_ready()
+    nodes = start(pki.outsider)
+    wait_for(lambda: any(re.search("failed with another node.*certificate", node.log()) for node in nodes), "the refusal")
+
+
+@pytest.mark.parametrize("name", ["broker", "outsider"])
+def test_a_mirror_verifies_its_source_with_the_store_of_the_jvm_options(prepare, pki, tmp_path, name):
+    source = prepare({"ssl.client.auth": "none", "ssl.keystore.location": getattr(pki, name).pem})
+    target = prepare(KAFKA_OPTS=f"{STORE}={pki.store}").cluster
+    source.cluster.start()
+    source.cluster.create("orders", partitions=1)
+    target.start()
+
+    (tmp_path / "client").write_text("security.protocol=SSL\nssl.endpoint.identification.algorithm=\n")
+    done = target.run("mirror", "create", "m", "--source", f"{source.host}:{PORT}", "--source-config", tmp_path / "client", "--wait", GUARD_S)
+    assert done.returncode == 0 and ("is not trusted" in done.stderr) == (name == "outsider"), done.stderr
+    if name == "broker":
+        wait_for(lambda: "orders" in target.cairn("topic", "list"), "the mirrored topic")
 
 
 def test_a_listener_that_asks_for_no_certificate_needs_no_truststore(prepare, tmp_path):
