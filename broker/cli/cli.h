@@ -61,6 +61,7 @@ int cli_config_get(const struct args *args);
 int cli_config_set(const struct args *args);
 int cli_config_unset(const struct args *args);
 int cli_config_explain(const struct args *args);
+void cli_config_note_effect(const char *name); /* Warns if this broker config does not apply at once. */
 int cli_user_add(const struct args *args);
 int cli_user_list(const struct args *args);
 int cli_user_remove(const struct args *args);

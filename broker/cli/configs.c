@@ -100,6 +100,13 @@ static const char *static_effect(const char *name)
     return "has no effect as a dynamic config; set it in server.properties and restart";
 }
 
+void cli_config_note_effect(const char *name)
+{
+    if (!dynamic_defines_listeners(str_of(name)) &&
+        dynamic_config_of(str_of(name)).effect == DYNAMIC_STATIC_ONLY)
+        fprintf(stderr, "cairn: %s %s\n", name, static_effect(name));
+}
+
 /* Checks the operands up to an equals sign, which must be there if `with_value`. */
 static bool check_names(const struct args *args, int8_t type, bool with_value)
 {
@@ -123,9 +130,8 @@ static bool check_names(const struct args *args, int8_t type, bool with_value)
                                     name, &guess);
         } else if (with_value && option_is_inert(option)) {
             fprintf(stderr, "cairn: %s is accepted, but has no effect in Cairn\n", name);
-        } else if (with_value && type == RESOURCE_BROKER && !dynamic_defines_listeners(str_of(name)) &&
-                   dynamic_config_of(str_of(name)).effect == DYNAMIC_STATIC_ONLY) {
-            fprintf(stderr, "cairn: %s %s\n", name, static_effect(name));
+        } else if (with_value && type == RESOURCE_BROKER) {
+            cli_config_note_effect(name);
         }
         mem_free(name);
     }
@@ -224,6 +230,14 @@ static int change(const struct args *args, bool set)
         changes[count++] = (struct config_change){{word, size}, set ? str_of(word + size + 1) : STR_NULL};
     }
     struct client *client = client_open(args);
+
+    /* Only the broker itself can check its listeners and stores, so its address is needed. */
+    bool is_local = false;
+    for (int32_t i = 0; owner.broker != ANY_BROKER && i < count; i++)
+        is_local |= dynamic_config_of(changes[i].name).per_broker;
+    if (is_local)
+        cluster_brokers(client, false, &arena);
+
     const struct incremental_alter_configs_response_response *result =
         cluster_alter(client, &arena, owner.type, str_of(owner.name), changes, count);
     int status = client_complain("cannot alter the configs of", str_of(owner.name), result->error_code,

@@ -100,6 +100,16 @@ const struct incremental_alter_configs_request *config_request(struct arena *are
     return request;
 }
 
+void cluster_warn_unchecked(int8_t type, struct str name, const struct config_change *changes, int32_t count)
+{
+    for (int32_t i = 0; type == RESOURCE_BROKER && !str_empty(name) && i < count; i++)
+        if (option_is_key(changes[i].name))
+            fprintf(stderr,
+                    "cairn: %.*s is not sent to node %.*s itself, so the store may not be checked; look for "
+                    "errors in that node's log\n",
+                    STR_ARG(changes[i].name), STR_ARG(name));
+}
+
 const struct incremental_alter_configs_response_response *
 cluster_alter(struct client *client, struct arena *arena, int8_t type, struct str name,
               const struct config_change *changes, int32_t count)
@@ -111,6 +121,7 @@ cluster_alter(struct client *client, struct arena *arena, int8_t type, struct st
     if (!client_peer(client, broker) ||
         client_ask(client, broker, API_INCREMENTAL_ALTER_CONFIGS, 1, request, arena, &answer)) {
         client_exit_if_no_controller(client);
+        cluster_warn_unchecked(type, name, changes, count);
         answer = client_must_ask(client, ANY_BROKER, API_INCREMENTAL_ALTER_CONFIGS, 1, request, arena);
     }
     return client_first(((const struct incremental_alter_configs_response *)answer)->responses);

@@ -48,6 +48,8 @@ struct config_change {
 const struct incremental_alter_configs_response_response *
 cluster_alter(struct client *client, struct arena *arena, int8_t type, struct str name,
               const struct config_change *changes, int32_t count);
+/* Call it if a change goes to another node than its own, which alone can read keystores and truststores. */
+void cluster_warn_unchecked(int8_t type, struct str name, const struct config_change *changes, int32_t count);
 const struct incremental_alter_configs_request *config_request(struct arena *arena, int8_t type,
                                                                struct str name,
                                                                const struct config_change *changes,

@@ -2,6 +2,7 @@
 #include "broker/cluster/listener_plan.h"
 
 #include "broker/sasl/oauth.h"
+#include "broker/sasl/providers.h"
 
 #define PROTOCOL_MAP "listener.security.protocol.map"
 
@@ -23,22 +24,36 @@ static enum err put_general(const struct cluster_view *view, const struct map *o
     return err;
 }
 
+/* An older version may have stored them. Kafka's validator ignores the options of Strimzi's. */
+static enum err reject_local_configs(const struct config *config, const struct map *own, const char *listener,
+                                     struct buf *why)
+{
+    const struct sasl_setup setup = {.config = config, .listener = listener, .mechanism = SASL_OAUTHBEARER};
+    bool for_strimzi = strimzi_is_validator(sasl_config(&setup, "sasl.server.callback.handler.class"));
+    struct str name;
+    const char *value;
+
+    for (size_t at = 0; map_next_key(own, &at, &name, &value);)
+        if (listener_key_is_of(listener, name) && oauth_config_is_local(name, str_of(value), for_strimzi)) {
+            buf_printf(why, "%.*s: " OAUTH_LOCAL_ONLY, STR_ARG(name));
+            return ERR_INVALID;
+        }
+    return OK;
+}
+
 enum err listener_config(const struct cluster_view *view, const struct map *own,
                          const struct listener *listener, struct config *config, struct buf *why)
 {
     struct str name;
     const char *value;
     enum err err = put_general(view, own, config, why);
-    for (size_t at = 0; !err && own && listener->added && map_next_key(own, &at, &name, &value);) {
-        if (!listener_key_is_of(listener->name, name) || option_is_key(name))
-            continue;
-        if (oauth_config_is_local(name, str_of(value))) { /* An older version may have stored it. */
-            buf_printf(why, "%.*s: " OAUTH_LOCAL_ONLY, STR_ARG(name));
-            return ERR_INVALID;
-        }
-        err = config_set(config, name, str_of(value), why);
-    }
-    return err;
+    if (!own || !listener->added)
+        return err;
+
+    for (size_t at = 0; !err && map_next_key(own, &at, &name, &value);)
+        if (listener_key_is_of(listener->name, name) && !option_is_key(name))
+            err = config_set(config, name, str_of(value), why);
+    return err ? err : reject_local_configs(config, own, listener->name, why);
 }
 
 bool listener_has_dynamic_configs(const struct map *own, const struct listener *listener)

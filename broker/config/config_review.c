@@ -98,6 +98,12 @@ static const char *printable(struct arena *arena, struct str name)
     return text;
 }
 
+/* An empty value is valid in Kafka, but often comes from a variable that was not set. */
+static bool is_empty_check(const char *name, const char *value)
+{
+    return !*value && (text_ends_with(name, "ssl.client.auth") || strstr(name, "sasl.oauthbearer.expected."));
+}
+
 static void review_keys(struct config_review *review, const struct config *config, bool known)
 {
     struct buf reason = {0};
@@ -108,6 +114,11 @@ static void review_keys(struct config_review *review, const struct config *confi
         struct config_finding finding = {.origin = config_origin(config, key)};
         reason.size = 0;
         finding.verdict = (known ? review_known : review_unknown)(config, name, value, &reason);
+        if (finding.verdict == CONFIG_IN_FORCE && is_empty_check(name, value)) {
+            finding.verdict = CONFIG_ADJUSTED;
+            buf_printf(&reason,
+                       "the value is empty, so it checks nothing; give it a value, or remove the key");
+        }
         if (finding.verdict == CONFIG_IGNORED && may_be_secret(name, value, finding.origin)) {
             key = STR("(not shown)");
             reason.size = 0;

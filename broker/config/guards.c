@@ -244,6 +244,67 @@ static bool is_provider_limit(const struct config *config, const char *name)
     return false;
 }
 
+/* The value of `meant` for the listener that the key `name` mentions, or else the general one. */
+static const char *value_for_mentioned(const struct config *config, const char *name, const char *meant)
+{
+    const char *at = config_text(config, "listener.security.protocol.map");
+
+    for (struct str item; list_next(&at, &item);) {
+        char listener[OPTION_NAME_MAX], text[OPTION_NAME_MAX] = ".";
+        text_join(listener, sizeof listener, item, "");
+
+        /* A SASL_SSL listener does not inherit ssl.client.auth (KIP-684). */
+        bool inherits = strcmp(meant, "ssl.client.auth") != 0 || !mentions(listener, "SASL_SSL");
+        listener[strcspn(listener, ": \t")] = '\0';
+        text_join(text + 1, sizeof text - 1, str_of(listener), ".");
+        text_join(text + strlen(text), sizeof text - strlen(text), str_of(meant), "");
+        if (!mentions(name, text))
+            continue;
+
+        listener_option_name(listener, meant, text);
+        return inherits ? config_listener_text(config, listener, meant) : config_given(config, text);
+    }
+    return config_text(config, meant);
+}
+
+static bool uses_strimzi(const struct config *config)
+{
+    struct str key;
+    const char *value;
+
+    for (size_t at = 0; map_next_key(&config->values, &at, &key, &value);)
+        if (strimzi_is_validator(value))
+            return true;
+    return false;
+}
+
+bool guard_is_stray_oauth(const struct config *config, const char *listener, const char *name,
+                          const char *value, struct buf *reason)
+{
+    static const char *const checks[] = {"oauth.check.", "oauth.valid.", "oauth.custom.", "oauth.username."};
+    static const char *const claims[] = {"sasl.oauthbearer.expected.issuer",
+                                         "sasl.oauthbearer.expected.audience"};
+
+    for (size_t i = 0; i < countof(checks); i++)
+        if (*value && skip_prefix(name, checks[i]) != name && uses_strimzi(config)) {
+            buf_printf(reason, "Strimzi's validator would run without this option; move it into the "
+                               "listener's oauthbearer.sasl.jaas.config");
+            return true;
+        }
+
+    bool is_of_oauth = skip_prefix(skip_prefix(name, "oauth."), "sasl.") != name;
+    for (size_t i = 0; is_of_oauth && i < countof(claims); i++)
+        if (text_ends_with(name, strstr(claims[i], ".expected.")) &&
+            guard_is_lost(claims[i], value, config_listener_text(config, listener, claims[i]))) {
+            buf_printf(reason,
+                       "unknown key that looks like a check of tokens, which the node would run without; did "
+                       "you mean %s? Correct the key, or remove it",
+                       claims[i]);
+            return true;
+        }
+    return false;
+}
+
 bool guard_is_misspelt(const struct config *config, const char *name, const char *value, struct buf *reason)
 {
     if (*value && is_provider_limit(config, name)) {
@@ -257,7 +318,11 @@ bool guard_is_misspelt(const struct config *config, const char *name, const char
     const struct option *meant = closest_option(folded);
     bool misprefixed = !meant;
     meant = meant ? meant : misprefixed_option(name, folded);
-    if (!meant || !guard_is_lost(meant->name, value, config_text(config, meant->name)))
+    if (!meant)
+        return guard_is_stray_oauth(config, NULL, name, value, reason);
+    if (!guard_is_lost(meant->name, value,
+                       meant->per_listener ? value_for_mentioned(config, name, meant->name)
+                                           : config_text(config, meant->name)))
         return false;
     buf_printf(reason, "unknown key that looks like a security config, which the node would run without; ");
     if (option_is_inert(meant))

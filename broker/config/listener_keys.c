@@ -216,6 +216,8 @@ static enum config_verdict review_of_own_listener(const struct config *config, c
         (!key->mechanism || is_per_mechanism(key, key->name)))
         return review_value(option, value, reason);
     if (!option && is_plugin_or_client_key(key->name)) {
+        if (guard_is_stray_oauth(config, key->listener, key->name, value, reason))
+            return CONFIG_REJECTED;
         option_explain_unknown(key->name, reason);
         return CONFIG_IGNORED;
     }

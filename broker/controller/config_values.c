@@ -202,7 +202,7 @@ static int16_t check_broker_config(const struct controller *controller, struct s
     }
     if (strimzi_options_check_config(key, value, why))
         return KE_INVALID_REQUEST;
-    if (oauth_config_is_local(key, value)) {
+    if (oauth_config_is_local(key, value, true)) {
         buf_printf(why, "%.*s: " OAUTH_LOCAL_ONLY, STR_ARG(key));
         return KE_INVALID_REQUEST;
     }

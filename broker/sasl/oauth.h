@@ -47,9 +47,9 @@ void oauth_warn_of_options(const struct sasl_provider_args *args); /* Logs the o
 
 /*
  * Must this broker config come from the node's own files, never from a request? It must if it names a URL or
- * a file that OAUTHBEARER reads, or turns on unsecured tokens.
+ * a file that OAUTHBEARER reads, or turns on unsecured tokens. `for_strimzi`: that validator may read it.
  */
-bool oauth_config_is_local(struct str key, struct str value);
+bool oauth_config_is_local(struct str key, struct str value, bool for_strimzi);
 #define OAUTH_LOCAL_ONLY                                                                                 \
     "the URLs and files of OAUTHBEARER, and its unsecured tokens, cannot be dynamic configs; set it in " \
     "server.properties"

@@ -83,7 +83,7 @@ void oauth_warn_of_options(const struct sasl_provider_args *args)
                       STR_ARG(name));
 }
 
-static bool has_local_option(struct str line)
+static bool has_local_option(struct str line, bool for_strimzi)
 {
     struct buf ignored = {0};
     struct jaas jaas;
@@ -91,24 +91,25 @@ static bool has_local_option(struct str line)
     if (!jaas_parse(line, &jaas, &ignored)) {
         has = strcmp(jaas.module, JAAS_OAUTH_MODULE) == 0 &&
               (jaas_option(&jaas, "ssl.truststore.location") || jaas_option(&jaas, "ssl.keystore.location") ||
-               strimzi_options_are_local(&jaas.options));
+               (for_strimzi && strimzi_options_are_local(&jaas.options)));
         jaas_free(&jaas);
     }
     buf_free(&ignored);
     return has;
 }
 
-bool oauth_config_is_local(struct str key, struct str value)
+bool oauth_config_is_local(struct str key, struct str value, bool for_strimzi)
 {
     if (str_empty(key) || str_empty(value))
         return false;
     char *name = mem_copy_str(key), *text = mem_copy_str(value);
     /* A JAAS config is trimmed of control characters before it is used, so it is here too. */
-    bool is_local = (strstr(name, "sasl.oauthbearer.") &&
-                     (text_ends_with(name, ".url") || text_ends_with(name, ".file"))) ||
-                    (text_ends_with(name, "sasl.server.callback.handler.class") &&
-                     strstr(text, "OAuthBearerUnsecured")) ||
-                    (text_ends_with(name, "sasl.jaas.config") && has_local_option(jwt_trim(str_of(text))));
+    bool is_local =
+        (strstr(name, "sasl.oauthbearer.") &&
+         (text_ends_with(name, ".url") || text_ends_with(name, ".file"))) ||
+        (text_ends_with(name, "sasl.server.callback.handler.class") &&
+         strstr(text, "OAuthBearerUnsecured")) ||
+        (text_ends_with(name, "sasl.jaas.config") && has_local_option(jwt_trim(str_of(text)), for_strimzi));
     mem_free(name);
     mem_free(text);
     return is_local;

@@ -5,10 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster import CONTROLLER_PORT, GUARD_S, PATIENT, wait_for
+from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, wait_for
 from http_api import Api
-from listener_tools import (BROKER, INVALID_REQUEST, MAP, PLAIN, alter, at, change, is_open, listeners, protocols, serves, stored,
-                            tls_client)
+from listener_tools import (BROKER, INVALID_REQUEST, MAP, PLAIN, advertised, alter, at, change, is_open, listeners, protocols, serves,
+                            stored, tls_client)
 from schemas import call
 from stores import Identity
 
@@ -121,6 +121,50 @@ def test_a_guard_that_would_never_apply_is_rejected(start, pki):
     assert replace_all(at(node, CONTROLLER_PORT), "1", {"ssl.client.auth": "required"}) == INVALID_REQUEST
 
 
+def test_the_commands_say_that_a_guard_is_not_in_force(start):
+    cluster = start(True).cluster
+    for config, note in (("ssl.client.auth=%s", "when the broker restarts"), (OWN + "plain.sasl.jaas.config=%s", "in server.properties")):
+        value = PLAIN % ("a", "b") if "jaas" in config else "required"
+        for done in (cluster.run("config", "set", "--broker", 1, config % value),
+                     cluster.run("kafka-configs", "--alter", "--broker", 1, "--add-config", config % f"[{value}]")):
+            assert done.returncode == 0 and note in done.stderr
+
+
+def test_the_commands_send_a_change_to_its_broker(start):
+    first = start(True, {MAP: protocols(PARTNER="SSL", NEW="PLAINTEXT")}, nodes=3)
+    second = first.cluster.nodes[2]
+
+    def run(config):
+        return [subprocess.run([CAIRN, *command, "--broker", "2", "--bootstrap-server", first.address], capture_output=True, text=True, timeout=GUARD_S)
+                for command in (["config", "set", "%s=%s" % config], ["kafka-configs", "--alter", "--add-config", "%s=[%s]" % config])]
+
+    wait_for(lambda: 2 in advertised(first, first.port), "the second broker")
+    for done in run((TRUSTSTORE, "/nonexistent")):
+        assert done.returncode == 1 and "/nonexistent" in done.stderr
+    for done in run(("listeners", listeners(second, PARTNER=PORT, NEW=PORT + 1))):
+        assert done.returncode == 0, done.stderr
+        wait_for(lambda: is_open(second, PORT + 1), "the listener")
+
+    assert second.stop() == 0
+    wait_for(lambda: len(call(first, "describe_cluster", 0)["brokers"]) == 2, "the broker to leave")
+    for done in run((TRUSTSTORE, "/nonexistent")):
+        assert "may not be checked" in done.stderr
+
+
+def test_a_guard_under_a_wrong_prefix_is_rejected_and_an_empty_one_is_logged(start):
+    node = start(True, {MAP: protocols(PARTNER="SASL_SSL"), "sasl.enabled.mechanisms": "SCRAM-SHA-512", "ssl.client.auth": "required",
+                        "sasl.oauthbearer.expected.issuer": "", AUTH: ""})
+    keys = ["listeners.name.partner.ssl.client.auth", "listener.partner.ssl.client.auth", "sasl.oauth.expected.issuer",
+            OWN + "oauth.sasl.oauthbearer.expected.audience"]
+    for key in keys:
+        assert alter(node, {key: "required"})[0] == INVALID_REQUEST, key
+    assert node.stop() == 0 and node.log().count("so it checks nothing") == 2
+
+    for key in keys:
+        done = subprocess.run(node.configure(**node.file, **{key: "required"}), capture_output=True, text=True, timeout=GUARD_S)
+        assert done.returncode == 1 and key in done.stderr
+
+
 def test_the_only_truststore_is_deleted_only_with_its_listener(start, pki):
     node = start(False)
     added = {"listeners": listeners(node, PARTNER=PORT), AUTH: "required"}
@@ -163,6 +207,12 @@ def test_a_listener_of_the_file_never_opens_without_its_dynamic_guard(start, pki
     command = node.configure(listeners=node.file["listeners"], inter_broker_listener_name="PARTNER")
     done = subprocess.run(command, capture_output=True, text=True, timeout=GUARD_S)
     assert done.returncode == 1 and "cannot open the inter-broker listener" in done.stdout + done.stderr
+
+    # With another inter-broker listener it starts, and the config can be deleted.
+    node.start(**node.file).cluster.wait_ready()
+    change(node, {OWN + "ssl.keystore.location": None})
+    restart(node)
+    assert serves(node, PORT + 1, tls_client(pki.current)) and not serves(node, PORT + 1, tls_client())
 
 
 def test_a_removed_listener_stays_closed_when_the_file_contradicts_the_stored_configs(start):

@@ -10,6 +10,7 @@ import pytest
 from cluster import CAIRN, GUARD_S, ROOT, wait_for
 from identity_provider import ISSUER, IdentityProvider
 from oauth_tools import INVALID, NO_VERDICT, add_listener, error_of, launch, message, outcome
+from stores import Identity, pkcs12
 from strimzi_tools import KEYS, STRIMZI, VALIDATOR, bearer, jaas, token, verdicts
 
 OWN = "listener.name.client.oauthbearer."
@@ -95,6 +96,18 @@ def test_the_key_server_needs_a_trusted_certificate_for_its_name(start, tmp_path
             assert outcome(start(options | {"jwks.endpoint.uri": secure.jwks_url}).oauth, token()) == expected, options
 
 
+def test_a_pkcs12_truststore_decides_on_the_key_server(start, tmp_path):
+    ca, other = Identity(tmp_path, "ca"), Identity(tmp_path, "other")
+    (tmp_path / "store").write_bytes(pkcs12(marked=[ca], unmarked=[other]))
+    options = {"ssl.truststore.type": "PKCS12", "ssl.truststore.location": tmp_path / "store", "ssl.truststore.password": "secret"}
+
+    for issuer, expected in (ca, "User:alice"), (other, NO_VERDICT):
+        server = Identity(tmp_path, "server", issuer, extensions=["subjectAltName=IP:127.0.0.1"])
+        with IdentityProvider(KEYS["ec"], tls=[server.pem]) as secure:
+            node = start(options | {"jwks.endpoint.uri": secure.jwks_url}, environment={"SSL_CERT_FILE": str(other.crt)})
+            assert outcome(node.oauth, token()) == expected
+
+
 @pytest.mark.parametrize("options, advice", [
     ({"introspection.endpoint.uri": "x", "jwks.endpoint.uri": None}, "replace the option with oauth.jwks.endpoint.uri"),
     ({"custom.claim.check": "@.team == 'a'"}, "oauth.check.audience=true"),
@@ -119,6 +132,8 @@ def test_an_option_that_cannot_be_honoured_stops_the_start(start, options, advic
 @pytest.mark.parametrize("settings, environment, advice", [
     ({}, {"OAUTH_CUSTOM_CLAIM_CHECK": "@.a"}, "oauth.custom.claim.check in a variable"),
     ({}, {"KAFKA_OPTS": "-Doauth.chek.audience=true"}, "did you mean oauth.check.audience?"),
+    ({"oauth.check.audience": "true"}, {}, "move it into"),
+    ({OWN + "oauth.check.audience": "true"}, {}, "move it into"),
     ({OWN + HANDLER: "com.example.Validator"}, {}, VALIDATOR),
     ({"listener.name.client.plain." + HANDLER: VALIDATOR}, {}, "NAME.oauthbearer."),
     ({"listener.name.client.plain." + HANDLER: STRIMZI + "server.plain.JaasServerOauthOverPlainValidatorCallbackHandler"},

@@ -1,6 +1,9 @@
 /* dynamic_review_test.c - a key that stops the start in the file is rejected at run time. */
+#include "broker/cluster/listener_plan.h"
 #include "broker/config/config_review.h"
 #include "broker/config/dynamic_review.h"
+#include "broker/sasl/jaas.h"
+#include "broker/sasl/oauth.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>
@@ -80,4 +83,30 @@ Test(dynamic_review, a_typo_has_the_verdict_of_the_file)
     cr_expect(counts[0] > 200 && counts[1] > 50);
     buf_free(&why);
     config_free(&file);
+}
+
+Test(dynamic_review, a_stored_url_closes_only_a_listener_that_would_read_it)
+{
+    static char jaas[] = JAAS_OAUTH_MODULE " required " STRIMZI_JWKS_URL "=\"https://idp.example\";";
+    static char handlers[][OPTION_NAME_MAX] = {OAUTH_PACKAGE "OAuthBearerValidatorCallbackHandler",
+                                               STRIMZI_VALIDATOR};
+    struct config file = {0};
+    struct runtime runtime = {.config = &file};
+    const struct cluster_view view = {.runtime = &runtime};
+    const struct listener listener = {.name = "NEW", .added = true};
+
+    for (size_t i = 0; i < countof(handlers); i++) {
+        struct config config = {0};
+        struct map own = {0};
+        struct buf why = {0};
+
+        map_put_str(&own, STR("listener.name.new.oauthbearer.sasl.jaas.config"), jaas);
+        map_put_str(&own, STR("listener.name.new.oauthbearer.sasl.server.callback.handler.class"),
+                    handlers[i]);
+        cr_assert_eq(listener_config(&view, &own, &listener, &config, &why), i == 0 ? OK : ERR_INVALID);
+
+        config_free(&config);
+        map_free(&own);
+        buf_free(&why);
+    }
 }

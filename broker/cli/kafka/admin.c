@@ -167,6 +167,8 @@ const struct incremental_alter_configs_response_response *admin_alter(struct adm
      * the active one is asked. */
     bool own = !str_empty(name) && (type == BROKER_LOGGER || (type == BROKER && admin->anyone == ANY_BROKER &&
                                                               client_peer(admin->client, atoi(name.data))));
+    if (!own)
+        cluster_warn_unchecked(type, name, changes, count);
     const struct incremental_alter_configs_response *response =
         admin_ask(admin, own ? atoi(name.data) : ANY_BROKER, API_INCREMENTAL_ALTER_CONFIGS, 1,
                   config_request(&admin->arena, type, name, changes, count));

@@ -1,6 +1,7 @@
 /* configs.c - `kafka-configs`: settings of topics, brokers, groups, and quotas of clients. */
 #include "broker/cli/kafka/configs.h"
 
+#include "broker/cli/cli.h"
 #include "broker/cli/kafka/errors.h"
 #include "broker/cli/kafka/props.h"
 #include "broker/cli/kafka/tools.h"
@@ -258,6 +259,12 @@ static void alter(struct config_command *command, int8_t type)
         &command->admin, type, str_of(command->owners[0].name), command->changes, command->change_count);
     if (result->error_code)
         configs_fail(command, result->error_code, result->error_message);
+
+    for (int32_t i = 0; type == RESOURCE_BROKER && i < command->change_count; i++) {
+        const char *name = arena_str(&command->admin.arena, command->changes[i].name).data;
+        if (command->changes[i].value.size >= 0 && (strstr(name, "ssl.") || strstr(name, "sasl.")))
+            cli_config_note_effect(name);
+    }
 }
 
 static int by_name(const void *a, const void *b)
