@@ -41,14 +41,37 @@ static enum err reject_local_configs(const struct config *config, const struct m
     return OK;
 }
 
+/* No request has added it, so it came from the file, and its protection may have left the file with it. */
+static bool has_left_file(const struct cluster_view *view, const struct map *own,
+                          const struct listener *listener)
+{
+    struct str name;
+    const char *value;
+
+    for (size_t at = 0; map_next_key(&view->runtime->config->values, &at, &name, &value);)
+        if (listener_key_is_of(listener->name, name))
+            return false;
+    return listener->security != SECURITY_PLAINTEXT &&
+           !listener_is_listed(listeners_marked_as_added(own), listener->name);
+}
+
 enum err listener_config(const struct cluster_view *view, const struct map *own,
                          const struct listener *listener, struct config *config, struct buf *why)
 {
     struct str name;
     const char *value;
     enum err err = put_general(view, own, config, why);
-    if (!own || !listener->added)
+    if (err || !own || !listener->added)
         return err;
+
+    if (has_left_file(view, own, listener)) {
+        buf_printf(
+            why,
+            "listener %s and its configs were removed from server.properties, but the dynamic config "
+            "listeners still names it; set listeners without it, or again with its TLS and SASL configs",
+            listener->name);
+        return ERR_INVALID;
+    }
 
     for (size_t at = 0; !err && map_next_key(own, &at, &name, &value);)
         if (listener_key_is_of(listener->name, name) && !option_is_key(name))

@@ -71,7 +71,8 @@ static void read_file(struct setup *setup, const struct config *file, const stru
 /* The listener that `key` is for and that never reads it. NULL: there is none. */
 static const struct listener *find_fixed(const struct setup *setup, struct str key)
 {
-    static const struct listener admin = {.name = "ADMIN", .security = SECURITY_SSL};
+    /* It may take a password in spite of the general ssl.client.auth, as a SASL_SSL listener does. */
+    static const struct listener admin = {.name = "ADMIN", .security = SECURITY_SASL_SSL};
     const char *wanted = listener_marked_value(setup->own, "listeners");
 
     if (option_is_key(key) || (wanted && listener_key_is_of_added(setup->own, key)))

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster import CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, wait_for
+from cluster import ADMIN_PORT, CAIRN, CONTROLLER_PORT, GUARD_S, PATIENT, wait_for
 from http_api import Api
 from listener_tools import (BROKER, INVALID_REQUEST, MAP, PLAIN, advertised, alter, at, change, is_open, listeners, protocols, serves,
                             stored, tls_client)
@@ -220,3 +220,23 @@ def test_a_removed_listener_stays_closed_when_the_file_contradicts_the_stored_co
     change(node, {"listeners": listeners(node, NEW=PORT + 1)})
     restart(node, {MAP: protocols(PARTNER="SSL")})
     assert "cannot apply the dynamic config listeners" in node.log() and not is_open(node, PORT)
+
+
+def test_a_listener_that_has_left_the_file_does_not_return_without_its_guard(start, pki):
+    node = start(True, {MAP: protocols(PARTNER="SSL", NEW="PLAINTEXT"), AUTH: "required", TRUSTSTORE: pki.current.crt})
+    both = {"listeners": listeners(node, PARTNER=PORT, NEW=PORT + 1)}
+    change(node, both)
+    del node.cluster.settings[AUTH], node.cluster.settings[TRUSTSTORE]
+    restart(node, {"listeners": listeners(node)})
+    wait_for(lambda: is_open(node, PORT + 1) and "removed from server.properties" in node.log(), "the added listener")
+    assert not is_open(node, PORT)
+
+    change(node, {**both, AUTH: "required", TRUSTSTORE: str(pki.current.crt)})
+    wait_for(lambda: serves(node, PORT, tls_client(pki.current)), "the listener")
+    assert not serves(node, PORT, tls_client())
+
+
+def test_the_general_client_auth_does_not_stand_for_that_of_the_admin_listener(start):
+    node = start(False, {"ssl.client.auth": "required", "admin.access": "full"})
+    restart(node, {"admin.listeners": f"https://{node.host}:{ADMIN_PORT}"})
+    assert "only from server.properties" in alter(node, {"listener.name.admin.ssl.client.auth": "required"})[1]
