@@ -314,6 +314,11 @@ def test_a_single_node_does_not_reuse_a_plan_that_its_source_has_outrun(single, 
     assert values_of(copy.start(), "events") == ["one", "two"]
 
 
+def test_the_report_names_a_dynamic_guard_that_is_not_applied(single):
+    single.cairn("config", "set", "--broker", 1, "ssl.client.auth=required")
+    wait_for(lambda: any("ssl.client.auth of broker 1 is not applied" in note for note in wait_for_cut(single.nodes[1])["differences"]), "the note")
+
+
 def test_refusals(single, clusters, tmp_path):
     node = single.nodes[1]
     assert "is running: a process holds" in refusal(node)

@@ -219,6 +219,15 @@ static void drop_listener_marks(struct restore_draft *draft)
     const struct config_set *set;
     for (size_t at = 0; map_next(&draft->source->metadata->image->configs, &at, &set);)
         for (const char *const *key = dynamic_marked_keys; set->type == RESOURCE_BROKER && *key; key++) {
+            const char *value = listener_marked_value(&set->values, *key);
+            if (value)
+                findings_differ(
+                    &draft->findings,
+                    "the dynamic config %s of broker %s is not applied, so clients that were refused may get "
+                    "in, also over HTTP; before the start, set it in server.properties, with the TLS and "
+                    "SASL configs of added listeners. It was %s",
+                    *key, set->name, value);
+
             char mark[OPTION_NAME_MAX];
             snprintf(mark, sizeof mark, DYNAMIC_MARK_PREFIX "%s", *key);
             restore_image_set(draft->image, RESOURCE_BROKER, set->name, mark, NULL);
