@@ -93,7 +93,7 @@ static void print_advice(const struct feed *feed, const struct outcome *outcome)
                         "input before you go on\n");
     else if (outcome->uncertain_count)
         fprintf(stderr, "cairn: uncertain lines were sent but not acknowledged; look for them in the topic "
-                        "before you produce them again\n");
+                        "once all replicas are in sync, before you produce them again\n");
     else if (outcome->gaps.count)
         fprintf(stderr, "cairn: to go on without duplicates, produce only the lines that were not written\n");
     else if (encoding.unit_size > 1)

@@ -3,6 +3,7 @@
 
 #include "common/murmur2.h"
 #include "common/sort.h"
+#include "protocol/record_iter.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -39,6 +40,7 @@ struct lane {
 };
 
 static void pump(struct lane *lane);
+static void split(struct batch *batch);
 
 /* ---- beginning and end ---- */
 
@@ -186,11 +188,15 @@ static void refused(struct batch *batch, int16_t error, struct str why)
     struct lane *lane = batch->lane;
     struct writer *writer = lane->writer;
     bool oldest = lane->sealed.next == &batch->link;
+    bool too_large = error == KE_MESSAGE_TOO_LARGE || error == KE_RECORD_LIST_TOO_LARGE;
+    bool follows_failure = !oldest && (too_large || error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER);
     batch->unsettled -= precedes_append(error);
     writer->has_lost |= error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER && oldest;
     if (error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER && oldest)
         give_up(writer, batch, error, STR("acknowledged records are missing from the log"));
-    else if (error != KE_OUT_OF_ORDER_SEQUENCE_NUMBER && !routes_heal(error))
+    else if (too_large && batch->count > 1 && !batch->unsettled)
+        split(batch);
+    else if (!follows_failure && !routes_heal(error))
         give_up(writer, batch, error, why);
     lane->error = error;
     lane->again = true;
@@ -272,7 +278,9 @@ static void send_batch(struct batch *batch, struct peer *peer)
     arena_free(&arena);
 }
 
-static void seal(struct lane *lane)
+/* Empties `records` and `numbers` into a new batch, which the caller links into lane->sealed. */
+static struct batch *new_batch(struct lane *lane, int64_t first, struct batch_writer *records,
+                               struct writer_ranges *numbers)
 {
     struct writer *writer = lane->writer;
     struct batch *batch = mem_zalloc(sizeof *batch);
@@ -281,19 +289,26 @@ static void seal(struct lane *lane)
     if (writer->how.all) {
         meta.producer_id = writer->id;
         meta.producer_epoch = writer->epoch;
-        meta.base_sequence = (int32_t)(lane->next & INT32_MAX);
+        meta.base_sequence = (int32_t)(first & INT32_MAX);
     }
-    *batch = (struct batch){.lane = lane, .first = lane->next, .count = lane->open.count};
-    batch->numbers = lane->open_numbers;
-    lane->open_numbers = (struct writer_ranges){0};
-    batch->plain_size = lane->open.records.size;
-    batch->opened_ms = lane->opened_ms;
+
+    *batch = (struct batch){.lane = lane, .first = first, .count = records->count, .numbers = *numbers};
+    *numbers = (struct writer_ranges){0};
+    batch->plain_size = records->records.size;
     batch->born_ms = client_now(writer->routes->client);
-    writer->bytes -= lane->open.records.size;
-    batch_finish(&lane->open, &meta, &batch->data);
+    batch_finish(records, &meta, &batch->data);
     writer->bytes += batch->data.size;
-    lane->next += batch->count;
     lane->sealed_count++;
+    return batch;
+}
+
+static void seal(struct lane *lane)
+{
+    struct writer *writer = lane->writer;
+    struct batch *batch = new_batch(lane, lane->next, &lane->open, &lane->open_numbers);
+    batch->opened_ms = lane->opened_ms;
+    writer->bytes -= batch->plain_size;
+    lane->next += batch->count;
     list_push(&lane->sealed, &batch->link);
     if (writer->sticky == lane->partition)
         writer->sticky = (int32_t)((size_t)(lane->partition + 1) % writer->lanes.count);
@@ -482,6 +497,60 @@ void writer_flush(struct writer *writer)
     for (size_t i = 0; i < writer->lanes.count; i++)
         if (writer->lanes.items[i]->open.count)
             pump(writer->lanes.items[i]);
+}
+
+/* ---- batches that are too large ---- */
+
+static void copy_record(struct batch_writer *to, struct record *record)
+{
+    VEC(struct record_header) headers = {0};
+    for (struct record_header header; record_next_header(record, &header);)
+        vec_push(&headers, header);
+    batch_add(to, &(struct record_data){record->timestamp, record->key, record->value, headers.items,
+                                        (int32_t)headers.count});
+    vec_free(&headers);
+}
+
+static void add_part(struct batch *whole, struct batch_writer *records, struct writer_ranges *numbers)
+{
+    struct batch *part = new_batch(whole->lane, whole->first, records, numbers);
+    part->opened_ms = whole->opened_ms;
+    part->tried = true;
+    whole->first += part->count;
+    list_push(&whole->link, &part->link); /* This puts it just before `whole`. */
+}
+
+/* Replaces the batch by at least two, and makes later batches as small. */
+static void split(struct batch *batch)
+{
+    struct writer *writer = batch->lane->writer;
+    if (writer->batch_max > batch->plain_size / 2)
+        writer->batch_max = batch->plain_size / 2;
+
+    struct record_batch view;
+    struct record_iter iter;
+    verify(!batch_view(batch->data.data, batch->data.size, &view));
+    verify(!record_iter_init(&iter, &view, BATCH_UNPACKED_MAX));
+
+    struct batch_writer records = {0};
+    struct writer_ranges numbers = {0};
+    for (size_t i = 0; i < batch->numbers.count; i++) {
+        struct writer_range range = batch->numbers.items[i];
+        for (int64_t number = range.first; number < range.first + range.count; number++) {
+            struct record record;
+            verify(record_next(&iter, &record));
+            size_t size = records.records.size + (size_t)record.rest.size + RECORD_OVERHEAD;
+            if (records.count && size > writer->batch_max)
+                add_part(batch, &records, &numbers);
+            copy_record(&records, &record);
+            add_range(&numbers, (struct writer_range){.first = number, .count = 1});
+        }
+    }
+    add_part(batch, &records, &numbers);
+
+    buf_free(&records.records);
+    record_iter_free(&iter);
+    free_batch(batch);
 }
 
 /* ---- what is not acknowledged ---- */

@@ -13,6 +13,9 @@
  * acknowledged go out again in order. Until the first one is acknowledged, the log takes any number: that
  * one goes alone.
  *
+ * A batch that is rejected as too large is split, unless an earlier attempt may have written it. Its records
+ * keep their sequence numbers.
+ *
  * With acks=1 there are no sequence numbers: one batch is under way, and a retry may write it twice.
  */
 #ifndef BROKER_CLIENT_WRITER_H

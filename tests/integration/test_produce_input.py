@@ -143,6 +143,37 @@ def test_a_rejected_line_ends_the_load_exactly_there(shared, line, error, acks):
     assert topic.numbers() == list(range(1, 1501)) and "1500 records were written" in said
 
 
+def topic_with_unreadable_limit(cluster, partitions, limit):
+    topic = Topic(cluster, partitions, max_message_bytes=limit)
+    cluster.cairn("acl", "add", "ANONYMOUS", "read", "write", "--topic", topic.name)
+    wait_for(lambda: len(cluster.ask("acl", "list", "--topic", topic.name)) == 2, "the ACLs")
+    return topic
+
+
+@pytest.mark.parametrize("partitions, limit, count, option", [
+    (3, 2000, 5000, "--acks=all"), (3, 2000, 5000, "--acks=1"), (1, 2000, 5000, "--compression=zstd"),
+    (1, 100000, 80000, "--acks=all")])
+def test_batches_are_split_to_fit_an_unknown_limit(shared, partitions, limit, count, option):
+    topic = topic_with_unreadable_limit(shared, partitions, limit)
+    process = topic.start_with(numbered(1, 10), "--key-separator=:", "--header=a=b", option)
+    finish(process, numbered(11, count), 0)
+
+    records = topic.records()
+    assert sorted(int(record["value"]) for record in records) == list(range(1, count + 1))
+    assert all(record["key"] == "k" + record["value"] for record in records)
+    assert records[0]["headers"] and all(record["headers"] == records[0]["headers"] for record in records)
+    for partition in range(partitions):
+        numbers = [int(record["value"]) for record in records if record["partition"] == partition]
+        assert numbers == sorted(numbers)
+
+
+@pytest.mark.parametrize("partitions", [1, 3])
+def test_a_line_above_an_unknown_limit_is_named(shared, partitions):
+    topic = topic_with_unreadable_limit(shared, partitions, 2000)
+    said = topic.load(numbered(1, 700) + b"k:" + b"x" * 3000 + b"\n" + numbered(702, 2000), "--key-separator=:", status=1)
+    assert re.search("line 701: .*MESSAGE_TOO_LARGE", said) and claims(said) == (set(topic.numbers()), set())
+
+
 def test_input_that_cannot_be_read_ends_the_load_there(shared, tmp_path):
     topic = Topic(shared)
     said = topic.load("1\n".encode("utf-16") + b"\0\xd8" + "x\n3\n".encode("utf-16le"), status=1)
@@ -185,7 +216,9 @@ def test_the_lines_of_a_lost_broker_are_listed(clusters, count, hangs):
     process = topic.start_with(numbered(1, 10), "--key-separator=:", "--timeout=3")
     node = cluster.nodes[2]
     node.signal(signal.SIGSTOP) if hangs else node.kill()
-    written, uncertain = claims(finish(process, numbered(11, count), 1))
+    said = finish(process, numbered(11, count), 1)
+    written, uncertain = claims(said)
+    assert ("once all replicas are in sync" in said) == bool(uncertain)
 
     node.signal(signal.SIGCONT) if hangs else node.start()
     cluster.wait_ready()
