@@ -156,3 +156,15 @@ def test_it_is_off_by_default(clusters, tmp_path):
     fail_login(cluster.nodes[1], b"mallory")
     cluster.cairn("acl", "add", "eve", "read", "--topic", "orders")
     assert events(cluster.nodes[1]) == []
+
+
+def test_a_denied_search_for_a_coordinator_is_not_retried(clusters, tmp_path):
+    node = start(clusters, tmp_path).nodes[1]
+    for command in (["group", "describe", "g"], ["kafka-consumer-groups", "--describe", "--group", "g"],
+                    ["kafka-transactions", "describe", "--transactional-id", "t"]):
+        result = run_as("eve", node, tmp_path, *command)
+        assert "authorization" in (result.stdout + result.stderr).lower()
+
+    fail_login(node, b"last")
+    wait_for(lambda: events(node, "authentication failed"), "the last event")
+    assert len(events(node)) == 4

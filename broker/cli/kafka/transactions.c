@@ -40,7 +40,7 @@ static int32_t find_coordinator(struct admin *admin, const char *id)
     int32_t broker;
     int16_t error;
     while ((error = cluster_coordinator(admin->client, COORDINATOR_OF_TRANSACTIONS, id, &broker))) {
-        if (client_now(admin->client) > until)
+        if (error == KE_TRANSACTIONAL_ID_AUTHORIZATION_FAILED || client_now(admin->client) > until)
             opts_refuse(admin->opts, error, STR_NULL);
         cluster_pause(admin->client, PAUSE_MS);
     }
