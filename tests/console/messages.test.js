@@ -112,6 +112,29 @@ test("tails a topic, and misses nothing while it is paused", async (page, cluste
     assert.deepEqual((await values(page)).filter(value => value !== "first"), ["third", "second"]);
 });
 
+test("the tail of a hidden tab closes its connection, and misses nothing", async (page, cluster) => {
+    const send = value => cluster.api("POST", "/v1/topics/hidden/records", { value });
+    const closing = () => page.waitForEvent("requestfailed", request => request.url().includes("/records/tail"));
+    const setHidden = value => page.evaluate(`
+        Object.defineProperty(document, "hidden", { value: ${value}, configurable: true });
+        document.dispatchEvent(new Event("visibilitychange"));`);
+    await cluster.cairn(["produce", "hidden"], "old\n");
+    await show(page, "topics/hidden/messages");
+    await see(page, /^old$/);
+
+    await setHidden(true);
+    await Promise.all([closing(), page.evaluate('location.hash += "?start=live"')]);
+    await send("one");
+    await setHidden(false);
+    await see(page, /^one$/);
+
+    await Promise.all([closing(), setHidden(true)]);
+    await send("two");
+    await setHidden(false);
+    await see(page, /^two$/);
+    assert.deepEqual(await values(page), ["two", "one"]);
+});
+
 test("draws and fetches one page of 10,000 topics", async (page, cluster) => {
     const names = Array.from({ length: 10000 }, (_, index) => `many-${String(index).padStart(4, "0")}`);
     while (names.length) {

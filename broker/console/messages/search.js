@@ -99,7 +99,7 @@ export class Search {
     async tail(signal) {
         while (!signal.aborted) {
             try {
-                await this.readStream(signal);
+                await this.readWhileVisible(signal);
             } catch (thrown) {
                 signal.throwIfAborted();
                 this.error = asApiError(thrown);
@@ -109,6 +109,30 @@ export class Search {
                 redraw();
             }
             await new Promise(resolve => setTimeout(resolve, RECONNECT_MS));
+        }
+    }
+
+    /** A browser has six connections to a host for all its tabs. Without a cursor, the tail could not resume. */
+    shouldDisconnect() {
+        return document.hidden && Boolean(this.cursor);
+    }
+
+    /** @param {AbortSignal} signal */
+    async readWhileVisible(signal) {
+        if (this.shouldDisconnect()) {
+            return;
+        }
+
+        const connection = new AbortController();
+        document.addEventListener("visibilitychange", () => this.shouldDisconnect() && connection.abort(), { signal: connection.signal });
+        try {
+            await this.readStream(AbortSignal.any([signal, connection.signal]));
+        } catch (thrown) {
+            if (!connection.signal.aborted) {
+                throw thrown;
+            }
+        } finally {
+            connection.abort();
         }
     }
 
@@ -132,6 +156,9 @@ export class Search {
                 drawing = 0;
                 redraw();
             }, TAIL_DRAW_MS);
+            if (this.shouldDisconnect()) {
+                return;
+            }
         }
     }
 }
