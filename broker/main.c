@@ -132,7 +132,8 @@ const struct command commands[] = {
      "Import a stopped Apache Kafka node, whose server.properties is FILE, into NEW_DIR; Kafka's files stay\n"
      "      unchanged; in a cluster, first run it on each controller with --plan and without --to"},
     {"restore", cli_restore,
-     "FILE [--dry-run] [--from GENERATION] [--brokers IDS] [--new] [--after-gaps] [--override KEY=VALUE]...",
+     "FILE [--dry-run] [--from GENERATION] [--brokers IDS] [--new] [--after-gaps] [--allow-weaker-security] "
+     "[--override KEY=VALUE]...",
      "Rebuild a lost cluster from its remote store; run it on each node, whose server.properties is FILE,\n"
      "      while its directories are empty"},
     {"export", cli_export,

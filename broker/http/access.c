@@ -80,9 +80,32 @@ enum err access_check_config(const struct config *config, struct buf *why)
     return OK;
 }
 
+static void warn_of_password_alone(const struct admin *admin)
+{
+    const struct config *config = admin->runtime->config;
+    const char *general = config_given(config, "ssl.client.auth");
+    if (!access_has_https(admin) || !general || !str_is_any_case(str_of(general), "required") ||
+        config_given(config, "listener.name.admin.ssl.client.auth"))
+        return;
+
+    for (int i = 0; i < admin->view->listeners.count; i++)
+        for (int mechanism = 0; mechanism < SASL_MECHANISMS; mechanism++)
+            if (access_listener(admin, i, (enum sasl_mechanism)mechanism) &&
+                !access_uses_truststore(admin, i)) {
+                log_event(&admin->runtime->logger, LOG_WARN, "config",
+                          "the HTTP API takes a listener's logins without a client certificate, in spite of "
+                          "ssl.client.auth; "
+                          "to require one, set listener.name.admin.ssl.client.auth=required",
+                          "listener=%s", admin->view->listeners.list[i].name);
+                return;
+            }
+}
+
 static void warn_of_certificates(const struct admin *admin, const struct admin_listeners *listeners)
 {
     const struct logger *logger = &admin->runtime->logger;
+
+    warn_of_password_alone(admin);
 
     if (access_has_client_auth(admin) && !access_takes_certificates(admin))
         log_event(logger, LOG_WARN, "config",

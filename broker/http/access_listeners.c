@@ -128,6 +128,9 @@ static bool metrics_need_certificate(const struct admin *admin)
 {
     const struct map *dynamic = node_own_settings(admin->view, admin->view->image);
     const char *value = dynamic ? listener_marked_value(dynamic, "ssl.client.auth") : NULL;
+    const char *intended = listener_intended_value(dynamic, "ssl.client.auth");
+    if (intended && str_is_any_case(str_of(intended), "required"))
+        value = intended;
     if (!value || config_given(admin->runtime->config, ADMIN_PREFIX "ssl.client.auth"))
         value = config_listener_text(admin->runtime->config, "ADMIN", "ssl.client.auth");
 

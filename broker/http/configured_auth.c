@@ -32,6 +32,14 @@ static bool next_listener(const struct cluster_view *view, const struct map *dyn
     return listeners_next(view->runtime->config, protocols, at, listener);
 }
 
+/* The same by the protocol map from before a restore or an import, if there is one. */
+static bool next_intended(const struct cluster_view *view, const struct map *dynamic, const char **at,
+                          struct listener *listener)
+{
+    const char *protocols = listener_intended_value(dynamic, "listener.security.protocol.map");
+    return listeners_next(view->runtime->config, protocols, at, listener);
+}
+
 bool configured_is_client_auth(const char *value)
 {
     return value && *value && !str_is_any_case(str_of(value), "none");
@@ -87,6 +95,10 @@ static void read_own(const struct cluster_view *view, struct configured_auth *au
     for (const char *at = own_listeners(view); next_listener(view, dynamic, &at, &listener);)
         note_own(view, &listener, auth);
 
+    const char *intended = listener_intended_value(dynamic, "listeners");
+    while (next_intended(view, dynamic, &intended, &listener))
+        note_own(view, &listener, auth);
+
     /* A listener stays open if the configs that remove it cannot be applied. */
     for (int i = 0; i < view->listeners.count; i++)
         if (!view->listeners.list[i].removed)
@@ -131,8 +143,8 @@ static void read_broker(const struct cluster_view *view, const struct meta_broke
         auth->in_cluster |= authenticates(view, dynamic, &listener) || is_foreign_ssl(view, &listener);
     }
 
-    const char *at = listener_marked_value(dynamic, "listeners");
-    while (next_listener(view, dynamic, &at, &listener)) {
+    const char *at = listener_intended_value(dynamic, "listeners");
+    while (next_intended(view, dynamic, &at, &listener)) {
         bool is_unmapped = listener.security < 0 && !is_advertised(broker, listener.name);
         bool may_ask = is_foreign_ssl(view, &listener) && !dynamic_client_auth(dynamic, listener.name);
 

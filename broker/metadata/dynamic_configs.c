@@ -176,6 +176,14 @@ const char *listener_marked_value(const struct map *own, const char *key)
     return matches ? value : NULL;
 }
 
+const char *listener_intended_value(const struct map *own, const char *key)
+{
+    const char *mark = mark_of(own, key);
+    bool is_suspended = mark && strcmp(mark, DYNAMIC_MARK_SUSPENDED) == 0;
+
+    return is_suspended ? map_get_str(own, str_of(key)) : listener_marked_value(own, key);
+}
+
 const char *listeners_marked_as_added(const struct map *own)
 {
     const char *mark = mark_of(own, "listeners");

@@ -35,6 +35,8 @@ struct dynamic_config dynamic_config_of(struct str key);
  * checked that key's value and applies it. Clients neither set nor see marks.
  */
 #define DYNAMIC_MARK_PREFIX "cairn.checked."
+/* The mark of a value that was in force before a restore or an import, and is not applied since. */
+#define DYNAMIC_MARK_SUSPENDED "suspended"
 extern const char *const dynamic_marked_keys[]; /* Ends with NULL. */
 bool dynamic_needs_mark(struct str key);
 bool dynamic_is_mark(struct str key);
@@ -45,6 +47,8 @@ bool dynamic_has_listener_prefix(struct str key);
 void listener_mark_put(struct buf *mark, const char *value);
 /* The stored value of a config that needs a mark. NULL: there is none, or it has no mark. */
 const char *listener_marked_value(const struct map *own, const char *key);
+/* The same, or a suspended value. It says what protection is expected, not what is in force. */
+const char *listener_intended_value(const struct map *own, const char *key);
 /* Is `key` a config of a listener that the mark of `listeners` lists as added? */
 bool listener_key_is_of_added(const struct map *own, struct str key);
 bool listener_key_is_of(const char *listener, struct str key); /* In any case. */

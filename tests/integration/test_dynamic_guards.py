@@ -240,3 +240,13 @@ def test_the_general_client_auth_does_not_stand_for_that_of_the_admin_listener(s
     node = start(False, {"ssl.client.auth": "required", "admin.access": "full"})
     restart(node, {"admin.listeners": f"https://{node.host}:{ADMIN_PORT}"})
     assert "only from server.properties" in alter(node, {"listener.name.admin.ssl.client.auth": "required"})[1]
+
+
+def test_a_node_warns_if_https_takes_a_password_in_spite_of_the_general_client_auth(start):
+    node = start(True, {MAP: protocols(PARTNER="SASL_SSL"), "sasl.enabled.mechanisms": "SCRAM-SHA-512",
+                        "ssl.client.auth": "required", "admin.access": "full"})
+    warning = "logins without a client certificate"
+    assert warning not in node.log()
+
+    restart(node, {"admin.listeners": f"https://{node.host}:{ADMIN_PORT}"})
+    wait_for(lambda: warning in node.log(), "the warning")

@@ -15,8 +15,9 @@ import confluent_kafka
 import pytest
 
 from clients import kcat, packed
-from cluster import CAIRN, GUARD_S, wait_for
+from cluster import ADMIN_PORT, CAIRN, GUARD_S, wait_for
 from identity_provider import IdentityProvider
+from http_api import Api
 from imported import append, as_user, checksum, login, new_dir, records, run_import, start_imported, state, topic_records, unpack
 from strimzi_tools import VALIDATOR, jaas
 from test_kafka_dirs import batch
@@ -268,6 +269,19 @@ def test_strimzis_validator_is_imported_unless_an_option_is_refused(node):
         assert "oauth.custom.claim.check" in refusal(node, *overrides({"custom.claim.check": "@.a"}))
         imported(node, *overrides({}))
     assert VALIDATOR in Path(new_dir(node), "server.properties").read_text()
+
+
+def test_http_requires_a_login_for_a_dynamic_listener_that_the_new_file_lacks(node):
+    plain = f"PLAINTEXT://{node.address},CONTROLLER://{node.host}:9093"
+    append(node, config(4, "1", "listeners", f"{plain},SASL://{node.host}:9094"))
+    imported(node, "--override", "listeners=" + plain, "--override", "admin.access=full",
+             "--override", f"admin.listeners=http://{node.host}:{ADMIN_PORT}")
+
+    for _ in range(2):  # The first start still sees the listeners that Kafka has registered.
+        start_imported(node)
+        node.cluster.wait_ready()
+        Api(node).get("/v1/topics/plain/records", status=401)
+        assert node.stop() == 0
 
 
 def test_an_override_wins_over_a_dynamic_config(node):

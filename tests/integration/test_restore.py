@@ -11,8 +11,11 @@ import time
 import confluent_kafka
 import pytest
 from clients import committed_offsets, kcat, lines_of
-from cluster import CAIRN, GUARD_S, wait_for
+from cluster import ADMIN_PORT, CAIRN, GUARD_S, wait_for
 from confluent_kafka import TopicPartition
+from http_api import Api
+from listener_tools import MAP, PLAIN, change, is_open, listeners, protocols, serves, tls_client
+from stores import Identity
 from wire_numbers import crc32c
 
 TIERED = {"remote_storage_enable": "true"}
@@ -317,6 +320,80 @@ def test_a_single_node_does_not_reuse_a_plan_that_its_source_has_outrun(single, 
 def test_the_report_names_a_dynamic_guard_that_is_not_applied(single):
     single.cairn("config", "set", "--broker", 1, "ssl.client.auth=required")
     wait_for(lambda: any("ssl.client.auth of broker 1 is not applied" in note for note in wait_for_cut(single.nodes[1])["differences"]), "the note")
+
+
+WEAKER = "--allow-weaker-security"
+
+
+def lose_with_configs(clusters, store, ports, file, *changes):
+    """Returns a lost node whose file had the listeners `ports`."""
+    cluster = clusters(nodes=1, start=False, **settings(store, num_io_threads=3))
+    node = cluster.nodes[1]
+    cluster.settings |= {"listeners": listeners(node, **ports), "advertised.listeners": "PLAINTEXT://" + node.address,
+                         "admin.access": "full", "admin.listeners": f"http://{node.host}:{ADMIN_PORT}", **file}
+    cluster.start()
+    for configs in changes:
+        change(node, {key: listeners(node, **value) if key == "listeners" else value for key, value in configs.items()})
+
+    cluster.create("events", **TIERED)
+    write(cluster, "events", ["one"])
+    wait_for_cut(node, WEAKER)
+    lose(cluster)
+    return node
+
+
+def test_a_file_that_protects_less_is_refused_until_it_has_the_named_lines(clusters, tmp_path, tmp_path_factory):
+    identity = Identity(tmp_path_factory.mktemp("keys"), "broker")
+    file = {MAP: protocols(TLS="SSL", USERS="SASL_PLAINTEXT"), "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512",
+            "listener.name.users.plain.sasl.jaas.config": PLAIN % ("a", "b"),
+            "ssl.keystore.location": identity.pem, "ssl.truststore.location": identity.crt}
+    guards = {"ssl.client.auth": "required", "sasl.enabled.mechanisms": "SCRAM-SHA-512"}
+    node = lose_with_configs(clusters, tmp_path, {"TLS": 9094, "USERS": 9095}, file, guards)
+
+    objects = set(tmp_path.rglob("*"))
+    said = refusal(node)
+    assert all(f"{key}={value}\n" in said for key, value in guards.items()) and WEAKER in said
+    other = clusters(nodes=2, start=False, **settings(tmp_path)).nodes[2]
+    assert "broker 1 is not restored" in refusal(other, "--brokers", "2")
+    assert set(tmp_path.rglob("*")) == objects and not os.path.exists(node.disks[0])
+
+    generation = restore(node, WEAKER)["generation"]
+    shutil.rmtree(node.disks[0])
+    assert refusal(node) == said
+
+    node.cluster.settings |= guards
+    assert restore(node)["generation"] == generation
+    node.cluster.start()
+    assert serves(node, 9094, tls_client(identity)) and not serves(node, 9094, tls_client())
+
+
+def test_a_removed_or_replaced_listener_does_not_return_as_the_file_has_it(clusters, tmp_path):
+    replaced = {"listeners": {"USERS": 9096}, MAP: protocols(USERS="SASL_PLAINTEXT"),
+                "listener.name.users.sasl.enabled.mechanisms": "SCRAM-SHA-512"}
+    file = {MAP: protocols(OLD="PLAINTEXT", USERS="PLAINTEXT"), "sasl.enabled.mechanisms": "SCRAM-SHA-256"}
+    node = lose_with_configs(clusters, tmp_path, {"OLD": 9094, "USERS": 9095}, file, {"listeners": {}}, replaced)
+
+    said = refusal(node)
+    assert "listener OLD would open" in said and f"{MAP}={replaced[MAP]}" in said
+    node.cluster.settings |= {MAP: replaced[MAP], "listeners": listeners(node, USERS=9095)}
+    assert "listener.name.users.sasl.enabled.mechanisms=SCRAM-SHA-512" in refusal(node)
+    node.cluster.settings["listeners"] = listeners(node) + ",USERS://:9095"
+    assert "listener USERS would open on all interfaces" in refusal(node)
+
+
+def test_http_requires_a_login_until_the_restored_listener_is_deleted(clusters, tmp_path):
+    added = {"listeners": {"USERS": 9094}, MAP: protocols(USERS="SASL_PLAINTEXT"),
+             "listener.name.users.sasl.enabled.mechanisms": "SCRAM-SHA-512"}
+    node = lose_with_configs(clusters, tmp_path, {}, {}, added)
+    restore(node)
+    node.cluster.start()
+    assert not is_open(node, 9094)
+    Api(node).get("/v1/topics/events/records", status=401)
+
+    change(node, dict.fromkeys(added))
+    assert node.stop() == 0
+    node.cluster.start()
+    Api(node).get("/v1/topics/events/records", status=200)
 
 
 def test_refusals(single, clusters, tmp_path):

@@ -129,6 +129,11 @@ static void review_config(struct review *review, const struct config_set *set, s
     const struct option *option = option_of(set->type, key);
     if (set->type == RESOURCE_BROKER) {
         review_broker_config(review, set, what, key, value);
+
+        /* They go into one broker's file, but decide on every node whether the HTTP API needs a login. */
+        if (dynamic_defines_listeners(key))
+            change_config(review, set, arena_printf(&arena, DYNAMIC_MARK_PREFIX "%.*s", STR_ARG(key)),
+                          STR(DYNAMIC_MARK_SUSPENDED));
     } else if (set->type == RESOURCE_TOPIC && str_is(key, "remote.storage.enable") &&
                str_is(controller_plain_value(set->type, key, str_of(value), &arena), "true")) {
         findings_refuse(

@@ -6,6 +6,7 @@
  *   restore_cut.c      the cut, each partition's segments, and the group offsets
  *   restore_missing.c  what the store lacks, in words
  *   restore_image.c    the new cluster's metadata
+ *   restore_guards.c   the protection that dynamic configs gave the listeners
  *   restore_plan.c     how all nodes come to use the same plan
  *   restore_format.c   the plan's bytes
  *   restore_target.c   the node's directories
@@ -110,6 +111,11 @@ void restore_image_set(struct image *image, int32_t type, const char *name, cons
                        const char *value);
 bool restore_image_make(struct restore *restore, struct restore_draft *draft); /* After the cut. */
 struct uuid restore_directory_id(uint64_t generation, int32_t node_id, const char *role);
+
+/* ---- restore_guards.c; both need `plan` ---- */
+bool restore_guards_check(struct restore *restore);
+/* For the brokers that the plan leaves out, whose dynamic configs only `source` has. */
+bool restore_guards_check_dropped(struct restore *restore, const struct image *source);
 
 /* ---- restore_plan.c ---- */
 bool restore_plan_get(struct restore *restore);       /* Finds or makes `plan`. */

@@ -214,23 +214,23 @@ static void drop_node_record(void *context, const struct meta_record *record)
 
 /* The restored brokers have other addresses and files, so they start with the listeners of their own files.
  */
-static void drop_listener_marks(struct restore_draft *draft)
+static void suspend_listener_marks(struct restore_draft *draft)
 {
     const struct config_set *set;
     for (size_t at = 0; map_next(&draft->source->metadata->image->configs, &at, &set);)
         for (const char *const *key = dynamic_marked_keys; set->type == RESOURCE_BROKER && *key; key++) {
-            const char *value = listener_marked_value(&set->values, *key);
+            const char *value = listener_intended_value(&set->values, *key);
             if (value)
                 findings_differ(
                     &draft->findings,
-                    "the dynamic config %s of broker %s is not applied, so clients that were refused may get "
-                    "in, also over HTTP; before the start, set it in server.properties, with the TLS and "
-                    "SASL configs of added listeners. It was %s",
+                    "the dynamic config %s of broker %s is not applied until you set it again. It was %s",
                     *key, set->name, value);
 
+            bool is_kept = value && image_config(draft->image, RESOURCE_BROKER, str_of(set->name), *key);
             char mark[OPTION_NAME_MAX];
             snprintf(mark, sizeof mark, DYNAMIC_MARK_PREFIX "%s", *key);
-            restore_image_set(draft->image, RESOURCE_BROKER, set->name, mark, NULL);
+            restore_image_set(draft->image, RESOURCE_BROKER, set->name, mark,
+                              is_kept ? DYNAMIC_MARK_SUSPENDED : NULL);
         }
 }
 
@@ -255,7 +255,7 @@ static void set_generations(struct restore_draft *draft)
     for (size_t at = 0; map_next(&draft->source->metadata->image->configs, &at, &set);)
         if (set->type == RESOURCE_BROKER)
             restore_image_set(draft->image, RESOURCE_BROKER, set->name, key, NULL);
-    drop_listener_marks(draft);
+    suspend_listener_marks(draft);
 }
 
 bool restore_image_make(struct restore *restore, struct restore_draft *draft)

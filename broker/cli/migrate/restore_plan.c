@@ -156,6 +156,7 @@ static bool make_plan(struct restore *restore)
     if (good) { /* This node then reads the very bytes that the others will. */
         restore_plan_encode(&draft.plan, &restore->plan.bytes);
         verify(restore_plan_decode(&restore->plan) == OK);
+        good = restore_guards_check_dropped(restore, source.metadata->image) && restore_guards_check(restore);
     }
     restore_plan_free(&draft.plan);
     image_free(draft.image);
@@ -296,5 +297,5 @@ bool restore_plan_get(struct restore *restore)
     } else if (history.missed_ms > 0) {
         warn_of_old_plan(restore, history.missed_ms);
     }
-    return fits_node(restore);
+    return fits_node(restore) && (!restore->joined || restore_guards_check(restore));
 }
