@@ -4,6 +4,7 @@
 #include "broker/config/guards.h"
 #include "broker/config/listener_keys.h"
 #include "broker/metadata/dynamic_configs.h"
+#include "broker/sasl/oauth.h"
 
 #include <stdio.h>
 
@@ -147,6 +148,11 @@ static bool is_lost_on_listener(const struct setup *setup, struct str key, const
     bool applies = strncmp(config, "ssl.", 4) == 0 ? has_tls : listener->security >= SECURITY_SASL_PLAINTEXT;
     if (!applies || !guard_is_lost(config, value, in_force(setup, listener, config)))
         return false;
+
+    if (oauth_config_is_local(key, str_of(value), false)) {
+        buf_printf(why, "%s: " OAUTH_LOCAL_ONLY, name);
+        return true;
+    }
 
     buf_printf(why,
                "%s: the existing listener %s reads this config only from server.properties, so it would run "
