@@ -40,6 +40,8 @@ struct kerberos_ops {
     enum err (*open)(const struct kerberos_settings *settings, struct kerberos_identity **identity,
                      struct buf *why);
     void (*close)(struct kerberos_identity *identity); /* When no call uses it. */
+    /* Repeats open()'s check of the keytab, and reads the same files. */
+    enum err (*check_keytab)(const struct kerberos_identity *identity, struct buf *why);
     /* A client gets a newer ticket-granting ticket. After an error it keeps the old one. */
     enum err (*log_in)(struct kerberos_identity *identity, struct kerberos_lifetime *lifetime,
                        struct buf *why);

@@ -9,6 +9,12 @@
 #include "broker/cluster/view.h"
 #include "broker/net/certificate.h"
 
+/* A listener that does not use the keystore or truststore that it is configured with. */
+struct store_failure {
+    const char *listener;
+    bool rejects_all; /* It trusts no certificate. Otherwise it has its previous stores. */
+};
+
 struct listener_auth {
     struct runtime *runtime;
     struct cluster_view *view;
@@ -17,6 +23,8 @@ struct listener_auth {
     struct image *login_image; /* See scram_fallback_read_log(). NULL: `image` has the credentials. */
     struct certificate certificates[LISTENERS_MAX + 1]; /* Those that it shows. */
     int certificate_count;
+    struct store_failure store_failures[LISTENERS_MAX + REMOTE_KINDS + 1];
+    int store_failure_count;
     /* Their keys, and those of others, are the shell's: see server/keys.h. Could it go on with these settings
      * of this broker (name -> text)? Otherwise `why` says why not. NULL: there are no keys. */
     bool (*try_keys)(void *keys, const struct map *own, struct buf *why);

@@ -33,6 +33,20 @@ static void diagnose_controller(struct diagnosis *diagnosis, int32_t id,
                            id, id));
 }
 
+static void diagnose_listeners(struct diagnosis *diagnosis, int32_t broker,
+                               const struct describe_node_response *node)
+{
+    for (int32_t i = 0; i < node->listener_problems.count; i++) {
+        const struct describe_node_response_listener_problem *entry = &node->listener_problems.items[i];
+        diagnosis_add(diagnosis,
+                      TEXT("listener %.*s of broker %d %.*s", STR_ARG(entry->listener), broker,
+                           STR_ARG(entry->problem)),
+                      "It does not admit clients as it is configured to. Other brokers may have the same "
+                      "problem after a restart.",
+                      arena_str(&diagnosis->arena, entry->remedy));
+    }
+}
+
 static void note_coordinators(struct diagnosis *diagnosis, const struct describe_node_response *node)
 {
     struct diagnosed_txns *txns = &diagnosis->txns;
@@ -83,6 +97,7 @@ void diagnose_node(struct diagnosis *diagnosis, int32_t broker, const struct des
 
     diagnose_controller(diagnosis, broker, node);
     compare_authorizers(diagnosis, broker, node->has_authorizer);
+    diagnose_listeners(diagnosis, broker, node);
     note_coordinators(diagnosis, node);
     if (node->corrupt_logs > 0)
         diagnosis_add(

@@ -42,6 +42,8 @@ const struct sasl_door *access_listener_for(const struct http_conn *conn, int in
                                             enum sasl_mechanism mechanism);
 bool access_lacks_certificate(const struct http_conn *conn); /* For any SASL listener. */
 bool access_takes_passwords(const struct admin *admin);
+/* Why no password can be valid on this node, and what to do. NULL: one can. */
+const char *access_password_problem(const struct admin *admin);
 
 bool access_has_https(const struct admin *admin);
 bool access_has_client_auth(

@@ -51,6 +51,24 @@ bool access_takes_passwords(const struct admin *admin)
            access_find_listener(admin, SASL_SCRAM_512);
 }
 
+const char *access_password_problem(const struct admin *admin)
+{
+    int inter_broker = admin->view->listeners.inter_broker;
+    if (access_takes_passwords(admin))
+        return NULL;
+    if (inter_broker < 0)
+        return "no password is valid on this node: it is only a controller; log in at a broker, and send "
+               "that session token";
+
+    const struct sasl_door *door = admin->auth->doors[inter_broker];
+    if (door && (door->has[SASL_PLAIN] || door->has[SASL_SCRAM_256] || door->has[SASL_SCRAM_512]))
+        return "no password is valid on this node: the inter-broker listener's users do not count once "
+               "another listener has authentication; open a client listener with PLAIN or SCRAM, or remove "
+               "the other listener and restart the node";
+    return "no password is valid on this node: no open client listener has PLAIN or SCRAM; open one, or use "
+           "another node or kind of login";
+}
+
 /* ---- a certificate beside a password or a token ---- */
 
 static bool is_trusted(const struct http_conn *conn, int listener)

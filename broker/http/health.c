@@ -162,6 +162,18 @@ static void check_certificates(struct report *report, const struct admin *admin)
     buf_free(&problem);
 }
 
+static void check_listeners(struct report *report, const struct admin *admin)
+{
+    struct buf problems = {0};
+    listener_health_put_problems(admin, &problems);
+    if (!problems.size)
+        return;
+
+    buf_put_u8(&problems, 0);
+    check(report, "listeners", listener_health_rejects_brokers(admin), (char *)problems.data);
+    buf_free(&problems);
+}
+
 /* A listener that is added to all running brokers must not take them all out of a load balancer. */
 static void check_oauth(struct report *report, const struct admin *admin)
 {
@@ -240,6 +252,7 @@ bool health_report(struct admin *admin, struct health_query query, struct buf *o
     check_records(&report, admin);
     check_coordinators(&report, admin);
     check_certificates(&report, admin);
+    check_listeners(&report, admin);
     check_oauth(&report, admin);
     if (health_awaits_store(admin))
         check(&report, "store", false, not_checked);

@@ -213,6 +213,17 @@ static bool matches_plain(struct http_login *login)
     return false;
 }
 
+static const char *password_failure(const struct http_login *login)
+{
+    const char *problem = access_password_problem(login->admin);
+    if (problem)
+        return problem;
+
+    return login->conn && access_lacks_certificate(login->conn)
+               ? "invalid username or password, or no client certificate that the listener trusts"
+               : "invalid username or password";
+}
+
 static void on_checked(struct job *job)
 {
     struct http_login *login = container_of(job, struct http_login, job);
@@ -226,10 +237,7 @@ static void on_checked(struct job *job)
     bool limited = !may_guess(admin, login->peer);
     bool good = matches_scram(login) || matches_plain(login);
     if (!good && !limited)
-        fail(login, "password",
-             login->conn && access_lacks_certificate(login->conn)
-                 ? "invalid username or password, or no client certificate that the listener trusts"
-                 : "invalid username or password");
+        fail(login, "password", password_failure(login));
     if (!login->conn)
         login_free(login);
     else if (good || limited)
@@ -434,6 +442,29 @@ void login_by_request(struct http_conn *conn, login_done *done)
         login_by_token(conn, value, done);
 }
 
+/* It advises only the kinds of login that this node takes. */
+static void reject_without_passwords(struct http_conn *conn, enum login_result result)
+{
+    const struct admin *admin = conn->http->owner;
+    struct buf message = {0};
+
+    buf_printf(&message, "%s; %s",
+               result == LOGIN_NONE ? "this cluster has authentication"
+                                    : "the login is not valid, or the session has ended",
+               access_password_problem(admin));
+    if (access_find_listener(admin, SASL_OAUTHBEARER))
+        buf_printf(&message, ". It takes an OAuth token (Bearer)");
+    if (access_takes_certificates(admin))
+        buf_printf(&message, ". It takes a client certificate over HTTPS");
+    if (access_lacks_certificate(conn))
+        buf_printf(&message, ". A SASL listener also requires a client certificate that it trusts");
+
+    buf_put_u8(&message, 0);
+    access_fail(conn, 401, result == LOGIN_NONE ? "LOGIN_REQUIRED" : "AUTHENTICATION_FAILED",
+                (char *)message.data);
+    buf_free(&message);
+}
+
 /* The challenge never names Basic: a browser would show its own dialog, and then send the password by itself.
  */
 void login_reject(struct http_conn *conn, enum login_result result)
@@ -445,7 +476,12 @@ void login_reject(struct http_conn *conn, enum login_result result)
         http_add_header(conn, "WWW-Authenticate", STR("Bearer realm=\"cairn\""));
     else
         http_add_header(conn, "Retry-After", STR("1"));
-    if (result == LOGIN_NONE)
+
+    const struct admin *admin = conn->http->owner;
+    if ((result == LOGIN_NONE || result == LOGIN_FAILED) && access_has_metadata(admin) &&
+        !access_takes_passwords(admin))
+        reject_without_passwords(conn, result);
+    else if (result == LOGIN_NONE)
         access_fail(conn, 401, "LOGIN_REQUIRED",
                     "this cluster has authentication; send a password (Basic), a token (Bearer) or a client "
                     "certificate");

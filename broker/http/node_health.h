@@ -13,6 +13,14 @@ void node_health_describe(const struct admin *admin, struct arena *arena,
                           struct describe_node_response *response);
 void node_health_put_metrics(const struct admin *admin, struct buf *out);
 
+/* ---- listener_health.c ---- */
+void listener_health_describe(const struct admin *admin, struct arena *arena,
+                              struct describe_node_response *response);
+/* For probes: only closed listeners and failed stores, for which no file is read. */
+void listener_health_put_problems(const struct admin *admin, struct buf *out);
+/* Does the inter-broker listener reject all certificates? */
+bool listener_health_rejects_brokers(const struct admin *admin);
+
 /* ---- health.c ---- */
 bool health_is_corrupt(const struct partition *partition);
 bool health_awaits_store(const struct admin *admin); /* The first check of the remote store has not ended. */

@@ -71,6 +71,15 @@ static struct sasl_exchange *begin(struct sasl_provider *base, struct env *env, 
     return &exchange->base;
 }
 
+static bool has_keys(const struct sasl_provider *base)
+{
+    const struct gssapi_provider *provider = (const struct gssapi_provider *)(const void *)base;
+    struct buf why = {0};
+    enum err err = provider->kerberos->check_keytab(provider->identity, &why);
+    buf_free(&why);
+    return !err;
+}
+
 static void close_provider(struct sasl_provider *base)
 {
     gssapi_provider_unref(container_of(base, struct gssapi_provider, base));
@@ -87,8 +96,8 @@ enum err gssapi_server_open(const struct sasl_provider_args *args, struct sasl_p
                             struct buf *why)
 {
     struct acceptor *acceptor = mem_zalloc(sizeof *acceptor);
-    acceptor->common =
-        (struct gssapi_provider){.base = {.begin = begin, .close = close_provider}, .destroy = destroy};
+    acceptor->common = (struct gssapi_provider){
+        .base = {.begin = begin, .close = close_provider, .has_keys = has_keys}, .destroy = destroy};
     enum err err = gssapi_rules_new(str_of(args->setting(args, GSSAPI_RULES_CONFIG)), &acceptor->rules, why);
     if (!err)
         err = gssapi_provider_init(&acceptor->common, args, true, why);

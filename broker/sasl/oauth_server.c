@@ -286,6 +286,16 @@ static bool check_health(const struct sasl_provider *provider, struct buf *probl
     return oauth_cache_value(server->keys) || (server->strimzi && !server->strimzi->fails_fast);
 }
 
+static bool has_keys(const struct sasl_provider *provider)
+{
+    const struct oauth_server *server = (const struct oauth_server *)(const void *)provider;
+    if (!server->keys)
+        return true;
+
+    const struct jwt_keys *keys = current_keys(server);
+    return keys && has_usable_key(server, keys);
+}
+
 /* ---- opening ---- */
 
 static enum err open_keys(const struct sasl_provider_args *args, const char *url, struct oauth_server *server,
@@ -402,9 +412,11 @@ enum err oauth_server_open(const struct sasl_provider_args *args, struct sasl_pr
                            struct buf *why)
 {
     struct oauth_server *server = mem_alloc(sizeof *server);
-    *server = (struct oauth_server){
-        .provider = {.begin = begin, .close = close_server, .check_health = check_health},
-        .logger = args->logger};
+    *server = (struct oauth_server){.provider = {.begin = begin,
+                                                 .close = close_server,
+                                                 .check_health = check_health,
+                                                 .has_keys = has_keys},
+                                    .logger = args->logger};
     const char *handler = oauth_setting(args, HANDLER_CONFIG, &server->arena);
     enum err err = ERR_INVALID;
     if (oauth_class_is(handler, SIGNED_HANDLER))

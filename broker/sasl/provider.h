@@ -65,6 +65,8 @@ struct sasl_provider {
     void (*close)(struct sasl_provider *provider);
     /* Of an OAUTHBEARER server. Appends what is wrong, if anything. false: it makes the node unready. */
     bool (*check_health)(const struct sasl_provider *provider, struct buf *problem);
+    /* Of a server: does it have a key to check logins with? It may read a keytab. */
+    bool (*has_keys)(const struct sasl_provider *provider);
     const char *user; /* Of a client: as whom it logs in, for messages. */
 };
 

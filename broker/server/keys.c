@@ -19,6 +19,8 @@ struct lock {
     struct tls *tls;               /* NULL: none is spoken. */
     struct config *config;         /* See struct listener_keys. NULL: the static one. */
     bool outdated;                 /* Its dynamic stores could not be loaded at the start, nor since. */
+    bool failed;                   /* Its stores made the last reload fail. */
+    bool rejects_all;              /* See close_outdated(). */
 };
 
 struct keys {
@@ -267,9 +269,44 @@ static bool try(void *owner, const struct map *own, struct buf *why)
     return good;
 }
 
+/* The connections that a listener accepts and those that are opened with its configs share an entry. */
+static void publish_failures(const struct keys *keys)
+{
+    struct listener_auth *auth = &keys->node->auth;
+    auth->store_failure_count = 0;
+
+    for (int i = 0; i < LOCKS; i++) {
+        const struct lock *lock = &keys->locks[i];
+        if (!lock->failed && !lock->outdated)
+            continue;
+
+        int at = 0;
+        while (at < auth->store_failure_count &&
+               strcmp(auth->store_failures[at].listener, lock->listener) != 0)
+            at++;
+        if (at == auth->store_failure_count)
+            auth->store_failures[auth->store_failure_count++] = (struct store_failure){lock->listener, false};
+        auth->store_failures[at].rejects_all |= lock->rejects_all;
+    }
+}
+
+/* read_all() stops at the first failure. `all_failed`: the configs themselves are invalid. */
+static void find_failures(struct keys *keys, const struct map *own, bool all_failed)
+{
+    struct buf why = {0};
+    for (int i = 0; i < LOCKS; i++)
+        keys->locks[i].failed =
+            is_needed(keys, i, own) && (all_failed || read_one(&keys->locks[i], &keys->wanted, own, &why));
+
+    forget_all(keys);
+    publish_failures(keys);
+    buf_free(&why);
+}
+
 static void tell_node(const struct keys *keys)
 {
     struct node *node = keys->node;
+    publish_failures(keys);
     node->auth.certificate_count = 0;
     for (int i = 0; i < LOCKS; i++) {
         struct certificate *certificate = &node->auth.certificates[node->auth.certificate_count];
@@ -304,15 +341,17 @@ static bool differs_from_file(const struct lock *lock, const char *name)
 }
 
 /* The truststore of the file may have a CA that the dynamic one has dropped. */
-static void close_outdated(const struct keys *keys)
+static void close_outdated(struct keys *keys)
 {
     for (int i = 0; i < LOCKS; i++) {
-        const struct lock *lock = &keys->locks[i];
+        struct lock *lock = &keys->locks[i];
         if (!lock->outdated || !(differs_from_file(lock, "ssl.truststore.location") ||
                                  differs_from_file(lock, "ssl.truststore.certificates")))
             continue;
 
         tls_trust_nobody(lock->tls);
+        lock->rejects_all = true;
+        publish_failures(keys);
         log_event(
             &keys->node->runtime.logger, LOG_ERROR, "net",
             "a listener rejects all certificates until its dynamic keystore and truststore can be loaded; "
@@ -335,12 +374,14 @@ static void renew(struct keys *keys)
                   "cannot reload the TLS keystore or truststore; keeping the previous certificates",
                   "reason=\"%.*s\"", (int)why.size, (char *)why.data);
         buf_free(&why);
-        if (!keys->current)
+        if (keys->current)
+            find_failures(keys, own, err != OK);
+        else
             renew_each(keys, own);
         return;
     }
     for (int i = 0; i < LOCKS; i++) {
-        keys->locks[i].outdated = false;
+        keys->locks[i].outdated = keys->locks[i].failed = keys->locks[i].rejects_all = false;
         if (is_needed(keys, i, own))
             tls_renew(keys->locks[i].tls);
     }

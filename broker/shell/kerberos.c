@@ -329,6 +329,7 @@ static void end(struct kerberos_context *context)
 
 const struct kerberos_ops shell_kerberos = {.open = open_identity,
                                             .close = close_identity,
+                                            .check_keytab = kerberos_check_keytab,
                                             .log_in = kerberos_log_in,
                                             .establish = establish,
                                             .wrap = wrap,

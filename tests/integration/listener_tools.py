@@ -1,5 +1,6 @@
 """Changes a broker's listeners, and looks at them from outside. Works on Cairn and on Kafka."""
 import contextlib
+import json
 import socket
 import ssl
 import struct
@@ -52,6 +53,17 @@ def change(node, changes, **how):
     error, message = alter(node, changes, **how)
     assert error == 0, message
     sync(node)
+
+
+def wait_for_findings(node, *beginnings, http=True):
+    """Until the command and the HTTP API report exactly these problems of listeners."""
+    def match(findings):
+        texts = [each["finding"] for each in findings if each["finding"].startswith("listener ")]
+        return len(texts) == len(beginnings) and all(map(str.startswith, texts, beginnings))
+
+    wait_for(lambda: match(json.loads(node.cluster.run("doctor", "-o", "json").stdout)), f"the findings {beginnings}")
+    if http:
+        wait_for(lambda: match(json.loads(node.get("/v1/doctor"))["findings"]), "the same over HTTP")
 
 
 def is_open(node, port):

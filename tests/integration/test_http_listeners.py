@@ -302,3 +302,22 @@ def test_a_token_with_200_long_group_names_logs_in(node, tmp_path):
     for headers in {"Authorization": "Bearer " + "a" * 200000}, {"Cookie": "a" * 9000}:
         response = api.request("GET", "/v1/topics", headers=headers)
         assert response.status == 431 and b"Authorization may have 132096 bytes" in response.body
+
+
+def test_a_node_on_which_no_password_is_valid_says_why(clusters):
+    node = clusters(nodes=1, start=False, **FULL).nodes[1]
+    jaas = (PLAIN % ("root", "pw"))[:-1] + ' username="root" password="pw";'
+    node.start(**with_listeners(node, INNER="SASL_PLAINTEXT"), **of("inner", plain("root") | {"plain.sasl.jaas.config": jaas}),
+               **of("outer", tokens()),
+               **{"inter.broker.listener.name": "INNER", "sasl.mechanism.inter.broker.protocol": "PLAIN",
+                  "advertised.listeners": f"PLAINTEXT://{node.address},INNER://{node.host}:{PORT}"}).cluster.wait_ready()
+    root = Api(node, basic("root", "pw"))
+    assert verdict(root) == 200
+
+    change(node, with_listeners(node, INNER="SASL_PLAINTEXT", OUTER="SASL_PLAINTEXT") | of("outer", {"sasl.enabled.mechanisms": "OAUTHBEARER"}))
+    wait_for(lambda: is_open(node, PORT + 1), "the listener")
+    for api in root, Api(node):
+        response = api.request("GET", "/v1/cluster")
+        assert response.status == 401 and b"the inter-broker listener's users do not count" in response.body
+        assert b"OAuth token" in response.body and b"certificate" not in response.body
+    wait_for(lambda: "remove the other listener and restart the node" in node.log(), "the advice in the log")

@@ -12,6 +12,7 @@ import pytest
 
 from cluster import CAIRN, GUARD_S, ROOT, own_address, wait_for
 from kdc import CIPHER, MODULE, REALM, SASL_PORT, Kdc
+from listener_tools import wait_for_findings
 
 ACLS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:kafka;User:ANONYMOUS"}
 JAAS = "listener.name.sasl.gssapi.sasl.jaas.config"
@@ -314,3 +315,14 @@ def test_the_example_in_the_docs_works(clusters, kdc, command):
     node.launch(words).port = SASL_PORT
     wait_for(node.answers, "the node")
     command(node, dict(line.split("=", 1) for line in client.splitlines()), KRB5CCNAME=kdc.kinit("alice"))
+
+
+def test_doctor_reports_a_missing_keytab(start, kdc, tmp_path):
+    node = start().nodes[1]
+    keytab = pathlib.Path(re.search('keyTab="(.*?)"', kdc.node_settings(node)[JAAS])[1])
+    moved = keytab.rename(tmp_path / "moved")
+    try:
+        assert "listener SASL of broker 1 cannot check GSSAPI" in node.cluster.run("doctor").stdout
+    finally:
+        moved.rename(keytab)
+    wait_for_findings(node, http=False)

@@ -80,6 +80,7 @@ def test_keys_are_refreshed_with_the_token_of_a_file_and_expire(start, provider,
     path.write_text("two\n")
     for provider.status, error in (None, None), (503, NO_VERDICT), (None, None):
         wait_for(lambda error=error: error_of(node.oauth, message(token())) == error, f"the outcome {error}")
+        wait_for(lambda error=error: ("cannot check OAUTHBEARER" in node.cluster.run("doctor").stdout) == bool(error), "doctor to agree")
     assert provider.key_headers["Authorization"] == "Bearer two" and "json" not in provider.key_headers["Accept"]
 
 
