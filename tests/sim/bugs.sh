@@ -3,6 +3,7 @@
 # Builds the core with each mistake of common/bugs.h and runs seeds until one breaks the invariant that stands
 # beside it. Only the files that know the mistake are compiled anew. CC, LINK and LIBS come from the Makefile.
 # A seed that fails without the mistake as well proves nothing: it is a bug of its own, and counts as a failure.
+# "T1 with retention,transactions:" beside a mistake looks for it in seeds that have those features.
 # SLICE=N plants every Nth mistake (tests/slice.sh).
 set -u
 build=$1
@@ -23,7 +24,9 @@ plant() {
 
 for bug; do
     dir=$build/bugs/$bug
-    invariant=$(sed -nE "s|^    $bug, +/\* ([A-Z][0-9]+): .*|\1|p" common/bugs.h)
+    invariant=$(sed -nE "s|^    $bug, +/\* ([A-Z][0-9]+)[: ].*|\1|p" common/bugs.h)
+    FEATURES=$(sed -nE "s|^    $bug, +/\* [A-Z][0-9]+ with ([a-z0-9,-]+): .*|\1|p" common/bugs.h)
+    if [ -n "$FEATURES" ]; then export FEATURES; else unset FEATURES; fi
     mkdir -p "$dir" && plant "$bug" "$dir" || exit 2
     if ! verdict=$("$dir/sim" --hunt $most "$invariant" 2>"$dir/log"); then
         failed=$((failed + 1))

@@ -1,6 +1,7 @@
 /* plan.c - see plan.h. */
 #include "tests/sim/plan.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -188,7 +189,7 @@ static void draw_disks(struct plan *plan, struct prng of)
 }
 
 /* make swarm LOOPS=4. 0: each seed draws them. */
-static int forced_loops(void)
+int plan_forced_loops(void)
 {
     const char *text = getenv("LOOPS");
     return text && *text >= '1' && *text <= '4' ? *text - '0' : 0;
@@ -197,7 +198,11 @@ static int forced_loops(void)
 const char *plan_forced(void)
 {
     static const char *const texts[] = {"", " LOOPS=1", " LOOPS=2", " LOOPS=3", " LOOPS=4"};
-    return texts[forced_loops()];
+    static char text[512];
+    const char *features = getenv("FEATURES");
+    snprintf(text, sizeof text, "%s%s%s", texts[plan_forced_loops()], features ? " FEATURES=" : "",
+             features ? features : "");
+    return text;
 }
 
 /* The odd number leaves the latest seeds of tests/sim/seeds what they were. */
@@ -206,7 +211,7 @@ static void draw_loops(struct plan *plan, struct prng of)
     struct prng *prng = &of;
     of.state ^= 0x1d22c16;
     plan->loops = (int)PICK(1, 1, 1, 1, 2, 4);
-    plan->loops = forced_loops() ? forced_loops() : plan->loops;
+    plan->loops = plan_forced_loops() ? plan_forced_loops() : plan->loops;
     plan->uneven_loops = PICK(0, 0, 1);
     plan->fetchers = (int)PICK(1, 1, 1, 1, 1, 2, 8);
     plan->blocks = PICK(0, 1) && plan->loops > 1;
@@ -257,6 +262,7 @@ static void draw_searches(struct plan *plan, struct prng of)
 
 void plan_draw(struct plan *plan, struct prng *prng)
 {
+    bool is_mixed = prng->state & SEED_MIXED;
     *plan = (struct plan){0};
     draw_cluster(plan, prng);
     draw_surroundings(plan, prng);
@@ -265,20 +271,24 @@ void plan_draw(struct plan *plan, struct prng *prng)
     plan->fault_ms = (int)PICK(300, 1000, 5000);
     for (int i = 0; i < FAULT_ROT; i++)
         plan->faults[i] = prng_below(prng, 3) == 0;
-    draw_groups(plan, *prng);
-    draw_streams(plan, *prng);
-    draw_compaction(plan, *prng);
-    draw_takers(plan, *prng);
+    if (is_mixed) {
+        plan_add_features(plan, *prng);
+    } else {
+        draw_groups(plan, *prng);
+        draw_streams(plan, *prng);
+        draw_compaction(plan, *prng);
+        draw_takers(plan, *prng);
+        draw_rot(plan, *prng);
+        draw_trim(plan, *prng);
+        draw_loops(plan, *prng);
+    }
     draw_codec(plan, *prng);
-    draw_rot(plan, *prng);
     draw_syncs(plan, *prng);
     draw_patience(plan, *prng);
-    draw_trim(plan, *prng);
     draw_files(plan, *prng);
     draw_garbage(plan, *prng);
     draw_disks(plan, *prng);
     draw_proofs(plan, *prng);
-    draw_loops(plan, *prng);
     draw_cold(plan, *prng);
     draw_slices(plan, *prng);
     draw_late(plan, *prng);
@@ -296,18 +306,21 @@ void plan_add_mirror(struct plan *plan, struct prng *prng)
     plan->truncation_seed = 0;
     plan->source_brokers = (int)PICK(1, 2, 3);
     plan->clients = 5 + plan->source_brokers; /* With two admin clients and the mirror's producers. */
-    plan->compact = !plan->trim && prng_below(prng, 2);
-    plan->admin = prng_below(prng, 2);
+    if (!plan->is_mixed) {
+        plan->compact = !plan->trim && prng_below(prng, 2);
+        plan->admin = prng_below(prng, 2);
+    }
     plan->chaos_ms = (int)PICK(20000, 40000);
     plan->fault_ms = (int)PICK(300, 300, 1000);
 }
 
-/* make swarm MIRRORS=1 gives every seed a mirror. */
+/* With MIRRORS or TIERS, a swarm runs the narrower seeds. So does a hunt, unless FEATURES is set. */
 uint64_t plan_seed(uint64_t number, const char *hunted)
 {
-    const char *forced = getenv("MIRRORS");
+    const char *forced = getenv("MIRRORS"), *tiers = getenv("TIERS");
+    if (getenv("FEATURES") || (!hunted && !forced && !tiers))
+        return number | SEED_MIXED;
     bool mirrors = hunted ? *hunted == 'L' : forced && *forced ? *forced != '0' : number % 6 == 0;
-    const char *tiers = getenv("TIERS"); /* The same for tiered storage. */
     if (hunted ? *hunted == 'O' : tiers && *tiers ? *tiers != '0' : !mirrors && number % 6 == 3)
         return number | SEED_TIERED;
     return mirrors ? number | SEED_MIRROR : number;
@@ -315,12 +328,14 @@ uint64_t plan_seed(uint64_t number, const char *hunted)
 
 const char *plan_seed_letter(uint64_t seed)
 {
+    if (seed & SEED_MIXED)
+        return "a";
     return seed & SEED_MIRROR ? "m" : seed & SEED_TIERED ? "t" : "";
 }
 
 uint64_t plan_seed_number(uint64_t seed)
 {
-    return seed & ~(SEED_MIRROR | SEED_TIERED);
+    return seed & ~(SEED_MIRROR | SEED_TIERED | SEED_MIXED);
 }
 
 const char *plan_topic(int i)
@@ -365,6 +380,10 @@ void plan_print(const struct plan *plan, struct buf *out)
     for (int i = 0; i < FAULT_COUNT; i++)
         if (plan->faults[i])
             buf_printf(out, " %s", fault_name((enum fault)i));
+    if (plan->features) {
+        buf_printf(out, "; features:");
+        features_print(plan->features, out);
+    }
     if (plan->compact)
         buf_printf(out, "; compacted with %d keys every %d ms", plan->keys, plan->cleaner_ms);
     if (plan->cold_percent)
@@ -409,7 +428,7 @@ void plan_print(const struct plan *plan, struct buf *out)
 bool plan_may_break(uint64_t seed, const char *invariant)
 {
     struct plan plan;
-    plan_draw(&plan, &(struct prng){seed});
+    plan_draw(&plan, &(struct prng){seed | (plan_seed(seed, invariant) & SEED_MIXED)});
     if (strcmp(invariant, "P17") == 0)
         return plan.late_seed != 0;
     if (strcmp(invariant, "I5") == 0 || strcmp(invariant, "S9") == 0)

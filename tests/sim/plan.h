@@ -9,6 +9,7 @@
 
 #include "common/buf.h"
 #include "common/prng.h"
+#include "tests/sim/features.h"
 #include "tests/sim/tier_plan.h"
 
 enum { TOPICS_MAX = 4, GROUPS_MAX = 3 };
@@ -36,6 +37,9 @@ enum fault {
 };
 
 struct plan {
+    bool is_mixed;     /* Its seed has SEED_MIXED. */
+    uint32_t features; /* Those that such a seed has drawn. */
+
     int controllers, brokers, nodes; /* nodes < controllers + brokers: some are both. */
     int producers, readers, clients; /* Clients in all: these, an administrator and members. */
     int topics, partitions, replicas, min_isr;
@@ -110,7 +114,17 @@ struct plan {
 /* A seed with this bit has a mirror. It is written "m7", so that no other seed's plan depends on mirrors. */
 #define SEED_MIRROR ((uint64_t)1 << 63)
 
-void plan_draw(struct plan *plan, struct prng *prng);
+/* A seed with this bit draws all features independently. It is written "a7". */
+#define SEED_MIXED ((uint64_t)1 << 61)
+
+static inline bool plan_has(const struct plan *plan, enum sim_feature feature)
+{
+    return plan->features & FEATURE_BIT(feature);
+}
+
+void plan_draw(struct plan *plan, struct prng *prng); /* The generator's state is the seed. */
+void plan_add_features(struct plan *plan, struct prng prng);
+int plan_forced_loops(void);
 void plan_add_mirror(struct plan *plan, struct prng *prng);
 const char *plan_seed_letter(uint64_t seed); /* That is written before its number. */
 uint64_t plan_seed_number(uint64_t seed);

@@ -243,6 +243,7 @@ bool trial_parse(const char *text, struct trial *trial)
 {
     char *end;
     uint64_t kind = text[0] == 'm' ? SEED_MIRROR : text[0] == 't' ? SEED_TIERED : 0;
+    kind = text[0] == 'a' ? SEED_MIXED : kind;
     kind = kind && text[1] >= '0' && text[1] <= '9' ? kind : 0;
     *trial = (struct trial){.seed = strtoull(text + (kind != 0), &end, 10) | kind, .scenario = -1};
     if (end != text)

@@ -12,10 +12,15 @@ static void draw_retention(struct plan *plan, struct prng *prng)
     struct tier_plan *tier = &plan->tier;
     plan->compact = false;
     plan->segment_bytes = PICK(2000, 2000, 4096, 16384);
-    plan->trim = !plan->groups && !plan->takers && prng_below(prng, 4);
-    plan->admin |= plan->trim && prng_below(prng, 2);
-    plan->retention_bytes = plan->trim && prng_below(prng, 2) ? 6 * plan->segment_bytes : -1;
-    plan->retention_ms = plan->trim ? PICK(-1, -1, 8000) : -1;
+    if (plan->is_mixed) {
+        plan->retention_bytes = plan->retention_bytes < 0 ? -1 : 6 * plan->segment_bytes;
+        plan->retention_ms = plan->retention_ms < 0 ? -1 : 8000;
+    } else {
+        plan->trim = !plan->groups && !plan->takers && prng_below(prng, 4);
+        plan->admin |= plan->trim && prng_below(prng, 2);
+        plan->retention_bytes = plan->trim && prng_below(prng, 2) ? 6 * plan->segment_bytes : -1;
+        plan->retention_ms = plan->trim ? PICK(-1, -1, 8000) : -1;
+    }
     tier->local_bytes = PICK(-2, 0, 0, (int)plan->segment_bytes);
     tier->local_ms = tier->local_bytes < 0 ? PICK(200, 2000) : PICK(-2, -2, 200, 2000);
 }

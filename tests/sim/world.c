@@ -16,10 +16,10 @@ void world_init(struct world *world, const struct trial *trial, bool trace)
         plan_draw(&world->plan, &world->prng);
     else
         scenario_plan(&scenarios[trial->scenario], &world->plan);
-    if (trial->seed & SEED_MIRROR)
+    if ((trial->seed & SEED_MIRROR) || plan_has(&world->plan, WITH_MIRROR))
         plan_add_mirror(&world->plan, &world->prng);
     plan_add_source_groups(&world->plan, trial->seed);
-    if (trial->seed & SEED_TIERED)
+    if ((trial->seed & SEED_TIERED) || plan_has(&world->plan, WITH_TIERS))
         plan_add_tiers(&world->plan, &world->prng);
     world->machine_count = world->plan.nodes + world->plan.clients;
     verify(world->machine_count <= MACHINES_MAX);
@@ -74,6 +74,11 @@ void world_note(struct world *world, uint64_t what)
 {
     struct prng mixer = {world->hash ^ what};
     world->hash = prng_next(&mixer) ^ (uint64_t)world->now_us;
+}
+
+void world_exercise(struct world *world, enum sim_feature feature)
+{
+    world->exercised |= FEATURE_BIT(feature);
 }
 
 void world_say(const struct world *world, const char *format, ...)

@@ -13,7 +13,7 @@
  *   faults.c   what goes wrong, and when        truth.c     what must hold; README.md names the rest
  *   main.c     one seed, or a swarm of them     heap.c      memory, quickly
  *   spoil.c    files that go bad                ghost*.c    processes that should not be
- *   loops.c    the data loops of a process
+ *   loops.c    the data loops of a process      run.c       the course of one seed
  *   late.c     late and duplicate requests      truncation.c   a log that is truncated repeatedly
  *   source*.c  a Kafka cluster to mirror        mirror*.c   its clients, and what must hold
  *   store.c    the object store                 tier*.c     tiered topics, and what must hold
@@ -35,7 +35,7 @@
 #include "tests/sim/plan.h"
 #include "tests/sim/scenario.h"
 
-enum { MACHINES_MAX = 24, DOORS_MAX = 4, HOST_TEXT = 13, INVARIANT_TEXT = 8 };
+enum { MACHINES_MAX = 40, DOORS_MAX = 4, HOST_TEXT = 13, INVARIANT_TEXT = 8 };
 
 enum { SIM_LOOPS_MAX = 4 };
 
@@ -140,6 +140,7 @@ struct world {
     char *broken;                  /* Where world_fail() leaves the invariant's id for the parent process. */
     uint64_t hash;                 /* Of all that happened so far. */
     uint64_t turns, packets;
+    uint32_t exercised; /* See world_exercise(). */
     bool trace;
     struct timer fault, heal; /* In faults.c. */
     struct timer block;       /* In blocks.c. */
@@ -158,6 +159,8 @@ bool world_chance(struct world *world, int per_mille);
 int64_t world_between(struct world *world, int64_t least, int64_t most);
 void world_note(struct world *world, uint64_t what);                             /* Goes into the hash. */
 void world_say(const struct world *world, const char *format, ...) PRINTF(2, 3); /* Into the trace. */
+/* A client or a checker has seen the feature take effect. */
+void world_exercise(struct world *world, enum sim_feature feature);
 /* An invariant is broken: says so with the command that replays it, and ends the process. */
 _Noreturn void world_fail(const struct world *world, const char *invariant, const char *format, ...)
     PRINTF(3, 4);

@@ -28,5 +28,5 @@ def test_each_that_can_be_reported_is_on_the_page():
 
 
 def test_each_of_the_quorum_the_partitions_and_the_disks_has_a_planted_mistake():
-    planted = set(re.findall(r"^    BUG_\w+, +/\* ([A-Z]\d+):", (ROOT / "common/bugs.h").read_text(), re.M))
+    planted = set(re.findall(r"^    BUG_\w+, +/\* ([A-Z]\d+)[: ]", (ROOT / "common/bugs.h").read_text(), re.M))
     assert PROMISED <= planted <= set(listed())

@@ -1,0 +1,168 @@
+/* features.c - see features.h. */
+#include "tests/sim/features.h"
+
+#include "common/config.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define BIT(name) FEATURE_BIT(WITH_##name)
+
+/* A feature that is a part of another follows it, and its chance holds among the seeds that have the other.
+ */
+static const struct {
+    const char *name;
+    uint32_t percent, part_of;
+} features[SIM_FEATURES] = {
+    [WITH_TRANSACTIONS] = {"transactions", 30, 0},
+    [WITH_GROUPS] = {"groups", 30, 0},
+    [WITH_SHARE_GROUPS] = {"share-groups", 30, 0},
+    [WITH_DEAD_LETTERS] = {"dead-letters", 60, BIT(SHARE_GROUPS)},
+    [WITH_COMPACTION] = {"compaction", 30, 0},
+    [WITH_TOMBSTONES] = {"tombstones", 70, BIT(COMPACTION)},
+    [WITH_RETENTION] = {"retention", 30, 0},
+    [WITH_DELETE_RECORDS] = {"delete-records", 25, 0},
+    [WITH_TOPIC_DELETION] = {"topic-deletion", 25, 0},
+    [WITH_REASSIGNMENT] = {"reassignment", 30, 0},
+    [WITH_THROTTLES] = {"throttles", 25, 0},
+    [WITH_DISKS] = {"disks", 25, 0},
+    [WITH_FULL_DISKS] = {"full-disks", 25, 0},
+    [WITH_BIT_ROT] = {"bit-rot", 30, 0},
+    [WITH_TIERS] = {"tiers", 30, 0},
+    [WITH_MIRROR] = {"mirror", 30, 0},
+    [WITH_MIRRORED_OFFSETS] = {"mirrored-offsets", 60, BIT(MIRROR)},
+    [WITH_PROMOTION] = {"promotion", 70, BIT(MIRROR)},
+    [WITH_LOOPS] = {"loops", 60, 0},
+    [WITH_BLOCKED_LOOP] = {"blocked-loop", 40, BIT(LOOPS)},
+    [WITH_ACKS_1] = {"acks-1", 25, 0},
+    [WITH_FETCH_SESSIONS] = {"fetch-sessions", 40, 0},
+    [WITH_FOLLOWER_FETCHING] = {"follower-fetching", 30, 0},
+    [WITH_UNCLEAN_ELECTIONS] = {"unclean-elections", 25, 0},
+};
+
+/* A seed that draws both sides of a row keeps one, unless FEATURES names both. */
+static const struct {
+    uint32_t one, others;
+    bool is_refused; /* By the product. Otherwise the simulator's clients or checkers cannot run the pair. */
+} left_out[] = {
+    {BIT(TIERS), BIT(COMPACTION), true},
+
+    {BIT(RETENTION) | BIT(DELETE_RECORDS), BIT(TRANSACTIONS) | BIT(GROUPS) | BIT(COMPACTION), false},
+
+    {BIT(SHARE_GROUPS),
+     BIT(TRANSACTIONS) | BIT(COMPACTION) | BIT(RETENTION) | BIT(DELETE_RECORDS) | BIT(TOPIC_DELETION) |
+         BIT(REASSIGNMENT) | BIT(BIT_ROT),
+     false},
+
+    {BIT(MIRROR), BIT(TRANSACTIONS) | BIT(GROUPS) | BIT(SHARE_GROUPS) | BIT(TIERS), false},
+};
+
+/* ---- drawing ---- */
+
+static uint32_t with_whole(int feature)
+{
+    return FEATURE_BIT(feature) | features[feature].part_of;
+}
+
+static int find_feature(struct str name)
+{
+    for (int i = 0; i < SIM_FEATURES; i++)
+        if (str_is(name, features[i].name))
+            return i;
+
+    fprintf(stderr, "FEATURES: there is no feature %.*s; tests/sim/features.c lists them\n", STR_ARG(name));
+    exit(2);
+}
+
+static void read_variable(uint32_t *forced, uint32_t *banned)
+{
+    struct str item;
+    for (const char *at = getenv("FEATURES"); at && list_next(&at, &item);) {
+        if (str_is(item, "only"))
+            *banned = UINT32_MAX;
+        else if (item.size > 0 && item.data[0] == '-')
+            *banned |= FEATURE_BIT(find_feature((struct str){item.data + 1, item.size - 1}));
+        else
+            *forced |= with_whole(find_feature(item));
+    }
+}
+
+uint32_t features_draw(struct prng *prng)
+{
+    uint32_t drawn = 0, forced = 0, banned = 0;
+    for (int i = 0; i < SIM_FEATURES; i++)
+        if (prng_below(prng, 100) < features[i].percent)
+            drawn |= FEATURE_BIT(i);
+
+    read_variable(&forced, &banned);
+    drawn = (drawn & ~banned) | forced;
+
+    uint64_t coins = prng_next(prng);
+    for (size_t i = 0; i < countof(left_out); i++) {
+        uint32_t one = drawn & left_out[i].one, others = drawn & left_out[i].others;
+        bool keeps_one = (forced & one) || (!(forced & others) && (coins >> i & 1));
+        if (one && others)
+            drawn &= ~(keeps_one ? others : one) | forced;
+    }
+
+    for (int i = 0; i < SIM_FEATURES; i++)
+        if (features[i].part_of & ~drawn)
+            drawn &= ~FEATURE_BIT(i);
+    return drawn;
+}
+
+void features_print(uint32_t set, struct buf *out)
+{
+    for (int i = 0; i < SIM_FEATURES; i++)
+        if (set & FEATURE_BIT(i))
+            buf_printf(out, " %s", features[i].name);
+}
+
+/* ---- counting ---- */
+
+void feature_pairs_add(struct feature_pairs *pairs, uint32_t exercised)
+{
+    for (int a = 0; a < SIM_FEATURES; a++)
+        for (int b = 0; b <= a; b++)
+            pairs->seeds[a][b] += (exercised & FEATURE_BIT(a)) && (exercised & FEATURE_BIT(b));
+}
+
+static bool is_refused(int a, int b)
+{
+    for (size_t i = 0; i < countof(left_out); i++) {
+        uint32_t both = with_whole(a) | with_whole(b);
+        if (left_out[i].is_refused && (both & left_out[i].one) && (both & left_out[i].others))
+            return true;
+    }
+    return false;
+}
+
+void feature_pairs_print(const struct feature_pairs *pairs)
+{
+    int rare_a = 1, rare_b = 0, missing = 0;
+
+    printf("Seeds that passed and exercised each pair of features (-: the product refuses the pair)\n");
+    for (int a = 0; a < SIM_FEATURES; a++) {
+        printf("%2d %-17s", a + 1, features[a].name);
+        for (int b = 0; b <= a; b++) {
+            if (is_refused(a, b)) {
+                printf(" %4s", "-");
+                continue;
+            }
+
+            printf(" %4d", pairs->seeds[a][b]);
+            missing += b < a && pairs->seeds[a][b] == 0;
+            if (b < a && pairs->seeds[a][b] < pairs->seeds[rare_a][rare_b]) {
+                rare_a = a;
+                rare_b = b;
+            }
+        }
+        printf("\n");
+    }
+
+    printf("%20s", "");
+    for (int b = 0; b < SIM_FEATURES; b++)
+        printf(" %4d", b + 1);
+    printf("\nThe rarest pair is %s with %s, in %d seeds; %d pairs are in none\n", features[rare_a].name,
+           features[rare_b].name, pairs->seeds[rare_a][rare_b], missing);
+}

@@ -1,0 +1,58 @@
+/*
+ * features.h - the features that a swarm's seeds draw independently, and the count of the pairs that they
+ * ran.
+ *
+ * WHY. Features break where they meet. A plan only makes a feature possible, so a seed counts for it when a
+ * client or a checker has seen it take effect: see world_exercise().
+ */
+#ifndef TESTS_SIM_FEATURES_H
+#define TESTS_SIM_FEATURES_H
+
+#include "common/buf.h"
+#include "common/prng.h"
+
+enum sim_feature {
+    WITH_TRANSACTIONS,
+    WITH_GROUPS,
+    WITH_SHARE_GROUPS,
+    WITH_DEAD_LETTERS,
+    WITH_COMPACTION,
+    WITH_TOMBSTONES,
+    WITH_RETENTION,
+    WITH_DELETE_RECORDS,
+    WITH_TOPIC_DELETION,
+    WITH_REASSIGNMENT,
+    WITH_THROTTLES,
+    WITH_DISKS,
+    WITH_FULL_DISKS,
+    WITH_BIT_ROT,
+    WITH_TIERS,
+    WITH_MIRROR,
+    WITH_MIRRORED_OFFSETS,
+    WITH_PROMOTION,
+    WITH_LOOPS,
+    WITH_BLOCKED_LOOP,
+    WITH_ACKS_1,
+    WITH_FETCH_SESSIONS,
+    WITH_FOLLOWER_FETCHING,
+    WITH_UNCLEAN_ELECTIONS,
+    SIM_FEATURES,
+};
+
+#define FEATURE_BIT(feature) ((uint32_t)1 << (feature))
+
+/*
+ * Returns a set of FEATURE_BIT(). The variable FEATURES overrides the draw: "tiers,-mirror" gives every seed
+ * the first and none the second, and "only,tiers" leaves out all that are not named.
+ */
+uint32_t features_draw(struct prng *prng);
+void features_print(uint32_t features, struct buf *out);
+
+struct feature_pairs {
+    int seeds[SIM_FEATURES][SIM_FEATURES];
+};
+
+void feature_pairs_add(struct feature_pairs *pairs, uint32_t exercised);
+void feature_pairs_print(const struct feature_pairs *pairs);
+
+#endif
