@@ -293,6 +293,7 @@ bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=no
 
 include tests/interop/build.mk
 include tests/console/build.mk
+include tests/sim/mutants.mk
 
 .PHONY: cov
 cov: ## Measure line coverage and check the minimum for parsers (SUITES="unit integration")
