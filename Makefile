@@ -189,8 +189,11 @@ faults: ## Inject disk errors into short scenarios, at COUNT=20 operations of ea
 	@$(MAKE) --no-print-directory -s -j$$(nproc) $(B)/sim
 	@$(B)/sim --scenarios $(or $(COUNT),20)
 
+# FILES="tests/unit/isr_test.c" compiles and links only those tests.
+UNIT_C := $(or $(filter %_test.c,$(FILES)),$(wildcard tests/unit/*_test.c)) \
+	$(filter-out %_test.c,$(wildcard tests/unit/*.c))
 # Of the commands, this one can be tested alone.
-UNIT_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(STATIC_ONLY),$(wildcard tests/unit/*.c broker/shell/*.c broker/server/*.c)) \
+UNIT_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(STATIC_ONLY),$(UNIT_C) $(wildcard broker/shell/*.c broker/server/*.c)) \
 	tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c tests/bench/lab_http.c broker/cli/kafka/json.c broker/cli/kafka/text_file.c \
 	broker/cli/lines.c)
 
@@ -199,10 +202,15 @@ build/release/tests/unit/%_test.o: CFLAGS += -Og
 
 # Functions of the core that tests/unit/group_world.c plays itself, or listens to.
 PLAYED := coordinator_writable coordinator_write coordinator_reply coordinator_reply_all coordinator_wait \
-	request_reply pattern_matches_in create_missing_topics
+	request_reply pattern_matches_in $(if $(filter %/txn_api_test.c,$(UNIT_C)),create_missing_topics)
 
-$(B)/unit: $(UNIT_O) $(B)/libcairn.a
-	$(CC) $(LDFLAGS) $(PLAYED:%=-Wl,--wrap=%) -o $@ $^ $(LIBS) -lcriterion
+# This file changes with the list of tests, so that a program with only some of them is linked again.
+.PHONY: unit-files
+$(B)/unit.files: unit-files | $(B)/checked
+	@echo $(UNIT_C) | cmp -s - $@ || echo $(UNIT_C) >$@
+
+$(B)/unit: $(UNIT_O) $(B)/libcairn.a $(B)/unit.files
+	$(CC) $(LDFLAGS) $(PLAYED:%=-Wl,--wrap=%) -o $@ $(filter-out %.files,$^) $(LIBS) -lcriterion
 
 # With MODE=fuzz clang's libFuzzer brings a main() that looks for new inputs; otherwise ours replays the known ones.
 FUZZ_C := $(filter-out $(if $(filter fuzz,$(MODE)),%/replay.c),$(wildcard tests/fuzz/*.c))
@@ -227,11 +235,18 @@ fuzz: ## Fuzz a parser (T=message SECONDS=60 KEEP=1; T=all: each in turn); witho
 	@$(MAKE) --no-print-directory -s -j$$(nproc) MODE=fuzz build/fuzz/fuzz
 	@KEEP=$(KEEP) tests/fuzz/run.sh build/fuzz $(SECONDS) $(T)
 
-.PHONY: test tests-built
-test: ## Install missing packages, build, and run the quick tests (SUITES="unit fuzz sim faults integration")
+SUITES_OF_FILES = $(strip $(if $(filter %.c,$(FILES)),unit) $(if $(filter-out %.c,$(FILES)),integration))
+TESTED = $(or $(SUITES),$(SUITES_OF_FILES),unit fuzz sim faults integration)
+TESTED_PROGRAMS = $(filter unit fuzz sim,$(TESTED:faults=sim)) $(if $(filter-out unit fuzz sim faults,$(TESTED)),cairn)
+
+.PHONY: test unit tests-built
+test: ## Install missing packages, build, and run the quick tests; or whole SUITES="unit fuzz sim faults integration", or whole FILES="..."
 	@deploy/deps.sh
-	@$(MAKE) --no-print-directory -s -j$$(nproc) tests-built
-	@tests/run.sh $(MODE) $(or $(SUITES),unit fuzz sim faults integration)
+	@$(MAKE) --no-print-directory -s -j$$(nproc) $(sort $(TESTED_PROGRAMS:%=$(B)/%))
+	@PART=$(or $(PART),$(if $(SUITES)$(FILES),all,quick)) FILES="$(filter-out %.c,$(FILES))" tests/run.sh $(MODE) $(TESTED)
+
+unit: ## Run one unit test (T=SUITE/NAME) or the tests of one unit suite (T=SUITE)
+	@UNIT_TEST='$(if $(findstring /,$(T)),$(T),$(or $(T),*)/*)' $(MAKE) --no-print-directory test SUITES=unit
 
 .PHONY: test-long test-release test-s3
 test-long: ## Run all checks of .ci/run in full
@@ -283,7 +298,7 @@ instructions: ## Count CPU instructions per request type and compare with the ba
 	@/usr/bin/python3 tests/bench/instructions.py build/release/instructions
 
 BENCH_TOOLS = $(if $(filter scaling threads shards,$(W)),build/release/generator,\
-	build/release/load build/release/crowd $(if $(filter none,$(PEER)),,build/interop/jars/done))
+	build/release/load build/release/crowd $(if $(filter none limits,$(PEER) $(W)),,build/interop/jars/done))
 
 .PHONY: bench
 bench: ## Benchmark Cairn and Apache Kafka side by side (W=P1,L1 PAIRS=3 PEER=none), or Cairn's threads (W=scaling ROWS=help)
@@ -336,7 +351,7 @@ $(RUFF):
 	/usr/bin/python3 -m pip install -q --root-user-action=ignore --target build/lint ruff==0.17.8
 
 .PHONY: lint
-lint: $(if $(FILES),,lint-console) ## Run lint-console, and clang-tidy, ruff, shellcheck and mypy on all files not listed in tests/tidy/exempt (FILES="..." selects files)
+lint: $(if $(FILES),,lint-console) ## Run lint-console, and clang-tidy, ruff, shellcheck and mypy on all files not listed in tests/tidy/exempt (FILES="..." selects files); updates tests/tidy/linted
 	@deploy/deps.sh lint
 	@$(MAKE) --no-print-directory -s $(GENERATED) $(RUFF)
 	@/usr/bin/python3 -B tests/tidy/lint.py $(B)/gen $(RUFF) $(FILES)
@@ -349,9 +364,14 @@ format: ## Format the sources (clang-format 14)
 	@deploy/deps.sh gates
 	@$(FORMAT) -i $(SOURCES)
 
+.PHONY: compile_commands.json
+compile_commands.json: | $(GENERATED) ## Write the compilation database for clangd and editors
+	@$(MAKE) --no-print-directory --dry-run --always-make $(patsubst %.c,$(B)/%.o,$(filter %.c,$(SOURCES))) | \
+		tests/compile_commands.py >$@
+
 .PHONY: clean help
 clean: ## Remove the build directory
 	rm -rf build
 
 help: ## List these targets
-	@grep -hE '^[a-z-]+:.*##' $(filter %akefile %.mk,$(MAKEFILE_LIST)) | sed 's/:.*## /\t/' | sort | expand -t 16
+	@grep -hE '^[a-z0-9_.-]+:.*##' $(filter %akefile %.mk,$(MAKEFILE_LIST)) | sed 's/:.*## /\t/' | sort | expand -t 23

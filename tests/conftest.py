@@ -1,5 +1,6 @@
 """Fixtures for every suite that starts real processes."""
 import os
+import pathlib
 import sys
 
 import pytest
@@ -9,11 +10,36 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "int
 from cluster import Cluster  # noqa: E402
 from s3_mock import S3Mock, isolated  # noqa: E402
 
+# Without this, a machine with two cores would test a single loop. Node.launch() applies it.
+os.environ["LOOPS"] = os.environ.get("LOOPS") or "4"
+PART = os.environ.get("PART") or "all"
+QUICK = set(pathlib.Path(__file__).with_name("quick").read_text().splitlines())
 
+
+def is_in_part(item):
+    """tests/run.sh explains PART."""
+    if PART == "limits":
+        return "time_limit" in item.fixturenames
+    if PART == "all" or item.path.parent.name != "integration":
+        return True
+    return (f"{item.path.name}::{item.name}" in QUICK) == (PART == "quick")
+
+
+def shares_state(item):
+    """Whether it can see what the tests before it in its file have left behind."""
+    scopes = {definitions[-1].scope for definitions in item._fixtureinfo.name2fixturedefs.values()}
+    return item.path.parent.name == "interop" or "module" in scopes
+
+
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items):
-    """Keeps one test in SLICE, as tests/slice.sh does. The tests of an interop file share a cluster and stay together."""
+    """Keeps one test of PART in SLICE, as tests/slice.sh does. Tests that share state stay together, in one worker."""
+    items[:] = filter(is_in_part, items)
+    for item in filter(shares_state, items):
+        item.add_marker(pytest.mark.xdist_group(item.path.stem))
+
     every, offset = int(os.environ.get("SLICE", 1)), int(os.environ.get("OFFSET", 0))
-    groups = [item.path if item.path.parent.name == "interop" else item for item in items]
+    groups = [item.path if shares_state(item) else item for item in items]
     kept = set(list(dict.fromkeys(groups))[offset % every::every])
     items[:] = [item for item, group in zip(items, groups) if group in kept]
 
@@ -23,6 +49,23 @@ def pytest_runtest_makereport(item, call):
     outcome = yield
     if call.when == "call":
         item.failed = outcome.get_result().failed
+
+
+@pytest.fixture
+def time_limit():
+    """An upper limit on wall time holds only on a quiet machine, so only `make bench W=limits` enforces it."""
+    def check(what, seconds, most):
+        print(f"{what}: {seconds:.3f} s, limit {most:.3f} s")
+        if PART == "limits":
+            assert seconds < most, what
+
+    return check
+
+
+@pytest.fixture
+def dev_loops(monkeypatch):
+    """Gives LOOPS to the nodes that `cairn dev` starts."""
+    monkeypatch.setenv("KAFKA_NUM_IO_THREADS", os.environ["LOOPS"])
 
 
 @pytest.fixture

@@ -5,10 +5,13 @@
 #   sim          whole clusters from the seeds in tests/sim/seeds, or in the file SEEDS
 #   faults       short scenarios in which a disk operation fails (tests/sim/scenario.h)
 #   gates        what no test sees: layers, purity, headers, shape (tests/tidy)
-#   integration  three real processes and stock clients (pytest, four tests at a time: they mostly wait); FILES="..." picks some
+#   integration  three real processes and stock clients (pytest, WORKERS=4 tests at a time: they mostly wait); FILES="..." picks some
 #   interop      the same with official clients and Kafka's own tools, which are downloaded
+# PART=quick runs the selection of `make test` (see tests/quick), PART=rest what that leaves out, PART=all both.
+# UNIT_TEST=SUITE/NAME runs the unit tests that match; it may contain *.
+# LOOPS=N is num.io.threads for the nodes of the pytest suites, unless a test sets it (default 4).
 # SLICE=N runs every Nth test of sim, faults, the pytest suites and tests/unit/slow (see tests/slice.sh).
-# DAMAGES=N mutates each fuzz input N times (default 200).
+# DAMAGES=N mutates each fuzz input N times (default 200, or 10 with PART=quick).
 # The output of each stands in build/MODE/tests/SUITE.log and is shown when something failed.
 set -u
 cd "$(dirname "$0")/.."
@@ -17,6 +20,12 @@ shift
 logs=build/$mode/tests
 mkdir -p "$logs"
 passed=0 failed=0
+part=${PART:-all}
+case $part in
+quick) export DAMAGES=${DAMAGES:-10} ;;
+rest | all) ;;
+*) echo "PART=$part is unknown; use quick, rest or all" >&2 && exit 2 ;;
+esac
 
 # "N passed, N failed" in any of the words that the tools use.
 count() {
@@ -27,14 +36,28 @@ count() {
 # For what can be replayed. To note who allocated each block is a tenth of ASan's time; a run by hand tells it.
 terse() { ASAN_OPTIONS=malloc_context_size=2:${ASAN_OPTIONS:-} "$@"; }
 
+slow_tests() { grep -v '^#' tests/unit/slow; }
+
 # Criterion ignores how a test's process exits once the test has passed, and that is when LeakSanitizer reports.
 # So each report goes to a file of its own, and the files are counted.
 unit() {
-    local omitted
-    omitted=$(grep -v '^#' tests/unit/slow | grep -vxFf <(grep -v '^#' tests/unit/slow | tests/slice.sh) | xargs)
+    local selection
+    case $part in
+    quick) selection="OMIT= $(slow_tests | grep -vxFf tests/quick | xargs) " ;;
+    rest) selection="ONLY= $(slow_tests | grep -vxFf tests/quick | tests/slice.sh | xargs) " ;;
+    all) selection="OMIT= $(slow_tests | grep -vxFf <(slow_tests | tests/slice.sh) | xargs) " ;;
+    esac
+    [ -z "${UNIT_TEST:-}" ] || selection="CRITERION_TEST_PATTERN=$UNIT_TEST"
     rm -rf "$logs/reports" && mkdir "$logs/reports" &&
         ASAN_OPTIONS=${ASAN_OPTIONS:-}:log_path=$PWD/$logs/reports/asan \
-            OMIT=" $omitted " "build/$mode/unit" --color=never
+            env "$selection" "build/$mode/unit" --color=never
+}
+
+# The quick seeds are the first six of each kind. A seed's kind is the letters that it begins with.
+seeds() {
+    awk -v part="$part" '/^#/ { next }
+        { kind = $1; sub(/[^a-z].*/, "", kind); quick = ++seen[kind] <= 6 }
+        part == "all" || quick == (part == "quick")' "${SEEDS:-tests/sim/seeds}"
 }
 
 # The simulator picks the failing operations only when it runs all scenarios. A slice names its own.
@@ -45,19 +68,25 @@ faults() {
         tests/slice.sh | "build/$mode/sim" --list /dev/stdin
 }
 
+# Compiling the integration tests takes each worker seven seconds, so the bytecode is kept.
+pytest() {
+    PYTHONDONTWRITEBYTECODE='' PYTHONPYCACHEPREFIX=$PWD/build/pycache /usr/bin/python3 -m pytest -p no:cacheprovider "$@"
+}
+
 for suite; do
     log=$logs/$suite.log
     start=$SECONDS
     case $suite in
     unit) unit >"$log" 2>&1 ;;
     fuzz) terse "build/$mode/fuzz" tests/fuzz/corpus >"$log" 2>&1 ;;
-    sim) grep -v '^#' "${SEEDS:-tests/sim/seeds}" | tests/slice.sh | terse "build/$mode/sim" --list /dev/stdin >"$log" 2>&1 ;;
+    sim) seeds | tests/slice.sh | terse "build/$mode/sim" --list /dev/stdin >"$log" 2>&1 ;;
     faults) faults >"$log" 2>&1 ;;
-    gates) /usr/bin/python3 -m pytest -p no:cacheprovider -q --tb=short tests/tidy >"$log" 2>&1 ;;
+    gates) pytest -q --tb=short tests/tidy >"$log" 2>&1 ;;
     integration | interop)
         # Those of one file of interop share a JVM and a cluster.
-        [ "$suite" = interop ] && workers="3 --dist loadfile" || workers=4
-        CAIRN=build/$mode/cairn /usr/bin/python3 -m pytest -p no:cacheprovider -n $workers -q --tb=short --durations=5 \
+        [ "$suite" = interop ] && workers="3 --dist loadfile" || workers="${WORKERS:-4} --dist loadgroup"
+        [ -d build/pycache ] || CAIRN=build/$mode/cairn pytest --collect-only ${FILES:-tests/$suite} >"$log" 2>&1
+        CAIRN=build/$mode/cairn pytest -n $workers -q --tb=short --durations=5 \
             ${FILES:-tests/$suite} >"$log" 2>&1
         ;;
     *) echo "there is no suite $suite" >"$log" && false ;;

@@ -12,6 +12,7 @@ and the report says where the time went.
     W=mirror    a mirror beside MirrorMaker 2, both copying from Apache Kafka (mirror.py)
     W=tiered    reading, uploading, memory and 100,000 segments with tiered storage (tiered.py)
     W=search    a search through 1 GB beside `kcat | grep`, and a producer's p99 meanwhile (search.py)
+    W=limits    the limits on wall time of the integration tests (limits.py)
     W=scaling   each thread's share of the CPU time, and one core against two (scaling.py); also W=threads, W=shards
 """
 import contextlib
@@ -26,6 +27,7 @@ sys.path[:0] = [os.path.join(HERE, "..", "integration"), os.path.join(HERE, ".."
 
 import growth  # noqa: E402
 import importing  # noqa: E402
+import limits  # noqa: E402
 import machine  # noqa: E402
 import mirror  # noqa: E402
 import scaling  # noqa: E402
@@ -134,7 +136,7 @@ def main():
     os.makedirs(OUT, exist_ok=True)
     print(machine.describe(), flush=True)
     tables = {"growth": growth.main, "scaling": scaling.main, "threads": scaling.main, "shards": scaling.main}
-    tables.update(stall.TABLES, mirror=mirror.main, search=search.main)
+    tables.update(stall.TABLES, mirror=mirror.main, search=search.main, limits=limits.main)
     tables["import"] = importing.main
     tables.update(tiered.TABLES)
     if len(wanted) == 1 and wanted[0] in tables:

@@ -75,6 +75,7 @@ export class Cluster {
             "admin.access": "full",
             "log.dirs": join(this.directory, `data-${node.id}`),
             "default.replication.factor": this.nodes.length,
+            "num.io.threads": process.env.LOOPS || 4,
             "offsets.topic.num.partitions": 6,
             "group.initial.rebalance.delay.ms": 0,
             "broker.hang.timeout.ms": 0, // A node that is only slow stays a leader.

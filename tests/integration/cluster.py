@@ -3,6 +3,8 @@ import http.client
 import itertools
 import json
 import os
+import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -47,6 +49,14 @@ def wait_for(condition, what):
             return result
         assert time.monotonic() < end, "waited in vain for " + what
         time.sleep(0.02)
+
+
+def default_loops(command, environment):
+    """The variable that gives a node LOOPS loops, unless its command, file or environment has a number of threads."""
+    words = [str(word) for word in command]
+    files = [pathlib.Path(word).read_text("latin-1") for word in words if word.endswith(".properties") and os.path.isfile(word)]
+    has_own = re.search(r"num[._](io|network)[._]threads", " ".join([*words, *files, *environment]), re.IGNORECASE)
+    return {"KAFKA_NUM_IO_THREADS": os.environ["LOOPS"]} if os.environ.get("LOOPS") and not has_own else {}
 
 
 class Node:
@@ -96,8 +106,9 @@ class Node:
 
     def launch(self, command):
         log = open(os.path.join(self.directory, "log"), "a")
+        loops = default_loops(command, self.cluster.environment)
         self.process = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                                        env={**os.environ, **self.cluster.environment})
+                                        env={**loops, **os.environ, **self.cluster.environment})
         log.close()
         return self
 

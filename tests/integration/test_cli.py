@@ -428,7 +428,7 @@ def test_a_node_has_its_name_however_it_was_started(clusters, tmp_path):
         assert file.read() == "cairn\n"
 
 
-def test_a_drill_counts_and_brings_everybody_back(tmp_path):
+def test_a_drill_counts_and_brings_everybody_back(tmp_path, dev_loops, time_limit):
     host = own_address()
     place = ["--dir", str(tmp_path)]
     # Longer than a drill waits: it fails if anybody has to wait for the end of a session.
@@ -446,7 +446,8 @@ def test_a_drill_counts_and_brings_everybody_back(tmp_path):
         report = json.loads(done.stdout)
         assert [row["fault"] for row in report["faults"]] == ["kill-leader", "kill-controller"] + ["roll"] * 3
         assert report["faults"][1]["controller"]
-        assert all(0 < row["write_gap_ms"] < 5000 for row in report["faults"]), "nobody waits for a session to end"
+        assert all(0 < row["write_gap_ms"] < GUARD_S * 1000 for row in report["faults"]), "nobody waits for a session to end"
+        time_limit("write gap of a fault", max(row["write_gap_ms"] for row in report["faults"]) / 1000, 5)
         assert report["acknowledged"] > 1000
         assert report["lost"] == report["duplicated"] == report["reordered"] == 0
         assert subprocess.run([CAIRN, "ready", "--brokers", "3", "--bootstrap-server", host + ":9092"]).returncode == 0
@@ -455,7 +456,7 @@ def test_a_drill_counts_and_brings_everybody_back(tmp_path):
                                stdout=subprocess.PIPE, text=True, timeout=GUARD_S)
         rounds = [json.loads(line) for line in watch.stdout.splitlines()]
         assert watch.returncode == 0 and len(rounds) == 4, watch.stdout
-        assert all(row["write_gap_ms"] < 5000 for row in rounds[:3])
+        time_limit("write gap without a fault", max(row["write_gap_ms"] for row in rounds[:3]) / 1000, 5)
         assert rounds[3]["acknowledged"] >= 6 * 3 and rounds[3]["lost"] == 0
         processes = [int((tmp_path / str(node) / "data/.lock").read_text()) for node in (1, 2, 3)]
         assert run("dev", "--stop").stdout == "Stopped 3 nodes.\n"

@@ -149,13 +149,15 @@ def test_a_classic_leader_shares_topics_that_only_others_read(clusters, begin):
         hear(begin(cluster, *CONSOLE, "--topic", topic, *CLASSIC), topic + "0")
 
 
-def test_who_waits_for_a_classic_group_can_be_ended(clusters, begin):
+def test_who_waits_for_a_classic_group_can_be_ended(clusters, begin, time_limit):
     cluster = clusters(1, group_initial_rebalance_delay_ms=GUARD_S * 1000)
     write(cluster, "t", 0)
     reader = begin(cluster, *CONSOLE, "--topic", "t", *CLASSIC)
     wait_for(lambda: state(cluster) == ["PreparingRebalance", "1"], "it to wait")
     reader.terminate()
-    assert reader.wait(20) == 128 + signal.SIGTERM  # A call ends by itself after 30 s.
+    begun = time.monotonic()
+    assert reader.wait(GUARD_S) == 128 + signal.SIGTERM
+    time_limit("ending a consumer that waits", time.monotonic() - begun, 20)  # A call ends by itself after 30 s.
     assert state(cluster)[1] == "0" and not reader.said()
 
 

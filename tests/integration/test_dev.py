@@ -10,6 +10,8 @@ import pytest
 
 from cluster import CAIRN, GUARD_S, own_address, wait_for
 
+pytestmark = pytest.mark.usefixtures("dev_loops")
+
 
 def run(*words, cwd=None):
     return subprocess.run([CAIRN, *map(str, words)], capture_output=True, text=True, cwd=cwd, timeout=GUARD_S)

@@ -80,14 +80,14 @@ def test_a_leader_that_is_left_alone_sends_writers_elsewhere(clusters):
     kcat(cluster, "-P", "-t", "t", text="more\n")
 
 
-def test_a_command_passes_over_a_first_server_that_hangs(cluster):
+def test_a_command_passes_over_a_first_server_that_hangs(cluster, time_limit):
     cluster.create("t")
     first = next(node for node in cluster.nodes.values() if node is not cluster.controller())
     cluster.nodes = {first.id: first, **cluster.nodes}
     first.signal(signal.SIGSTOP)
     begun = time.monotonic()
     assert "t" in cluster.cairn("topic", "list").split()
-    assert time.monotonic() - begun < 30, "so long it waits for the answer to a request"
+    time_limit("a command whose first server hangs", time.monotonic() - begun, 30)  # The timeout of a request.
 
 
 @pytest.mark.parametrize("cluster_class", [OneController])

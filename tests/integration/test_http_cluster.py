@@ -343,7 +343,7 @@ def latest_failover(nodes: list[Node], condition: Callable[[dict[str, Any]], Any
     return failover
 
 
-def test_killed_nodes_and_a_controlled_shutdown(clusters: Callable[..., Cluster]) -> None:
+def test_killed_nodes_and_a_controlled_shutdown(clusters: Callable[..., Cluster], time_limit: Callable[..., None]) -> None:
     cluster = clusters(**FULL, **PATIENT)
     victim = cluster.controller()
     one, other = survivors = [node for node in cluster.nodes.values() if node is not victim]
@@ -360,7 +360,8 @@ def test_killed_nodes_and_a_controlled_shutdown(clusters: Callable[..., Cluster]
     assert (failure["node"], failure["kind"], failure["partitions"], failure["followed"], failure["offline"]) == (v, "failure", 3, 1, 0)
     assert {row["broker"]: row["partitions"] for row in failure["takeovers"]} == {a: 2, b: 1}
     assert failure["election"]["leader"] == cluster.controller().id
-    assert failure["lastAliveMs"] <= dead_ms + TRANSIT_MS and failure["fencedMs"] <= failure["recoveredMs"] <= now_ms()
+    assert failure["lastAliveMs"] <= failure["fencedMs"] <= failure["recoveredMs"] <= now_ms()
+    time_limit("last sign of life after a kill", (failure["lastAliveMs"] - dead_ms) / 1000, TRANSIT_MS / 1000)
     assert failure["waitedAtMostMs"] == failure["recoveredMs"] - failure["lastAliveMs"]
     assert (api.get("/v1/overview")["health"], api.get(f"/v1/brokers/{v}")["state"]) == ("degraded", "fenced")
     assert f"Broker {a} took over 2 partitions (first: t-0) from broker {v}" in [row["message"] for row in api.get("/v1/events")["events"]]
@@ -388,7 +389,8 @@ def test_killed_nodes_and_a_controlled_shutdown(clusters: Callable[..., Cluster]
     follower.kill()
     dead_ms = now_ms()
     failure = latest_failover([node for node in cluster.nodes.values() if node is not follower], lambda row: row["node"] == follower.id and not row["returnedMs"])
-    assert failure["election"] is None and failure["lastAliveMs"] <= dead_ms + TRANSIT_MS and alive_ms <= failure["fencedMs"]
+    assert failure["election"] is None and failure["lastAliveMs"] <= failure["fencedMs"] and alive_ms <= failure["fencedMs"]
+    time_limit("last sign of life after a kill", (failure["lastAliveMs"] - dead_ms) / 1000, TRANSIT_MS / 1000)
 
 
 def test_mirrors_and_tiered_storage(shared: Cluster) -> None:

@@ -153,11 +153,11 @@ def test_a_cluster_is_not_taken_for_another(tmp_path):
     assert not os.path.exists(tmp_path / "elsewhere")
 
 
-def test_who_writes_to_no_topic_waits_as_long_as_he_said(clusters):
+def test_who_writes_to_no_topic_waits_as_long_as_he_said(clusters, time_limit):
     cluster = clusters(nodes=1, auto_create_topics_enable="false")
     begun = time.monotonic()
     assert "absent" in cluster.cairn("produce", "absent", "--timeout", 1, text="a\n", status=1)
-    assert time.monotonic() - begun < 25  # Other commands wait for 30 s.
+    time_limit("produce --timeout 1", time.monotonic() - begun, 25)  # Other commands wait for 30 s.
 
 
 def test_a_second_broker_with_the_same_number_hears_of_the_first(clusters):

@@ -55,10 +55,14 @@ def test_a_consumer_that_had_too_much_gets_nothing_and_pauses(clusters):
     write_megabytes(cluster, 2)
     assert set_quota(cluster, [("client-id", None)], "consumer_byte_rate", 1000000) == 0
     fetch = 1, 4, struct.pack(">iiiib", -1, 30000, 1, 10000000, 0) + struct.pack(">i", 1) + text("t") + struct.pack(">iiqi", 1, 0, 0, 10000000)
-    (full, _), (again, _), (empty, _), (later, then) = converse(cluster.nodes[1], fetch, fetch, fetch, fetch)
-    assert len(full) > 900000 and len(again) > 900000 and len(empty) < 100
+    answers = converse(cluster.nodes[1], *[fetch] * GUARD_S)
+    assert len(next(answers)[0]) > 900000 and len(next(answers)[0]) > 900000
+
+    # A slow machine earns more bytes meanwhile. timing_test.c checks which response is empty, and the pause.
+    empty = next(answer for answer, _ in answers if len(answer) <= 900000)
+    later, then = next(answers)
     throttle_ms, = struct.unpack(">i", empty[:4])
-    assert 300 < throttle_ms < 1100 and then > throttle_ms / 1000 and len(later) > 900000
+    assert len(empty) < 100 and 0 < throttle_ms < 1100 and then > throttle_ms / 1000 and len(later) > 900000
 
 
 def test_a_consumer_does_not_wait_for_more_than_its_quota_allows(clusters):
@@ -85,9 +89,10 @@ def test_the_nudges_of_a_node_do_not_wait_for_the_debts_of_clients(clusters):
     cluster = clusters(nodes=1, quota_window_num=2)
     assert set_quota(cluster, [("user", None)], "request_percentage", 0.000001) == 0
     configs = 32, 1, struct.pack(">ib", 1, 4) + text("1") + struct.pack(">i?", -1, True)
+    begin = time.monotonic()
     list(converse(cluster.nodes[1], configs))
-    *_, (_, of_client) = converse(cluster.nodes[1], *[(18, 32767, b"\0")] * 2)
-    assert of_client > 0.9
+    list(converse(cluster.nodes[1], *[(18, 32767, b"\0")] * 2))
+    assert time.monotonic() - begin > 0.9
     sender = b"\1\xb4\x7e\x10" + struct.pack(">qq", 1, 0)  # The tag of net/senders.h.
     for answer, then in converse(cluster.nodes[1], *[(18, 32767, sender)] * (2 * GUARD_S)):
         assert answer[:2] == b"\0\x23" and then < GUARD_S
@@ -112,8 +117,9 @@ def test_partitions_that_come_and_go_have_a_quota(clusters):
         at = 1 + 4 + 2 + len(name)
         return struct.unpack(">i", answer[1:5])[0], struct.unpack(">h", answer[at:at + 2])[0]
 
+    begin = time.monotonic()
     throttle_ms, error = create("first")
-    assert error == 0 and 1000 < throttle_ms <= 1501
+    assert error == 0 and 1498 - (time.monotonic() - begin) * 1000 <= throttle_ms <= 1501  # See also timing_test.c.
     names = ("more%d" % number for number in itertools.count())
 
     def refused():

@@ -130,7 +130,7 @@ def describe(cluster):
     return topics, cluster.ask("config", "list", "--topic", "plain"), cluster.ask("acl", "list"), cluster.ask("user", "list")
 
 
-def test_a_lost_cluster_comes_back_with_whole_transactions(clusters, tmp_path):
+def test_a_lost_cluster_comes_back_with_whole_transactions(clusters, tmp_path, time_limit):
     interval_s = 1.5
     cluster = clusters(**settings(tmp_path, int(interval_s * 1000), super_users="User:ANONYMOUS",
                                   authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
@@ -151,6 +151,7 @@ def test_a_lost_cluster_comes_back_with_whole_transactions(clusters, tmp_path):
         writer.start()
     wait_for(lambda: all(writer.committed for writer in writers), "commits")
     before = describe(cluster)
+    asked_at = time.time()
     wait_for_cut(cluster.nodes[1])
     wait_for(lambda: time.time() - max(writer.committed[0] for writer in writers) > 2.2 * interval_s, "old commits")
     lost_at = time.time()
@@ -166,7 +167,8 @@ def test_a_lost_cluster_comes_back_with_whole_transactions(clusters, tmp_path):
     assert report["refusals"] == [] and report["empty_topics"] == ["plain"] and report["aborted_transactions"] > 0
     # Open transactions hold up both the upload and the cut. Half an interval is set aside for that; a busy machine can take more.
     overrun_s = max(0, 2 * max(writer.longest_s for writer in writers) - interval_s / 2)
-    assert lost_at - 2 * interval_s - overrun_s < report["cut_ms"] / 1000 < lost_at < (report["cut_ms"] + report["cut_age_ms"]) / 1000
+    time_limit("age of the last checkpoint", lost_at - report["cut_ms"] / 1000, 2 * interval_s + overrun_s)
+    assert asked_at < report["cut_ms"] / 1000 < lost_at < (report["cut_ms"] + report["cut_age_ms"]) / 1000
     cluster.start()
     assert describe(cluster) == before
     assert values_of(cluster, "input") == inputs and values_of(cluster, "plain") == []
