@@ -29,6 +29,7 @@ struct admin {
     enum operation operation; /* Under way... */
     struct subject *subject;  /* ...on this one; NULL: none is. */
     int32_t wanted;           /* Partitions. */
+    int64_t offset;           /* Of DeleteRecords. */
     int32_t asked;            /* The node... */
     int64_t asked_ms;         /* ...and when. */
     struct timer next;
@@ -58,6 +59,8 @@ static void *create(struct admin *admin, struct arena *arena)
     put_config(arena, &topic->configs.items[2], "file.delete.delay.ms", 1000);
     topic->configs.items[3].name = STR("cleanup.policy");
     topic->configs.items[3].value = plan->compact ? STR("compact") : STR("delete");
+    if (plan->compact && plan->trim)
+        topic->configs.items[3].value = STR("compact,delete");
     topic->configs.items[4].name = STR("remote.storage.enable");
     topic->configs.items[4].value = STR("true");
     topic->configs.count -= !plan->tier.seed || plan->tier.enabled_later;
@@ -143,8 +146,9 @@ static void *trim(struct admin *admin, struct arena *arena)
     wire_array(arena, &request->topics, delete_records_request_topic, 1);
     request->topics.items[0].name = str_of(admin->subject->name);
     wire_array(arena, &request->topics.items[0].partitions, delete_records_request_partition, 1);
+    admin->offset = (int64_t)world_draw(world, (uint64_t)end + 1);
     request->topics.items[0].partitions.items[0] =
-        (struct delete_records_request_partition){index, (int64_t)world_draw(world, (uint64_t)end + 1)};
+        (struct delete_records_request_partition){index, admin->offset};
     return request;
 }
 
@@ -248,6 +252,19 @@ static void check_spread(const struct admin *admin)
     }
 }
 
+static void check_trimmed(const struct admin *admin, const struct delete_records_response *response)
+{
+    struct world *world = admin->client.process.world;
+    const struct delete_records_response_partition *result = &response->topics.items[0].partitions.items[0];
+    if (result->error_code || admin->offset == 0)
+        return;
+
+    if (result->low_watermark < admin->offset)
+        world_fail(world, "A1", "DeleteRecords up to %lld of %s succeeds with the low watermark %lld",
+                   (long long)admin->offset, admin->subject->name, (long long)result->low_watermark);
+    world_exercise(world, WITH_DELETE_RECORDS);
+}
+
 static void on_answer(void *context, enum err err, void *body, struct arena *arena)
 {
     struct admin *admin = context;
@@ -271,6 +288,8 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
               kafka_error_name(error));
     if (admin->operation == OP_CREATE && !error && client_now(&admin->client) - admin->asked_ms < SPREAD_MS)
         check_spread(admin);
+    if (admin->operation == OP_TRIM && !err)
+        check_trimmed(admin, body);
     bool makes = admin->operation == OP_CREATE || admin->operation == OP_GROW;
     if (done && admin->operation == OP_DELETE) /* It was there until now, perhaps. */
         truth_delete(world, subject->name, &subject->id);
@@ -286,11 +305,38 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
         subject->haunted = true;
     if (done)
         admin->subject = NULL;
+    uint64_t pause_ms = world->plan.is_mixed && world->plan.chaos_ms <= 20000 ? 1000 : 3000;
     timer_set(&admin->client.timers, &admin->next,
-              client_now(&admin->client) + (done ? 1 + (int64_t)world_draw(world, 3000) : RETRY_MS));
+              client_now(&admin->client) + (done ? 1 + (int64_t)world_draw(world, pause_ms) : RETRY_MS));
 }
 
 /* ---- what to do next ---- */
+
+/* Returns OP_COUNT if the seed has no feature that needs an operation. */
+static enum operation draw_operation(struct world *world)
+{
+    const struct plan *plan = &world->plan;
+    if (!plan->is_mixed && !plan->admin)
+        return OP_TRIM;
+    if (!plan->is_mixed)
+        return (enum operation)(1 + world_draw(world, plan->trim ? OP_TRIM : OP_TRIM - 1));
+
+    const int weights[OP_COUNT] = {
+        [OP_DELETE] = 3 * plan_has(plan, WITH_TOPIC_DELETION),
+        [OP_GROW] = plan->admin,
+        [OP_CONFIGURE] = plan->admin,
+        [OP_MOVE] = 6 * plan_has(plan, WITH_REASSIGNMENT),
+        [OP_ELECT] = plan->admin,
+        [OP_TRIM] = 6 * plan_has(plan, WITH_DELETE_RECORDS),
+    };
+    enum operation drawn = OP_COUNT;
+    for (int i = 0, sum = 0; i < OP_COUNT; i++) {
+        sum += weights[i];
+        if (weights[i] && world_between(world, 1, sum) <= weights[i])
+            drawn = (enum operation)i;
+    }
+    return drawn;
+}
 
 static void choose(struct admin *admin)
 {
@@ -305,15 +351,18 @@ static void choose(struct admin *admin)
     if ((!world->plan.admin && !world->plan.trim) || world->quiet)
         return;
     admin->subject = &admin->topics[world_draw(world, (uint64_t)world->plan.topics)];
-    admin->operation = OP_TRIM;
-    if (world->plan.admin)
-        admin->operation = (enum operation)(1 + world_draw(world, world->plan.trim ? OP_TRIM : OP_TRIM - 1));
+    admin->operation = draw_operation(world);
+    if (admin->operation == OP_COUNT) {
+        admin->subject = NULL;
+        return;
+    }
     admin->wanted = admin->subject->partitions + 1;
     if (admin->operation == OP_GROW && admin->wanted > PARTITIONS_MAX)
         admin->operation = OP_DELETE;
     /* Transactions name the topics whose offsets they commit, and so may mean the one before. */
     bool copied = world->plan.copiers && !plan_is_for_copies(&world->plan, admin->subject->name);
-    if (admin->operation == OP_DELETE && (admin->subject->haunted || copied))
+    bool deletes = !world->plan.is_mixed || plan_has(&world->plan, WITH_TOPIC_DELETION);
+    if (admin->operation == OP_DELETE && (admin->subject->haunted || copied || !deletes))
         admin->operation = OP_CONFIGURE;
 }
 

@@ -5,6 +5,7 @@
 #include "broker/api/apis.h"
 #include "broker/node/data_loop.h"
 #include "tests/sim/brokers.h"
+#include "tests/sim/deletions.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/loops.h"
 #include "tests/sim/truth.h"
@@ -227,7 +228,7 @@ void __wrap_partition_retain(struct partition *partition)
     if (loop > CONTROL_LOOP && partition->is_touched && !process->dead)
         truth_watch(process->world, process->machine);
     process->current_loop = loop;
-    __real_partition_retain(partition);
+    deletions_retain(process->machine, partition, __real_partition_retain);
 }
 
 /* As a change of num.io.threads would, but at another time on each node. */

@@ -4,6 +4,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/client.h"
+#include "tests/sim/deletions.h"
 #include "tests/sim/loops.h"
 #include "tests/sim/markers.h"
 
@@ -301,6 +302,8 @@ void __wrap_peer_call(struct peer *peer, const struct call *call, const void *re
         markers_sent(process->machine, request);
     if (of_node && world->late)
         intercept(world->late, peer, call, request);
+    if (process->machine->number > world->plan.nodes)
+        deletions_on_request(process->world, call->key, request);
     __real_peer_call(peer, call, request);
 }
 

@@ -37,6 +37,7 @@ static void settle(struct world *world, struct history *history, const struct co
         world_fail(world, "T1", "%s: the copy at %lld begins at %lld of %s, and the last one ended at %lld",
                    history->name, (long long)history->batches.items[copy->batch].base, (long long)copy->first,
                    truth_name(world, copy->from), (long long)progress->next);
+    world_exercise(world, WITH_TRANSACTIONS);
     *progress = (struct progress){copy->next, history->place.topic_id};
 }
 

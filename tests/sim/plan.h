@@ -87,6 +87,7 @@ struct plan {
 
     bool compact; /* All topics; the coordinators' own have small segments too. */
     int keys, cleaner_ms;
+    int tombstone_percent, delete_retention_ms; /* Both are 0 in a seed without tombstones. */
     enum protocols { PROTOCOLS_CLASSIC, PROTOCOLS_NEW, PROTOCOLS_BOTH } protocols;
     bool streams; /* The first group is a Streams application... */
     bool counts;  /* ...that needs topics of its own. */

@@ -8,6 +8,12 @@ static void add_admin(struct plan *plan, struct prng *prng)
 {
     (void)prng;
     plan->admin = plan_has(plan, WITH_TOPIC_DELETION) || plan_has(plan, WITH_REASSIGNMENT);
+
+    /* A replica can only move to a broker that has none. */
+    if (plan_has(plan, WITH_REASSIGNMENT) && plan->brokers == 3) {
+        plan->brokers++;
+        plan->nodes++;
+    }
 }
 
 static void add_groups(struct plan *plan, struct prng *prng)
@@ -51,6 +57,9 @@ static void add_cleanup(struct plan *plan, struct prng *prng)
     plan->compact = plan_has(plan, WITH_COMPACTION);
     plan->keys = PICK(1, 10, 100);
     plan->cleaner_ms = PICK(500, 3000);
+
+    if ((plan->compact || plan_has(plan, WITH_RETENTION)) && plan->segment_bytes > 4096)
+        plan->segment_bytes = PICK(2000, 2000, 4096, 16384);
 
     plan->trim = plan_has(plan, WITH_RETENTION) || plan_has(plan, WITH_DELETE_RECORDS);
     plan->retention_bytes = plan->retention_ms = -1;

@@ -142,6 +142,8 @@ void shares_committed(struct world *world, const struct member_name *who, struct
               (long long)commit.offset, truth_name(world, place), commit.epoch);
     if (outcome == COMMIT_REFUSED)
         return;
+    if (who->group < world->plan.groups)
+        world_exercise(world, WITH_GROUPS);
     if (commit.epoch < share->epoch && commit.sent_us > share->taken_us)
         world_fail(world, "G2",
                    "%s: c%d could commit %lld of %s in epoch %d, and somebody has it in epoch %d",

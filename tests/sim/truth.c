@@ -5,6 +5,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/decisions.h"
+#include "tests/sim/deletions.h"
 #include "tests/sim/keys.h"
 #include "tests/sim/late.h"
 #include "tests/sim/ledger.h"
@@ -42,6 +43,7 @@ void truth_init(struct world *world)
     brokers_init(world);
     platter_init(world);
     markers_init(world);
+    deletions_begin(world);
     mirror_begin(world);
     tier_begin(world);
 }
@@ -79,6 +81,7 @@ void truth_free(struct world *world)
     brokers_free(world);
     platter_free(world);
     markers_free(world);
+    deletions_end(world);
     mirror_end(world);
     tier_end(world);
     shares_free(world);
@@ -319,6 +322,7 @@ static void watch_partition(struct world *world, struct machine *machine, const 
     int32_t led = history->leads[machine->number];
     isr_check(&partition->isr);
     plog_check(partition->log);
+    deletions_watch(machine, partition, history);
     if (!tier_watch(world, machine, partition, history))
         return;
     if (leads)

@@ -61,6 +61,9 @@ struct history {
     VEC(struct keyed) records; /* Of a compacted one; see keys.h. */
     VEC(int64_t) latest;
     struct map keys;
+    int64_t allowed_start; /* See deletions_start(). */
+    int64_t horizon_end;   /* Tombstones and markers below this offset may have expired; see cleaned.h. */
+    struct cleaned *cleaned;
     VEC(struct searchable) searchable; /* By offset; see searcher.h. */
     bool
         unseen; /* A leader died in the middle of a turn: it may have committed more, and have told others. */
@@ -109,6 +112,7 @@ struct truth {
     struct map progress;         /* How far each partition was copied; see ledger.h. */
     struct brokers *brokers;     /* See brokers.h. */
     struct platter *platters;    /* By machine; see platter.h. */
+    struct deletions *deletions; /* See deletions.h. */
     struct markers *markers;     /* See markers.h. */
     struct mirror_truth *mirror; /* See mirror.h. */
     struct tier_truth *tier;     /* See tier.h. */

@@ -1,0 +1,242 @@
+/* deletions.c - D1 and D2; see deletions.h. */
+#include "tests/sim/deletions.h"
+
+#include "tests/sim/broker.h"
+#include "tests/sim/brokers.h"
+#include "tests/sim/keys.h"
+#include "tests/sim/tier.h"
+
+#include <stdio.h>
+
+/* Requests name their topic, so one that arrives late may apply to a later topic of that name. */
+struct sent_request {
+    char topic[64];
+    int32_t index;
+    int64_t offset;    /* Of DeleteRecords; -1 in a reassignment. */
+    uint64_t left_out; /* A bit for each broker that a reassignment does not name. */
+};
+
+struct deletions {
+    VEC(struct sent_request) requests;
+};
+
+void deletions_begin(struct world *world)
+{
+    world->truth->deletions = mem_zalloc(sizeof(struct deletions));
+}
+
+void deletions_end(struct world *world)
+{
+    vec_free(&world->truth->deletions->requests);
+    mem_free(world->truth->deletions);
+}
+
+static struct history *find_history(const struct world *world, struct place place)
+{
+    return map_get(&world->truth->partitions, &place, sizeof place);
+}
+
+static void allow_start(struct history *history, int64_t offset)
+{
+    if (history && offset > history->allowed_start)
+        history->allowed_start = offset;
+}
+
+/* ---- what clients have asked for ---- */
+
+static void note_request(struct world *world, struct str name, struct sent_request sent)
+{
+    snprintf(sent.topic, sizeof sent.topic, "%.*s", STR_ARG(name));
+    vec_push(&world->truth->deletions->requests, sent);
+
+    const struct topic *topic = image_topic(brokers_image(world), name);
+    struct history *history = topic ? find_history(world, (struct place){topic->id, sent.index}) : NULL;
+    if (history && sent.offset <= history->end)
+        allow_start(history, sent.offset);
+}
+
+static void note_delete_records(struct world *world, const struct delete_records_request_topic *topic)
+{
+    for (int32_t i = 0; i < topic->partitions.count; i++) {
+        const struct delete_records_request_partition *asked = &topic->partitions.items[i];
+        note_request(world, topic->name,
+                     (struct sent_request){.index = asked->partition_index, .offset = asked->offset});
+    }
+}
+
+static void note_reassignment(struct world *world,
+                              const struct alter_partition_reassignments_request_topic *topic)
+{
+    for (int32_t i = 0; i < topic->partitions.count; i++) {
+        const struct alter_partition_reassignments_request_partition *asked = &topic->partitions.items[i];
+        struct sent_request sent = {.index = asked->partition_index, .offset = -1, .left_out = UINT64_MAX};
+        for (int32_t r = 0; r < asked->replicas.count; r++)
+            sent.left_out &= ~((uint64_t)1 << asked->replicas.items[r]);
+        note_request(world, topic->name, sent);
+    }
+}
+
+void deletions_on_request(struct world *world, int16_t key, const void *request)
+{
+    if (key == API_DELETE_RECORDS) {
+        const struct delete_records_request *asked = request;
+        for (int32_t i = 0; i < asked->topics.count; i++)
+            note_delete_records(world, &asked->topics.items[i]);
+    } else if (key == API_ALTER_PARTITION_REASSIGNMENTS) {
+        const struct alter_partition_reassignments_request *asked = request;
+        for (int32_t i = 0; i < asked->topics.count; i++)
+            note_reassignment(world, &asked->topics.items[i]);
+    }
+}
+
+/* Iterates over the requests for one partition. `*at` starts at 0. */
+static const struct sent_request *next_request(const struct world *world, const char *topic, int32_t index,
+                                               size_t *at)
+{
+    const struct deletions *deletions = world->truth->deletions;
+    while (*at < deletions->requests.count) {
+        const struct sent_request *sent = &deletions->requests.items[(*at)++];
+        if (sent->index == index && strcmp(sent->topic, topic) == 0)
+            return sent;
+    }
+    return NULL;
+}
+
+static bool is_requested(const struct world *world, const struct history *history, int64_t offset)
+{
+    const struct sent_request *sent;
+    for (size_t at = 0; (sent = next_request(world, history->topic, history->place.index, &at));)
+        if (sent->offset == offset)
+            return true;
+    return false;
+}
+
+/* ---- for other checkers ---- */
+
+int64_t deletions_requested(const struct world *world, struct place place)
+{
+    const struct history *history = find_history(world, place);
+    const struct sent_request *sent;
+    int64_t offset = 0;
+    for (size_t at = 0; history && (sent = next_request(world, history->topic, place.index, &at));)
+        offset = sent->offset > offset ? sent->offset : offset;
+    return offset;
+}
+
+int64_t deletions_start(const struct world *world, struct place place)
+{
+    const struct history *history = find_history(world, place);
+    int64_t local = history ? history->allowed_start : 0, remote = tier_start(world, place, 0);
+    return local > remote ? local : remote;
+}
+
+bool deletions_may_lack(const struct world *world, struct place place, int64_t offset)
+{
+    const struct history *history = find_history(world, place);
+    return truth_is_deleted(world, place) || offset < deletions_start(world, place) ||
+           (history && keys_may_miss(history, offset));
+}
+
+/* ---- D1: the log start offset ---- */
+
+static int64_t size_on_disk(const struct log_walk *walk)
+{
+    int64_t size = 0;
+    for (size_t i = 0; i < walk->log->segments.count; i++) {
+        const struct buf *bytes = sim_disk_peek(walk->disk, walk->log->segments.items[i]->path);
+        size += bytes ? (int64_t)bytes->size : 0;
+    }
+    return size;
+}
+
+/* Returns the offset of the first batch that retention has to keep on this machine. */
+static int64_t find_retained(const struct machine *machine, const struct plog *log)
+{
+    const struct plan *plan = &machine->world->plan;
+    struct log_walk walk = {.disk = &machine->disk, .log = log};
+    int64_t wall_ms = env_wall(&machine->process->env), size = size_on_disk(&walk);
+
+    while (log_walk_next(&walk)) {
+        size -= walk.batch.size;
+        bool is_excess = plan->retention_bytes >= 0 && size >= plan->retention_bytes;
+        bool is_old = plan->retention_ms >= 0 && wall_ms - walk.batch.max_timestamp > plan->retention_ms;
+        if (!is_excess && !is_old && batch_next_offset(&walk.batch) > log->start_offset)
+            return walk.batch.base_offset;
+    }
+    return log->end_offset;
+}
+
+void deletions_retain(const struct machine *machine, struct partition *partition,
+                      void (*retain)(struct partition *partition))
+{
+    struct world *world = machine->world;
+    const struct plog *log = partition->log;
+    bool expires = world->plan.trim && !topic_is_internal(str_of(partition->topic));
+    int64_t before = log->start_offset, retained = expires ? find_retained(machine, log) : 0;
+
+    retain(partition);
+
+    /* deletions_watch() reports a start offset that is not allowed here. */
+    if (log->start_offset > before && log->start_offset <= retained) {
+        allow_start(find_history(world, (struct place){partition->topic_id, partition->index}),
+                    log->start_offset);
+        world_exercise(world, WITH_RETENTION);
+    }
+}
+
+void deletions_watch(const struct machine *machine, const struct partition *partition,
+                     struct history *history)
+{
+    struct world *world = machine->world;
+    int64_t start = partition->log->start_offset;
+    if (start <= history->allowed_start || truth_is_deleted(world, history->place))
+        return;
+
+    /* The share coordinator deletes the records that a later snapshot replaces. */
+    bool has_own_rule = history->mirrored || strcmp(history->topic, "__share_group_state") == 0;
+    if (world->store && (history->mirrored || plan_has_topic(history->topic)))
+        return;
+
+    if (!has_own_rule && !is_requested(world, history, start))
+        world_fail(world, "D1", "%s: the log of %s starts at %lld; retention and DeleteRecords allow %lld",
+                   history->name, machine->host, (long long)start, (long long)history->allowed_start);
+    allow_start(history, start);
+}
+
+/* ---- D2: topics and replicas ---- */
+
+static void note_assignment(struct world *world, const struct meta_partition *next)
+{
+    const struct topic *topic = image_topic_by_id(brokers_image(world), next->topic_id);
+    const struct meta_partition *old = topic_partition(topic, next->index);
+    const struct sent_request *sent;
+    uint64_t left_out = 0;
+    if (!old)
+        return;
+
+    for (size_t at = 0; (sent = next_request(world, topic->name, next->index, &at));)
+        left_out |= sent->left_out;
+
+    for (int32_t i = 0; i < old->replicas.count; i++) {
+        int32_t id = old->replicas.ids[i];
+        if (ids_has(&next->replicas, id))
+            continue;
+        if (!(left_out >> id & 1))
+            world_fail(world, "D2", "%s-%d loses its replica on n%d, and no client has asked for that",
+                       topic->name, next->index, id);
+        world_exercise(world, WITH_REASSIGNMENT);
+    }
+}
+
+void deletions_on_metadata(struct world *world, const struct meta_record *record)
+{
+    if (record->type == META_PARTITION)
+        note_assignment(world, &record->partition);
+    if (record->type != META_TOPIC_GONE)
+        return;
+
+    if (!truth_is_deleted(world, (struct place){record->topic.id, 0}))
+        world_fail(world, "D2", "%s is deleted, and no client has asked for that",
+                   image_topic_by_id(brokers_image(world), record->topic.id)->name);
+    world_exercise(world, WITH_TOPIC_DELETION);
+}
