@@ -4,7 +4,6 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/mirror.h"
-#include "tests/sim/mirror_groups.h"
 #include "tests/sim/tier.h"
 
 #include <stdio.h>
@@ -116,20 +115,21 @@ void client_refresh(struct client *client, int64_t in_ms)
 
 /* ---- life ---- */
 
+int client_last_member(const struct world *world)
+{
+    const struct plan *plan = &world->plan;
+    return plan->nodes + plan->producers + plan->readers + 1 + plan->members;
+}
+
 const struct role *client_role(const struct machine *machine)
 {
     const struct plan *plan = &machine->world->plan;
     int client = machine->number - plan->nodes;
-    int before_source = plan->clients - plan->source_brokers - client;
-    if (source_has_groups(machine->world) && before_source == 2)
-        return &mirror_groups_role;
-    if (plan->source_brokers && before_source < 2)
-        return before_source < 0 ? &source_broker_role
-               : before_source   ? &mirror_admin_role
-                                 : &mirror_writer_role;
+    if (mirror_role(machine))
+        return mirror_role(machine);
     if (plan->tier.seed && client == plan->producers + plan->readers)
         return &tier_client_role;
-    if (client > plan->clients - plan->takers)
+    if (machine->number > client_last_member(machine->world))
         return &taker_role;
     return client <= plan->producers                       ? &writer_role
            : client <= plan->producers + plan->readers     ? &reader_role

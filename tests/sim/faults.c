@@ -141,7 +141,7 @@ static void on_heal(struct timer *timer)
     heal_links(world);
 }
 
-static void cut_between(struct world *world, uint32_t some, bool back)
+static void cut_between(struct world *world, uint64_t some, bool back)
 {
     for (int a = 1; a <= world->machine_count; a++)
         for (int b = 1; b <= world->machine_count; b++)
@@ -182,9 +182,7 @@ static void strike(struct world *world, enum fault fault)
     case FAULT_DISK_FUSE: light_fuse(world, machine); break;
     case FAULT_PAUSE: halt(world, machine); break;
     case FAULT_ISOLATE: cut_between(world, 1U << machine->number, true); break;
-    case FAULT_HALVES:
-        cut_between(world, (uint32_t)world_draw(world, 1U << (world->machine_count + 1)), true);
-        break;
+    case FAULT_HALVES: cut_between(world, world_draw(world, 1ULL << (world->machine_count + 1)), true); break;
     case FAULT_ONE_WAY: cut_between(world, 1U << machine->number, false); break;
     case FAULT_RESET: net_reset_some(machine); break;
     case FAULT_SLOW_LINK:

@@ -53,8 +53,6 @@ static const struct {
      BIT(TRANSACTIONS) | BIT(COMPACTION) | BIT(RETENTION) | BIT(DELETE_RECORDS) | BIT(TOPIC_DELETION) |
          BIT(REASSIGNMENT) | BIT(BIT_ROT),
      false},
-
-    {BIT(MIRROR), BIT(TRANSACTIONS) | BIT(GROUPS) | BIT(SHARE_GROUPS) | BIT(TIERS), false},
 };
 
 /* ---- drawing ---- */

@@ -466,7 +466,7 @@ static void start(struct machine *machine)
     peer_init(&member->link, &client->process.env, &client->timers, &client->scratch, machine->host, 0,
               machine->host);
     /* The last ones are copiers, in a group of their own. */
-    bool copies = machine->number > world->machine_count - world->plan.copiers;
+    bool copies = machine->number > client_last_member(world) - world->plan.copiers;
     member->group = copies ? world->plan.groups : machine->number % world->plan.groups;
     if (copies)
         member->porter = porter_new(member);

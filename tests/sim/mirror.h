@@ -1,5 +1,5 @@
 /*
- * mirror.h - what must hold for the partitions that are mirrored from the source of source.h (L1, L2, L3).
+ * mirror.h - what must hold for the partitions that are mirrored from the source of source.h (L1 to L6).
  *
  * The log of such a partition has three parts: the source's batches, the abort markers of the promotion, and
  * what was produced afterwards. The first two are checked here. The third is a history like any other.
@@ -32,8 +32,38 @@ bool mirror_has_caught_up(struct world *world, const struct source_partition *so
 /* Do all replicas have the same log? If so, it is checked in full. */
 bool mirror_replicas_agree(struct world *world, const struct source_partition *source, struct buf *why);
 
+/* Does a leader of this epoch append the source's batches? */
+bool mirror_copies_in(const struct world *world, const char *topic, int32_t leader_epoch);
+
+struct mirror_extent {   /* Of the first part. */
+    int64_t highest_end; /* That any replica has had. */
+    int64_t copied_end;  /* Where the second part begins; INT64_MAX: nothing is committed there yet. */
+    bool was_cut;
+};
+struct mirror_extent mirror_extent(const struct world *world, const struct source_partition *source);
+
+struct mirror_read { /* A batch that a read_committed consumer gets, or that is in the remote store. */
+    const char *who;
+    int64_t from; /* It is the first one from this offset on. */
+    const struct record_batch *batch;
+    bool hidden; /* Its transaction is listed as aborted. */
+};
+/* false: the batch is not of the first two parts of a mirrored partition, and was not checked. */
+bool mirror_check_read(const struct world *world, struct place place, const struct mirror_read *read);
+/* Until the promotion only the source's start offset deletes records. false: the topic is not mirrored. */
+bool mirror_check_start(const struct world *world, struct place place, int64_t start);
+
 /* ---- clients ---- */
 
-extern const struct role mirror_admin_role, mirror_writer_role;
+extern const struct role mirror_admin_role, mirror_writer_role, mirror_consumer_role, mirror_txns_role;
+const struct role *mirror_role(const struct machine *machine); /* NULL: it has another client. */
+
+/* NULL: it is not created here yet. */
+const struct meta_partition *mirror_partition(const struct world *world,
+                                              const struct source_partition *source);
+/* The latest broker that has led the key's partition of that topic; 0: none. */
+int32_t mirror_coordinator(const struct world *world, const char *internal_topic, struct str key);
+/* L3: a producer here was told that this batch is at `offset`. */
+void mirror_acknowledged(struct world *world, struct place place, int64_t offset, const struct buf *bytes);
 
 #endif

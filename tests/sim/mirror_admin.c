@@ -70,12 +70,13 @@ static void create(struct mirror_admin *admin)
         mirror_allow_truncation(world);
     struct alter_mirror_request_config configs[] = {
         {STR("bootstrap.servers"),
-         arena_printf(&arena, "%s:%d", world->machines[world->machine_count].host, SOURCE_PORT)},
+         arena_printf(&arena, "%s:%d", world->machines[source_last_machine(world)].host, SOURCE_PORT)},
         {STR("mirror.replication.factor"), arena_printf(&arena, "%d", world->plan.replicas)},
         {STR("fetch.max.bytes"), world_draw(world, 2) ? STR("4096") : STR_NULL},
-        {STR(MAY_TRUNCATE), mirror_may_truncate(world) ? STR("true") : STR_NULL}};
-    alter(admin,
-          (struct alter_mirror_request){.action = MIRROR_CREATE, .configs = {configs, countof(configs)}});
+        {STR(MAY_TRUNCATE), mirror_may_truncate(world) ? STR("true") : STR_NULL},
+        {STR("consumer.offset.sync.ms"), STR("700")}};
+    int32_t count = (int32_t)countof(configs) - !world->plan.is_mixed;
+    alter(admin, (struct alter_mirror_request){.action = MIRROR_CREATE, .configs = {configs, count}});
     arena_free(&arena);
 }
 
@@ -90,6 +91,7 @@ static void promote(struct mirror_admin *admin, struct source_topic *topic, bool
 {
     struct str name = str_of(topic->name);
     bool all = world_of(admin)->source->topic_count == 1 && world_draw(world_of(admin), 2);
+    topic->forced |= force;
     if (!force)
         source_stop_writers(topic);
     alter(admin,
@@ -141,11 +143,18 @@ static bool act_during_faults(struct mirror_admin *admin, const struct config_se
         alter(admin, (struct alter_mirror_request){.action = MIRROR_PAUSE});
     else if (what == 6 && world_draw(world, 2))
         allow_truncation(admin);
-    else if (what >= 30 && mirrored.set && world->plan.admin)
+    else if (what >= 30 && mirrored.set &&
+             (world->plan.is_mixed ? plan_has(&world->plan, WITH_REASSIGNMENT) : world->plan.admin))
         move(admin, topic);
     else
         return false;
     return true;
+}
+
+static bool has_cause_to_stop(const struct world *world, const struct source_partition *source)
+{
+    return source->history > 1 ||
+           source_compacted_txns(source, mirror_extent(world, source).highest_end) != INT64_MAX;
 }
 
 static bool finish_topic(struct mirror_admin *admin, const struct config_set *mirror,
@@ -160,9 +169,7 @@ static bool finish_topic(struct mirror_admin *admin, const struct config_set *mi
         return false;
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const char *failure = mirrored.set ? mirrored_note(&mirrored, NOTE_FAILED, i) : NULL;
-        bool lost_markers =
-            failure && topic->policy == SOURCE_COMPACTS && strstr(failure, "outcomes are unknown");
-        if (failure && topic->partitions[i].history == 1 && !lost_markers)
+        if (failure && !has_cause_to_stop(world, &topic->partitions[i]))
             world_fail(world, "L1", "%s-%d has stopped without cause: %s", topic->name, i, failure);
         stopped |= failure != NULL;
     }
@@ -249,6 +256,10 @@ static void start(struct machine *machine)
     for (int i = 0; i < SOURCE_TOPICS; i++) {
         admin->promote_us[i] = world_between(world, chaos_us / 3, chaos_us + chaos_us / 2);
         admin->forces[i] = world_draw(world, 2);
+        if (world->plan.is_mixed)
+            admin->promote_us[i] = plan_has(&world->plan, WITH_PROMOTION)
+                                       ? world_between(world, chaos_us / 3, chaos_us)
+                                       : INT64_MAX;
     }
     admin->next.fire = on_next;
     wait_for_next(admin);

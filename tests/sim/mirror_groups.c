@@ -5,9 +5,9 @@
 #include "broker/node/node.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
+#include "tests/sim/mirror_offsets.h"
 
 enum { CALL_MS = 8000, LEFT_AT = 5 };
-enum { OTHER_CLIENTS = 5 }; /* See plan_add_mirror(). */
 enum group_number { STOPPED_CONSUMER, STOPPED_SHARE, RUNNING_SHARE, GROUP_COUNT };
 
 static const char *const ids[GROUP_COUNT] = {"stopped", "stopped-share", "running-share"};
@@ -19,26 +19,13 @@ static struct str topic_of(const struct world *world)
 
 /* ---- the source ---- */
 
-void plan_add_source_groups(struct plan *plan, uint64_t seed)
+static void list_groups(const struct world *world, struct arena *arena, struct list_groups_response *response)
 {
-    if (!plan->source_brokers)
-        return;
-
-    verify(plan->clients == OTHER_CLIENTS + plan->source_brokers);
-    plan->clients += plan_seed_number(seed) % 5 == 0;
-}
-
-bool source_has_groups(const struct world *world)
-{
-    return world->plan.source_brokers && world->plan.clients > OTHER_CLIENTS + world->plan.source_brokers;
-}
-
-static void list_groups(struct arena *arena, struct list_groups_response *response)
-{
-    wire_array(arena, &response->groups, list_groups_response_group, GROUP_COUNT);
-    for (int i = 0; i < GROUP_COUNT; i++) {
-        response->groups.items[i].group_id = str_of(ids[i]);
-        response->groups.items[i].protocol_type = i == STOPPED_CONSUMER ? STR("consumer") : STR("share");
+    wire_array(arena, &response->groups, list_groups_response_group, GROUP_COUNT + world->plan.is_mixed);
+    for (int i = 0; i < response->groups.count; i++) {
+        bool shares = i == STOPPED_SHARE || i == RUNNING_SHARE;
+        response->groups.items[i].group_id = str_of(i < GROUP_COUNT ? ids[i] : MOVING_GROUP);
+        response->groups.items[i].protocol_type = shares ? STR("share") : STR("consumer");
     }
 }
 
@@ -71,13 +58,16 @@ void source_groups_respond(const struct machine *broker, int16_t key, const void
                            struct arena *arena, void *response)
 {
     const struct world *world = broker->world;
+    const struct offset_fetch_request *fetch = request;
 
-    if (key == API_OFFSET_FETCH)
+    if (key == API_OFFSET_FETCH && str_is(fetch->group_id, MOVING_GROUP))
+        mirror_offsets_respond(world, arena, response);
+    else if (key == API_OFFSET_FETCH)
         tell_offset(world, arena, response);
     else if (key == API_DESCRIBE_SHARE_GROUP_OFFSETS)
         tell_start(world, request, arena, response);
-    else if (source_has_groups(world) && broker->number == world->machine_count)
-        list_groups(arena, response);
+    else if (source_has_groups(world) && broker->number == source_last_machine(world))
+        list_groups(world, arena, response);
 }
 
 /* ---- the client. It has one request in flight, to any broker. ---- */
@@ -220,7 +210,7 @@ static void on_next(struct timer *timer)
     mover->node = client_any_node(&mover->client);
     mover->group = (int)world_draw(world, GROUP_COUNT);
     mover->promoted = mirrored.promoted_epoch;
-    mover->planned = !mirrored.forced;
+    mover->planned = !world->source->topics[0].forced;
     bool resets =
         mover->group != RUNNING_SHARE && !mover->reset[mover->group] && world->now_us >= mover->reset_us;
 

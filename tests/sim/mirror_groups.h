@@ -9,7 +9,7 @@
 
 #include "tests/sim/source.h"
 
-/* One in five seeds with a mirror has them, and one more client. */
+/* One in five "m" seeds has them, and one more client. */
 void plan_add_source_groups(struct plan *plan, uint64_t seed);
 bool source_has_groups(const struct world *world);
 

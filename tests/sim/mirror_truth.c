@@ -14,6 +14,7 @@ struct mirrored_partition {
     int32_t cut_epoch;
     bool cut_pending;
     int32_t promotion_checked_in; /* A leader epoch. */
+    struct mirror_extent extent;
 };
 
 struct mirror_truth {
@@ -24,8 +25,10 @@ struct mirror_truth {
 };
 
 struct replica { /* One that is being looked at. */
-    struct world *world;
-    const struct machine *machine;
+    const struct world *world;
+    const char *who;
+    struct place place;
+    const struct machine *machine; /* NULL, like the next, for a struct mirror_read. */
     const struct partition *partition;
     const struct source_partition *source;
     struct mirrored_partition *known;
@@ -44,6 +47,9 @@ void mirror_begin(struct world *world)
     if (!world->plan.source_brokers)
         return;
     world->truth->mirror = mem_zalloc(sizeof *world->truth->mirror);
+    for (int t = 0; t < SOURCE_TOPICS; t++)
+        for (int p = 0; p < SOURCE_PARTITIONS; p++)
+            world->truth->mirror->partitions[t][p].extent.copied_end = INT64_MAX;
     source_begin(world);
 }
 
@@ -88,24 +94,45 @@ bool mirror_cut_is_pending(const struct world *world, const struct history *hist
            world->truth->mirror->partitions[topic - world->source->topics][history->place.index].cut_pending;
 }
 
+bool mirror_copies_in(const struct world *world, const char *topic, int32_t leader_epoch)
+{
+    const struct source_topic *source = source_topic(world, str_of(topic));
+    int32_t detached = source ? committed_state(world, source).detached_epoch : 0;
+    return source && (!detached || leader_epoch < detached);
+}
+
+struct mirror_extent mirror_extent(const struct world *world, const struct source_partition *source)
+{
+    return world->truth->mirror->partitions[source->topic - world->source->topics][source->index].extent;
+}
+
+static struct replica view_of(const struct world *world, const struct source_topic *topic, struct place place,
+                              const char *who)
+{
+    return (struct replica){.world = world,
+                            .who = who,
+                            .place = place,
+                            .source = &topic->partitions[place.index],
+                            .known =
+                                &world->truth->mirror->partitions[topic - world->source->topics][place.index],
+                            .topic = committed_state(world, topic)};
+}
+
 static struct replica replica_of(struct world *world, const struct machine *machine,
                                  const struct partition *partition)
 {
-    const struct source_topic *topic = source_topic(world, str_of(partition->topic));
-    return (struct replica){
-        world,
-        machine,
-        partition,
-        &topic->partitions[partition->index],
-        &world->truth->mirror->partitions[topic - world->source->topics][partition->index],
-        committed_state(world, topic)};
+    struct replica replica = view_of(world, source_topic(world, str_of(partition->topic)),
+                                     (struct place){partition->topic_id, partition->index}, machine->host);
+    replica.machine = machine;
+    replica.partition = partition;
+    return replica;
 }
 
 static _Noreturn void fail(const struct replica *replica, const char *invariant, const char *what,
                            int64_t offset)
 {
-    world_fail(replica->world, invariant, "%s-%d: %s %s (offset %lld)", replica->partition->topic,
-               replica->partition->index, replica->machine->host, what, (long long)offset);
+    world_fail(replica->world, invariant, "%s-%d: %s %s (offset %lld)", replica->source->topic->name,
+               replica->place.index, replica->who, what, (long long)offset);
 }
 
 /* ---- L1: batches ---- */
@@ -137,8 +164,7 @@ static bool is_copy_of(const struct replica *replica, const struct record_batch 
         of->epoch != batch->leader_epoch)
         return false;
     /* A flipped bit is the business of rot.c. */
-    bool rotted =
-        rot_was_in(replica->world, (struct place){replica->partition->topic_id, replica->partition->index});
+    bool rotted = rot_was_in(replica->world, replica->place);
     for (size_t i = 0; i < of->versions.count; i++)
         if (of->versions.items[i].size == (size_t)batch->size &&
             memcmp(of->versions.items[i].data, batch->data,
@@ -177,6 +203,8 @@ static void check_marker(const struct replica *replica, const struct record_batc
     if (!(batch->attributes & BATCH_CONTROL) || (txn_marker_read(batch, &marker) && marker.commit))
         fail(replica, "L2", "has something other than an abort marker from the promotion",
              batch->base_offset);
+    if (!replica->source->topic->forced)
+        fail(replica, "L2", "has aborted a transaction in a planned promotion", batch->base_offset);
 }
 
 /* What the source has deleted, it can no longer show to be of another history. */
@@ -189,12 +217,15 @@ static void compare(const struct replica *replica, int64_t end, struct compariso
     log_walk_init(&walk, replica->machine, log, state->next);
     while (log_walk_next(&walk) && walk.batch.base_offset < end) {
         const struct record_batch *batch = &walk.batch;
+        bool is_copy = !topic->detached_epoch || batch->leader_epoch < topic->detached_epoch;
+        if (!is_copy && batch->base_offset < replica->known->extent.copied_end)
+            replica->known->extent.copied_end = batch->base_offset;
         state->at_own = topic->promoted_epoch && batch->leader_epoch >= topic->promoted_epoch;
         if (state->at_own)
             return;
         if (epochs_at(&log->epochs, batch_last_offset(batch)) != batch->leader_epoch)
             fail(replica, "P9", "has a batch of another epoch than its list says", batch->base_offset);
-        if (topic->detached_epoch && batch->leader_epoch >= topic->detached_epoch) {
+        if (!is_copy) {
             check_marker(replica, batch);
         } else {
             uint32_t histories = histories_with(replica, batch, state->next);
@@ -286,27 +317,98 @@ static void check_table(const struct replica *replica)
                  (ours.at[key] ? ours.at[key] : theirs.at[key]) - 1);
 }
 
+/* ---- L5 ---- */
+
+/* Has the batch's transaction this outcome, if the copy is of that history? */
+static bool may_end_so(const struct replica *view, const struct source_batch *batch, uint32_t history,
+                       bool aborted)
+{
+    const struct source_batch *marker = source_marker(view->source, batch, history);
+    int64_t end = view->known->extent.copied_end;
+
+    /* At a gap the mirror writes a marker of its own, which aborts if the source has no record left. */
+    bool is_gone = !batch->kept || batch->base < view->source->highest_start;
+    if (marker && batch->base < view->source->highest_cleaned && (aborted ? is_gone : marker->commit))
+        return true;
+    if (marker && marker->base < end)
+        return marker->commit != aborted;
+    return aborted && end != INT64_MAX;
+}
+
+static const struct source_topic *topic_at(const struct world *world, struct place place)
+{
+    const char *name = truth_topic(world, place);
+    return name ? source_topic(world, str_of(name)) : NULL;
+}
+
+bool mirror_check_read(const struct world *world, struct place place, const struct mirror_read *read)
+{
+    const struct source_topic *topic = topic_at(world, place);
+    const struct record_batch *batch = read->batch;
+    if (!topic || batch->leader_epoch >= mirror_own_epoch(world, topic->name))
+        return false;
+
+    const struct replica view = view_of(world, topic, place, read->who);
+    if (!mirror_copies_in(world, topic->name, batch->leader_epoch)) {
+        check_marker(&view, batch);
+        return true;
+    }
+
+    uint32_t histories = batch->count ? histories_with(&view, batch, read->from) : 0;
+    if (!histories || (batch->attributes & (BATCH_TRANSACTIONAL | BATCH_CONTROL)) != BATCH_TRANSACTIONAL ||
+        (view.topic.detached_epoch && truth_may_go_on(world, place)))
+        return true;
+
+    for (size_t i = 0; i < view.source->all.count; i++) {
+        const struct source_batch *of = view.source->all.items[i];
+        for (uint32_t bit = 1; of->base == batch->base_offset && bit <= view.source->history; bit <<= 1)
+            if ((bit & histories & of->histories) && may_end_so(&view, of, bit, read->hidden))
+                return true;
+    }
+    fail(&view, "L5",
+         read->hidden ? "skips records that are not aborted" : "gets records that are not committed",
+         batch->base_offset);
+}
+
+bool mirror_check_start(const struct world *world, struct place place, int64_t start)
+{
+    const struct source_topic *topic = topic_at(world, place);
+    if (!topic || start <= topic->partitions[place.index].highest_start)
+        return topic != NULL;
+
+    if (!committed_state(world, topic).promoted_epoch || !plan_has(&world->plan, WITH_RETENTION))
+        world_fail(world, "L1", "%s starts at %lld, and the source has records before that",
+                   truth_name(world, place), (long long)start);
+    return true;
+}
+
 /* ---- L2 ---- */
 
-/* Of a leader that accepts producers. Those of mirror_writer.c use no transactions. */
+static void check_none_open(const struct replica *replica)
+{
+    const struct plog *log = replica->partition->log;
+    int64_t first = log->producers.open.count ? log->producers.open.items[0].first_offset : INT64_MAX;
+    if (first < replica->known->extent.copied_end &&
+        epochs_at(&log->epochs, first) < replica->topic.promoted_epoch)
+        fail(replica, "L2", "has a transaction of the source open after the promotion", first);
+}
+
+/* Of a leader that accepts producers. */
 static void check_promotion(const struct replica *replica)
 {
     const struct plog *log = replica->partition->log;
     const struct source_partition *source = replica->source;
-    if (log->producers.open.count)
-        fail(replica, "L2", "leads after the promotion, and a transaction of the source is open",
-             log->producers.open.items[0].first_offset);
-    if (replica->topic.forced)
+    check_none_open(replica);
+    if (source->topic->forced)
         return;
     struct comparison state = compare_all(replica, log->end_offset);
     if (replica->topic.promoted_partitions != source->topic->partition_count)
         fail(replica, "L2", "leads after a planned promotion that left out a partition", 0);
-    /* The cleaner here may have removed the last ones since. */
-    int64_t end = source->topic->policy == SOURCE_COMPACTS && state.at_own ? source->end : state.copied_end;
-    if (end != source->end || !(state.histories & source->history))
+    /* The cleaner or retention here may have removed the last ones since. */
+    int64_t end =
+        replica->known->extent.copied_end == INT64_MAX ? state.copied_end : replica->known->extent.copied_end;
+    if (!source->topic->stopped || end != source->end || !(state.histories & source->history))
         fail(replica, "L2", "leads after a planned promotion without the source's log", source->end);
-    if (mirrored_note(&replica->topic, NOTE_ABORTED, source->index))
-        fail(replica, "L2", "has aborted a transaction in a planned promotion", source->end);
 }
 
 /* ---- watching ---- */
@@ -334,8 +436,8 @@ static void watch_leader(const struct replica *replica, struct history *history,
     }
     if (!known->cut_pending && committed > history->end)
         history->end = committed;
-    if (partition->mirror.phase == PHASE_LOCAL && epoch > known->promotion_checked_in &&
-        replica->topic.promoted_epoch && epoch >= replica->topic.promoted_epoch) {
+    if (epoch > known->promotion_checked_in && replica->topic.promoted_epoch &&
+        epoch >= replica->topic.promoted_epoch) {
         known->promotion_checked_in = epoch;
         check_promotion(replica);
     }
@@ -357,6 +459,10 @@ bool mirror_watch(struct world *world, const struct machine *machine, const stru
         state = compare_all(&replica, watermark);
     known->histories[machine->number] = state.histories;
     known->changes[machine->number] = changes;
+    if (partition->log->end_offset > known->extent.highest_end)
+        known->extent.highest_end = partition->log->end_offset;
+    if (!replica.source->topic->tiered && partition->log->start_offset > replica.source->highest_start)
+        mirror_check_start(world, history->place, partition->log->start_offset);
     *agreed = state.at_own ? state.next : watermark;
     if (partition->role == PARTITION_LEADER)
         watch_leader(&replica, history, *agreed);
@@ -381,10 +487,9 @@ enum err __wrap_mirrored_cut(struct partition *partition, int64_t offset, bool r
         return __real_mirrored_cut(partition, offset, restart);
     world_say(world, "%s cuts %s to %lld%s", process->machine->host, history->name, (long long)offset,
               restart ? " and drops all of it" : "");
-    bool has_reason =
-        replica.source->history > 1 ||
-        (replica.source->topic->policy == SOURCE_COMPACTS && partition->log->producers.open.count > 1 &&
-         offset >= partition->log->producers.open.items[0].first_offset);
+    bool has_reason = replica.source->history > 1 ||
+                      offset >= source_compacted_txns(replica.source, partition->log->end_offset);
+    replica.known->extent.was_cut = true;
     if (!restart && (!has_reason || !mirror_may_truncate(world)))
         fail(&replica, "L1", "truncates without a truncation at the source, or without permission", offset);
     if (restart && (offset > replica.source->highest_start || !forward))
@@ -452,8 +557,6 @@ bool mirror_has_caught_up(struct world *world, const struct source_partition *so
         return false;
     }
     for (int32_t i = 0; i < count; i++) {
-        if (replicas[i].partition->log->start_offset > source->highest_start)
-            fail(&replicas[i], "L1", "has deleted records that the source has", source->start);
         if (!world->truth->rot.machine && replicas[i].partition->log->start_offset == source->start)
             check_table(&replicas[i]);
     }
@@ -469,9 +572,7 @@ bool mirror_replicas_agree(struct world *world, const struct source_partition *s
         histories &= compare_all(&replicas[i], INT64_MAX).histories;
         if (!histories)
             fail(&replicas[i], "L1", "has another history of the source than a replica in sync with it", 0);
-        if (replicas[i].partition->log->producers.open.count)
-            fail(&replicas[i], "L2", "has a transaction of the source open after the promotion",
-                 replicas[i].partition->log->producers.open.items[0].first_offset);
+        check_none_open(&replicas[i]);
     }
     return count > 0;
 }

@@ -48,15 +48,20 @@ static void on_id(void *context, enum err err, void *body, struct arena *arena)
     wait_for_next(writer);
 }
 
-static void take_acknowledgement(struct world *world, struct sequence *sequence, int64_t offset)
+void mirror_acknowledged(struct world *world, struct place place, int64_t offset, const struct buf *bytes)
 {
     struct record_batch batch;
-    const struct committed *known = truth_batch(world, sequence->place, offset);
-    verify(batch_view(sequence->batch.data, sequence->batch.size, &batch) == OK);
-    if (offset < truth_end(world, sequence->place) && (!known || known->base > offset))
+    const struct committed *known = truth_batch(world, place, offset);
+    verify(batch_view(bytes->data, bytes->size, &batch) == OK);
+    if (offset < truth_end(world, place) && (!known || known->base > offset))
         world_fail(world, "L3", "%s: a new record of producer %lld is taken for the source's at %lld",
-                   truth_name(world, sequence->place), (long long)batch.producer_id, (long long)offset);
-    truth_acknowledged(world, sequence->place, offset, &batch);
+                   truth_name(world, place), (long long)batch.producer_id, (long long)offset);
+    truth_acknowledged(world, place, offset, &batch);
+}
+
+static void take_acknowledgement(struct world *world, struct sequence *sequence, int64_t offset)
+{
+    mirror_acknowledged(world, sequence->place, offset, &sequence->batch);
     sequence->next++;
     sequence->acknowledged_in = sequence->sent_in;
     sequence->batch.size = 0;
@@ -109,8 +114,7 @@ static void produce(struct mirror_writer *writer, struct sequence *sequence, int
 
 static const struct meta_partition *state_of(const struct world *world, int topic, int32_t index)
 {
-    return topic_partition(image_topic(brokers_image(world), str_of(world->source->topics[topic].name)),
-                           index);
+    return mirror_partition(world, &world->source->topics[topic].partitions[index]);
 }
 
 static bool may_write(const struct world *world, int topic, const struct meta_partition *state, int producer)

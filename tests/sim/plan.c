@@ -296,24 +296,6 @@ void plan_draw(struct plan *plan, struct prng *prng)
     draw_searches(plan, *prng);
 }
 
-/* The other load shrinks to one topic with one producer and one reader. */
-void plan_add_mirror(struct plan *plan, struct prng *prng)
-{
-    plan->groups = plan->members = plan->copiers = plan->takers = 0;
-    plan->streams = plan->counts = plan->dlq = false;
-    plan->topics = plan->partitions = plan->producers = plan->readers = 1;
-    plan->pause_ms = 300;
-    plan->truncation_seed = 0;
-    plan->source_brokers = (int)PICK(1, 2, 3);
-    plan->clients = 5 + plan->source_brokers; /* With two admin clients and the mirror's producers. */
-    if (!plan->is_mixed) {
-        plan->compact = !plan->trim && prng_below(prng, 2);
-        plan->admin = prng_below(prng, 2);
-    }
-    plan->chaos_ms = (int)PICK(20000, 40000);
-    plan->fault_ms = (int)PICK(300, 300, 1000);
-}
-
 /* With MIRRORS or TIERS, a swarm runs the narrower seeds. So does a hunt, unless FEATURES is set. */
 uint64_t plan_seed(uint64_t number, const char *hunted)
 {

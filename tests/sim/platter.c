@@ -250,7 +250,8 @@ static void watch_partition(const struct world *world, const struct machine *mac
         check_replay(world, machine, watched, watermark);
     note_flushed(world, machine, watched, log->recovery_point);
     /* A mirror that skips to its source's start offset commits no record by that. */
-    bool skips = partition->mirror.phase == PHASE_COPYING && watermark == log->start_offset;
+    bool skips = watermark == log->start_offset &&
+                 mirror_copies_in(world, partition->topic, partition->state.leader_epoch);
     if (world->plan.flush && leads && watermark > watched->watermark && !skips)
         check_committed(world, partition, watched->gaps);
     watched->changes = log->cuts + log->swaps;

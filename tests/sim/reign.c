@@ -1,6 +1,8 @@
 /* reign.c - see reign.h. */
 #include "tests/sim/reign.h"
 
+#include "tests/sim/client.h"
+
 static struct reign *reign_of(const struct world *world, const struct claim *claim)
 {
     return &world->truth->reigns[claim->number];
@@ -8,7 +10,7 @@ static struct reign *reign_of(const struct world *world, const struct claim *cla
 
 void reign_choose(struct world *world, struct claim *claim, bool any)
 {
-    int last = world->machine_count, first = last - world->plan.copiers + 1;
+    int last = client_last_member(world), first = last - world->plan.copiers + 1;
     reign_end(world, claim);
     claim->number = first + (int)world_draw(world, (uint64_t)world->plan.copiers);
     while (!any && reign_of(world, claim)->copiers)

@@ -15,6 +15,7 @@ typedef VEC(struct replayed_txn) replayed_list;
 struct replayed_producer {
     int64_t id, first_offset; /* Of its open transaction; -1: none. */
     int32_t coordinator_epoch;
+    bool is_local;
 };
 
 struct replay {
@@ -37,8 +38,13 @@ static void note_batch(struct replay *replay, const struct record_batch *batch)
 {
     struct txn_marker marker;
     if (!find_producer(replay, batch->producer_id))
-        vec_push(&replay->producers, ((struct replayed_producer){batch->producer_id, -1, -1}));
+        vec_push(&replay->producers, ((struct replayed_producer){batch->producer_id, -1, -1, false}));
     struct replayed_producer *producer = find_producer(replay, batch->producer_id);
+    /* After a promotion, the id of a producer of the mirror's source is another producer's. */
+    if (!producer->is_local && batch->leader_epoch >= replay->log->config.promoted_epoch) {
+        producer->is_local = true;
+        producer->coordinator_epoch = -1;
+    }
     if (!(batch->attributes & BATCH_CONTROL)) {
         if ((batch->attributes & BATCH_TRANSACTIONAL) && producer->first_offset < 0)
             producer->first_offset = batch->base_offset;

@@ -196,7 +196,7 @@ static void check_leader(const struct look *look, const struct sighting *was, co
                    host, (long long)is->watermark, look->partition->state.isr.count);
     if (is->watermark > was->watermark)
         check_maximal_isr(look);
-    if (look->partition->mirror.phase == PHASE_COPYING && look->history->mirrored)
+    if (mirror_copies_in(look->world, look->history->topic, is->leader_epoch))
         return; /* What it appends is the source's: see mirror.h. */
     if (is->end > was->end && is->epoch_count && is->epochs[0].epoch != is->leader_epoch)
         world_fail(look->world, "P8", "%s: %s leads in epoch %d, and writes in epoch %d", name, host,

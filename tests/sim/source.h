@@ -38,6 +38,12 @@ struct source_batch {
 };
 typedef VEC(struct source_batch *) source_batch_list;
 
+struct source_commit { /* Of the group of mirror_offsets.h. */
+    int64_t offset;
+    int32_t epoch;
+    bool here, acknowledged;
+};
+
 struct source_partition {
     struct source_topic *topic;
     int32_t index;
@@ -45,11 +51,15 @@ struct source_partition {
     source_batch_list log; /* Of the present one, including those that were removed. */
     uint32_t history;      /* The present one's bit. */
     int64_t start, end, cleaned_end;
-    int64_t highest_start;
+    int64_t highest_start, highest_cleaned;
     VEC(struct epoch_start) epochs;
     int32_t leader, epoch, former_leader, former_epoch; /* Leaders are machine numbers. */
     int64_t stale_until_us;                             /* Metadata may still name the former one... */
     int64_t behind_until_us, behind_watermark;          /* ...and the new one has an old high watermark. */
+
+    VEC(struct source_commit) commits;
+    size_t commit_in_flight; /* The index of the last one that was sent to this cluster. */
+    bool group_stopped;      /* The group commits no more at the source. */
 };
 
 enum source_policy { SOURCE_DELETES, SOURCE_COMPACTS, SOURCE_ONCE_COMPACTED };
@@ -63,6 +73,8 @@ struct source_topic {
     int64_t absent_until_us;
     bool recreated;
     bool stopped; /* Its producers only end their transactions. */
+    bool forced;  /* The admin client has asked for a forced promotion. */
+    bool tiered;  /* It has asked for tiered storage of the copy. */
 };
 
 struct source_cluster {
@@ -70,11 +82,16 @@ struct source_cluster {
     const struct source_release *release;
     struct source_topic topics[SOURCE_TOPICS];
     int topic_count, serial;
-    int64_t producer_ids[SOURCE_PRODUCERS];
+    int64_t producer_ids[SOURCE_PRODUCERS]; /* -1: that one does not write yet. */
     bool truncates, recreates, trims, jumps, has_outages;
     int64_t pause_us, delete_retention_ms;
     struct timer step;
 };
+
+static inline int source_last_machine(const struct world *world)
+{
+    return world->plan.nodes + world->plan.clients;
+}
 
 /* ---- source_log.c ---- */
 
@@ -88,6 +105,13 @@ struct source_topic *source_topic(const struct world *world, struct str name); /
 bool source_has_gaps(const struct world *world, const char *topic);
 size_t source_batch_at(const struct source_partition *partition, int64_t offset); /* Index in its log. */
 enum fate source_fate(const struct source_partition *partition, size_t index);
+/* The marker that ends this batch's transaction in one history; NULL: it has none. */
+const struct source_batch *source_marker(const struct source_partition *partition,
+                                         const struct source_batch *batch, uint32_t history);
+/* The first offset of the transactions open at `end`, if there are several and compaction has removed a
+ * later batch; or INT64_MAX. */
+int64_t source_compacted_txns(const struct source_partition *partition, int64_t end);
+struct source_partition *source_any_partition(struct world *world);
 bool source_is_open(const struct source_partition *partition, int producer);
 int64_t source_stable_offset(const struct source_partition *partition);
 struct epoch_start source_end_of_epoch(const struct source_partition *partition, int32_t epoch);

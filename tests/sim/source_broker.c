@@ -112,10 +112,10 @@ static void metadata(struct exchange *self, const struct metadata_request *reque
     if (!all && request->topics.count && request->allow_auto_topic_creation)
         world_fail(world, "L1", "the mirror allows the source to create a topic");
     response->cluster_id = STR("c291cmNlLWNsdXN0ZXItaQ");
-    response->controller_id = world->machine_count;
+    response->controller_id = source_last_machine(world);
     wire_array(&self->arena, &response->brokers, metadata_response_broker, world->plan.source_brokers);
     for (int32_t i = 0; i < response->brokers.count; i++) {
-        const struct machine *machine = &world->machines[world->machine_count - i];
+        const struct machine *machine = &world->machines[source_last_machine(world) - i];
         response->brokers.items[i] =
             (struct metadata_response_broker){machine->number, str_of(machine->host), SOURCE_PORT, STR_NULL};
     }
@@ -133,10 +133,13 @@ static void describe_config(struct exchange *self, const struct source_topic *to
                             struct describe_configs_response_result *out)
 {
     const struct plan *plan = &self->world->plan;
+    bool expires = plan_has(plan, WITH_RETENTION);
     const struct str configs[][2] = {
         {STR("cleanup.policy"), topic->policy == SOURCE_COMPACTS ? STR("compact") : STR("delete")},
-        {STR("retention.ms"), STR("-1")},
-        {STR("retention.bytes"), STR("-1")},
+        {STR("retention.ms"),
+         arena_printf(&self->arena, "%lld", expires ? (long long)plan->retention_ms : -1)},
+        {STR("retention.bytes"),
+         arena_printf(&self->arena, "%lld", expires ? (long long)plan->retention_bytes : -1)},
         {STR("file.delete.delay.ms"), STR("1000")},
         {STR("delete.retention.ms"),
          arena_printf(&self->arena, "%lld", (long long)self->source->delete_retention_ms)},

@@ -2,6 +2,7 @@
 #include "tests/sim/source.h"
 
 #include "protocol/record_iter.h"
+#include "tests/sim/mirror_offsets.h"
 
 enum { HISTORIES_MAX = 6, BATCHES_MAX = 400 };
 
@@ -44,6 +45,43 @@ enum fate source_fate(const struct source_partition *partition, size_t index)
             return later->commit ? FATE_COMMITTED : FATE_ABORTED;
     }
     return batch->transactional ? FATE_OPEN : FATE_COMMITTED;
+}
+
+const struct source_batch *source_marker(const struct source_partition *partition,
+                                         const struct source_batch *batch, uint32_t history)
+{
+    for (size_t i = 0; i < partition->all.count; i++) {
+        const struct source_batch *other = partition->all.items[i];
+        if (other->marker && other->producer == batch->producer && other->base > batch->base &&
+            (other->histories & history))
+            return other;
+    }
+    return NULL;
+}
+
+int64_t source_compacted_txns(const struct source_partition *partition, int64_t end)
+{
+    int64_t first = INT64_MAX;
+    unsigned open = 0;
+    bool compacted = partition->topic->policy == SOURCE_COMPACTS && partition->cleaned_end > end;
+
+    for (size_t i = 0; i < partition->log.count && partition->log.items[i]->base < end; i++) {
+        const struct source_batch *batch = partition->log.items[i];
+        const struct source_batch *marker = source_marker(partition, batch, partition->history);
+        if (!batch->transactional || batch->marker || (marker && marker->base < end))
+            continue;
+
+        first = batch->base < first ? batch->base : first;
+        open |= 1U << batch->producer;
+    }
+    return compacted && (open & (open - 1)) ? first : INT64_MAX;
+}
+
+struct source_partition *source_any_partition(struct world *world)
+{
+    struct source_topic *topic =
+        &world->source->topics[world_draw(world, (uint64_t)world->source->topic_count)];
+    return &topic->partitions[world_draw(world, (uint64_t)topic->partition_count)];
 }
 
 static const struct source_batch *last_of(const struct source_partition *partition, int producer)
@@ -169,7 +207,7 @@ static void produce(struct source_cluster *source, struct source_partition *part
     bool stopped = partition->topic->stopped || world->quiet || partition->all.count >= BATCHES_MAX;
     if (open && world_draw(world, 3) == 0)
         append(source, partition, producer, true);
-    else if (!stopped)
+    else if (!stopped && (producer < 0 || source->producer_ids[producer] >= 0))
         append(source, partition, producer, false);
 }
 
@@ -245,6 +283,8 @@ static void compact(struct source_cluster *source, struct source_partition *part
             !kept && i + 1 < end && (batch->producer < 0 || last_of(partition, batch->producer) != batch);
     }
     partition->cleaned_end = partition->log.items[end - 1]->next;
+    if (partition->cleaned_end > partition->highest_cleaned)
+        partition->highest_cleaned = partition->cleaned_end;
     world_say(source->world, "source: %s-%d is compacted up to %lld", partition->topic->name,
               partition->index, (long long)partition->cleaned_end);
 }
@@ -266,7 +306,8 @@ static void elect(struct source_cluster *source, struct source_partition *partit
     struct world *world = source->world;
     partition->former_leader = partition->leader;
     partition->former_epoch = partition->epoch;
-    partition->leader = world->machine_count - (int)world_draw(world, (uint64_t)world->plan.source_brokers);
+    partition->leader =
+        source_last_machine(world) - (int)world_draw(world, (uint64_t)world->plan.source_brokers);
     partition->epoch += world_draw(world, 4) ? 1 : (int32_t)world_between(world, 2, 30);
     partition->stale_until_us = world->now_us + (int64_t)world_draw(world, 1000000);
     partition->behind_until_us = 0;
@@ -382,18 +423,17 @@ static void on_step(struct timer *timer)
 {
     struct source_cluster *source = container_of(timer, struct source_cluster, step);
     struct world *world = source->world;
-    struct source_topic *topic = &source->topics[world_draw(world, (uint64_t)source->topic_count)];
-    struct source_partition *partition =
-        &topic->partitions[world_draw(world, (uint64_t)topic->partition_count)];
-    if (world->now_us >= topic->absent_until_us) {
+    struct source_partition *partition = source_any_partition(world);
+    if (world->now_us >= partition->topic->absent_until_us) {
+        mirror_offsets_step(world, partition);
         if (!world->mended && world_draw(world, 6) == 0)
             disturb(source, partition);
         else
             produce(source, partition);
     }
     for (int i = 0; i < world->plan.source_brokers; i++)
-        if (world->machines[world->machine_count - i].process)
-            process_wake(world->machines[world->machine_count - i].process, 1);
+        if (world->machines[source_last_machine(world) - i].process)
+            process_wake(world->machines[source_last_machine(world) - i].process, 1);
     timer_set(&world->events, timer, world->now_us + world_between(world, 1, 2 * source->pause_us));
 }
 
@@ -408,7 +448,6 @@ void source_share_ids(struct source_cluster *source, int64_t first, int64_t seco
 {
     source->producer_ids[0] = first;
     source->producer_ids[1] = second;
-    source->producer_ids[2] = 1LL << 40;
     timer_set(&source->world->events, &source->step, source->world->now_us + 1);
 }
 
@@ -416,6 +455,8 @@ void source_begin(struct world *world)
 {
     struct source_cluster *source = world->source = mem_zalloc(sizeof *source);
     source->world = world;
+    source->producer_ids[2] =
+        plan_has(&world->plan, WITH_PROMOTION) ? -1 : 1LL << 40; /* See mirror_txns.c. */
     source->step.fire = on_step;
     source->release = &releases[world_draw(world, countof(releases))];
     source->topic_count = 1 + (int)world_draw(world, SOURCE_TOPICS);
@@ -452,6 +493,7 @@ static void free_partition(struct source_partition *partition)
     vec_free(&partition->all);
     vec_free(&partition->log);
     vec_free(&partition->epochs);
+    vec_free(&partition->commits);
 }
 
 void source_end(struct world *world)

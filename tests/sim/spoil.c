@@ -95,7 +95,7 @@ static void check_hidden(struct world *world, const struct machine *machine,
         truth_batch(world, (struct place){partition->topic_id, partition->index}, batch->base_offset);
     aborted_list list = {0};
     bool hidden = false;
-    if (!known || known->fate != FATE_ABORTED || batch->count == 0)
+    if (!known || known->base > batch->base_offset || known->fate != FATE_ABORTED || batch->count == 0)
         return;
     enum err err = plog_aborted(partition->log, batch->base_offset, batch_next_offset(batch), &list);
     for (size_t i = 0; i < list.count; i++)
