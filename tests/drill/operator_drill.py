@@ -1,0 +1,143 @@
+"""make drill W=operator: follows the manual's procedures in a seeded order, under load and with kills among them.
+
+    SEED=7           the first seed; without SECONDS, the only one
+    SECONDS=1800     goes on with the next seeds, and begins no procedure after that time
+    STEPS=add,remove these procedures instead of the seed's
+    CPU=15           the percentage of a core above which it pauses between procedures
+    CAIRN=BINARY     the binary under test
+    OTHER=BINARY     the last release, which is otherwise built
+
+A seed fixes the procedures, their nodes and the kills. It does not fix the timing of the processes.
+"""
+import itertools
+import math
+import os
+import pathlib
+import random
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import traceback
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "integration"))
+
+from cluster import CAIRN, ROOT  # noqa: E402
+from operator_history import Finding  # noqa: E402
+from operator_procedures import PROCEDURES  # noqa: E402
+from operator_run import Run  # noqa: E402
+
+REST_S_MAX = 30
+BEGIN = {}  # The time and the CPU time after the last release was built.
+
+
+def is_possible(steps):
+    """A node is added before one is removed, and some steps need a tiered topic. A mirror leads to a new cluster."""
+    added = tiered = False
+    for step in steps:
+        if (step == "remove" and not added) or (step in ("restore", "tier_off") and not tiered) or (step == "tier_on" and tiered):
+            return False
+        moves = step in ("promote", "fail_over")
+        added = step == "add" or (added and not moves and step != "remove")
+        tiered = step == "tier_on" or (tiered and not moves and step != "tier_off")
+    return True
+
+
+def plan(seed):
+    """Every procedure occurs. The roll comes early, since the faults of the last release cannot be fixed."""
+    draw = random.Random("plan %d" % seed)
+    first = draw.choice((["roll"], ["tier_on", "roll"]))
+    rest = [step for step in PROCEDURES if step not in first] + ["tier_on"]
+    while True:
+        draw.shuffle(rest)
+        if is_possible(first + rest):
+            return first + rest
+
+
+def last_release():
+    if os.environ.get("OTHER"):
+        return os.path.abspath(os.environ["OTHER"])
+
+    script = pathlib.Path(ROOT, "tests", "upgrade.sh")
+    commit = re.search(r"set -- (.*)", script.read_text())[1].split()[-1]
+    subprocess.run([script, commit], env={**os.environ, "BUILD_ONLY": "1", "SLICE": "1"}, check=True)
+    return os.path.join(ROOT, "build", "released", commit, "build", "release", "cairn")
+
+
+def cpu_seconds(run):
+    """Of the drill and all its processes, those that have exited and those that run."""
+    running = [owner.process for owner in (run.load, *run.site.nodes) if owner.process]
+    stats = [pathlib.Path("/proc/%d/stat" % process.pid).read_text().rpartition(")")[2].split() for process in running]
+    return sum(os.times()[:4]) + sum(int(stat[11]) + int(stat[12]) for stat in stats) / os.sysconf("SC_CLK_TCK")
+
+
+def rest(run, end):
+    """Leaves the cluster to the producer until the drill is within its share of a core. Returns the percentage used."""
+    end = min(end, time.monotonic() + REST_S_MAX)
+    while True:
+        percent = 100 * (cpu_seconds(run) - BEGIN["cpu"]) / (time.monotonic() - BEGIN["time"])
+        if percent < float(os.environ.get("CPU") or 15) or time.monotonic() >= end:
+            return percent
+        time.sleep(1)
+
+
+def report(seed, steps, directory, error):
+    print("\n" + (directory / "steps").read_text())
+    if not isinstance(error, Finding):
+        traceback.print_exception(error)
+    given = "".join(" %s=%s" % (name, os.environ[name]) for name in ("CAIRN", "OTHER", "STEPS") if os.environ.get(name))
+    print("FAILED: %s\nSeed %d, steps: %s" % (error, seed, ", ".join(steps)))
+    print("Logs and data: %s\nRepeat it: make drill W=operator SEED=%d%s" % (directory, seed, given))
+
+
+def run_seed(seed, steps, binary, end):
+    """Returns whether it has passed."""
+    directory = pathlib.Path(tempfile.mkdtemp(prefix="cairn-operator-%d-" % seed))
+    run, begun = Run(seed, directory), []
+    try:
+        run.set_up(binary)
+        run.check_records()
+        for step in steps:
+            begin = time.monotonic()
+            begun.append(step)
+            run.note("---- " + step)
+            PROCEDURES[step](run)
+            run.check()
+            print("seed %d: %-9s %3.0f s, so far %d records and %d kills, with %.0f%% of a core"
+                  % (seed, step, time.monotonic() - begin, run.load.acknowledged, run.kills, rest(run, end)), flush=True)
+            if time.monotonic() >= end:
+                break
+        run.site.check_alive()
+    except Exception as error:
+        report(seed, begun, directory, error)
+        return False
+    finally:
+        run.close()
+
+    shutil.rmtree(directory)
+    return True
+
+
+def main():
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("The drill was stopped."))
+    first = int(os.environ.get("SEED") or random.randrange(1000000))
+    steps = os.environ.get("STEPS", "").replace(",", " ").split()
+    if set(steps) - set(PROCEDURES) or not is_possible(steps):
+        sys.exit("STEPS takes %s. Put add before remove, and tier_on before restore and tier_off." % ", ".join(PROCEDURES))
+
+    binary = last_release() if not steps or "roll" in steps else CAIRN
+    BEGIN.update(time=time.monotonic(), cpu=sum(os.times()[:4]))
+    end = time.monotonic() + float(os.environ.get("SECONDS") or math.inf)
+    for seed in itertools.count(first):
+        if not run_seed(seed, steps or plan(seed), binary, end):
+            return 1
+        if end == math.inf or time.monotonic() >= end:
+            print("No finding in seeds %d to %d." % (first, seed))
+            return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
