@@ -5,7 +5,7 @@ import re
 from kafka.record.default_records import DefaultRecordBatchBuilder
 from operator_client import Session, metadata
 from operator_cluster import expect
-from operator_history import PARTITIONS, require
+from operator_history import require
 
 TOPIC_AUTHORIZATION_FAILED = 29
 # The first one has an ALLOW and a wider DENY, and the second one has no ACL. Their passwords are their names.
@@ -19,10 +19,14 @@ def check_denied(node, user):
 
     with Session(node, admin=False) as session:
         expect(session.logs_in(user, user), "%s rejects the password of user %s" % (node, user))
-        for partition in PARTITIONS:
-            for what, response in ("Fetch", session.fetch(partition, 0)), ("Produce", session.produce(partition, records)):
-                require(response["error_code"] == TOPIC_AUTHORIZATION_FAILED, "%s authorizes a %s of user '%s' for %s-%d (error code %d)"
-                        % (node, what, user, *partition, response["error_code"]))
+        responses = {}
+        try:
+            for partition in node.cluster.partitions:
+                responses["Produce to %s-%d" % partition] = session.produce(partition, records)
+                responses["Fetch from %s-%d" % partition] = session.fetch(partition, 0)
+        finally:
+            allowed = {what: one["error_code"] for what, one in responses.items() if one["error_code"] != TOPIC_AUTHORIZATION_FAILED}
+            require(not allowed, "%s authorizes user '%s', with these error codes: %s" % (node, user, allowed))
 
 
 def check_passwords(node, password, old_passwords):

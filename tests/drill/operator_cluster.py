@@ -6,7 +6,7 @@ import subprocess
 import time
 
 from cluster import BROKER_PORT, CAIRN, CONTROLLER_PORT, GUARD_S, own_address
-from operator_history import Finding, require
+from operator_history import PARTITIONS, Finding, require
 
 CLIENT_PORT = 9095
 HOSTS = [own_address() for _ in range(40)]
@@ -137,6 +137,7 @@ class Cluster:
         self.directory = site.directory / self.name
         self.store = self.directory / "store"
         self.store.mkdir(parents=True)
+        self.partitions = list(PARTITIONS)  # Those that denied users try.
         self.nodes, self.last_id = [], 0
         self.voters = [self.add(binary, random) for _ in range(3)]
         site.clusters.append(self)

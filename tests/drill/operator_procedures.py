@@ -264,6 +264,11 @@ def move_to(run, target):
     run.cluster = target
     run.start_load()
 
+    # The copied ACLs also have to protect a topic that the source never had.
+    topic = "shop-" + target.name
+    run.cairn("topic create %s --partitions 3" % topic, done=says("already exists"))
+    target.partitions += [(topic, index) for index in range(3)]
+
 
 def promote(run):
     """mirroring.md, "Promoting": a planned move, which loses nothing."""

@@ -91,7 +91,7 @@ def test_faults_of_a_real_cluster_are_findings(run):
     finds("old password with SCRAM-SHA-256", checks.check_passwords, first, "second", [run.password])
 
     run.cluster.run("acl remove denied --deny")
-    finds("authorizes a .* of user 'denied'", run.site.check_alive)
+    finds("authorizes user 'denied'", run.site.check_alive)
 
     run.kill(third)
     with pytest.raises(NotYet, match="doctor fails"):
