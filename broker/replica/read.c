@@ -4,6 +4,7 @@
 #include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/tiered.h"
+#include "broker/replica/tiered_epochs.h"
 #include "common/bugs.h"
 #include "storage/proof.h"
 
@@ -345,5 +346,7 @@ int16_t partition_end_of_epoch(struct partition *partition, int32_t leader_epoch
     int16_t error = partition_check_leader(partition, leader_epoch);
     if (!error)
         *end = mirrored_end_of_epoch(partition, epoch);
+    if (!error && partition->tier)
+        error = tiered_end_of_epoch(partition, epoch, end);
     return error;
 }

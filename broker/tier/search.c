@@ -1,5 +1,5 @@
 /*
- * search.c - ListOffsets by time in the store (KIP-1075).
+ * search.c - ListOffsets by time (KIP-1075) and OffsetForLeaderEpoch in the store.
  *
  * A search is a job that outlives its request. Its result is kept for a moment, for the request that waits
  * and for any that asks the same.
@@ -9,8 +9,10 @@
 #include "broker/tier/work.h"
 
 #include "broker/replica/ownership.h"
+#include "broker/replica/tiered_epochs.h"
 #include "protocol/kafka_error.h"
 #include "protocol/list_offsets.h"
+#include "storage/tier_epochs.h"
 
 enum { SEARCHES_MAX = 256, SEARCH_THREADS = 8, RESULT_MS = 10000, ERROR_MS = 1000 };
 
@@ -55,7 +57,15 @@ static void start_queued(struct tiers *tiers)
 static void run_search(struct job *job)
 {
     struct search *search = container_of(job, struct search, job);
-    search->err = tier_find_time(&search->access, search->timestamp, &search->found);
+    if (search->timestamp > SEARCH_EPOCH_END + INT32_MAX) {
+        search->err = tier_find_time(&search->access, search->timestamp, &search->found);
+        return;
+    }
+
+    struct epoch_start end = {-1, -1};
+    search->err =
+        tier_find_epoch_end(&search->access.walk, (int32_t)(search->timestamp - SEARCH_EPOCH_END), &end);
+    search->found = (struct plog_time){.offset = end.offset, .timestamp = -1, .epoch = end.epoch};
 }
 
 static void on_searched(struct job *job)
