@@ -227,7 +227,10 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
     bool replaced = next->leader != old.leader && !(old.leader < 0 && has_bug(BUG_EPOCH_INHERITED));
     next->leader_epoch = old.leader_epoch + (replaced || has_left(&old.replicas, &next->replicas) || asked);
     next->partition_epoch = old.partition_epoch + 1;
-    if (next->recovering && !old.recovering)
+    /* The last leader may never have left the recovering state, and this election is unclean as well. */
+    bool is_outsider =
+        next->leader >= 0 && !ids_has(&old.isr, next->leader) && !ids_has(&old.eligible, next->leader);
+    if (next->recovering && (!old.recovering || is_outsider))
         log_event(controller->logger, LOG_WARN, "controller",
                   "UNCLEAN leader election: committed records may be lost", "topic=%s partition=%d leader=%d",
                   topic->name, next->index, next->leader);
