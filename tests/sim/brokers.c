@@ -5,6 +5,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/deletions.h"
 #include "tests/sim/tier.h"
+#include "tests/sim/unclean.h"
 
 struct stage { /* The metadata behind one batch. */
     int64_t next;
@@ -109,6 +110,7 @@ static void note_partition(const struct world *world, const struct meta_partitio
     const struct image *image = brokers_image(world);
     const struct topic *topic = image_topic_by_id(image, next->topic_id);
     const struct meta_partition *old = topic_partition(topic, next->index);
+    unclean_note_partition(world, next);
     for (int32_t i = 0; i < next->isr.count; i++) {
         int32_t id = next->isr.ids[i];
         const struct meta_broker *broker = image_broker(image, id);

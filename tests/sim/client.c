@@ -5,6 +5,7 @@
 #include "tests/sim/brokers.h"
 #include "tests/sim/mirror.h"
 #include "tests/sim/tier.h"
+#include "tests/sim/unclean.h"
 
 #include <stdio.h>
 
@@ -127,6 +128,8 @@ const struct role *client_role(const struct machine *machine)
     int client = machine->number - plan->nodes;
     if (mirror_role(machine))
         return mirror_role(machine);
+    if (plan_has(plan, WITH_UNCLEAN_ELECTIONS) && client == plan->producers)
+        return &unclean_role;
     if (plan->tier.seed && client == plan->producers + plan->readers)
         return &tier_client_role;
     if (machine->number > client_last_member(machine->world))

@@ -5,6 +5,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/replication.h"
 #include "tests/sim/tier.h"
+#include "tests/sim/unclean.h"
 
 #include <stdio.h>
 
@@ -212,9 +213,12 @@ static void check_partition(struct decisions *decisions, const struct meta_parti
         return;
     }
     check_epochs(&step);
+    if (strcmp(topic->name, UNCLEAN_TOPIC) == 0)
+        return;
     check_asked(&step);
     /* Who completes a move by joining may have to lead at once. */
-    bool joins = old->leader >= 0 && !next->recovering && !is_complete(old, next->leader);
+    bool joins =
+        old->leader >= 0 && !ids_has(&next->replicas, old->leader) && !is_complete(old, next->leader);
     if (next->leader >= 0 && next->leader != old->leader)
         check_election(&step, joins);
     for (int32_t i = 0; i < next->isr.count; i++)

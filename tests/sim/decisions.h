@@ -5,7 +5,7 @@
  * read once more, and each state of a partition is compared with the one before it: who may join those in
  * sync (P6, P7), how the epochs go on (P8), and who may lead (P12).
  *
- * No operator of the simulator asks for an unclean election, and no topic allows them.
+ * Only the topic of unclean.h may have unclean elections, and its elections are checked there.
  */
 #ifndef TESTS_SIM_DECISIONS_H
 #define TESTS_SIM_DECISIONS_H

@@ -8,6 +8,7 @@
 
 #include "common/crc32c.h"
 #include "tests/sim/tier.h"
+#include "tests/sim/unclean.h"
 
 static void add_record(void *context, const struct meta_record *record)
 {
@@ -88,7 +89,9 @@ static void compare_replica(struct world *world, const struct machine *machine,
     log_walk_init(&walk, machine, partition->log, partition->log->start_offset);
     for (int64_t next = partition->log->start_offset; log_walk_next(&walk);
          next = batch_next_offset(&walk.batch))
-        if (walk.batch.leader_epoch >= mirror_own_epoch(world, partition->topic))
+        if (unclean_is_at(world, place))
+            unclean_check_final(world->truth->unclean, &walk.batch, machine->host);
+        else if (walk.batch.leader_epoch >= mirror_own_epoch(world, partition->topic))
             truth_read(world, place, next, &walk.batch, machine->host);
 }
 

@@ -4,6 +4,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/mirror.h"
+#include "tests/sim/unclean.h"
 
 #include <stdio.h>
 
@@ -306,6 +307,8 @@ void platter_restart(struct world *world, const struct machine *machine)
         if (world->plan.trim || (world->store && topic && plan_has_topic(topic)) ||
             (topic && (strcmp(topic, "__share_group_state") == 0 || mirror_own_epoch(world, topic))))
             platter->former.items[i].log = NULL;
+        if (unclean_is_at(world, platter->former.items[i].place)) /* It may have truncated committed ones. */
+            platter->former.items[i].kept = 0;
     }
     platter->logs.count = 0;
     platter->metadata.log = NULL;

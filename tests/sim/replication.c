@@ -1,6 +1,7 @@
 /* replication.c - see replication.h. */
 #include "tests/sim/replication.h"
 
+#include "tests/sim/acks1.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/decisions.h"
 #include "tests/sim/mirror.h"
@@ -165,7 +166,8 @@ static void check_maximal_isr(const struct look *look)
     }
 }
 
-/* P13: all producers here want acks=all. Markers and the records of coordinators are the brokers' own. */
+/* P13: only a batch with acks=1 may be taken. Markers and the records of coordinators are the brokers' own.
+ */
 static void check_refusal(const struct look *look, int64_t from)
 {
     struct log_walk walk;
@@ -173,7 +175,8 @@ static void check_refusal(const struct look *look, int64_t from)
         return;
     log_walk_init(&walk, look->machine, look->partition->log, from);
     while (log_walk_next(&walk))
-        if (!(walk.batch.attributes & BATCH_CONTROL))
+        if (!(walk.batch.attributes & BATCH_CONTROL) &&
+            !acks1_was_sent(look->world, look->history->place, walk.batch.crc))
             world_fail(look->world, "P13", "%s: %s takes records at %lld, and only %d replicas are in sync",
                        look->history->name, look->machine->host, (long long)walk.batch.base_offset,
                        look->partition->state.isr.count);

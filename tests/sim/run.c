@@ -12,6 +12,7 @@
 #include "tests/sim/spoil.h"
 #include "tests/sim/tier.h"
 #include "tests/sim/truncation.h"
+#include "tests/sim/unclean.h"
 
 enum {
     NOTICE_US = 1500000,
@@ -225,6 +226,8 @@ void run_trial(const struct trial *trial, bool trace, struct result *result)
     world_run(world, world->now_us + CALM_US);
     world->quiet = true;
     get_well(world);
+    if (unclean_ending(world))
+        get_well(world);
     if (world->plan.controllers > 1 && !scenario && world_draw(world, 4) == 0) {
         lose_leader(world);
         get_well(world);

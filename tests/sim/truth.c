@@ -2,6 +2,7 @@
 #include "tests/sim/truth.h"
 
 #include "broker/replica/tiered.h"
+#include "tests/sim/acks1.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/decisions.h"
@@ -18,6 +19,7 @@
 #include "tests/sim/shares.h"
 #include "tests/sim/takings.h"
 #include "tests/sim/tier.h"
+#include "tests/sim/unclean.h"
 
 #include <stdio.h>
 
@@ -39,6 +41,8 @@ void truth_init(struct world *world)
     init_history(&world->truth->metadata);
     quorum_truth_init(world);
     decisions_init(world);
+    acks1_begin(world);
+    unclean_begin(world);
     snprintf(world->truth->metadata.name, sizeof world->truth->metadata.name, "%s", METADATA_TOPIC);
     brokers_init(world);
     platter_init(world);
@@ -78,6 +82,8 @@ void truth_free(struct world *world)
     free_history(&world->truth->metadata);
     quorum_truth_free(world);
     decisions_free(world);
+    acks1_end(world);
+    unclean_end(world);
     brokers_free(world);
     platter_free(world);
     markers_free(world);
@@ -99,6 +105,14 @@ static struct history *find_history(const struct world *world, struct uuid topic
     return map_get(&world->truth->partitions, &place, sizeof place);
 }
 
+/* By the plan and by Kafka's configs of the internal topics. */
+static bool is_compacted(const struct world *world, const char *topic)
+{
+    if (plan_has_topic(topic))
+        return world->plan.compact;
+    return strcmp(topic, "__consumer_offsets") == 0 || strcmp(topic, "__transaction_state") == 0;
+}
+
 static struct history *history_of(struct world *world, const struct partition *partition)
 {
     struct history *history = find_history(world, partition->topic_id, partition->index);
@@ -110,7 +124,7 @@ static struct history *history_of(struct world *world, const struct partition *p
         snprintf(history->topic, sizeof history->topic, "%s", partition->topic);
         history->place = place;
         history->mirrored = source_topic(world, str_of(partition->topic)) != NULL;
-        history->compacted = partition->keys_required && !history->mirrored;
+        history->compacted = is_compacted(world, partition->topic) && !history->mirrored;
         map_put(&world->truth->partitions, &place, sizeof place, history);
     }
     return history;
@@ -385,7 +399,11 @@ void truth_watch(struct world *world, struct machine *machine)
         struct history **history = &world->truth->seen[machine->number].items[i];
         if (!partition->log ||
             (!partition->configured && !find_history(world, partition->topic_id, partition->index)))
-            continue; /* It is not known yet whether it is compacted. */
+            continue; /* The node has no metadata for it yet. */
+        if (unclean_is_at(world, (struct place){partition->topic_id, partition->index})) {
+            unclean_watch(machine, partition);
+            continue;
+        }
         if (!is_of(*history, partition))
             *history = history_of(world, partition);
         watch_partition(world, machine, partition, *history);
@@ -398,6 +416,8 @@ void truth_restart(struct world *world, struct machine *machine)
     struct history *history = &world->truth->metadata;
     quorum_truth_restart(world, machine);
     decisions_restart(world, machine);
+    acks1_restart(world, machine);
+    unclean_restart(world, machine);
     brokers_restart(world, machine);
     platter_restart(world, machine);
     markers_restart(world);
@@ -429,18 +449,22 @@ int64_t truth_start(const struct world *world, struct place place)
 int64_t truth_end(const struct world *world, struct place place)
 {
     const struct history *history = find_history(world, place.topic_id, place.index);
+    if (unclean_is_at(world, place))
+        return unclean_latest(world->truth->unclean)->end;
     return history ? history->end : 0;
 }
 
 const struct committed *truth_batch(const struct world *world, struct place place, int64_t offset)
 {
     const struct history *history = find_history(world, place.topic_id, place.index);
+    if (unclean_is_at(world, place))
+        return unclean_batch(world->truth->unclean, offset);
     return history ? find_committed(history, offset) : NULL;
 }
 
 bool truth_may_go_on(const struct world *world, struct place place)
 {
-    return is_unseen(world, find_history(world, place.topic_id, place.index));
+    return unclean_is_at(world, place) || is_unseen(world, find_history(world, place.topic_id, place.index));
 }
 
 /* false: it may be so, but the leader that committed it died before it was seen. */
@@ -472,6 +496,7 @@ void truth_acknowledged(struct world *world, struct place place, int64_t base,
 
 void truth_check_promises(struct world *world)
 {
+    acks1_check_losses(world);
     for (size_t i = 0; i < world->truth->promises.count; i++) {
         const struct promise *promise = &world->truth->promises.items[i];
         const struct history *history = find_history(world, promise->place.topic_id, promise->place.index);

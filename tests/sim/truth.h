@@ -99,6 +99,8 @@ struct truth {
     int64_t applied[MACHINES_MAX + 1];            /* Up to where each node had the metadata then. */
     struct uuid topics[TOPICS_MAX];               /* Those of the plan, by their ids; zero: not there... */
     int64_t topics_at;                            /* ...up to here in the metadata. */
+    struct acks1 *acks1;                          /* See acks1.h. */
+    struct unclean *unclean;                      /* See unclean.h; NULL: the seed has no such topic. */
     struct map deleted;                           /* Topic ids -> when, in µs. */
     VEC(struct promise) promises;
     struct decisions *decisions;             /* See decisions.h. */
@@ -161,6 +163,8 @@ bool truth_is_well(struct world *world, struct buf *why);
 int64_t truth_stored(struct world *world);    /* Records in logs and uploads: a measure of progress. */
 bool truth_is_redundant(struct world *world); /* Every node runs, and every replica is in sync. */
 
+/* writer.c. Adds the producers of acks1.h and unclean.h, as the first and the last one. */
+void plan_add_producers(struct plan *plan);
 /* writer.c. I4: all that its producer has written to this partition before it is committed, too. */
 void writer_committed(const struct world *world, struct place place, const struct record_batch *batch);
 

@@ -21,6 +21,7 @@ void world_init(struct world *world, const struct trial *trial, bool trace)
     plan_add_source_groups(&world->plan, trial->seed);
     if ((trial->seed & SEED_TIERED) || plan_has(&world->plan, WITH_TIERS))
         plan_add_tiers(&world->plan, &world->prng);
+    plan_add_producers(&world->plan);
     world->machine_count = world->plan.nodes + world->plan.clients;
     verify(world->machine_count <= MACHINES_MAX);
     for (int i = 1; i <= world->machine_count; i++) {

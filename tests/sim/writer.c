@@ -1,11 +1,12 @@
 /*
- * writer.c - a producer: writes to every partition with acks=all and several requests in flight.
+ * writer.c - a producer: writes to every partition with several requests in flight.
  *
  * What was not answered, or with an error that may pass, is sent again in the old order once nothing of the
  * partition is in flight any more. An idempotent producer numbers its batches, so the leader can tell a
  * repetition; from a correct one like this no error is final.
  */
 #include "common/crc32c.h"
+#include "tests/sim/acks1.h"
 #include "tests/sim/client.h"
 #include "tests/sim/tier.h"
 
@@ -39,6 +40,7 @@ struct lane { /* A partition. */
 struct writer {
     struct client client; /* First. */
     bool idempotent, asking_id;
+    int16_t acks;
     int64_t id; /* -1: none yet. */
     int in_flight_max;
     uint64_t written, acknowledged;
@@ -88,12 +90,17 @@ static size_t place_in(const struct lane *lane, const struct entry *entry)
     return i;
 }
 
-static void acknowledge(struct writer *writer, struct lane *lane, struct entry *entry, int64_t base)
+static void acknowledge(struct writer *writer, struct lane *lane, struct entry *entry, int32_t node,
+                        int64_t base)
 {
     struct record_batch batch;
     enum err err = batch_view(entry->bytes.data, entry->bytes.size, &batch);
     verify(!err);
-    truth_acknowledged(writer->client.process.world, lane->known->place, base, &batch);
+    if (writer->acks == 1)
+        acks1_acknowledged(&writer->client.process.world->machines[node], lane->known->place, batch.crc,
+                           base);
+    else
+        truth_acknowledged(writer->client.process.world, lane->known->place, base, &batch);
     writer->acknowledged++;
     lane->acknowledged_end = base + batch.last_offset_delta + 1;
     const char *topic = truth_topic(writer->client.process.world, lane->known->place);
@@ -127,7 +134,8 @@ static void note_committed(const struct writer *writer, struct lane *lane, const
 
 void writer_committed(const struct world *world, struct place place, const struct record_batch *batch)
 {
-    for (int i = 1; i <= world->plan.producers && batch->producer_id >= 0; i++) {
+    int writers = world->plan.producers - plan_has(&world->plan, WITH_UNCLEAN_ELECTIONS);
+    for (int i = 1; i <= writers && batch->producer_id >= 0; i++) {
         struct writer *writer = (struct writer *)(void *)world->machines[world->plan.nodes + i].process;
         struct lane *lane = writer && writer->id == batch->producer_id
                                 ? find_lane(writer, &(struct sent){place, NULL})
@@ -182,10 +190,10 @@ static bool may_pass(const struct writer *writer, const struct lane *lane, const
     case KE_NOT_LEADER_OR_FOLLOWER:
     case KE_UNKNOWN_TOPIC_OR_PARTITION:
     case KE_UNKNOWN_TOPIC_ID:
-    case KE_NOT_ENOUGH_REPLICAS:
-    case KE_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
     case KE_REQUEST_TIMED_OUT:
     case KE_KAFKA_STORAGE_ERROR: return true;
+    case KE_NOT_ENOUGH_REPLICAS:
+    case KE_NOT_ENOUGH_REPLICAS_AFTER_APPEND: return writer->acks != 1;
     default: return false;
     }
 }
@@ -201,7 +209,7 @@ static void take_result(struct writer *writer, const struct sent *sent, int16_t 
     sent->entry->in_flight = false;
     sent->entry->doubtful |= error == KE_NETWORK_EXCEPTION;
     if (!error) {
-        acknowledge(writer, lane, sent->entry, base);
+        acknowledge(writer, lane, sent->entry, node, base);
         return;
     }
     const char *topic = truth_topic(world, sent->place);
@@ -272,6 +280,9 @@ static void put_entry(struct lane *lane, struct entry *entry, struct arena *aren
     call->sent[call->count++] = (struct sent){lane->known->place, entry};
     entry->in_flight = true;
     entry->tries++;
+    if (call->writer->acks == 1)
+        acks1_sent(call->writer->client.process.world, lane->known->place,
+                   get_be32(entry->bytes.data + BATCH_CRC_AT));
     lane->in_flight++;
     lane->sent_to = lane->known->leader;
 }
@@ -295,7 +306,7 @@ static bool send_to(struct writer *writer, int32_t node)
     struct arena arena = {0};
     struct call_context *call = mem_zalloc(sizeof *call);
     struct produce_request *request = wire_new(&arena, produce_request);
-    request->acks = -1;
+    request->acks = writer->acks;
     request->timeout_ms = CALL_MS / 2;
     wire_array(&arena, &request->topics, produce_request_topic, (int32_t)client->partitions.count);
     call->writer = writer;
@@ -436,13 +447,26 @@ static void start(struct machine *machine)
     struct writer *writer = mem_zalloc(sizeof *writer);
     client_start(&writer->client, machine, &ops);
     writer->id = -1;
-    writer->idempotent = world_draw(machine->world, 3) > 0;
+    bool is_first = machine->number == machine->world->plan.nodes + 1;
+    writer->acks = is_first && plan_has(&machine->world->plan, WITH_ACKS_1) ? 1 : -1;
+    writer->idempotent = world_draw(machine->world, 3) > 0 && writer->acks != 1;
     writer->in_flight_max = 1 + (int)world_draw(machine->world, IN_FLIGHT_MAX);
     if (machine->world->plan.trim)
         /* Whose records were deleted can be forgotten, and may begin with any of his batches: KIP-360. */
         writer->in_flight_max = 1;
     writer->next.fire = on_next;
     timer_set(&writer->client.timers, &writer->next, client_now(&writer->client) + 1);
+}
+
+void plan_add_producers(struct plan *plan)
+{
+    if (plan->brokers < 3)
+        plan->features &= ~FEATURE_BIT(WITH_UNCLEAN_ELECTIONS);
+
+    int added =
+        (plan_has(plan, WITH_ACKS_1) && plan->producers == 1) + plan_has(plan, WITH_UNCLEAN_ELECTIONS);
+    plan->producers += added;
+    plan->clients += added;
 }
 
 const struct role writer_role = {start, is_done, false};
