@@ -82,6 +82,9 @@ enum bug {
     BUG_SWEEP_UNFENCED,       /* O2: a deposed leader deletes the objects of later epochs. */
     BUG_STORE_TRUSTED,        /* O3: the checksum of a downloaded chunk is not compared. */
     BUG_REMOTE_ABORTED_SHOWN, /* O3: a read from the store lists no aborted transactions. */
+    BUG_REMOTE_AGED_LOCALLY,  /* O4 with only,tiers,retention: local.retention.ms applies to the store. */
+    BUG_UPLOADED_COUNT_TWICE, /* O4 with only,tiers,retention: bytes in both tiers count twice. */
+    BUG_LOCAL_LIMIT_ZERO,     /* O5 with only,tiers: a local retention of -2 is taken for 0. */
     /* Idempotence and storage. */
     BUG_REPEAT_WRITTEN,    /* I1: what a producer sends twice is written twice. */
     BUG_PRODUCERS_UNCUT,   /* I2: a log that is cut remembers the batches that it has lost. */
@@ -131,6 +134,11 @@ enum bug {
     BUG_MARKER_ENDS_NEXT,   /* T6: a duplicate marker ends the transaction of the epoch that it began. */
     BUG_EPOCHS_REPEATED,    /* T4: a producer that has used up its epochs begins them anew. */
     BUG_ACCEPTED_UNWRITTEN, /* Q1: a record of a share group is done with before that is written down. */
+
+    /* Event loops. */
+    BUG_PAUSE_UNLIMITED,    /* E1 with only,blocked-loop: the pause of one data loop has no timeout. */
+    BUG_STALL_FENCES_EARLY, /* E2 with only,blocked-loop: heartbeats stop as soon as a loop stalls. */
+    BUG_STALL_IGNORED,      /* E3 with only,blocked-loop: heartbeats go on however long a loop stalls. */
 
     /* Searches. */
     BUG_ABORTED_FOUND,   /* N1: a search with read_committed does not skip aborted transactions. */

@@ -1,6 +1,8 @@
 /* stalls.c - see stalls.h. */
 #include "broker/lifecycle/stalls.h"
 
+#include "common/bugs.h"
+
 enum { WATCH_MS = 500, WARN_AGAIN_MS = 60000 };
 
 static void on_timer(struct timer *timer)
@@ -12,7 +14,7 @@ static void on_timer(struct timer *timer)
 
     loops_watch(stalls->loops, WATCH_MS);
     const struct loop *loop = loops_most_stalled(stalls->loops);
-    bool is_stuck = loop && loop->stalled_ms >= session_ms;
+    bool is_stuck = loop && (loop->stalled_ms >= session_ms || has_bug(BUG_STALL_FENCES_EARLY));
 
     if (is_stuck && !stalls->loops->is_stuck) {
         log_event(&runtime->logger, LOG_ERROR, "broker",
@@ -30,7 +32,7 @@ static void on_timer(struct timer *timer)
                   "loop=%d ms=%lld", loop->number, (long long)loop->stalled_ms);
     }
 
-    stalls->loops->is_stuck = is_stuck;
+    stalls->loops->is_stuck = is_stuck && !has_bug(BUG_STALL_IGNORED);
     timer_set(&runtime->timers, timer, now + WATCH_MS);
 }
 

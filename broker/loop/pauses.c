@@ -1,6 +1,8 @@
 /* pauses.c - how the control loop stops data loops, and goes on without those that are late; see loops.h. */
 #include "broker/loop/loops.h"
 
+#include "common/bugs.h"
+
 enum { SINGLE_PAUSES_MAX = 2, WAIT_MS = 10, NO_LIMIT = -1, HOLD_MS_MAX = 10000, NS_PER_MS = 1000000 };
 
 /* A deferred timer is set to this time, which never comes. So its owner can move or cancel it as ever. */
@@ -146,7 +148,7 @@ bool loops_try_pause(struct loops *loops, int number)
     if (loops->paused_count >= SINGLE_PAUSES_MAX)
         pause_range(loops, 1, loops->started, WAIT_MS);
     else
-        pause_range(loops, number, number, WAIT_MS);
+        pause_range(loops, number, number, has_bug(BUG_PAUSE_UNLIMITED) ? -1 : WAIT_MS);
     return loop->paused;
 }
 

@@ -54,6 +54,8 @@ static bool is_enabled(const struct partition *partition)
 static int64_t local_limit(const struct partition *partition, const char *name, int64_t total)
 {
     int64_t local = topic_setting_int(partition->replicas->settings, str_of(partition->topic), name);
+    if (has_bug(BUG_LOCAL_LIMIT_ZERO) && local == AS_TOTAL)
+        return 0;
     if (local <= AS_TOTAL || !partition->tier->copies)
         return total;
     return total >= 0 && (local < 0 || local > total) ? total : local;

@@ -1,6 +1,7 @@
 /* retention.c - retention.ms and retention.bytes of a tiered partition, on its leader; see task.h. */
 #include "broker/tier/task.h"
 
+#include "common/bugs.h"
 #include "storage/plog_tiered.h"
 
 /* Without the segment that the remote ones end in, so that no byte counts twice. */
@@ -8,6 +9,8 @@ static int64_t bytes_not_uploaded(const struct partition *partition)
 {
     const struct plog *log = partition->log;
     int64_t bytes = 0;
+    if (has_bug(BUG_UPLOADED_COUNT_TWICE))
+        return plog_size(log);
     for (size_t i = log->segments.count;
          i-- > 0 && log->segments.items[i]->base >= partition->tier->state.head.end;)
         bytes += log->segments.items[i]->size;
@@ -29,6 +32,8 @@ bool retention_plan(struct tier_work *work, struct task *task)
         return false;
     retention->before_ms =
         tier->retention_ms < 0 ? INT64_MIN : replicas_wall(partition->replicas) - span_of(tier->retention_ms);
+    if (has_bug(BUG_REMOTE_AGED_LOCALLY) && partition->log->config.retention_ms >= 0)
+        retention->before_ms = replicas_wall(partition->replicas) - partition->log->config.retention_ms;
     retention->excess_bytes = tier->retention_bytes < 0
                                   ? 0
                                   : tier_size(state) + bytes_not_uploaded(partition) - tier->retention_bytes;

@@ -69,4 +69,5 @@ void blocks_outlast_session(struct world *world, struct machine *leader)
     if (image_broker_alive(brokers_image(world), machine->number))
         world_fail(world, "E3", "a data loop of %s has been blocked for two sessions, and it is not fenced",
                    machine->host);
+    world_exercise(world, WITH_BLOCKED_LOOP);
 }

@@ -6,6 +6,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/client.h"
 #include "tests/sim/late.h"
+#include "tests/sim/log_dirs.h"
 
 /* ---- starting and starting again ---- */
 
@@ -301,6 +302,7 @@ void faults_begin(struct world *world)
     world->heal.fire = on_heal;
     late_begin(world);
     blocks_begin(world);
+    log_dirs_begin(world);
     for (int i = 1; i <= world->machine_count; i++) {
         struct machine *machine = &world->machines[i];
         machine->on_end = on_end;
@@ -320,6 +322,7 @@ static void mend_disk(struct machine *machine)
     const struct node *node = broker_node(machine);
     /* The node may be about to hear of it. */
     bool lost = node && machine->flaw.kind == FLAW_DEVICE && machine->flaw.struck;
+    lost |= machine->sync_failed && plan_has(&machine->world->plan, WITH_DISKS);
     machine->flaw.mended = true;
     for (size_t i = 0; node && i < node->log_dirs.dirs.count; i++)
         lost |= node->log_dirs.dirs.items[i]->failed;

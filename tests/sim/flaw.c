@@ -9,6 +9,8 @@
 
 enum { NEEDS_DEVICE = 1 << FLAW_DEVICE, NEEDS_ROOM = 1 << FLAW_FULL, NEEDS_DESCRIPTOR = 1 << FLAW_SCARCE };
 
+enum { RESERVE_LEFT = 48 << 20 }; /* On a disk that is full although no operation fails. */
+
 struct flawed_file {
     struct file file; /* First. */
     struct file *below;
@@ -93,6 +95,12 @@ static int64_t file_changed_ms(struct file *file)
     return below->ops->changed_ms(below);
 }
 
+static bool file_is_cold(struct file *file, int64_t pos)
+{
+    struct flawed_file *self = own_file(file);
+    return self->flaw->disk.may_wait && self->below->ops->is_cold(self->below, pos);
+}
+
 static void file_close(struct file *file)
 {
     file_unref(own_file(file)->below);
@@ -109,9 +117,9 @@ static struct flaw *own(struct disk *disk)
 
 static enum err disk_open(struct disk *disk, const char *path, int flags, struct file **file)
 {
-    static const struct file_ops ops = {
-        file_read,  file_write, file_truncate, file_sync, file_size, file_changed_ms,
-        file_close, NULL,       NULL,          NULL,      NULL};
+    static const struct file_ops ops = {file_read, file_write,      file_truncate, file_sync,
+                                        file_size, file_changed_ms, file_close,    NULL,
+                                        NULL,      file_is_cold,    NULL};
     struct flaw *self = own(disk);
     struct file *below = NULL;
     enum err there = self->below->ops->open(self->below, path, flags & ~FILE_CREATE, &below);
@@ -176,8 +184,10 @@ static enum err disk_space(struct disk *disk, const char *path, int64_t *total, 
 {
     struct flaw *self = own(disk);
     enum err err = self->below->ops->space(self->below, path, total, free_bytes);
-    if (self->kind == FLAW_FULL && self->lasts && self->struck && !self->mended)
-        *free_bytes = 0;
+    bool is_meant =
+        strncmp(path, self->where, strlen(self->where)) == 0 || strncmp(path, self->where, strlen(path)) == 0;
+    if (self->kind == FLAW_FULL && is_meant && self->lasts && self->struck && !self->mended)
+        *free_bytes = self->at ? 0 : RESERVE_LEFT;
     return err;
 }
 

@@ -221,6 +221,8 @@ static void run_loop(struct process *process, int number)
      */
     if (!loop->unsettled || ++loop->unread > UNREAD_MAX) {
         loop->unread = 0;
+        if (!(world->exercised & FEATURE_BIT(WITH_LOOPS)) && net_has_news(process, number))
+            world_exercise(world, WITH_LOOPS);
         process_report(process, number);
         loop->unsettled = world_chance(world, UNSETTLED_PER_MILLE);
     } else {

@@ -71,6 +71,7 @@ static void add_cleanup(struct plan *plan, struct prng *prng)
 
 static void add_disks(struct plan *plan, struct prng *prng)
 {
+    plan->disks = plan_has(plan, WITH_DISKS) ? 2 : 1;
     plan->faults[FAULT_ROT] = plan_has(plan, WITH_BIT_ROT) && plan->replicas >= 3;
     plan->scrub_ms = plan->faults[FAULT_ROT] ? PICK(200, 2000, 10000) : 0;
 }

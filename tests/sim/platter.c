@@ -13,6 +13,7 @@ struct watched { /* A log, as of the last turn. */
     const struct plog *log; /* NULL: it was not open. */
     struct place place;
     const struct inode *dir;
+    const struct log_dir *log_dir;
     bool gaps;       /* It is compacted. */
     int64_t flushed; /* Up to here it was found on the platter... */
     int64_t kept;    /* ...and up to here that was committed, too. */
@@ -291,8 +292,15 @@ void platter_watch(struct world *world, const struct machine *machine)
     for (size_t i = 0; i < platter->former.count; i++)
         check_kept(world, machine, &platter->former.items[i]);
     platter->former.count = 0;
-    for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition); count++)
-        watch_partition(world, machine, partition, find_watched(&platter->logs, count, partition->number));
+    for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition); count++) {
+        struct watched *watched = find_watched(&platter->logs, count, partition->number);
+        if (watched->log && watched->log_dir != partition->dir)
+            watched->log = NULL; /* It has moved, and the new log may have the old one's address. */
+        watched->log_dir = partition->dir;
+        watch_partition(world, machine, partition, watched);
+        if (watched->watermark > 0 && partition->dir != node->log_dirs.dirs.items[0])
+            world_exercise(world, WITH_DISKS);
+    }
     platter->logs.count = count;
 }
 

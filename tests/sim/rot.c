@@ -78,6 +78,7 @@ bool rot_is_mended(struct world *world, bool gone)
     if (partition && (partition->log->dirty.count || partition->flushing))
         return false; /* With the power the repair would go as well. */
     world_say(world, "n%d has good records again", spot->machine);
+    world_exercise(world, WITH_BIT_ROT);
     spot->machine = 0;
     return true;
 }

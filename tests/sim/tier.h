@@ -1,5 +1,5 @@
 /*
- * tier.h - what must hold for tiered topics (O1, O2, O3).
+ * tier.h - what must hold for tiered topics (O1 to O5).
  *
  * Each remote segment is compared with the committed batches when the metadata commits it. The checker keeps
  * a list of its own, and the keys that this refers to.

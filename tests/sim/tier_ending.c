@@ -2,6 +2,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/feed.h"
+#include "tests/sim/log_dirs.h"
 #include "tests/sim/store.h"
 #include "tests/sim/tier.h"
 
@@ -118,13 +119,9 @@ static void lose_replicas(struct world *world)
         world_say(world, "--- all nodes are killed, and lose %s", name.data);
         tier_note_loss(world, place);
         kill_all(world);
-        for (int i = 1; i <= world->plan.nodes; i++) {
-            struct inode *dir = (struct inode *)(uintptr_t)sim_disk_find(&world->machines[i].disk, "/data");
-            if (!dir || &world->machines[i] == outdated)
-                continue;
-            map_remove_str(&dir->platter_names, name);
-            map_remove_str(&dir->names, name);
-        }
+        for (int i = 1; i <= world->plan.nodes; i++)
+            if (&world->machines[i] != outdated)
+                log_dirs_lose_replica(&world->machines[i], name);
     }
     if (outdated)
         timer_set(&world->events, &outdated->start, world->now_us + 1);

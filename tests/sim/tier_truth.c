@@ -4,8 +4,10 @@
 #include "storage/tier.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
+#include "tests/sim/deletions.h"
 #include "tests/sim/store.h"
 #include "tests/sim/tier.h"
+#include "tests/sim/tier_expiry.h"
 
 #include <stdlib.h>
 
@@ -13,10 +15,10 @@ struct remote_log { /* Of one partition. */
     struct place place;
     struct tier_state state;
     VEC(struct remote_segment) segments; /* The list. */
-    int64_t given_up;              /* Below it records were deleted while they did not have to be uploaded. */
-    bool exempt[MACHINES_MAX + 1]; /* This replica did not wait for uploads when it was last seen. */
-    int64_t lost_end;              /* What was committed and uploaded when its replicas lost their logs. */
-    int64_t walked;                /* The version whose list was last walked. */
+    int64_t given_up; /* Below it records were deleted while they did not have to be uploaded. */
+    struct tier_expiry *expiry;
+    int64_t lost_end; /* What was committed and uploaded when its replicas lost their logs. */
+    int64_t walked;   /* The version whose list was last walked. */
 };
 
 struct tier_truth {
@@ -43,6 +45,7 @@ void tier_end(struct world *world)
         return;
     for (size_t at = 0; map_next(&truth->remotes, &at, &remote);) {
         vec_free(&remote->segments);
+        tier_expiry_free(remote->expiry);
         mem_free(remote);
     }
     map_free(&truth->remotes);
@@ -56,6 +59,7 @@ static struct remote_log *remote_of(const struct world *world, struct place plac
     if (!remote) {
         remote = mem_zalloc(sizeof *remote);
         remote->place = place;
+        remote->expiry = tier_expiry_new(world, place);
         map_put(&world->truth->tier->remotes, &place, sizeof place, remote);
     }
     return remote;
@@ -227,9 +231,11 @@ static void note_state(const struct world *world, struct remote_log *remote,
     if (!tier_state_parse(text, &next))
         world_fail(world, "O1", "%s: the metadata has a state that cannot be parsed", name);
     world_say(world, "%s is tiered from %lld to %lld", name, (long long)next.start, (long long)next.head.end);
-    if (next.start < remote->state.start || (next.start > 0 && !world->plan.trim))
+    if (next.start < remote->state.start)
         world_fail(world, "O1", "%s: its start moves from %lld to %lld", name, (long long)remote->state.start,
                    (long long)next.start);
+    if (!truth_is_deleted(world, remote->place))
+        tier_expiry_check_start(remote->expiry, next.start);
     if (next.head.id != remote->state.head.id)
         add_segment(world, remote, state, &next);
     drop_segments(world, remote, next.first_sequence);
@@ -245,8 +251,16 @@ static void give_up(const struct world *world, struct remote_log *remote)
 {
     drop_segments(world, remote, INT64_MAX);
     remote->given_up = greater(remote->given_up, greater(remote->state.start, remote->state.head.end));
+    tier_expiry_permit(remote->expiry, remote->given_up);
     remote->state = (struct tier_state){0};
     remote->walked = 0;
+}
+
+static void note_topic_config(const struct world *world, struct str name)
+{
+    const struct topic *topic = image_topic(brokers_image(world), name);
+    for (int32_t i = 0; topic && i < topic->partition_count; i++)
+        tier_expiry_on_config(remote_of(world, (struct place){topic->id, i})->expiry);
 }
 
 void tier_note(struct world *world, const struct meta_record *record)
@@ -259,6 +273,8 @@ void tier_note(struct world *world, const struct meta_record *record)
     if (record->type == META_CONFIG && record->config.type == RESOURCE_TIER_CLUSTER &&
         str_is(record->config.key, TIER_KEY_INHERITED))
         world_fail(world, "O2", "the cluster gives up its generation, though it has no copy");
+    if (world->store && record->type == META_CONFIG && record->config.type == RESOURCE_TOPIC)
+        note_topic_config(world, record->config.name);
     if (record->type != META_CONFIG || record->config.type != RESOURCE_TIER)
         return;
     const struct topic *topic = image_topic(image, record->config.name);
@@ -274,13 +290,30 @@ void tier_note(struct world *world, const struct meta_record *record)
 
 /* ---- O1: the replicas ---- */
 
-/* A follower takes its start from any other replica. */
-static bool may_delete_early(const struct world *world, const struct remote_log *remote)
+static void check_local_start(struct world *world, const struct machine *machine, struct remote_log *remote,
+                              int64_t start)
 {
-    for (int i = 1; i <= world->plan.nodes; i++)
-        if (remote->exempt[i])
-            return world->plan.trim;
-    return false;
+    int64_t partition_start = greater(remote->state.start, remote->given_up);
+    if (start > greater(remote->state.head.end, partition_start)) {
+        if (!tier_expiry_may_skip_upload(remote->expiry, start))
+            world_fail(world, "O1", "%s: the log of %s starts at %lld, and the remote segments end at %lld",
+                       truth_name(world, remote->place), machine->host, (long long)start,
+                       (long long)remote->state.head.end);
+        remote->given_up = start;
+    } else if (start > partition_start) {
+        world_exercise(world, WITH_TIERS);
+    }
+
+    tier_expiry_check_local(remote->expiry, machine);
+}
+
+/* A former leader need not have what later ones have uploaded. */
+static bool continues_remote(const struct remote_segment *head, const struct partition *leader)
+{
+    const struct plog *log = leader->log;
+    if (head->leader_epoch > leader->state.leader_epoch || log->start_offset >= head->end)
+        return true;
+    return log->end_offset >= head->end && epochs_at(&log->epochs, head->end - 1) == head->last_epoch;
 }
 
 bool tier_watch(struct world *world, const struct machine *machine, const struct partition *partition,
@@ -288,29 +321,24 @@ bool tier_watch(struct world *world, const struct machine *machine, const struct
 {
     if (!world->store || !plan_has_topic(partition->topic))
         return true;
-    const struct tiered *tier = partition->tier;
-    const struct plog *log = partition->log;
     struct remote_log *remote = remote_of(world, history->place);
-    bool exempt = !tier || !tier->copies;
-    if (truth_is_deleted(world, history->place) || !partition->configured)
-        return !tier || !tier->behind;
-    remote->exempt[machine->number] |= exempt;
-    if (log->start_offset > greater(remote->state.head.end, tier_start(world, history->place, 0))) {
-        if (!may_delete_early(world, remote))
-            world_fail(world, "O1", "%s: the log of %s starts at %lld, and the remote segments end at %lld",
-                       history->name, machine->host, (long long)log->start_offset,
-                       (long long)remote->state.head.end);
-        remote->given_up = log->start_offset;
-    }
-    remote->exempt[machine->number] = exempt;
-    if (!tier || partition->role != PARTITION_LEADER)
+    bool serves = !partition->tier || !partition->tier->behind;
+    if (truth_is_deleted(world, history->place))
+        return serves;
+
+    tier_expiry_permit(remote->expiry, deletions_requested(world, history->place));
+    tier_expiry_watch(remote->expiry, machine, partition);
+    check_local_start(world, machine, remote, partition->log->start_offset);
+    if (partition->role != PARTITION_LEADER)
         return true;
-    const struct remote_segment *head = &tier->state.head;
-    int32_t epoch = log->start_offset < head->end ? epochs_at(&log->epochs, head->end - 1) : head->last_epoch;
-    if (!tier->behind && (log->end_offset < head->end || epoch != head->last_epoch))
+
+    if (serves && !continues_remote(&remote->state.head, partition))
         world_fail(world, "O1", "%s: %s leads with a log that does not continue the remote segments at %lld",
-                   history->name, machine->host, (long long)head->end);
-    return !tier->behind;
+                   history->name, machine->host, (long long)remote->state.head.end);
+    if (!serves && !remote->lost_end)
+        world_fail(world, "O1", "%s: the leader %s waits for the store, though no committed record was lost",
+                   history->name, machine->host);
+    return serves;
 }
 
 /* ---- O3 ---- */

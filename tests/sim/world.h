@@ -144,6 +144,7 @@ struct world {
     bool trace;
     struct timer fault, heal; /* In faults.c. */
     struct timer block;       /* In blocks.c. */
+    struct timer fill, move;  /* In log_dirs.c. */
     bool mended;              /* Nothing goes wrong any more. */
     bool fragile;             /* A machine has lost what only its page cache held, and has not got it back. */
     unsigned targets;         /* What a sniper waits for. */

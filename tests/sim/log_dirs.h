@@ -1,0 +1,19 @@
+/*
+ * log_dirs.h - log directories that fill up, and replicas that move between them.
+ *
+ * A directory is full for up to 8 s, on one node or on all. Either its reserve is left, so that the node
+ * rejects records by itself, or every operation that needs space fails (flaw.h).
+ *
+ * With two directories the admin client sends AlterReplicaLogDirs for random replicas, which also cancels
+ * moves that are under way.
+ */
+#ifndef TESTS_SIM_LOG_DIRS_H
+#define TESTS_SIM_LOG_DIRS_H
+
+#include "tests/sim/world.h"
+
+void log_dirs_begin(struct world *world); /* Before any node starts. */
+/* Removes the directory "TOPIC-N" from every log directory of a machine whose node is down. */
+void log_dirs_lose_replica(struct machine *machine, struct str name);
+
+#endif
