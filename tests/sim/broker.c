@@ -84,6 +84,8 @@ static void put_settings(const struct machine *machine, struct buf *out)
                    "log.cleaner.dedupe.buffer.size=1048576\noffsets.topic.segment.bytes=%lld\n"
                    "transaction.state.log.segment.bytes=%lld\n",
                    plan->cleaner_ms, (long long)plan->segment_bytes, (long long)plan->segment_bytes);
+    if (plan->delete_retention_ms)
+        buf_printf(out, "log.cleaner.delete.retention.ms=%d\n", plan->delete_retention_ms);
     if (plan->groups)
         buf_printf(out,
                    "group.consumer.session.timeout.ms=%d\ngroup.consumer.heartbeat.interval.ms=%d\n"
@@ -318,6 +320,7 @@ void broker_start(struct machine *machine)
     struct broker *broker = mem_zalloc(sizeof *broker);
     struct buf settings = {0}, why = {0};
     world_say(world, "%s starts", machine->host);
+    deletions_watch_disk(machine);
     process_start(&broker->process, machine, &ops);
     put_settings(machine, &settings);
     enum err err =

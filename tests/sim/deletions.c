@@ -3,6 +3,7 @@
 
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
+#include "tests/sim/cleaned.h"
 #include "tests/sim/keys.h"
 #include "tests/sim/tier.h"
 
@@ -18,6 +19,8 @@ struct sent_request {
 
 struct deletions {
     VEC(struct sent_request) requests;
+    const struct disk_ops *disk_ops;
+    struct disk_ops checked_ops; /* The same, with rename_checked(). */
 };
 
 void deletions_begin(struct world *world)
@@ -189,6 +192,7 @@ void deletions_watch(const struct machine *machine, const struct partition *part
 {
     struct world *world = machine->world;
     int64_t start = partition->log->start_offset;
+    cleaned_note_clock(machine, history);
     if (start <= history->allowed_start || truth_is_deleted(world, history->place))
         return;
 
@@ -205,23 +209,95 @@ void deletions_watch(const struct machine *machine, const struct partition *part
 
 /* ---- D2: topics and replicas ---- */
 
+static bool is_left_out(const struct world *world, const char *topic, int32_t index, int32_t id)
+{
+    const struct sent_request *sent;
+    for (size_t at = 0; (sent = next_request(world, topic, index, &at));)
+        if (sent->left_out >> id & 1)
+            return true;
+    return false;
+}
+
+/* Returns NULL unless the directory has the name and the topic id of a known partition. */
+static const struct history *find_owner(const struct world *world, const struct inode *dir, struct str name)
+{
+    static const char prefix[] = "version: 0\ntopic_id: ";
+    const struct inode *file = dir ? map_get_str(&dir->names, STR("partition.metadata")) : NULL;
+    const struct history *history;
+    struct uuid id;
+    if (!file || file->cache.size < strlen(prefix) + UUID_TEXT ||
+        !uuid_parse((struct str){(const char *)file->cache.data + strlen(prefix), UUID_TEXT - 1}, &id))
+        return NULL;
+
+    for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);)
+        if (uuid_eq(history->place.topic_id, id) && str_is(name, history->name))
+            return history;
+    return NULL;
+}
+
+static int count_copies(const struct machine *machine, const struct history *history)
+{
+    const struct inode *log_dir;
+    struct str name = str_of(history->name);
+    int count = 0;
+    for (size_t at = 0; map_next(&machine->disk.root->names, &at, &log_dir);)
+        count += find_owner(machine->world, map_get_str(&log_dir->names, name), name) == history;
+    return count;
+}
+
+static void check_removal(const struct machine *machine, const char *path)
+{
+    const struct world *world = machine->world;
+    const struct history *history =
+        find_owner(world, sim_disk_find(&machine->disk, path), str_of(strrchr(path, '/') + 1));
+    if (!history || truth_is_deleted(world, history->place) || count_copies(machine, history) > 1)
+        return;
+    if (!is_left_out(world, history->topic, history->place.index, machine->number))
+        world_fail(world, "D2", "%s deletes its replica of %s, and no client has asked for that",
+                   machine->host, history->name);
+
+    /* A controller may have committed the end of the reassignment in this very iteration. */
+    const struct node *node = broker_node(machine);
+    const struct image *image = brokers_image(world);
+    const struct meta_partition *state =
+        topic_partition(image_topic_by_id(image, history->place.topic_id), history->place.index);
+    if (node && node->quorum.raft.high_watermark <= image->next_offset && state &&
+        ids_has(&state->isr, machine->number))
+        world_fail(world, "D2", "%s deletes its replica of %s, which is in the ISR", machine->host,
+                   history->name);
+}
+
+static enum err rename_checked(struct disk *disk, const char *from, const char *to)
+{
+    const struct machine *machine = container_of(disk, struct sim_disk, disk)->machine;
+    if (text_ends_with(to, "-delete") && machine->process && !machine->process->dead)
+        check_removal(machine, from);
+    return machine->world->truth->deletions->disk_ops->rename(disk, from, to);
+}
+
+void deletions_watch_disk(struct machine *machine)
+{
+    struct deletions *deletions = machine->world->truth->deletions;
+    if (!deletions->disk_ops) {
+        deletions->disk_ops = machine->disk.disk.ops;
+        deletions->checked_ops = *deletions->disk_ops;
+        deletions->checked_ops.rename = rename_checked;
+    }
+    machine->disk.disk.ops = &deletions->checked_ops;
+}
+
 static void note_assignment(struct world *world, const struct meta_partition *next)
 {
     const struct topic *topic = image_topic_by_id(brokers_image(world), next->topic_id);
     const struct meta_partition *old = topic_partition(topic, next->index);
-    const struct sent_request *sent;
-    uint64_t left_out = 0;
     if (!old)
         return;
-
-    for (size_t at = 0; (sent = next_request(world, topic->name, next->index, &at));)
-        left_out |= sent->left_out;
 
     for (int32_t i = 0; i < old->replicas.count; i++) {
         int32_t id = old->replicas.ids[i];
         if (ids_has(&next->replicas, id))
             continue;
-        if (!(left_out >> id & 1))
+        if (!is_left_out(world, topic->name, next->index, id))
             world_fail(world, "D2", "%s-%d loses its replica on n%d, and no client has asked for that",
                        topic->name, next->index, id);
         world_exercise(world, WITH_REASSIGNMENT);

@@ -26,6 +26,8 @@ void deletions_end(struct world *world);
 void deletions_on_request(struct world *world, int16_t key, const void *request);
 /* The record is committed, and brokers_image() does not have it yet. */
 void deletions_on_metadata(struct world *world, const struct meta_record *record);
+/* From here on, each directory that the machine renames for deletion is checked. */
+void deletions_watch_disk(struct machine *machine);
 /* Runs the product's retention, and checks what it has deleted. */
 void deletions_retain(const struct machine *machine, struct partition *partition,
                       void (*retain)(struct partition *partition));

@@ -3,14 +3,11 @@
 
 #include "common/crc32c.h"
 #include "protocol/record_iter.h"
-
-struct keyed {    /* By offset. */
-    uint32_t key; /* 0: no record stands there, or one that nobody will miss. */
-    uint32_t crc;
-};
+#include "tests/sim/cleaned.h"
 
 void keys_free(struct history *history)
 {
+    cleaned_free(history);
     vec_free(&history->records);
     vec_free(&history->latest);
     map_free(&history->keys);
@@ -37,22 +34,27 @@ static uint32_t crc_of(const struct record *record)
 
 static void note_latest(struct history *history, int64_t from, int64_t to)
 {
-    for (int64_t offset = from; offset < to && offset < (int64_t)history->records.count; offset++)
-        if (history->records.items[offset].key)
-            history->latest.items[history->records.items[offset].key] = offset;
+    for (int64_t offset = from; offset < to && offset < (int64_t)history->records.count; offset++) {
+        uint32_t key = history->records.items[offset].key;
+        if (key && history->latest.items[key] < offset)
+            history->latest.items[key] = offset;
+    }
 }
 
 void keys_note(struct history *history, const struct record_batch *batch)
 {
     struct record_iter iter;
     struct record record;
-    if (batch->attributes & BATCH_CONTROL)
-        return;
+    bool is_marker = batch->attributes & BATCH_CONTROL;
     enum err err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
     while (!err && record_next(&iter, &record)) {
         while ((int64_t)history->records.count < record.offset)
             vec_push(&history->records, (struct keyed){0});
-        vec_push(&history->records, ((struct keyed){number_of(history, record.key), crc_of(&record)}));
+        vec_push(&history->records, ((struct keyed){.key = is_marker ? 0 : number_of(history, record.key),
+                                                    .crc = crc_of(&record),
+                                                    .is_tombstone = record.value.size < 0,
+                                                    .is_marker = is_marker,
+                                                    .producer_id = batch->producer_id}));
     }
     record_iter_free(&iter);
     if (!(batch->attributes & BATCH_TRANSACTIONAL))
@@ -69,12 +71,24 @@ void keys_decided(struct history *history, const struct committed *batch)
             history->records.items[offset].key = 0;
 }
 
+struct keyed keys_at(const struct history *history, int64_t offset)
+{
+    return offset < (int64_t)history->records.count ? history->records.items[offset] : (struct keyed){0};
+}
+
+bool keys_is_last_tombstone(const struct history *history, int64_t offset)
+{
+    struct keyed known = keys_at(history, offset);
+    return known.is_tombstone && known.key && history->latest.items[known.key] == offset;
+}
+
 bool keys_may_miss(const struct history *history, int64_t offset)
 {
     if (offset >= (int64_t)history->records.count)
         return history->compacted;
     uint32_t key = history->records.items[offset].key;
-    return !key || history->latest.items[key] > offset;
+    return !key || history->latest.items[key] > offset ||
+           (offset < history->horizon_end && keys_is_last_tombstone(history, offset));
 }
 
 /* All in between must have been written again later. */
@@ -82,6 +96,15 @@ static void check_gap(const struct world *world, const struct history *history, 
                       const char *who)
 {
     for (int64_t offset = from; offset < to && offset < (int64_t)history->records.count; offset++) {
+        bool has_horizon =
+            history->records.items[offset].is_marker || keys_is_last_tombstone(history, offset);
+        if (offset < history->allowed_start)
+            continue;
+
+        if (has_horizon && offset >= history->horizon_end)
+            world_fail(world, "D3",
+                       "%s: %s lacks the tombstone or marker at %lld before delete.retention.ms has passed",
+                       history->name, who, (long long)offset);
         if (!keys_may_miss(history, offset))
             world_fail(world, "C1", "%s: %s misses the record at %lld, and it is the last one of its key",
                        history->name, who, (long long)offset);
@@ -93,8 +116,6 @@ void keys_check(const struct world *world, const struct history *history, int64_
 {
     struct record_iter iter;
     struct record record;
-    if (batch->attributes & BATCH_CONTROL)
-        return;
     enum err err = record_iter_init(&iter, batch, BATCH_UNPACKED_MAX);
     while (!err && record_next(&iter, &record)) {
         if (record.offset >= (int64_t)history->records.count)

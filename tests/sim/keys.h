@@ -9,6 +9,16 @@
 
 #include "tests/sim/truth.h"
 
+struct keyed {    /* By offset. */
+    uint32_t key; /* 0: no record stands there, or one that nobody will miss. */
+    uint32_t crc;
+    bool is_tombstone, is_marker;
+    int64_t producer_id;
+};
+
+struct keyed keys_at(const struct history *history, int64_t offset);
+bool keys_is_last_tombstone(const struct history *history, int64_t offset);
+
 void keys_note(struct history *history, const struct record_batch *batch); /* It is committed. */
 void keys_decided(struct history *history, const struct committed *batch); /* So is its transaction. */
 /* `who` gets this batch as the next one after what ended before `from`. */

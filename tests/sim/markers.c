@@ -3,6 +3,7 @@
 
 #include "broker/txn/txn.h"
 #include "tests/sim/brokers.h"
+#include "tests/sim/deletions.h"
 
 static const char state_topic[] = "__transaction_state";
 
@@ -33,6 +34,8 @@ struct logged_producer { /* In one partition, as of its last committed batch. */
     int16_t epoch;
     int32_t coordinator_epoch;
     bool open;
+    bool may_expire;                     /* Its partition is subject to retention or DeleteRecords. */
+    int64_t epoch_offset, marker_offset; /* Of its last batch with `epoch`, and of its last marker. */
 };
 
 struct sent_marker {
@@ -191,15 +194,18 @@ static bool is_decided(const struct markers *markers, struct outcome outcome, in
     return false;
 }
 
-/* NULL: nothing. Compaction removes markers, and a replica that copies such a log never learns their epochs.
+/* NULL: nothing. A replica never learns the epochs of markers that have expired before it copied the log, or
+ * of batches below `start`.
  */
 static const char *find_fault(const struct world *world, const struct logged_producer *producer,
-                              const struct record_batch *batch, struct txn_marker marker)
+                              const struct record_batch *batch, struct txn_marker marker, int64_t start)
 {
     struct outcome outcome = {batch->producer_id, batch->producer_epoch, marker.commit};
-    if (batch->producer_epoch < producer->epoch && (producer->open || !world->plan.compact))
+    bool expire = world->plan.delete_retention_ms > 0;
+    if (batch->producer_epoch < producer->epoch && (producer->open || !expire) &&
+        producer->epoch_offset >= start)
         return "has a stale producer epoch";
-    if (marker.coordinator_epoch < producer->coordinator_epoch && !world->plan.compact)
+    if (marker.coordinator_epoch < producer->coordinator_epoch && !expire && producer->marker_offset >= start)
         return "has a stale coordinator epoch";
     if (producer->open && !is_decided(world->truth->markers, outcome, producer->epoch) &&
         !may_lack_decisions(world))
@@ -219,11 +225,13 @@ void markers_note(const struct world *world, const struct history *history, cons
     struct logged_producer *producer = map_get(&markers->producers, &key, sizeof key);
     if (!producer) {
         producer = mem_zalloc(sizeof *producer);
+        producer->may_expire = world->plan.trim && !topic_is_internal(str_of(history->topic));
         map_put(&markers->producers, &key, sizeof key, producer);
     }
     producer->open |= !(batch->attributes & BATCH_CONTROL);
     if ((batch->attributes & BATCH_CONTROL) && txn_marker_read(batch, &marker)) {
-        const char *fault = find_fault(world, producer, batch, marker);
+        const char *fault =
+            find_fault(world, producer, batch, marker, deletions_start(world, history->place));
         if (fault)
             world_fail(world, "T6",
                        "%s: the marker at %lld for producer %lld %s: producer epoch %d after %d, coordinator "
@@ -232,10 +240,13 @@ void markers_note(const struct world *world, const struct history *history, cons
                        batch->producer_epoch, producer->epoch, marker.coordinator_epoch,
                        producer->coordinator_epoch);
         producer->coordinator_epoch = marker.coordinator_epoch;
+        producer->marker_offset = batch->base_offset;
         producer->open = false;
     }
-    if (batch->producer_epoch > producer->epoch)
+    if (batch->producer_epoch >= producer->epoch) {
         producer->epoch = batch->producer_epoch;
+        producer->epoch_offset = batch->base_offset;
+    }
 }
 
 /* ---- markers that arrive late ---- */
@@ -254,8 +265,8 @@ static const struct logged_producer *find_producer(const struct world *world, in
 static bool is_fenced(const struct world *world, const struct write_txn_markers_request_marker *marker,
                       const struct logged_producer *producer)
 {
-    /* A partition forgets coordinator epochs by compaction, and when its topic is recreated. */
-    bool remembers = !world->plan.compact && !world->plan.admin;
+    /* A partition forgets coordinator epochs by compaction and retention, and when its topic is recreated. */
+    bool remembers = !world->plan.compact && !world->plan.admin && producer && !producer->may_expire;
     return producer && (producer->epoch > marker->producer_epoch ||
                         (remembers && producer->coordinator_epoch > marker->coordinator_epoch));
 }

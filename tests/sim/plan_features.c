@@ -58,6 +58,11 @@ static void add_cleanup(struct plan *plan, struct prng *prng)
     plan->keys = PICK(1, 10, 100);
     plan->cleaner_ms = PICK(500, 3000);
 
+    if (plan_has(plan, WITH_TOMBSTONES)) {
+        plan->batch_max = PICK(3, 5, 20);
+        plan->tombstone_percent = PICK(5, 20, 50);
+        plan->delete_retention_ms = PICK(200, 1000, 5000);
+    }
     if ((plan->compact || plan_has(plan, WITH_RETENTION)) && plan->segment_bytes > 4096)
         plan->segment_bytes = PICK(2000, 2000, 4096, 16384);
 

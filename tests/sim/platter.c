@@ -215,8 +215,7 @@ static void check_replay(const struct world *world, const struct machine *machin
                          const struct watched *watched, int64_t watermark)
 {
     int64_t committed = truth_end(world, watched->place);
-    bool complete =
-        !world->plan.compact && watched->log->start_offset == 0 && !rot_was_in(world, watched->place);
+    bool complete = !world->plan.compact && !rot_was_in(world, watched->place);
     const struct topic *topic = image_topic_by_id(brokers_image(world), watched->place.topic_id);
     int32_t own_epoch = topic ? mirror_own_epoch(world, topic->name) : 0;
     /*

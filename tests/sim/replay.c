@@ -62,19 +62,21 @@ static bool remembers(const struct producer *producer, const struct producer_bat
 
 /* One that was compacted is open again when the power takes its end marker, and its first batches are gone.
  */
-static bool knows_transaction(const struct producer *producer, const struct written *written, bool gaps)
+static bool knows_transaction(const struct producer *producer, const struct written *written, bool gaps,
+                              int64_t start)
 {
     int64_t first = producer->txn_first_offset;
-    return first == written->open_from ||
-           (gaps && first > written->ended_at && (written->open_from < 0 || first < written->open_from));
+    return first == written->open_from || ((gaps || first < start) && first > written->ended_at &&
+                                           (written->open_from < 0 || first < written->open_from));
 }
 
 /* NULL: nothing. */
-static const char *find_lacking(const struct producer *producer, const struct written *written, bool gaps)
+static const char *find_lacking(const struct producer *producer, const struct written *written, bool gaps,
+                                int64_t start)
 {
     if (!producer)
         return "that there is such a one";
-    if (!knows_transaction(producer, written, gaps))
+    if (!knows_transaction(producer, written, gaps, start))
         return "where his open transaction begins, or that there is none";
     if (producer->epoch != written->epoch)
         return gaps && producer->epoch > written->epoch ? NULL : "his epoch";
@@ -99,8 +101,8 @@ void replay_check(const struct world *world, const struct machine *machine, cons
         return; /* It forgets the source's producers with its first batch after the promotion, at the latest.
                  */
     for (size_t i = 0; i < all.count; i++) {
-        const char *lacking =
-            find_lacking(producers_find(&log->producers, all.items[i].id), &all.items[i], gaps);
+        const char *lacking = find_lacking(producers_find(&log->producers, all.items[i].id), &all.items[i],
+                                           gaps, log->start_offset);
         if (lacking)
             world_fail(world, "I2", "%s: of the producer %lld, %s does not know %s", machine->host,
                        (long long)all.items[i].id, log->dir, lacking);

@@ -1,7 +1,8 @@
 /*
  * replay_txns.c - a log's transactions, compared with a replay of its batches (I5); see platter.h.
  *
- * The replay reads the segment files from offset 0 and uses no snapshot, index or producer state of the log.
+ * The replay reads the segment files from the log start offset and uses no snapshot, index or producer state
+ * of the log. Only the first transaction of each producer may have begun in deleted records.
  */
 #include "tests/sim/platter.h"
 
@@ -15,6 +16,8 @@ typedef VEC(struct replayed_txn) replayed_list;
 struct replayed_producer {
     int64_t id, first_offset; /* Of its open transaction; -1: none. */
     int32_t coordinator_epoch;
+    struct replayed_txn
+        first; /* What its first marker ends; `first_offset` is -1 if no record of that is left. */
     bool is_local;
 };
 
@@ -38,7 +41,10 @@ static void note_batch(struct replay *replay, const struct record_batch *batch)
 {
     struct txn_marker marker;
     if (!find_producer(replay, batch->producer_id))
-        vec_push(&replay->producers, ((struct replayed_producer){batch->producer_id, -1, -1, false}));
+        vec_push(&replay->producers, ((struct replayed_producer){.id = batch->producer_id,
+                                                                 .first_offset = -1,
+                                                                 .coordinator_epoch = -1,
+                                                                 .first.marker_offset = INT64_MAX}));
     struct replayed_producer *producer = find_producer(replay, batch->producer_id);
     /* After a promotion, the id of a producer of the mirror's source is another producer's. */
     if (!producer->is_local && batch->leader_epoch >= replay->log->config.promoted_epoch) {
@@ -52,6 +58,9 @@ static void note_batch(struct replay *replay, const struct record_batch *batch)
         if (producer->first_offset >= 0)
             vec_push(&replay->txns, ((struct replayed_txn){producer->id, producer->first_offset,
                                                            batch->base_offset, !marker.commit}));
+        if (producer->first.marker_offset == INT64_MAX)
+            producer->first = (struct replayed_txn){producer->id, producer->first_offset, batch->base_offset,
+                                                    !marker.commit};
         producer->first_offset = -1;
         producer->coordinator_epoch = marker.coordinator_epoch;
     }
@@ -60,9 +69,8 @@ static void note_batch(struct replay *replay, const struct record_batch *batch)
 static void replay_init(struct replay *replay, const struct machine *machine, const struct plog *log)
 {
     struct log_walk walk;
-    verify(log->start_offset == 0);
     *replay = (struct replay){.world = machine->world, .host = machine->host, .log = log};
-    log_walk_init(&walk, machine, log, 0);
+    log_walk_init(&walk, machine, log, log->start_offset);
     while (log_walk_next(&walk))
         if (walk.batch.producer_id >= 0)
             note_batch(replay, &walk.batch);
@@ -88,6 +96,15 @@ static _Noreturn void fail(const struct replay *replay, const char *what, int64_
 
 static bool has_txn(const struct replay *replay, struct replayed_txn wanted)
 {
+    if (wanted.marker_offset < replay->log->start_offset)
+        return true;
+    if (wanted.first_offset < replay->log->start_offset) {
+        const struct replayed_producer *producer = find_producer(replay, wanted.producer_id);
+        struct replayed_txn first =
+            producer ? producer->first : (struct replayed_txn){.marker_offset = INT64_MAX};
+        return first.marker_offset == wanted.marker_offset && first.aborted == wanted.aborted;
+    }
+
     for (size_t i = replay->txns.count; i > 0; i--) {
         const struct replayed_txn *txn = &replay->txns.items[i - 1];
         if (txn->producer_id == wanted.producer_id && txn->first_offset == wanted.first_offset)
@@ -101,6 +118,8 @@ static void check_producers(const struct replay *replay)
     const struct producer *producer;
     for (size_t at = 0; map_next(&replay->log->producers.by_id, &at, &producer);) {
         const struct replayed_producer *replayed = find_producer(replay, producer->id);
+        if (replay->log->start_offset > 0 && (!replayed || replayed->first.marker_offset == INT64_MAX))
+            continue;
         if (!replayed)
             fail(replay, "remembers a producer of which it has no batch", producer->id, -1);
         if (producer->coordinator_epoch != replayed->coordinator_epoch)
@@ -136,6 +155,26 @@ struct span { /* Transactions that begin before `first_end` and have their marke
     int64_t first_end, from, to;
 };
 
+/* Returns the next entry of which records are left, or NULL. */
+static const struct aborted_txn *next_listed(const struct replay *replay, const aborted_list *list,
+                                             size_t *index)
+{
+    int64_t start = replay->log->start_offset;
+    while (*index < list->count) {
+        const struct aborted_txn *listed = &list->items[(*index)++];
+        if (!has_txn(replay, (struct replayed_txn){listed->producer_id, listed->first_offset,
+                                                   listed->last_offset, true}))
+            fail(replay, "lists a transaction as aborted that is not", listed->producer_id,
+                 listed->first_offset);
+
+        if (listed->first_offset >= start ||
+            (listed->last_offset >= start &&
+             find_producer(replay, listed->producer_id)->first.first_offset >= 0))
+            return listed;
+    }
+    return NULL;
+}
+
 static void check_aborted(const struct replay *replay, const aborted_list *list, struct span span)
 {
     size_t index = 0;
@@ -144,15 +183,15 @@ static void check_aborted(const struct replay *replay, const aborted_list *list,
         if (!txn->aborted || txn->first_offset >= span.first_end || txn->marker_offset < span.from ||
             txn->marker_offset >= span.to)
             continue;
-        const struct aborted_txn *listed = index < list->count ? &list->items[index++] : NULL;
-        if (!listed || listed->producer_id != txn->producer_id || listed->first_offset != txn->first_offset ||
-            listed->last_offset != txn->marker_offset)
+        const struct aborted_txn *listed = next_listed(replay, list, &index);
+        if (!listed || listed->producer_id != txn->producer_id || listed->last_offset != txn->marker_offset)
             fail(replay, "does not list this aborted transaction in its place", txn->producer_id,
                  txn->first_offset);
     }
-    if (index < list->count)
-        fail(replay, "lists a transaction as aborted that is not", list->items[index].producer_id,
-             list->items[index].first_offset);
+    const struct aborted_txn *extra = next_listed(replay, list, &index);
+    if (extra)
+        fail(replay, "lists an aborted transaction out of its place", extra->producer_id,
+             extra->first_offset);
 }
 
 void replay_check_txns(const struct machine *machine, const struct plog *log, int64_t high_watermark)

@@ -3,7 +3,7 @@
 
 #include "common/crc32c.h"
 #include "protocol/record_iter.h"
-#include "tests/sim/keys.h"
+#include "tests/sim/deletions.h"
 
 enum { CALL_MS = 5000, PAUSE_MS = 500 };
 
@@ -95,7 +95,8 @@ static void check_gap(const struct question *question, int64_t begin, int64_t en
     for (int64_t offset = begin; offset < end && offset < question->history->end; offset++) {
         struct searchable record = record_at(question, offset);
         if (record.is_record && (record.passes || !question->filters) &&
-            fate_at(question, offset) == FATE_COMMITTED && !keys_may_miss(question->history, offset))
+            fate_at(question, offset) == FATE_COMMITTED &&
+            !deletions_may_lack(question->world, question->place, offset))
             world_fail(question->world, "N2", "%s: a search from %lld to %lld misses the record at %lld",
                        question->history->name, (long long)question->begin, (long long)question->end,
                        (long long)offset);
@@ -117,10 +118,10 @@ static void check_response(const struct question *question, const struct search_
         if (fault)
             world_fail(question->world, "N1", "%s: a search returns a record at %lld that %s",
                        question->history->name, (long long)found->offset, fault);
-        check_gap(question, from > response->begin_offset ? from : response->begin_offset, found->offset);
+        check_gap(question, from, found->offset);
         from = found->offset + 1;
     }
-    check_gap(question, from > response->begin_offset ? from : response->begin_offset, to);
+    check_gap(question, from, to);
 }
 
 static void on_searched(void *context, enum err err, void *body, struct arena *arena)

@@ -3,6 +3,7 @@
 
 #include "broker/coordinator/coordinator.h"
 #include "tests/sim/broker.h"
+#include "tests/sim/deletions.h"
 
 struct commit {
     uint64_t number;
@@ -168,7 +169,7 @@ void shares_begin(struct world *world, const struct member_name *who, struct pla
               truth_name(world, place), (long long)offset);
     if (who->epoch < share->epoch)
         return; /* The answer was a long time under way, and somebody else has it by now. */
-    if (!good || offset > share->seen)
+    if (!good || (offset > share->seen && offset > deletions_start(world, place)))
         world_fail(world, "G1",
                    "%s: c%d is to begin %s at %lld; %lld was committed, and the group has read %lld",
                    plan_group(who->group), who->machine - world->plan.nodes, truth_name(world, place),

@@ -5,6 +5,7 @@
 #include "tests/sim/acks1.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
+#include "tests/sim/cleaned.h"
 #include "tests/sim/decisions.h"
 #include "tests/sim/deletions.h"
 #include "tests/sim/keys.h"
@@ -345,6 +346,7 @@ static void watch_partition(struct world *world, struct machine *machine, const 
         history->leads[machine->number] = -1;
     if (history->mirrored ? mirror_watch(world, machine, partition, history) : watermark != seen)
         agree(world, machine, partition->log, history, watermark, leads || led >= 0);
+    cleaned_watch(machine, partition, history);
     replication_watch(world, machine, partition, history);
     if (partition->tier &&
         (leads ? !tiered_lacks_producers(partition) : !partition->log->producers.unknown_before))

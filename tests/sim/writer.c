@@ -372,12 +372,13 @@ static void write_batch(struct writer *writer, struct lane *lane)
         value[size] = ' ';
         int key_size = snprintf(key, sizeof key, "k%d",
                                 plan->compact ? (int)world_draw(world, (uint64_t)plan->keys) : 0);
-        batch_add(&batch,
-                  &(struct record_data){
-                      .timestamp = wall,
-                      .key = {(const uint8_t *)key, plan->compact ? key_size : -1},
-                      .value = {(uint8_t *)value,
-                                size + 1 + (int32_t)world_draw(world, (uint64_t)world->plan.record_max)}});
+        size += 1 + (int)world_draw(world, (uint64_t)plan->record_max);
+        /* The first record has a value, which tells the batch from all others. */
+        if (i > 0 && plan->tombstone_percent && world_chance(world, 10 * plan->tombstone_percent))
+            size = -1;
+        batch_add(&batch, &(struct record_data){.timestamp = wall,
+                                                .key = {(const uint8_t *)key, plan->compact ? key_size : -1},
+                                                .value = {(uint8_t *)value, size}});
     }
     struct entry *entry = mem_zalloc(sizeof *entry);
     entry->sequence = writer->idempotent ? lane->next_sequence : -1;
