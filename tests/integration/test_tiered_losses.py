@@ -8,7 +8,7 @@ import time
 import pytest
 from clients import Writer, delete_records
 from cluster import GUARD_S, wait_for
-from mirror_tools import header, offsets, stored
+from mirror_tools import ask_leader, header, offsets, stored
 from tiered_tools import (
     EARLIEST,
     LATEST,
@@ -20,6 +20,7 @@ from tiered_tools import (
 )
 
 HOUR_MS = 3600000
+OFFSET_NOT_AVAILABLE = 78
 
 
 @pytest.fixture
@@ -156,6 +157,25 @@ def test_partitions_take_turns_under_the_copy_quota(cluster):
     wait_for(lambda: all(remote_metrics(cluster.nodes[1], topic)["remotelogmetadatacount"] >= 3 for topic in topics), "uploads")
     order = [topic for _, topic in sorted((path.stat().st_mtime_ns, topic) for topic in topics for path in cluster.objects(topic))]
     assert set(order[:7]) == set(topics)
+
+
+def test_an_epoch_that_ended_in_the_store_keeps_its_end_offset(cluster):
+    """A later offset would hide from a consumer that an unclean election has replaced what it read."""
+    def end_of(epoch):
+        answer = ask_leader(cluster, "offset_for_leader_epoch", 3, "t", request={"replica_id": -1}, leader_epoch=epoch)
+        assert answer["error_code"] in (0, OFFSET_NOT_AVAILABLE)
+        return answer["error_code"] == 0 and (answer["leader_epoch"], answer["end_offset"])
+
+    offloaded(cluster, "t", 300)
+    ends = []
+    for end in (300, 600, 900):
+        ends.append((cluster.list_offset("t", LATEST)["leader_epoch"], end))
+        cluster.restart()
+        cluster.fill("t", 300)
+        cluster.wait_offloaded("t", end + 300)
+
+    for epoch, end in ends:
+        assert wait_for(lambda epoch=epoch: end_of(epoch), "the search in the store") == (epoch, end)
 
 
 def begin_transaction(cluster, topic, name):

@@ -3,6 +3,7 @@
 
 #include "broker/cluster/replay.h"
 #include "tests/sim/broker.h"
+#include "tests/sim/brokers.h"
 #include "tests/sim/replication.h"
 #include "tests/sim/tier.h"
 #include "tests/sim/unclean.h"
@@ -277,7 +278,7 @@ void decisions_watch(const struct world *world, const struct node *node)
         return;
     /* What was missed is taken as it is. */
     image_free(decisions->image);
-    decisions->image = image_clone(node->view.image);
+    decisions->image = image_clone(brokers_image(world));
     for (int i = 1; i <= world->plan.nodes; i++) {
         const struct meta_broker *broker = image_broker(decisions->image, i);
         decisions->lives[i].newcomer = broker && broker->fenced ? broker->epoch : 0;

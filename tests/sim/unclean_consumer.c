@@ -68,8 +68,10 @@ static void take_records(struct unclean_client *self, const struct fetch_respons
     for (int32_t at = 0;
          at < records->size && !batch_view(records->data + at, (size_t)(records->size - at), &batch);
          at += batch.size) {
-        if (!batch_crc_ok(&batch))
+        if (!batch_crc_ok(&batch) && rot_was_in(self->truth->world, self->truth->place))
             return;
+        if (!batch_crc_ok(&batch))
+            world_fail(self->truth->world, "U4", "a consumer gets a corrupt batch");
 
         if (batch_next_offset(&batch) > self->consumer.position)
             take_batch(self, &batch, result->log_start_offset);

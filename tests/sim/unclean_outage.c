@@ -4,6 +4,7 @@
  *   NONE      -> FOLLOWERS   The ISR is full. All replicas that the leader can do without are isolated.
  *   FOLLOWERS -> ISR         Records are committed without them. They return, and the ISR is isolated.
  *   ISR       -> NONE        Another replica has led for a while.
+ *   ISR       -> ISR         Or it is isolated in turn, before the former ISR has heard of its records.
  *   any       -> NONE        It takes too long, or the faults end.
  *
  * Clients still reach an isolated node, so a deposed leader may go on committing.
@@ -55,7 +56,9 @@ static void advance(struct unclean *unclean)
     bool has_leader = state->leader > 0 && !ids_has(&unclean->isolated, state->leader);
     bool is_over = unclean->outage == OUTAGE_ISR && has_leader && world_chance(world, 60);
 
-    if (is_over || world->now_us > unclean->outage_until_us) {
+    if (is_over && world_chance(world, 400)) {
+        isolate(unclean, &state->isr);
+    } else if (is_over || world->now_us > unclean->outage_until_us) {
         end_outage(unclean);
     } else if (unclean->outage == OUTAGE_FOLLOWERS && committed &&
                committed->batch.base >= unclean->lacked_offset) {
