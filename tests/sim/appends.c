@@ -30,7 +30,8 @@ int16_t __wrap_partition_write(struct partition *partition, const struct append_
     /* A write that the process does not survive may still have reached the file. */
     struct record_batch batch;
     bool has_grown = partition->log->end_offset > end;
-    if (may_fork && (has_grown || process->dead) && !batch_view(data, size, &batch))
+    bool is_interrupted = process->dead && result->base_offset == end;
+    if (may_fork && (has_grown || is_interrupted) && !batch_view(data, size, &batch))
         unclean_appended(process->machine, &batch);
     else if (has_grown && !process->dead)
         acks1_appended(process->machine, partition, end);

@@ -6,6 +6,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/cleaned.h"
+#include "tests/sim/commits.h"
 #include "tests/sim/decisions.h"
 #include "tests/sim/deletions.h"
 #include "tests/sim/keys.h"
@@ -348,6 +349,8 @@ static void watch_partition(struct world *world, struct machine *machine, const 
         agree(world, machine, partition->log, history, watermark, leads || led >= 0);
     cleaned_watch(machine, partition, history);
     replication_watch(world, machine, partition, history);
+    if (leads && watermark > seen && !history->mirrored)
+        commits_check(machine, partition);
     if (partition->tier &&
         (leads ? !tiered_lacks_producers(partition) : !partition->log->producers.unknown_before))
         check_remote_producers(world, machine, partition, history);

@@ -29,6 +29,7 @@ struct unclean_epoch {
     bool is_checked;
     int64_t begin, end;             /* The leader's log end offset at first, and now. */
     const struct branch *tip;       /* The leader's log. */
+    int64_t watermark;              /* The leader's, as last seen. */
     const struct branch *committed; /* The longest that a client was told of in this epoch. */
 };
 

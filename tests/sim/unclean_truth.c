@@ -4,6 +4,7 @@
 #include "protocol/record_iter.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
+#include "tests/sim/commits.h"
 #include "tests/sim/unclean.h"
 
 void unclean_begin(struct world *world)
@@ -365,9 +366,15 @@ static void check_log(const struct machine *machine, const struct plog *log, int
     }
 }
 
-static void check_new_epoch(struct unclean *unclean, int32_t number)
+static void watch_leader(const struct machine *machine, const struct partition *partition)
 {
+    struct unclean *unclean = machine->world->truth->unclean;
+    int32_t number = partition->state.leader_epoch;
     struct unclean_epoch *epoch = unclean_epoch(unclean, number);
+    if (partition->isr.high_watermark > epoch->watermark)
+        commits_check(machine, partition);
+    epoch->watermark = partition->isr.high_watermark;
+
     if (epoch->is_checked || !epoch->has_begun || !epoch->leader)
         return;
 
@@ -385,7 +392,7 @@ void unclean_watch(const struct machine *machine, const struct partition *partit
     plog_check(log);
     unclean_note_leader(machine, partition);
     if (partition->role == PARTITION_LEADER)
-        check_new_epoch(unclean, partition->state.leader_epoch);
+        watch_leader(machine, partition);
     if (log->start_offset > 0 && !world->plan.trim && !world->store)
         world_fail(world, "U3", "the log of %s starts at %lld, and no record may be deleted", machine->host,
                    (long long)log->start_offset);
