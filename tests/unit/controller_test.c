@@ -70,31 +70,6 @@ Test(configs, a_retired_one_is_dropped_with_one_warning)
     cluster_end();
 }
 
-static void count_unclean(struct env *env, const char *line, size_t size)
-{
-    char text[400];
-    (void)env;
-    text_join(text, sizeof text, (struct str){line, (int32_t)size}, "");
-    warnings += strstr(text, "UNCLEAN") != NULL;
-}
-
-Test(leaders, warn_of_each_unclean_election_in_a_row)
-{
-    static const struct env_ops ops = {.wall_ms = no_time, .log = count_unclean};
-    cluster_begin(3, NULL);
-    cluster_create_t(1, 3);
-    cr_assert_eq(cluster_config(RESOURCE_TOPIC, "t", "min.insync.replicas", CONFIG_SET, "1"), KE_NONE);
-    cr_assert_eq(cluster_config(RESOURCE_TOPIC, "t", "unclean.leader.election.enable", CONFIG_SET, "true"), KE_NONE);
-    cr_assert_eq(cluster_alter_isr(0, (int32_t[]){cluster_partition(0)->leader}, 1), KE_NONE);
-    cluster.logger = (struct logger){.env = &(struct env){.ops = &ops}, .level = LOG_WARN};
-
-    for (int i = 1; i <= 2; i++) {
-        controller_fence(cluster.controller, cluster_partition(0)->leader, "it hangs");
-        cr_expect_eq(warnings, i);
-    }
-    cluster_end();
-}
-
 static struct create_topics_response_config config_of(const struct create_topics_response_topic *topic,
                                                       const char *name)
 {

@@ -1,0 +1,39 @@
+/* truth_topics.c - the names of topics, and which ones are deleted; see truth.h. */
+#include "tests/sim/truth.h"
+
+const char *truth_topic(const struct world *world, struct place place)
+{
+    const struct history *history = map_get(&world->truth->partitions, &place, sizeof place);
+    return history && !truth_is_deleted(world, place) ? history->topic : NULL;
+}
+
+const char *truth_name(const struct world *world, struct place place)
+{
+    const struct history *history = map_get(&world->truth->partitions, &place, sizeof place);
+    return history ? history->name : "an unknown partition";
+}
+
+bool truth_is_deleted(const struct world *world, struct place place)
+{
+    return map_get(&world->truth->deleted, &place.topic_id, sizeof place.topic_id) != NULL;
+}
+
+bool truth_has_changed(const struct world *world, const char *topic, int64_t since_us)
+{
+    const struct history *history;
+    for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);)
+        if (strcmp(history->topic, topic) == 0 &&
+            (intptr_t)map_get(&world->truth->deleted, &history->place.topic_id,
+                              sizeof history->place.topic_id) > since_us)
+            return true;
+    return false;
+}
+
+void truth_delete(struct world *world, const char *topic, struct uuid *id)
+{
+    for (int i = 0; i < world->plan.topics; i++)
+        if (strcmp(topic, plan_topic(i)) == 0 && !uuid_is_zero(world->truth->topics[i]))
+            *id = world->truth->topics[i];
+    if (!uuid_is_zero(*id))
+        map_put(&world->truth->deleted, id, sizeof *id, (void *)(intptr_t)world->now_us);
+}
