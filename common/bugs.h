@@ -117,6 +117,14 @@ enum bug {
     BUG_MENDED_BLINDLY,    /* S7: over damaged records goes whatever another replica has at their offset. */
     BUG_SENT_UNPROVED,     /* S8: records go to readers as they stand in the file. */
 
+    /* Deletions. */
+    BUG_SIZE_OVERSHOT,  /* D1 with only,retention: less than retention.bytes is left. */
+    BUG_AGE_OF_FIRST,   /* D1 with only,retention: a segment expires with its first record. */
+    BUG_ONE_MORE_GONE,  /* D1 with only,delete-records: the record at the offset is deleted too. */
+    BUG_REMOVED_EARLY,  /* D2 with only,reassignment: a replica is deleted when its move begins. */
+    BUG_HORIZON_UNREAD, /* D3 with only,tombstones: any delete horizon counts as passed. */
+    BUG_LAG_IGNORED,    /* D4 with only,tombstones: tombstones expire while a replica is out of sync. */
+
     /* Groups and transactions. */
     BUG_UNCOMMITTED_TOLD,   /* G1: coordinators answer before what they say is committed. */
     BUG_OFFSETS_AT_ONCE,    /* G1: offsets of a transaction count before it is committed. */

@@ -153,8 +153,8 @@ static bool is_last_word(const struct clean_filter *filter, const struct record_
 
 static bool horizon_passed(const struct clean_filter *filter, const struct record_batch *batch)
 {
-    return !filter->awaited && (batch->attributes & BATCH_DELETE_HORIZON) &&
-           batch->base_timestamp <= filter->wall_ms;
+    return (!filter->awaited || has_bug(BUG_LAG_IGNORED)) && (batch->attributes & BATCH_DELETE_HORIZON) &&
+           (batch->base_timestamp <= filter->wall_ms || has_bug(BUG_HORIZON_UNREAD));
 }
 
 static bool stays(const struct clean_filter *filter, const struct record_batch *batch,

@@ -242,6 +242,8 @@ void plog_cut_start(struct plog *log, int64_t offset)
 static bool is_old(struct segment *segment, int64_t wall_ms, int64_t retention_ms)
 {
     struct file *file;
+    if (has_bug(BUG_AGE_OF_FIRST))
+        return wall_ms - segment->first_timestamp > retention_ms;
     if (segment->max_timestamp >= 0) /* Records need not have a time of their own. */
         return wall_ms - segment->max_timestamp > retention_ms;
     return !segment_file(segment, false, &file) && wall_ms - file->ops->changed_ms(file) > retention_ms;
@@ -271,8 +273,8 @@ static int64_t pass_expired(struct plog *log, int64_t wall_ms, int64_t limit, bo
         if (segment->size == 0 && (last || !has_lost_all(log, segment))) /* It goes with the next one. */
             continue;
         int64_t end = last ? log->end_offset : log->segments.items[i + 1]->base;
-        bool too_large =
-            log->config.retention_bytes >= 0 && size - segment->size >= log->config.retention_bytes;
+        int64_t rest = has_bug(BUG_SIZE_OVERSHOT) ? size : size - segment->size;
+        bool too_large = log->config.retention_bytes >= 0 && rest >= log->config.retention_bytes;
         if (end > limit ||
             !(end <= before || too_large || expired(log, segment, wall_ms, log->config.retention_ms)))
             break;

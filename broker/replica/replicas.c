@@ -195,7 +195,8 @@ void replicas_update(struct replicas *replicas, const struct meta_partition *sta
     struct partition *partition = replicas_find(replicas, state->topic_id, state->index);
     uint32_t rank = replicas_draw_rank(replicas, state);
     replicas_pause_all(replicas);
-    if (!ids_has(&state->replicas, replicas->node_id)) {
+    if (!ids_has(&state->replicas, replicas->node_id) ||
+        (has_bug(BUG_REMOVED_EARLY) && ids_has(&state->removing, replicas->node_id))) {
         if (partition)
             partition_remove(partition);
         return;

@@ -244,8 +244,8 @@ static void check_spread(const struct admin *admin)
     }
     for (int i = 1; i <= world->plan.nodes; i++) {
         const struct node *node = broker_node(&world->machines[i]);
-        if (node && !is_slow(world, i) && !is_blocked(node) && image_broker_alive(latest, node->runtime.id) &&
-            node->runtime.state == NODE_RUNNING &&
+        if (node && !is_slow(world, i) && !(world->plan.blocks && is_blocked(node)) &&
+            image_broker_alive(latest, node->runtime.id) && node->runtime.state == NODE_RUNNING &&
             !image_topic(node->view.image, str_of(admin->subject->name)))
             world_fail(world, "A1", "%s serves clients and has not heard of %s, which has been created",
                        world->machines[i].host, admin->subject->name);

@@ -1,4 +1,4 @@
-/* cleaned.c - see cleaned.h. */
+/* cleaned.c - D3 and D4; see cleaned.h. */
 #include "tests/sim/cleaned.h"
 
 #include "protocol/record_iter.h"

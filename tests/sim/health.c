@@ -82,6 +82,14 @@ static bool metadata_is_equal(struct world *world, const struct node *leader, st
     return true;
 }
 
+/* The history of a promoted topic begins after the mirrored part, whose last markers may have expired. */
+static int64_t within_history(const struct world *world, const struct partition *partition, int64_t offset)
+{
+    const struct committed *first =
+        truth_batch(world, (struct place){partition->topic_id, partition->index}, 0);
+    return first && first->base > offset && mirror_own_epoch(world, partition->topic) ? first->base : offset;
+}
+
 static void compare_replica(struct world *world, const struct machine *machine,
                             const struct partition *partition, struct place place)
 {
@@ -92,7 +100,7 @@ static void compare_replica(struct world *world, const struct machine *machine,
         if (unclean_is_at(world, place))
             unclean_check_final(world->truth->unclean, &walk.batch, machine->host);
         else if (walk.batch.leader_epoch >= mirror_own_epoch(world, partition->topic))
-            truth_read(world, place, next, &walk.batch, machine->host);
+            truth_read(world, place, within_history(world, partition, next), &walk.batch, machine->host);
 }
 
 static void describe_followers(struct world *world, const struct topic *topic,

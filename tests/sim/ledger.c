@@ -118,6 +118,22 @@ void ledger_read(struct world *world, struct place place, const struct record_ba
                    truth_name(world, place), names[known->fate]);
 }
 
+/* The copiers have committed the end of each partition, so their copies have to reach it. */
+static bool is_copied(const struct world *world, const struct history *history, struct buf *why)
+{
+    const struct progress *progress =
+        map_get(&world->truth->progress, &history->place, sizeof history->place);
+    int64_t next = progress ? progress->next : 0;
+    bool is_input = world->plan.copiers && plan_has_topic(history->topic) &&
+                    !plan_is_for_copies(&world->plan, history->topic);
+    if (!is_input || next == history->end || world->truth->deleted.count > 0)
+        return true;
+
+    buf_printf(why, "the committed copies of %s end at %lld of %lld", history->name, (long long)next,
+               (long long)history->end);
+    return false;
+}
+
 bool ledger_is_closed(const struct world *world, struct buf *why)
 {
     const struct history *history;
@@ -127,5 +143,9 @@ bool ledger_is_closed(const struct world *world, struct buf *why)
                        (long long)history->batches.items[history->open.items[0]].base);
             return false;
         }
+
+    for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);)
+        if (!is_copied(world, history, why))
+            return false;
     return true;
 }

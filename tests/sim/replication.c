@@ -241,6 +241,9 @@ void replication_check_batch(const struct world *world, const struct machine *ma
     int32_t listed = epochs_at(&walk->log->epochs, batch_last_offset(batch));
     bool falls = batch->base_offset >= history->end && history->batches.count &&
                  batch->leader_epoch < vec_last(&history->batches).epoch;
+    /* The last markers of the mirrored part may have expired since the promotion. */
+    if (history->mirrored && history->batches.count && from < history->batches.items[0].base)
+        from = history->batches.items[0].base;
     bool gap =
         !history->compacted && ((batch->base_offset > from && batch->base_offset > walk->log->start_offset) ||
                                 batch->count != batch->last_offset_delta + 1);

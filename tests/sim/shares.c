@@ -3,6 +3,7 @@
 
 #include "broker/coordinator/coordinator.h"
 #include "tests/sim/broker.h"
+#include "tests/sim/brokers.h"
 #include "tests/sim/deletions.h"
 
 struct commit {
@@ -101,7 +102,7 @@ void shares_gone(struct world *world, int machine)
 static bool coordinates(const struct world *world, int group, int32_t number)
 {
     const struct node *node = broker_node(&world->machines[number]);
-    const struct topic *topic = node ? image_topic(node->view.image, STR("__consumer_offsets")) : NULL;
+    const struct topic *topic = node ? image_topic(brokers_image(world), STR("__consumer_offsets")) : NULL;
     if (!topic)
         return false;
     struct place place = {topic->id,

@@ -7,6 +7,7 @@
 #include "broker/api/data/fetch_api.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
+#include "common/bugs.h"
 
 struct deleting;
 
@@ -81,6 +82,8 @@ static void move_start(const struct request *request, struct partition *partitio
                   "resource_type=TOPIC resource=%s partition=%d offset=%lld", partition->topic,
                   partition->index, (long long)offset);
 
+    if (has_bug(BUG_ONE_MORE_GONE) && offset < partition->isr.high_watermark)
+        offset++;
     if (partition->tier)
         tiered_want_start(partition, offset);
     else
