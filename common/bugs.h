@@ -84,6 +84,7 @@ enum bug {
     BUG_REMOTE_ABORTED_SHOWN, /* O3: a read from the store lists no aborted transactions. */
     BUG_REMOTE_AGED_LOCALLY,  /* O4 with only,tiers,retention: local.retention.ms applies to the store. */
     BUG_UPLOADED_COUNT_TWICE, /* O4 with only,tiers,retention: bytes in both tiers count twice. */
+    BUG_CHECKPOINTS_MIXED,    /* O6 with only,tiers: newer checkpoints of any kind replace an older one. */
     BUG_LOCAL_LIMIT_ZERO,     /* O5 with only,tiers: a local retention of -2 is taken for 0. */
     /* Idempotence and storage. */
     BUG_REPEAT_WRITTEN,    /* I1: what a producer sends twice is written twice. */

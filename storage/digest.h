@@ -8,7 +8,7 @@
  * int16 version 0, uint32 CRC-32C of what follows, int64 the segment's base, then the three numbers below.
  *
  * It counts only as long as the indexes fit it, so it need not be synced, and Kafka may have had the
- * directory: one that is out of date costs a scan. Without one the indexes are believed.
+ * directory: one that is out of date costs a scan. Without one a large segment's indexes are believed.
  */
 #ifndef STORAGE_DIGEST_H
 #define STORAGE_DIGEST_H

@@ -5,6 +5,7 @@
 #include "storage/digest.h"
 
 enum { INDEX_ENTRY = 8, TIME_ENTRY = 12 };
+enum { VERIFIED_BYTES_MAX = 1 << 20 }; /* See needs_verifying(). */
 
 void segment_note(struct segment *segment, const struct record_batch *batch, int64_t pos,
                   int64_t index_interval)
@@ -101,6 +102,21 @@ static bool read_digest(struct segment *segment, struct digest *digest)
                 digest_read(&bytes, segment->base, digest);
     buf_free(&bytes);
     return good;
+}
+
+/*
+ * Whether indexes that no digest covers are compared with the records. A large segment without a digest file
+ * is trusted, as in Kafka: otherwise the first search by time would read all of an imported log.
+ */
+static bool needs_verifying(struct segment *segment)
+{
+    struct buf bytes = {0};
+    struct digest digest;
+    enum err err = segment_read_beside(segment, ".digest", &bytes);
+    bool is_needed = err ? segment->size <= VERIFIED_BYTES_MAX : !digest_read(&bytes, segment->base, &digest);
+
+    buf_free(&bytes);
+    return is_needed && !has_bug(BUG_INDEX_TRUSTED);
 }
 
 int64_t segment_digested_end(struct segment *segment)
@@ -293,6 +309,27 @@ static enum err replace_indexes(struct segment *segment, int64_t index_interval)
     return err;
 }
 
+/* Takes the entries from the records, unless those are corrupt. The files stay as they are. */
+static void verify_indexes(struct segment *segment, int64_t index_interval)
+{
+    struct segment rebuilt = *segment;
+    verify(segment->file);
+    memset(&rebuilt.index, 0, sizeof rebuilt.index);
+    memset(&rebuilt.times, 0, sizeof rebuilt.times);
+
+    bool is_whole = !segment_rebuild_index(&rebuilt, index_interval) && !rebuilt.flawed;
+    struct segment *unused = is_whole ? segment : &rebuilt;
+    vec_free(&unused->index);
+    vec_free(&unused->times);
+    if (!is_whole)
+        return;
+
+    segment->index = rebuilt.index;
+    segment->times = rebuilt.times;
+    segment->max_timestamp = rebuilt.max_timestamp;
+    segment->max_timestamp_offset = rebuilt.max_timestamp_offset;
+}
+
 enum err segment_load_index(struct segment *segment, int64_t index_interval)
 {
     if (segment->indexed)
@@ -307,6 +344,8 @@ enum err segment_load_index(struct segment *segment, int64_t index_interval)
         return replace_indexes(segment, index_interval);
     if (segment->times.count)
         take_latest(segment, vec_last(&segment->times));
+    if (segment->next < 0 && needs_verifying(segment))
+        verify_indexes(segment, index_interval);
     segment->indexed = segment->index_saved = true;
     segment->flawed = false; /* Or nobody would look again at what these say. */
     return OK;
@@ -334,7 +373,7 @@ enum err segment_load_dates(struct segment *segment, int64_t index_interval)
     if (!err && got == sizeof bytes)
         last = (struct time_entry){(int64_t)get_be64(bytes), (int32_t)get_be32(bytes + 8)};
     if (last.timestamp <= 0 || last.offset < 0 || read_first_timestamp(segment) ||
-        (read_digest(segment, &digest) && digest.max_timestamp != last.timestamp))
+        (read_digest(segment, &digest) ? digest.max_timestamp != last.timestamp : needs_verifying(segment)))
         return segment_load_index(segment, index_interval);
     take_latest(segment, last);
     segment->dated = true;

@@ -1,6 +1,8 @@
 /* checkpoint_writer.c - see checkpoint_writer.h. */
 #include "broker/tier/checkpoint_writer.h"
 
+#include "common/bugs.h"
+
 #include <stdio.h>
 
 /* What has not changed is written again after so many rounds, so that a damaged object is replaced. */
@@ -119,7 +121,8 @@ static enum err prune(struct checkpoint_writer *writer)
     int newer[CHECKPOINT_KINDS] = {0};
     for (size_t i = writer->names.count; i-- > 0 && keys.count < STORE_REMOVE_MAX;) {
         const struct checkpoint_name *name = &writer->names.items[i];
-        if (newer[name->kind]++ < kept[name->kind] || is_current(writer, name) || is_milestone(writer, i))
+        if (newer[has_bug(BUG_CHECKPOINTS_MIXED) ? 0 : name->kind]++ < kept[name->kind] ||
+            is_current(writer, name) || is_milestone(writer, i))
             continue;
         vec_push(&keys, mem_alloc(STORE_KEY_MAX));
         checkpoint_key(writer->prefix, name, vec_last(&keys));

@@ -106,6 +106,19 @@ static void check_hidden(struct world *world, const struct machine *machine,
     vec_free(&list);
 }
 
+static void check_time(const struct world *world, const struct machine *machine, struct plog *log,
+                       const struct record_batch *batch)
+{
+    struct plog_time found;
+    if (batch->count == 0 || batch->base_offset < log->start_offset || batch->max_timestamp < 0)
+        return;
+
+    enum err err = plog_find_time(log, batch->max_timestamp, log->end_offset, &found);
+    if (err || found.offset < 0 || found.offset > batch_last_offset(batch))
+        world_fail(world, "S3", "%s finds %lld of %s for the time of the batch at %lld (%s)", machine->host,
+                   (long long)found.offset, log->dir, (long long)batch->base_offset, err_text(err));
+}
+
 /* As for a consumer: the log has to lead to the very batch that a walk through its files finds. */
 static void check_reads(struct world *world, const struct machine *machine, const struct partition *partition)
 {
@@ -126,6 +139,7 @@ static void check_reads(struct world *world, const struct machine *machine, cons
         if (err || batch_view(bytes.data, bytes.size, &read) || read.base_offset != walk.batch.base_offset)
             world_fail(world, "S3", "%s does not find the record %lld of %s (%s)", machine->host,
                        (long long)offset, log->dir, err ? err_text(err) : "it reads another");
+        check_time(world, machine, log, &walk.batch);
     }
     buf_free(&bytes);
 }

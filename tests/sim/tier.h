@@ -1,5 +1,5 @@
 /*
- * tier.h - what must hold for tiered topics (O1 to O5).
+ * tier.h - what must hold for tiered topics (O1 to O6).
  *
  * Each remote segment is compared with the committed batches when the metadata commits it. The checker keeps
  * a list of its own, and the keys that this refers to.
@@ -42,6 +42,10 @@ void tier_check_read(const struct world *world, struct place place, const struct
 /* Uploads have caught up, and local logs have shrunk. If so, each list is walked through the store. */
 bool tier_is_well(struct world *world, struct buf *why);
 void tier_expect_sweep(struct world *world); /* From now on that also needs a store without garbage. */
+
+/* ---- tier_pruning.c ---- */
+
+void tier_check_pruned(const struct world *world, const char *key, int machine); /* Before it is removed. */
 
 /* ---- tier_ending.c ---- */
 

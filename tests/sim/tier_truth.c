@@ -146,6 +146,7 @@ void tier_on_object_lost(const struct world *world, const char *key, int machine
     if (remote)
         world_fail(world, "O2", "%s: n%d deletes %s, which the metadata refers to",
                    truth_name(world, remote->place), machine, key);
+    tier_check_pruned(world, key, machine);
 }
 
 /* ---- O1: a new segment ---- */

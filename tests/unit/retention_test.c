@@ -13,6 +13,7 @@
 #include <criterion/criterion.h>
 
 enum { SEGMENTS_MAX = 8, NOW = 1000000 };
+enum { LARGE_BYTES = 1 << 20 }; /* The indexes of a larger segment are trusted without a digest. */
 
 struct part { /* A segment as it was written. */
     int64_t base, end, size, latest;
@@ -35,7 +36,7 @@ static int64_t draw(struct world *world, int64_t limit)
 
 static void append(struct plog *log, int64_t timestamp, int32_t payload, int64_t now_ms)
 {
-    static const uint8_t bytes[200];
+    static const uint8_t bytes[LARGE_BYTES];
     struct batch_writer writer = {0};
     struct batch_meta meta = BATCH_META_NONE;
     struct buf batch = {0};
@@ -170,7 +171,7 @@ Test(retention, looks_into_the_log_before_it_believes_an_index)
     static const char index[] = "t-0/00000000000000000000.timeindex";
     struct world world = {0};
     open_log(&world);
-    append(world.log, NOW - 10, 100, 0);
+    append(world.log, NOW - 10, LARGE_BYTES, 0);
     cr_assert_eq(plog_roll(world.log), OK);
     append(world.log, NOW, 100, 0);
     struct plog_config config = world.log->config;
@@ -196,14 +197,15 @@ Test(retention, looks_into_the_log_before_it_believes_an_index)
     memory_disk_free(&world.disk);
 }
 
-Test(retention, rebuilds_a_time_index_that_ends_inside_an_entry)
+static void search_truncated_time_index(int32_t payload, int64_t index_size, bool has_empty_digest)
 {
     struct world world = {0};
     struct disk *disk = &world.disk.disk;
     open_log(&world);
     world.log->config.index_interval_bytes = 1;
+    world.log->config.segment_bytes = 10 * LARGE_BYTES;
     for (int i = 0; i < 5; i++)
-        append(world.log, NOW + i, 10, 0);
+        append(world.log, NOW + i, payload, 0);
     cr_assert_eq(plog_roll(world.log), OK);
     append(world.log, NOW + 5, 10, 0);
     struct plog_config config = world.log->config;
@@ -212,9 +214,13 @@ Test(retention, rebuilds_a_time_index_that_ends_inside_an_entry)
 
     struct file *file;
     cr_assert_eq(disk->ops->remove(disk, "t-0/00000000000000000000.digest"), OK);
+    if (has_empty_digest) {
+        cr_assert_eq(disk->ops->open(disk, "t-0/00000000000000000000.digest", FILE_CREATE, &file), OK);
+        file_unref(file);
+    }
     cr_assert_eq(disk->ops->open(disk, "t-0/00000000000000000000.timeindex", 0, &file), OK);
     cr_assert_gt(file->ops->size(file), 24);
-    cr_assert_eq(file->ops->truncate(file, 18), OK);
+    cr_assert_eq(file->ops->truncate(file, index_size), OK);
     file_unref(file);
 
     struct plog_time found;
@@ -224,6 +230,18 @@ Test(retention, rebuilds_a_time_index_that_ends_inside_an_entry)
     cr_expect_eq(found.offset, 3);
     plog_close(world.log);
     memory_disk_free(&world.disk);
+}
+
+Test(retention, rebuilds_a_time_index_that_ends_inside_an_entry)
+{
+    search_truncated_time_index(10, 18, false);
+    search_truncated_time_index(LARGE_BYTES, 18, false);
+}
+
+Test(retention, verifies_a_time_index_that_no_digest_covers)
+{
+    search_truncated_time_index(10, 12, false);
+    search_truncated_time_index(LARGE_BYTES, 12, true);
 }
 
 /* Kafka's cleaner leaves such. */
