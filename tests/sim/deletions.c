@@ -6,6 +6,7 @@
 #include "tests/sim/cleaned.h"
 #include "tests/sim/keys.h"
 #include "tests/sim/tier.h"
+#include "tests/sim/unclean.h"
 
 #include <stdio.h>
 
@@ -119,9 +120,13 @@ static bool is_requested(const struct world *world, const struct history *histor
 int64_t deletions_requested(const struct world *world, struct place place)
 {
     const struct history *history = find_history(world, place);
+    const char *topic = history ? history->topic : NULL;
+    if (unclean_is_at(world, place))
+        topic = UNCLEAN_TOPIC;
+
     const struct sent_request *sent;
     int64_t offset = 0;
-    for (size_t at = 0; history && (sent = next_request(world, history->topic, place.index, &at));)
+    for (size_t at = 0; topic && (sent = next_request(world, topic, place.index, &at));)
         offset = sent->offset > offset ? sent->offset : offset;
     return offset;
 }

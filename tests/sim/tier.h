@@ -23,6 +23,8 @@ void tier_on_object_lost(const struct world *world, const char *key, int machine
 /* After each turn of its node. false: it leads by the metadata, and serves nothing yet. */
 bool tier_watch(struct world *world, const struct machine *machine, const struct partition *partition,
                 const struct history *history);
+/* The same for the partition of unclean.h, of which only O4 is checked here. */
+void tier_watch_unclean(const struct machine *machine, const struct partition *partition);
 
 /* The first offset that must be readable; without tiered storage `local_start`. */
 int64_t tier_start(const struct world *world, struct place place, int64_t local_start);

@@ -131,6 +131,12 @@ static size_t count_below(const struct tier_expiry *expiry, int64_t offset)
     return low;
 }
 
+void tier_expiry_truncate(struct tier_expiry *expiry, int64_t offset)
+{
+    expiry->batches.count = count_below(expiry, offset);
+    memset(expiry->replicas, 0, sizeof expiry->replicas);
+}
+
 /* P1 and P10 check that what is below a high watermark is committed. */
 static void note_batches(struct tier_expiry *expiry, const struct machine *machine,
                          const struct partition *partition)

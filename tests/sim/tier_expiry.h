@@ -21,6 +21,8 @@ void tier_expiry_free(struct tier_expiry *expiry);
 void tier_expiry_on_config(struct tier_expiry *expiry); /* A change is committed, and not applied yet. */
 /* A client has asked for the records below `offset` to be deleted. */
 void tier_expiry_permit(struct tier_expiry *expiry, int64_t offset);
+/* An unclean election may have lost the batches from `offset` on. */
+void tier_expiry_truncate(struct tier_expiry *expiry, int64_t offset);
 /* After each iteration of the replica's node. */
 void tier_expiry_watch(struct tier_expiry *expiry, const struct machine *machine,
                        const struct partition *partition);

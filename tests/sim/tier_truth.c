@@ -17,8 +17,9 @@ struct remote_log { /* Of one partition. */
     VEC(struct remote_segment) segments; /* The list. */
     int64_t given_up; /* Below it records were deleted while they did not have to be uploaded. */
     struct tier_expiry *expiry;
-    int64_t lost_end; /* What was committed and uploaded when its replicas lost their logs. */
-    int64_t walked;   /* The version whose list was last walked. */
+    int64_t lost_end;      /* What was committed and uploaded when its replicas lost their logs. */
+    int32_t watched_epoch; /* The latest leader epoch that tier_watch_unclean() has seen. */
+    int64_t walked;        /* The version whose list was last walked. */
 };
 
 struct tier_truth {
@@ -340,6 +341,25 @@ bool tier_watch(struct world *world, const struct machine *machine, const struct
         world_fail(world, "O1", "%s: the leader %s waits for the store, though no committed record was lost",
                    history->name, machine->host);
     return serves;
+}
+
+/* Only the latest leader can move the start, and its batches after the remote segments may be new ones. */
+void tier_watch_unclean(const struct machine *machine, const struct partition *partition)
+{
+    const struct world *world = machine->world;
+    if (!world->store || partition->role != PARTITION_LEADER)
+        return;
+
+    struct remote_log *remote = remote_of(world, (struct place){partition->topic_id, partition->index});
+    int32_t epoch = partition->state.leader_epoch;
+    if (epoch < remote->watched_epoch || !continues_remote(&remote->state.head, partition))
+        return;
+
+    if (epoch > remote->watched_epoch)
+        tier_expiry_truncate(remote->expiry, remote->state.head.end);
+    remote->watched_epoch = epoch;
+    tier_expiry_permit(remote->expiry, deletions_requested(world, remote->place));
+    tier_expiry_watch(remote->expiry, machine, partition);
 }
 
 /* ---- O3 ---- */

@@ -407,6 +407,7 @@ void truth_watch(struct world *world, struct machine *machine)
             continue; /* The node has no metadata for it yet. */
         if (unclean_is_at(world, (struct place){partition->topic_id, partition->index})) {
             unclean_watch(machine, partition);
+            tier_watch_unclean(machine, partition);
             continue;
         }
         if (!is_of(*history, partition))
