@@ -78,6 +78,20 @@ static void own(struct consumer_member *member, const struct partition_set *set,
     }
 }
 
+void consumer_index_owners(struct group *group)
+{
+    struct consumer *consumer = group->consumer;
+    struct consumer_member *member;
+    size_t held = 0;
+
+    for (size_t at = 0; map_next(&consumer->members, &at, &member);) {
+        own(member, &member->assigned, true);
+        own(member, &member->revoking, true);
+        held += member->assigned.list.count + member->revoking.list.count;
+    }
+    consumer->has_overlap = held > consumer->owners.count;
+}
+
 bool consumer_set_owned(struct consumer_member *member, struct partition_set *assigned,
                         struct partition_set *revoking)
 {
@@ -91,6 +105,8 @@ bool consumer_set_owned(struct consumer_member *member, struct partition_set *as
     pset_take(&member->revoking, revoking);
     own(member, &member->assigned, true);
     own(member, &member->revoking, true);
+    if (changed && member->group->consumer->has_overlap) /* Another member may hold what this one gave up. */
+        consumer_index_owners(member->group);
     if (changed)
         consumer_count(member);
     return changed;
@@ -493,6 +509,7 @@ void consumer_unmake(struct group *group)
 {
     struct consumer *consumer = group->consumer;
     struct consumer_member *member;
+    consumer->has_overlap = false;
     for (size_t at = 0; map_next(&consumer->members, &at, &member);)
         consumer_forget(member);
     timer_cancel(timers_of(group), &consumer->delay);

@@ -62,6 +62,7 @@ struct consumer {
     uint64_t matches_made;   /* Results of patterns that there were then. */
     bool outdated; /* Topics had changed before this coordinator took over, and nobody has acted on it... */
     bool unjudged; /* ...or nobody knows yet, as patterns have to be matched first. The target stays. */
+    bool has_overlap; /* The classic protocol has left a partition with several members. */
 };
 
 void consumer_heartbeat(struct groups *groups, struct request *request);
@@ -95,6 +96,7 @@ void consumer_reconcile(struct consumer_member *member, const struct partition_s
 /* Empties both sets. true: it has something else than before. */
 bool consumer_set_owned(struct consumer_member *member, struct partition_set *assigned,
                         struct partition_set *revoking);
+void consumer_index_owners(struct group *group); /* After loading, or an upgrade from the classic protocol. */
 /* Topic names, in any order. true: they are others than before. */
 bool consumer_set_names(struct consumer_member *member, const struct str *names, int32_t count);
 /* A new process takes the place of a static member, with what is meant for it. If it wants the same

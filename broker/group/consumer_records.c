@@ -263,6 +263,7 @@ static bool target_fits(const struct consumer *consumer)
 void consumer_loaded(struct group *group)
 {
     struct consumer_member *member;
+    consumer_index_owners(group);
     group->consumer->topics_version = coordinators_of(group->groups)->settings->image->topics_version;
     for (size_t at = 0; map_next(&group->consumer->members, &at, &member);) {
         consumer_resolve(member);
