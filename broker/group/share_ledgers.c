@@ -98,6 +98,7 @@ static void on_begun(struct share_round *round)
     struct share_group *share = group->share;
     struct partition_set stale = {0};
     share->busy = NULL;
+    share->resolved = false;
     if (!coordinator_writable(group->groups->shard))
         return; /* The next heartbeat asks anew. */
     for (int32_t i = 0; i < round->count; i++) {
@@ -113,7 +114,6 @@ static void on_begun(struct share_round *round)
     }
     if (share->beginning.list.count == 0)
         pset_free(&share->firsts);
-    share->resolved = false;
     if (stale.list.count) {
         list_stops(make_busy(group, API_DELETE_SHARE_GROUP_STATE, stale.list.count, on_cleared), &stale);
         send_when_sure(share->busy);

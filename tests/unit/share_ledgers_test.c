@@ -132,6 +132,25 @@ Test(share_ledgers, also_when_it_has_to_be_asked_for_again)
     finish();
 }
 
+Test(share_ledgers, a_topic_that_comes_while_a_deleted_one_is_initialized_is_not_forgotten)
+{
+    begin(1);
+    struct share_member *member = join();
+    share_group_topic_gone(group, topic_id);
+    group_world_topic("u", 1);
+    names_set(&member->names, &STR("u"), 1);
+    share_group_retarget(group, true);
+
+    group_world.stuck = true;
+    answer(0, KE_UNKNOWN_TOPIC_OR_PARTITION);
+    group_world.stuck = false;
+
+    cr_assert(share_group_begin_ledgers(group));
+    answer(0, KE_NONE);
+    cr_expect_eq(member->target.list.count, 1);
+    finish();
+}
+
 Test(share_ledgers, those_of_a_deleted_topic_keep_no_group_alive)
 {
     begin(1);
