@@ -89,6 +89,9 @@ static void wait_for_ledgers(struct group *group, struct request *request)
     request->context = caller;
     request->timer.fire = on_long_enough;
     timer_set(coordinators->timers, &request->timer, env_now(coordinators->env) + LEDGERS_MS);
+
+    /* Otherwise its records would join the next batch, which may be of a transaction that aborts. */
+    coordinator_write(group->groups->shard);
 }
 
 /* ---- the heartbeat ---- */
