@@ -1,9 +1,13 @@
 /* node_check.c - the invariants of a whole node; see node.h. */
 #include "broker/api/api.h"
+#include "broker/controller/controller_check.h"
+#include "broker/coordinator/coordinator_check.h"
+#include "broker/group/group_check.h"
 #include "broker/http/admin.h"
 #include "broker/net/migration.h"
 #include "broker/node/node.h"
 #include "broker/replica/ownership.h"
+#include "broker/txn/txn_check.h"
 
 void node_check(const struct node *node)
 {
@@ -18,9 +22,14 @@ void node_check(const struct node *node)
     peers_check(&node->peers);
     security_check(&node->auth);
     quorum_check(&node->quorum);
+    if (node->quorum.controller)
+        controller_check(node->quorum.controller);
     backlog_check(&node->replicas);
     replication_check(&node->replication);
     lifecycle_check(&node->registration);
+    coordinators_check(&node->coordinators);
+    groups_check(&node->coordinators);
+    txns_check(&node->coordinators);
     mirrors_check(&node->mirrors);
     tiers_check(&node->tiers);
     api_check(node->apis);
