@@ -149,6 +149,13 @@ enum bug {
     BUG_STALL_FENCES_EARLY, /* E2 with only,blocked-loop: heartbeats stop as soon as a loop stalls. */
     BUG_STALL_IGNORED,      /* E3 with only,blocked-loop: heartbeats go on however long a loop stalls. */
 
+    /* Share groups. */
+    BUG_SHARE_GAP_WIDENED, /* Q2 with only,share-groups,transactions: the record after a marker is skipped. */
+    BUG_DEAD_LETTER_LOST,  /* Q3 with only,dead-letters: a record is archived though its write has failed. */
+    BUG_SHARE_BATCH_UNSENT, /* Q4 with only,share-groups: a response lacks a batch that it acquires. */
+    BUG_ABORTED_DELIVERED,  /* Q5 with only,share-groups,transactions: aborted records are delivered. */
+    BUG_SNAPSHOT_PRUNED,    /* Q6 with only,share-groups: an uncommitted snapshot replaces the last. */
+
     /* Searches. */
     BUG_ABORTED_FOUND,   /* N1: a search with read_committed does not skip aborted transactions. */
     BUG_DROPPED_SKIPPED, /* N2: a backward search goes on before the matches that it had no room for. */

@@ -5,6 +5,7 @@
 #include "broker/replica/tiered.h"
 #include "broker/share/dlq_batch.h"
 #include "broker/share/leader.h"
+#include "common/bugs.h"
 #include "messages.h"
 #include "storage/proof.h"
 
@@ -233,7 +234,7 @@ static void on_produced(void *context, enum err err, void *body, struct arena *a
     (void)arena;
     if (!err && response->topics.count == 1 && response->topics.items[0].partitions.count == 1)
         error = response->topics.items[0].partitions.items[0].error_code;
-    if (leader && error) {
+    if (leader && error && !has_bug(BUG_DEAD_LETTER_LOST)) {
         leader->dlq.too_large +=
             leader->dlq.too_large < 2 && (error == KE_MESSAGE_TOO_LARGE || error == KE_RECORD_LIST_TOO_LARGE);
         fail(leader, kafka_error_name(error));

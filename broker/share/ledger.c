@@ -1,6 +1,7 @@
 /* ledger.c - see ledger.h. */
 #include "broker/share/ledger.h"
 
+#include "common/bugs.h"
 #include "messages.h"
 
 /* So many records come in before the log is freed of those that nobody needs, if no segment is full before.
@@ -147,7 +148,7 @@ static void prune(struct ledgers *ledgers)
     if (more < (int64_t)ledgers->by_key.count * 2 || (!rolled && more < PRUNE_AFTER))
         return;
     for (size_t at = 0; map_next(&ledgers->by_key, &at, &ledger);) {
-        if (needed_from(ledgers, ledger) < oldest)
+        if (needed_from(ledgers, ledger) < oldest && !has_bug(BUG_SNAPSHOT_PRUNED))
             oldest = needed_from(ledgers, ledger);
         if (ledger->snapshot < renew)
             put_snapshot(ledgers, ledger);

@@ -2,6 +2,7 @@
 #include "broker/share/leader.h"
 
 #include "broker/replica/tiered.h"
+#include "common/bugs.h"
 #include "storage/proof.h"
 
 enum { LOOK_BYTES = 2048 };   /* To read so many through counts as one look. */
@@ -41,6 +42,8 @@ static enum err look(const struct read_result *read, int64_t reach, int32_t *loo
             break; /* No consumer gets one, so the next look begins with it. */
         --*looks;
         bool hidden = batch.count == 0 || (batch.attributes & BATCH_CONTROL);
+        if (has_bug(BUG_SHARE_GAP_WIDENED) && sight->found.count > 0)
+            hidden |= vec_last(&sight->found).hidden;
         any_shown |= !hidden;
         int64_t last = batch_last_offset(&batch);
         if (!any_shown) /* Batches without records take none of the member's reach, or each would cost a read.
@@ -67,7 +70,7 @@ static enum err hide_aborted(struct partition *partition, int64_t from, struct s
         for (; left > 0 && aborted.items[left - 1].last_offset >= found->last; left--)
             map_put_int(&next, aborted.items[left - 1].producer_id, &aborted.items[left - 1]);
         const struct aborted_txn *txn = map_get_int(&next, sight->producers.items[i]);
-        found->hidden |= txn && txn->first_offset <= found->first;
+        found->hidden |= txn && txn->first_offset <= found->first && !has_bug(BUG_ABORTED_DELIVERED);
     }
     map_free(&next);
     vec_free(&aborted);
@@ -150,7 +153,7 @@ static void shorten(struct share_taken *taken, const struct sight *sight)
     int64_t first = taken->records.items[0].first, last = vec_last(&taken->records).last;
     int32_t skipped = 0;
     for (size_t i = 0; i < sight->found.count; i++) {
-        if (sight->found.items[i].last < first)
+        if (sight->found.items[i].last < first + has_bug(BUG_SHARE_BATCH_UNSENT))
             skipped = sight->ends.items[i];
         if (sight->found.items[i].last >= last) {
             taken->slice.pos += skipped;

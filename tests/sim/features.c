@@ -47,10 +47,6 @@ static const struct {
 } left_out[] = {
     {BIT(TIERS), BIT(COMPACTION), true},
 
-    {BIT(SHARE_GROUPS),
-     BIT(TRANSACTIONS) | BIT(COMPACTION) | BIT(RETENTION) | BIT(DELETE_RECORDS) | BIT(TOPIC_DELETION) |
-         BIT(REASSIGNMENT) | BIT(BIT_ROT),
-     false},
 };
 
 /* ---- drawing ---- */

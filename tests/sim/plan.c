@@ -394,8 +394,8 @@ void plan_print(const struct plan *plan, struct buf *out)
     if (plan->slice_max)
         buf_printf(out, "; slices of %d replicas", plan->slice_max);
     if (plan->takers)
-        buf_printf(out, "; %d takers, lock=%d deliveries=%d%s", plan->takers, plan->lock_ms, plan->deliveries,
-                   plan->dlq ? " dlq" : "");
+        buf_printf(out, "; %d takers, lock=%d deliveries=%d%s%s", plan->takers, plan->lock_ms,
+                   plan->deliveries, plan->dlq ? " dlq" : "", plan->takes_committed ? " read_committed" : "");
     if (plan->groups)
         buf_printf(out, "; %d groups of %d members, protocols=%d session=%d rebalance=%d", plan->groups,
                    plan->members - plan->copiers, (int)plan->protocols, plan->group_session_ms,

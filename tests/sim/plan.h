@@ -71,6 +71,8 @@ struct plan {
     int lock_ms;    /* So long a taker has it for himself. */
     bool dlq;       /* The group has a dead-letter topic, and its members reject records. */
 
+    bool takes_committed; /* The share group has share.isolation.level=read_committed. */
+
     int codec;          /* Of what producers write. */
     int64_t unpack_max; /* Batches that unfold to more bytes are looked at by helpers. */
     int loops;          /* num.io.threads... */

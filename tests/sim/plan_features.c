@@ -50,6 +50,7 @@ static void add_share_groups(struct plan *plan, struct prng *prng)
     plan->deliveries = PICK(5, 10);
     plan->lock_ms = PICK(1000, 5000);
     plan->dlq = plan_has(plan, WITH_DEAD_LETTERS);
+    plan->takes_committed = PICK(0, 1, 1);
 }
 
 static void add_cleanup(struct plan *plan, struct prng *prng)

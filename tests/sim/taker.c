@@ -1,10 +1,7 @@
 /*
  * taker.c - a member of a share group: it takes records, ends most of their deliveries, and forgets some.
  *
- * Invariants, by the ids that failures are reported under:
- *   Q1  a record that was accepted is not delivered again
- *   Q2  in the end all records were accepted, but for those that had all their chances
- *   Q3  with a dead-letter topic, all those are committed to it
+ * takings.h checks what it receives.
  */
 #include "broker/group/partition_set.h"
 #include "broker/share/share.h"
@@ -70,9 +67,13 @@ static void set_begin(struct taker *taker)
     struct incremental_alter_configs_request_config configs[] = {
         {STR("share.auto.offset.reset"), 0, STR("earliest")},
         {STR("errors.deadletterqueue.topic.name"), 0, STR(TAKERS_DLQ)},
-        {STR("errors.deadletterqueue.copy.record.enable"), 0, STR("true")}};
-    struct incremental_alter_configs_request_resource resource = {
-        32, STR(TAKERS), {configs, world_of(taker)->plan.dlq ? 3 : 1}};
+        {STR("errors.deadletterqueue.copy.record.enable"), 0, STR("true")},
+        {STR("share.isolation.level"), 0, STR("read_committed")}};
+    int32_t count = world_of(taker)->plan.dlq ? 3 : 1;
+    if (world_of(taker)->plan.takes_committed)
+        configs[count++] = configs[countof(configs) - 1];
+
+    struct incremental_alter_configs_request_resource resource = {32, STR(TAKERS), {configs, count}};
     struct incremental_alter_configs_request request = {{&resource, 1}, false};
     taker->asking = true;
     peer_call(client_peer(&taker->client, client_any_node(&taker->client)),
@@ -202,6 +203,12 @@ static int8_t decide(struct world *world)
     }
 }
 
+static void note_fetch(const struct talk *talk, enum taking_fetch event)
+{
+    for (size_t i = 0; i < talk->places.count; i++)
+        takings_fetch(world_of(talk->taker), talk->places.items[i], event);
+}
+
 static void on_records(void *context, enum err err, void *body, struct arena *arena)
 {
     struct talk *talk = context;
@@ -209,8 +216,7 @@ static void on_records(void *context, enum err err, void *body, struct arena *ar
     const struct share_fetch_response *response = body;
     (void)arena;
     talk->busy = false;
-    if (err)
-        takings_lost(world_of(taker));
+    note_fetch(talk, err || taker->client.process.dead ? FETCH_LOST : FETCH_ANSWERED);
     if (taker->client.process.dead)
         return;
     if (err || response->error_code) {
@@ -228,9 +234,10 @@ static void on_records(void *context, enum err err, void *body, struct arena *ar
             for (int32_t i = 0; i < from->acquired_records.count; i++) {
                 const struct share_fetch_response_acquired_record *got = &from->acquired_records.items[i];
                 struct grab grab = {place, got->first_offset, got->last_offset, decide(world_of(taker))};
-                takings_given(world_of(taker), taker->id, place,
-                              &(struct taken){got->first_offset, got->last_offset, got->delivery_count,
-                                              talk->node, talk->sent_us});
+                struct taken taken = {got->first_offset, got->last_offset, got->delivery_count,
+                                      talk->node,        talk->sent_us,    &from->records};
+                if (!takings_given(world_of(taker), taker->id, place, &taken))
+                    grab.type = ACK_RELEASE;
                 if (grab.type >= 0)
                     vec_push(&talk->grabs, grab);
             }
@@ -258,6 +265,7 @@ static void take(struct talk *talk)
         }
     }
     talk->busy = true;
+    note_fetch(talk, FETCH_SENT);
     talk->sent_us = world_of(talk->taker)->now_us;
     peer_call(client_peer(&talk->taker->client, talk->node),
               &(struct call){on_records, talk, API_SHARE_FETCH, 2, CALL_MS}, request);
@@ -302,6 +310,9 @@ static void end_delivery(struct talk *talk)
                                                 .member_id = str_of(talk->taker->id),
                                                 .share_session_epoch = talk->epoch,
                                                 .topics = {&topic, 1}};
+    if (grab->type != ACK_RELEASE)
+        takings_ended(world_of(talk->taker), grab->place, grab->first, grab->last,
+                      grab->type == ACK_ACCEPT ? TAKING_ACCEPT_SENT : TAKING_REJECT_SENT);
     talk->busy = true;
     peer_call(client_peer(&talk->taker->client, talk->node),
               &(struct call){on_ended, talk, API_SHARE_ACKNOWLEDGE, 2, CALL_MS}, &request);

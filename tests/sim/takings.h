@@ -1,27 +1,44 @@
 /*
- * takings.h - what became of each record in the share group of the takers; see taker.c.
+ * takings.h - what became of each record in the share group of taker.c (Q1 to Q6).
+ *
+ * It goes by the committed batches and by what the members sent and received. The group's start offsets in
+ * __share_group_state are under test: each record that they pass needs a reason.
  */
 #ifndef TESTS_SIM_TAKINGS_H
 #define TESTS_SIM_TAKINGS_H
 
+#include "messages.h"
 #include "tests/sim/truth.h"
 
 #define TAKERS "takers"
 #define TAKERS_DLQ "dlq.takers"
+
+/* A batch was committed to any partition. */
+void takings_committed(struct world *world, const struct history *history, const struct record_batch *batch);
+/* Call it after the replica was compared with the history. */
+void takings_watch(const struct world *world, const struct partition *partition,
+                   const struct history *history);
+
+enum taking_fetch { FETCH_SENT, FETCH_ANSWERED, FETCH_LOST };
+void takings_fetch(struct world *world, struct place place, enum taking_fetch event);
 
 struct taken {
     int64_t first, last;
     int16_t deliveries;
     int32_t node;     /* Whom the taker asked... */
     int64_t asked_us; /* ...and when. */
+    const struct records *records;
 };
-void takings_given(struct world *world, const char *who, struct place place, const struct taken *taken);
-void takings_lost(struct world *world); /* Somebody asked, and got no answer. */
+/* Returns false if bit rot has made some of the records unreadable. */
+bool takings_given(struct world *world, const char *who, struct place place, const struct taken *taken);
 
-enum taking_end { TAKING_UNKNOWN, TAKING_ACCEPTED }; /* An accepted one, or one whose answer was lost. */
+enum taking_end {
+    TAKING_ACCEPT_SENT,
+    TAKING_REJECT_SENT,
+    TAKING_UNKNOWN, /* The response to an acceptance was lost. */
+    TAKING_ACCEPTED,
+};
 void takings_ended(struct world *world, struct place place, int64_t first, int64_t last, enum taking_end end);
-/* A batch was committed to the dead-letter topic. */
-void takings_dead_lettered(struct world *world, const struct record_batch *batch);
 bool takings_are_all(const struct world *world, struct buf *why);
 void takings_free(struct world *world);
 

@@ -193,8 +193,7 @@ static void extend(struct world *world, struct history *history, int64_t start_o
         keys_note(history, batch);
     if (history != &world->truth->metadata)
         searcher_note(world, history, batch);
-    if (strcmp(history->topic, TAKERS_DLQ) == 0)
-        takings_dead_lettered(world, batch);
+    takings_committed(world, history, batch);
     markers_note(world, history, batch);
     if (batch->attributes & BATCH_TRANSACTIONAL)
         late_on_txn_batch(world);
@@ -351,6 +350,7 @@ static void watch_partition(struct world *world, struct machine *machine, const 
     replication_watch(world, machine, partition, history);
     if (leads && watermark > seen && !history->mirrored)
         commits_check(machine, partition);
+    takings_watch(world, partition, history);
     if (partition->tier &&
         (leads ? !tiered_lacks_producers(partition) : !partition->log->producers.unknown_before))
         check_remote_producers(world, machine, partition, history);

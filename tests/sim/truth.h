@@ -110,7 +110,7 @@ struct truth {
     uint64_t commits;
     struct reign reigns[MACHINES_MAX + 1]; /* By the machine that the id is named after. */
     struct map takings;                    /* See takings.h. */
-    int lost_takings;
+
     struct map progress;         /* How far each partition was copied; see ledger.h. */
     struct brokers *brokers;     /* See brokers.h. */
     struct platter *platters;    /* By machine; see platter.h. */
