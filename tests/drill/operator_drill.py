@@ -3,6 +3,7 @@
     SEED=7           the first seed; without SECONDS, the only one
     SECONDS=1800     goes on with the next seeds, and begins no procedure after that time
     STEPS=add,remove these procedures instead of the seed's
+    KILLS=25         the percentage of actions during which something is killed
     CPU=15           the percentage of a core above which it pauses between procedures
     CAIRN=BINARY     the binary under test
     OTHER=BINARY     the last release, which is otherwise built
@@ -88,7 +89,7 @@ def report(seed, steps, directory, error):
     print("\n" + (directory / "steps").read_text())
     if not isinstance(error, Finding):
         traceback.print_exception(error)
-    given = "".join(" %s=%s" % (name, os.environ[name]) for name in ("CAIRN", "OTHER", "STEPS") if os.environ.get(name))
+    given = "".join(" %s=%s" % (name, os.environ[name]) for name in ("CAIRN", "OTHER", "STEPS", "KILLS") if os.environ.get(name))
     print("FAILED: %s\nSeed %d, steps: %s" % (error, seed, ", ".join(steps)))
     print("Logs and data: %s\nRepeat it: make drill W=operator SEED=%d%s" % (directory, seed, given))
 

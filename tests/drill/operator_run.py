@@ -1,6 +1,7 @@
 """One seed of the operator drill: the actions that procedures consist of, the kills among them, and the checks."""
 import contextlib
 import itertools
+import os
 import random
 import subprocess
 import threading
@@ -13,7 +14,7 @@ from operator_cluster import Cluster, NotYet, Site, expect
 from operator_history import PARTITION_COUNT, PARTITIONS, TOPICS, require
 from operator_load import Load
 
-KILL_CHANCE = 0.25
+KILL_CHANCE = float(os.environ.get("KILLS") or 25) / 100
 KILL_DELAYS_S = 0.005, 0.02, 0.05, 0.1, 0.3, 1
 PROBE_PAUSE_S = 1.5
 
@@ -114,7 +115,7 @@ class Run:
 
     def _doctor_notices(self, node):
         try:
-            checks.check_doctor_reports(node.cluster, "%s is down" % node, r"broker %d (is down|cannot be reached)" % node.id)
+            checks.check_doctor_reports(node.cluster, "%s is down" % node, r"broker %d (is down|is not registered|cannot be reached)" % node.id)
         except NotYet:
             # Without a quorum, brokers that have just started may serve no client. Then doctor only has to fail.
             if all(other.registered for other in node.cluster.voters):
