@@ -69,6 +69,16 @@ enum bug {
     BUG_NOTHING_FLUSHED,   /* P16: a log whose settings are not known yet is flushed again and again. */
     BUG_STALE_JOINER,      /* P17: the broker epoch of a replica that joins the ISR is not compared. */
 
+    /* Unclean elections and acks=1. */
+    BUG_UNCLEAN_IF_SET,  /* U1 with only,unclean-elections: the config allows them even if it is false. */
+    BUG_UNCLEAN_EMPTIES, /* U2 with only,unclean-elections: the new leader discards its own records too. */
+    BUG_FORK_UNCHECKED,  /* U3 with only,unclean-elections: its followers keep the lost records. */
+    BUG_EPOCH_ENDS_LATE, /* U4 with only,unclean-elections: OffsetForLeaderEpoch returns the log's end. */
+    BUG_LOSS_FENCES,     /* U5 with only,unclean-elections: a producer whose batches were lost is fenced. */
+
+    BUG_ACK_AT_WATERMARK,  /* U6 with only,acks-1: the response has the high watermark as its offset. */
+    BUG_LONE_LEADER_DROPS, /* U7 with only,acks-1,unclean-elections: below min ISR a leader truncates. */
+
     /* Mirrors. */
     BUG_SOURCE_UNCHECKED, /* L1: a mirror goes on after the source was truncated. */
     BUG_SOURCE_TXN_OPEN,  /* L2: a promotion leaves the transactions of the source open. */

@@ -201,6 +201,8 @@ bool controller_settle(struct controller *controller, const struct topic *topic,
     const struct meta_partition old = topic->partitions[next->index];
     int32_t min_isr = (int32_t)topic_setting_int(&controller->settings, name, "min.insync.replicas");
     bool unclean_ok = topic_setting_bool(&controller->settings, name, "unclean.leader.election.enable");
+    if (has_bug(BUG_UNCLEAN_IF_SET))
+        unclean_ok = image_config(controller->image, RESOURCE_TOPIC, name, "unclean.leader.election.enable");
     end_move(next, min_isr);
     if (image_feature(controller->image, "eligible.leader.replicas.version") > 0) {
         note_eligible(&old, next, min_isr);

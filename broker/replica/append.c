@@ -55,6 +55,8 @@ static int16_t write_batch(struct partition *partition, const struct append_how 
     if (err)
         return refuse(result, KE_KAFKA_STORAGE_ERROR, err_text(err));
     isr_on_append(&partition->isr, result->base_offset, how->now_ms);
+    if (has_bug(BUG_ACK_AT_WATERMARK) && !how->all && !how->internal)
+        result->base_offset = partition->isr.high_watermark;
     result->size = size;
     result->wait_offset = log->end_offset;
     result->start_offset = partition_start_offset(partition);
@@ -134,6 +136,9 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
     if (how->all && !how->internal && partition->stuck)
         return refuse(result, KE_NOT_LEADER_OR_FOLLOWER,
                       "this broker has lost contact with the cluster and may no longer be the leader");
+    if (has_bug(BUG_LONE_LEADER_DROPS) && how->all && !how->internal && !isr_suffices(&partition->isr) &&
+        plog_cut_end(partition->log, partition->isr.high_watermark))
+        return KE_KAFKA_STORAGE_ERROR;
     if (how->all && !isr_suffices(&partition->isr) && !has_bug(BUG_TOO_FEW_TAKE))
         return refuse(result, KE_NOT_ENOUGH_REPLICAS, "the ISR is smaller than min.insync.replicas");
     if (how->internal)
@@ -167,6 +172,8 @@ int16_t partition_write(struct partition *partition, const struct append_how *ho
         if (error == KE_OUT_OF_ORDER_SEQUENCE_NUMBER && how->in_turn &&
             producers_lack(&partition->log->producers, &batch))
             error = KE_NONE;
+        if (error && has_bug(BUG_LOSS_FENCES) && partition->state.recovering)
+            return KE_INVALID_PRODUCER_EPOCH;
         if (error)
             return error;
         if (duplicate && !has_bug(BUG_REPEAT_WRITTEN)) { /* It came twice: say where it stands, and wait for

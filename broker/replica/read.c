@@ -106,6 +106,8 @@ static int16_t check_history(const struct partition *partition, const struct rea
         common.offset = want->replica_start;
     result->diverged =
         (common.epoch < want->last_epoch || common.offset < want->offset) && !has_bug(BUG_HISTORY_UNCHECKED);
+    if (has_bug(BUG_FORK_UNCHECKED) && partition->state.recovering && want->replica_id >= 0)
+        result->diverged = false;
     result->common = common;
     return KE_NONE;
 }
@@ -346,6 +348,8 @@ int16_t partition_end_of_epoch(struct partition *partition, int32_t leader_epoch
     int16_t error = partition_check_leader(partition, leader_epoch);
     if (!error)
         *end = mirrored_end_of_epoch(partition, epoch);
+    if (!error && has_bug(BUG_EPOCH_ENDS_LATE))
+        end->offset = partition->log->end_offset;
     if (!error && partition->tier)
         error = tiered_end_of_epoch(partition, epoch, end);
     return error;

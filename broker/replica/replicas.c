@@ -106,6 +106,8 @@ void partition_lead(struct partition *partition)
     if (new_epoch && partition->log) {
         if (has_bug(BUG_LEADER_CUTS) && plog_cut_end(partition->log, partition->isr.high_watermark))
             return;
+        if (has_bug(BUG_UNCLEAN_EMPTIES) && partition->state.recovering && partition_begin_at(partition, 0))
+            return;
         partition->isr.epoch_start = partition->log->end_offset;
         partition->old_watermark = 0;
         if (partition->mirror.phase != PHASE_COPYING)
