@@ -7,6 +7,7 @@
 #include "tests/sim/brokers.h"
 #include "tests/sim/deletions.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/fetch_plan.h"
 #include "tests/sim/loops.h"
 #include "tests/sim/truth.h"
 
@@ -123,6 +124,7 @@ static void put_settings(const struct machine *machine, struct buf *out)
         buf_printf(out, "log.scrub.on.read=all\n");
     if (plan->loops > 1)
         buf_printf(out, "num.io.threads=%d\n", plan->loops);
+    fetch_plan_settings(machine, out);
     buf_printf(out, "num.replica.fetchers=%d\n", plan->fetchers);
     if (plan->flush)
         buf_printf(out, "log.flush.interval.messages=1\n");

@@ -2,10 +2,12 @@
 #include "tests/sim/feed.h"
 
 #include "tests/sim/broker.h"
+#include "tests/sim/deletions.h"
+#include "tests/sim/fetch_plan.h"
 #include "tests/sim/ledger.h"
 #include "tests/sim/tier.h"
 
-enum { CALL_MS = 5000, WAIT_MS = 300, RETRY_MS = 50, LANE_MAX = 30 };
+enum { CALL_MS = 5000, WAIT_MS = 300, RETRY_MS = 50, LANE_MAX = FEED_PARTITIONS_MAX, FOLLOWER_MS = 8000 };
 
 struct asked {
     struct feed *feed;
@@ -13,6 +15,7 @@ struct asked {
     int64_t at_us;
     const struct lane *lanes[LANE_MAX];
     int64_t next[LANE_MAX];
+    bool is_follower[LANE_MAX];
     size_t count;
 };
 
@@ -95,8 +98,11 @@ static void take_partition(struct feed *feed, struct lane *lane,
                            const struct fetch_response_partition *partition)
 {
     struct world *world = feed->client->process.world;
+    bool may_be_deleted =
+        partition->error_code && (lane->next <= deletions_start(world, lane->known->place) ||
+                                  truth_is_deleted(world, lane->known->place));
     tier_check_error(world, lane->known->place, lane->next, partition->error_code);
-    if (partition->error_code == KE_OFFSET_OUT_OF_RANGE && world->plan.trim) {
+    if (partition->error_code == KE_OFFSET_OUT_OF_RANGE && world->plan.trim && may_be_deleted) {
         pass_over(feed, lane);
         return;
     }
@@ -111,6 +117,49 @@ static void take_partition(struct feed *feed, struct lane *lane,
     }
     truth_told(world, lane->known->place, partition->high_watermark, feed->client->process.machine->host);
     take_records(feed, lane, partition);
+}
+
+/* K3: a leader in another rack redirects a consumer to a replica in the consumer's rack (KIP-392). */
+static void redirect(const struct asked *asked, struct lane *lane, int32_t follower)
+{
+    const struct client *client = asked->feed->client;
+    const struct world *world = client->process.world;
+    const char *rack = fetch_plan_rack(world, client->process.machine->number);
+    if (strcmp(fetch_plan_rack(world, follower), rack) != 0 ||
+        strcmp(fetch_plan_rack(world, asked->node), rack) == 0)
+        world_fail(world, "K3", "n%d redirects a consumer in the rack \"%s\" to n%d", asked->node, rack,
+                   follower);
+
+    lane->follower = follower;
+    lane->follower_until_ms = client_now(client) + FOLLOWER_MS;
+}
+
+/* Like Kafka's consumer, it leaves it to the leader to say that an offset is out of range. */
+static void take_result(const struct asked *asked, size_t index, struct lane *lane,
+                        const struct fetch_response_partition *partition)
+{
+    struct client *client = asked->feed->client;
+    bool is_missing =
+        partition->error_code == KE_OFFSET_OUT_OF_RANGE || partition->error_code == KE_OFFSET_NOT_AVAILABLE;
+    if (partition->error_code)
+        lane->follower = 0;
+    if (asked->is_follower[index] && is_missing) {
+        lane->retry_ms = client_now(client) + RETRY_MS;
+        client_refresh(client, RETRY_MS);
+        return;
+    }
+
+    if (asked->is_follower[index] && partition->records.size > 0)
+        world_exercise(client->process.world, WITH_FOLLOWER_FETCHING);
+    if (partition->preferred_read_replica >= 0)
+        redirect(asked, lane, partition->preferred_read_replica);
+    take_partition(asked->feed, lane, partition);
+}
+
+static int32_t source_of(const struct client *client, const struct lane *lane)
+{
+    return lane->follower && client_now(client) < lane->follower_until_ms ? lane->follower
+                                                                          : lane->known->leader;
 }
 
 /* A bit that flips while an answer is under way may be in it. */
@@ -136,6 +185,7 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
     const struct fetch_response *response = body;
     (void)arena;
     feed->fetching[asked->node] = false;
+    feed_session_on_response(&feed->sessions[asked->node], response);
     for (int32_t t = 0; !err && !response->error_code && t < response->topics.count; t++)
         for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
             const struct fetch_response_partition *partition = &response->topics.items[t].partitions.items[p];
@@ -145,13 +195,15 @@ static void on_fetched(void *context, enum err err, void *body, struct arena *ar
             for (size_t i = 0; lane && i < asked->count; i++)
                 if (asked->lanes[i] == lane &&
                     asked->next[i] == lane->next) /* It has not started over since. */
-                    take_partition(feed, lane, partition);
+                    take_result(asked, i, lane, partition);
         }
     if (err && !client->process.dead) {
         for (size_t i = 0; i < client->partitions.count; i++) {
             struct lane *lane = client->partitions.items[i]->state;
-            if (lane->known->leader == asked->node)
+            if (source_of(client, lane) == asked->node) {
                 lane->retry_ms = client_now(client) + RETRY_MS;
+                lane->follower = 0;
+            }
         }
         client_refresh(client, RETRY_MS);
     }
@@ -173,7 +225,7 @@ static void put_lane(struct lane *lane, struct arena *arena, struct fetch_reques
 
 static bool wants(const struct client *client, const struct lane *lane, int32_t node)
 {
-    return lane->next >= 0 && lane->known->leader == node && lane->retry_ms <= client_now(client);
+    return lane->next >= 0 && source_of(client, lane) == node && lane->retry_ms <= client_now(client);
 }
 
 static bool wants_any(const struct client *client, int32_t node)
@@ -203,12 +255,17 @@ static void fetch_from(struct feed *feed, int32_t node)
             continue;
         put_lane(lane, &arena, &request->topics.items[asked->count], (int32_t)world->plan.fetch_bytes);
         asked->lanes[asked->count] = lane;
+        asked->is_follower[asked->count] = node != lane->known->leader;
         asked->next[asked->count++] = lane->next;
     }
     request->topics.count = (int32_t)asked->count;
     request->max_wait_ms = WAIT_MS;
     request->min_bytes = 1;
     request->isolation_level = feed->committed_only;
+    request->rack_id = str_of(fetch_plan_rack(world, client->process.machine->number));
+    feed->sessions[node].world = world;
+    feed->sessions[node].node = node;
+    feed_session_prepare(&feed->sessions[node], request, &arena);
     feed->fetching[node] = true;
     peer_call(client_peer(client, node), &(struct call){on_fetched, asked, API_FETCH, 17, CALL_MS}, request);
     arena_free(&arena);

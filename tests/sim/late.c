@@ -3,6 +3,7 @@
 
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
+#include "tests/sim/calls.h"
 #include "tests/sim/client.h"
 #include "tests/sim/deletions.h"
 #include "tests/sim/loops.h"
@@ -304,7 +305,8 @@ void __wrap_peer_call(struct peer *peer, const struct call *call, const void *re
         intercept(world->late, peer, call, request);
     if (process->machine->number > world->plan.nodes)
         deletions_on_request(process->world, call->key, request);
-    __real_peer_call(peer, call, request);
+    struct call watched = calls_watch(peer, call, request);
+    __real_peer_call(peer, &watched, request);
 }
 
 void late_begin(struct world *world)

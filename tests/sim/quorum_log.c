@@ -115,7 +115,10 @@ static bool holds(const struct sight *sight, struct seat voter, const struct rec
             return true;
     }
     /* Its log has rotted since it has answered, and it has no vote until it has all again. */
-    return quorum_platter_says(dir, "lostRecords") == 1;
+    const struct world *world = sight->world;
+    bool was_damaged =
+        rot_was_in(world, (struct place){METADATA_TOPIC_ID, 0}) || world->machines[voter.id].flaw.struck;
+    return was_damaged && quorum_platter_says(dir, "lostRecords") == 1;
 }
 
 static bool majority_holds(const struct sight *sight, const struct seats *seats,

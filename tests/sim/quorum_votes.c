@@ -33,7 +33,7 @@ static void check_leader(const struct sight *sight)
 static void check_right(const struct sight *sight, const struct oath *own)
 {
     const struct oath *other;
-    if (!sight->quorum->runtime->roles.controller)
+    if (sight->machine->number > sight->world->plan.controllers)
         world_fail(sight->world, "R8", "%s votes, and is no controller", sight->machine->host);
     for (size_t at = 0; !own->named && map_next(&sight->truth->oaths, &at, &other);)
         if (other != own && other->machine == own->machine && other->epoch > 0)
@@ -104,7 +104,7 @@ static void note_hearing(const struct sight *sight, bool changed)
         last->unled_us = sight->world->now_us;
     last->led_until_us = raft->role == RAFT_LEADER ? INT64_MAX : 0;
     if (raft->role == RAFT_FOLLOWER && raft->heard_ms != INT64_MIN) {
-        int64_t until_ms = raft->heard_ms + raft->config.fetch_ms;
+        int64_t until_ms = raft->heard_ms + sight->world->plan.leader_ms;
         last->led_until_us = in_world_us(sight, until_ms < raft->deadline_ms ? until_ms : raft->deadline_ms);
     }
 }
@@ -142,9 +142,10 @@ static void check_following(const struct sight *sight)
 {
     const struct raft *raft = sight->raft;
     struct last_turn *last = sight->last;
-    int64_t now_ms = process_now_ms(sight->machine->process), most_ms = 2 * (int64_t)raft->config.fetch_ms;
+    int64_t now_ms = process_now_ms(sight->machine->process),
+            most_ms = 2 * (int64_t)sight->world->plan.leader_ms;
     size_t present = 0;
-    if (last->role != RAFT_LEADER || now_ms - last->deadline_ms > raft->config.fetch_ms / 8)
+    if (last->role != RAFT_LEADER || now_ms - last->deadline_ms > sight->world->plan.leader_ms / 8)
         last->awake_ms = now_ms;
     if (now_ms - last->awake_ms <= most_ms)
         return;

@@ -5,6 +5,7 @@
  */
 #include "tests/sim/feed.h"
 #include "tests/sim/searcher.h"
+#include "tests/sim/throttles.h"
 
 enum { CALL_MS = 5000 };
 
@@ -167,6 +168,7 @@ static void start(struct machine *machine)
     reader->ask.fire = on_ask;
     timer_set(&reader->client.timers, &reader->restart, client_now(&reader->client) + 10000);
     timer_set(&reader->client.timers, &reader->ask, client_now(&reader->client) + 100);
+    throttles_start(&reader->client);
     searcher_start(&reader->searcher, &reader->client);
 }
 

@@ -4,6 +4,7 @@
 #include "tests/sim/acks1.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/decisions.h"
+#include "tests/sim/fetch_offsets.h"
 #include "tests/sim/mirror.h"
 #include "tests/sim/tier.h"
 
@@ -159,6 +160,9 @@ static void check_maximal_isr(const struct look *look)
         int64_t end = follower->broker_epoch != heard->broker_epoch && heard->end > follower->end_offset
                           ? heard->end
                           : follower->end_offset;
+        int64_t sent = fetch_offsets_highest(look->world, look->history->place, partition->state.leader_epoch,
+                                             follower->id);
+        end = sent < end ? sent : end;
         if (counts && end < partition->isr.high_watermark)
             world_fail(look->world, "P4", "%s: %s commits up to %lld without n%d, which has told of %lld",
                        look->history->name, look->machine->host, (long long)partition->isr.high_watermark,

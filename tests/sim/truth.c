@@ -9,17 +9,20 @@
 #include "tests/sim/commits.h"
 #include "tests/sim/decisions.h"
 #include "tests/sim/deletions.h"
+#include "tests/sim/facts.h"
 #include "tests/sim/keys.h"
 #include "tests/sim/late.h"
 #include "tests/sim/ledger.h"
 #include "tests/sim/markers.h"
 #include "tests/sim/mirror.h"
+#include "tests/sim/node_acks.h"
 #include "tests/sim/platter.h"
 #include "tests/sim/quorum.h"
 #include "tests/sim/replication.h"
 #include "tests/sim/searcher.h"
 #include "tests/sim/shares.h"
 #include "tests/sim/takings.h"
+#include "tests/sim/throttles.h"
 #include "tests/sim/tier.h"
 #include "tests/sim/unclean.h"
 
@@ -41,6 +44,7 @@ void truth_init(struct world *world)
 {
     world->truth = mem_zalloc(sizeof *world->truth);
     init_history(&world->truth->metadata);
+    facts_init(world);
     quorum_truth_init(world);
     decisions_init(world);
     acks1_begin(world);
@@ -71,6 +75,9 @@ static void free_history(struct history *history)
 void truth_free(struct world *world)
 {
     struct history *history;
+    facts_free(world);
+    throttles_free(world);
+    map_free(&world->truth->fetch_offsets);
     for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);) {
         free_history(history);
         mem_free(history);
@@ -195,6 +202,7 @@ static void extend(struct world *world, struct history *history, int64_t start_o
         searcher_note(world, history, batch);
     takings_committed(world, history, batch);
     markers_note(world, history, batch);
+    node_acks_note(world, history, batch);
     if (batch->attributes & BATCH_TRANSACTIONAL)
         late_on_txn_batch(world);
     ledger_note(world, history, batch);
@@ -394,6 +402,7 @@ void truth_watch(struct world *world, struct machine *machine)
     watch_quorum(world, machine, &node->quorum);
     if (node->replicas.rot_found && !world->truth->rotted.count)
         world_fail(world, "S6", "%s takes good records for damaged", machine->host);
+    throttles_watch(machine);
     rot_watch(world, machine);
     note_topics(world, node->view.image);
     brokers_watch(world, machine);

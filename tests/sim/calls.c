@@ -1,0 +1,94 @@
+/* calls.c - see calls.h. */
+#include "tests/sim/calls.h"
+
+#include "broker/api/common/envelope.h"
+#include "tests/sim/fetch_offsets.h"
+#include "tests/sim/loops.h"
+#include "tests/sim/node_acks.h"
+#include "tests/sim/throttles.h"
+
+struct watched_call {
+    struct seen_call seen;
+    struct call original;
+    bool is_ack;
+    struct buf bytes;
+    struct arena arena;
+};
+
+static void on_reply(void *context, enum err err, void *response, struct arena *arena)
+{
+    struct watched_call *watched = context;
+    const struct process *process = watched->seen.world->machines[watched->seen.from].process;
+    if (!err && !process->dead && watched->is_ack)
+        node_acks_check(&watched->seen, response);
+    else if (!err && !process->dead)
+        throttles_check(&watched->seen, response);
+
+    watched->original.on_reply(watched->original.context, err, response, arena);
+    arena_free(&watched->arena);
+    buf_free(&watched->bytes);
+    mem_free(watched);
+}
+
+/* The broker recognizes a forwarded request by its callback. */
+static bool is_wanted(const struct call *call)
+{
+    return forward_is_wanted(
+        call->on_reply == on_reply ? &((const struct watched_call *)call->context)->original : call);
+}
+
+static int find_node(const struct world *world, const char *host)
+{
+    for (int i = 1; i <= world->plan.nodes; i++)
+        if (strcmp(world->machines[i].host, host) == 0)
+            return i;
+    return 0;
+}
+
+static void keep_request(struct watched_call *watched, const void *request)
+{
+    const struct wire_message *message = wire_apis[watched->original.key].request;
+    wire_encode(message, watched->original.version, request, &watched->bytes, NULL);
+    watched->seen.request_size = watched->bytes.size;
+    if (!watched->is_ack)
+        return;
+
+    void *copy;
+    struct cursor in = cursor_of(watched->bytes.data, watched->bytes.size);
+    enum err err = wire_decode(message, watched->original.version, &in, &watched->arena, &copy);
+    verify(!err);
+    watched->seen.request = copy;
+}
+
+struct call calls_watch(struct peer *peer, const struct call *call, const void *request)
+{
+    const struct process *process = process_of(peer->env);
+    struct world *world = process->world;
+    bool of_node = process->machine->number <= world->plan.nodes;
+    if (process->dead)
+        return *call;
+
+    bool of_replica =
+        call->key == API_FETCH && ((const struct fetch_request *)request)->replica_state.replica_id >= 0;
+    if (of_node && of_replica)
+        fetch_offsets_check(process->machine, request);
+
+    bool is_ack = of_node && node_acks_cover(call->key);
+    bool has_rate = of_node ? of_replica : call->key == API_FETCH || call->key == API_PRODUCE;
+    if (!is_ack && !(has_rate && plan_has(&world->plan, WITH_THROTTLES)))
+        return *call;
+
+    struct watched_call *watched = mem_alloc(sizeof *watched);
+    *watched = (struct watched_call){.seen = {.world = world,
+                                              .from = process->machine->number,
+                                              .to = peer->port ? find_node(world, peer->host) : 0,
+                                              .key = call->key,
+                                              .sent_us = world->now_us},
+                                     .original = *call,
+                                     .is_ack = is_ack};
+    if (call->key != API_FETCH)
+        keep_request(watched, request);
+    if (peer->is_wanted == forward_is_wanted)
+        peer->is_wanted = is_wanted;
+    return (struct call){on_reply, watched, call->key, call->version, call->timeout_ms};
+}

@@ -1,0 +1,30 @@
+/*
+ * node_acks.h - a successful response to another node means that its records are committed.
+ *
+ * WHY. An acknowledgement that comes too early loses something only if its sender dies right afterwards. The
+ * missing record is visible at once.
+ *
+ *   K6  WriteTxnMarkers and AddPartitionsToTxn
+ *   K7  Initialize-, Write- and DeleteShareGroupState, and Produce to a dead-letter topic
+ *   K8  requests to the controller
+ */
+#ifndef TESTS_SIM_NODE_ACKS_H
+#define TESTS_SIM_NODE_ACKS_H
+
+#include "protocol/record_iter.h"
+#include "tests/sim/calls.h"
+
+/* The batch is committed. */
+void node_acks_note(struct world *world, const struct history *history, const struct record_batch *batch);
+bool node_acks_cover(int16_t key);
+void node_acks_check(const struct seen_call *call, const void *response);
+
+/* ---- controller_acks.c ---- */
+
+typedef void ack_check(const struct seen_call *call, const void *body, struct arena *arena);
+
+void controller_acks_note(struct world *world, int32_t leader, const struct record *record,
+                          struct arena *arena);
+ack_check *controller_acks_find(int16_t key); /* NULL: that request is not checked. */
+
+#endif
