@@ -122,7 +122,11 @@ static void check_producers(const struct replay *replay)
             continue;
         if (!replayed)
             fail(replay, "remembers a producer of which it has no batch", producer->id, -1);
-        if (producer->coordinator_epoch != replayed->coordinator_epoch)
+
+        /* A log is opened before the metadata tells it of a promotion, which its snapshot may have passed. */
+        bool is_new_producer =
+            replay->world->source && replay->log->producers_provisional && producer->coordinator_epoch == -1;
+        if (producer->coordinator_epoch != replayed->coordinator_epoch && !is_new_producer)
             fail(replay, "remembers another coordinator epoch than the last marker has", producer->id, -1);
     }
 }
