@@ -163,6 +163,21 @@ static void lose_joiner(struct world *world)
     timer_set(&world->events, &joiner->start, world->now_us + 1);
 }
 
+/* Bit rot needs all replicas in sync, which the other faults often do not allow. */
+static void add_missing_rot(struct world *world)
+{
+    enum { ATTEMPTS = 10 };
+    if (!world->plan.is_mixed || !world->plan.faults[FAULT_ROT] || world->truth->rotted.count)
+        return;
+
+    for (int i = 0; i < ATTEMPTS && !world->truth->rotted.count; i++)
+        rot_strike(world, &world->machines[1 + world_draw(world, (uint64_t)world->plan.nodes)]);
+    world->quiet = false;
+    world_run(world, world->now_us + STEP_US);
+    world->quiet = true;
+    get_well(world);
+}
+
 /* What the faults of a plan do not bring about. It comes last, so that it changes no seed's story. */
 static void do_mischief(struct world *world)
 {
@@ -192,6 +207,7 @@ static void do_mischief(struct world *world)
     if (late_reregister(world))
         get_well(world);
     tier_ending(world, get_well);
+    add_missing_rot(world);
     truncation_run(world);
 }
 
