@@ -142,7 +142,7 @@ Test(share_ledgers, a_topic_that_comes_while_a_deleted_one_is_initialized_is_not
     share_group_retarget(group, true);
 
     group_world.stuck = true;
-    answer(0, KE_UNKNOWN_TOPIC_OR_PARTITION);
+    answer(0, KE_NONE);
     group_world.stuck = false;
 
     cr_assert(share_group_begin_ledgers(group));
