@@ -94,8 +94,12 @@ void mirror_mark_own(struct group *group, struct str topic, int32_t partition)
         return;
 
     struct mirror_mark_key key = {str_of(group->id), known->id, partition};
+    const struct group_offset *copied = group_committed(group, topic, partition);
     if (!mirror_mark_find(group->groups, key))
-        mirror_mark_set(group->groups, key, (mirror_mark){.source_offset = -1});
+        mirror_mark_set(
+            group->groups, key,
+            (mirror_mark){.source_offset = -1,
+                          .copied_offset = copied ? copied->offset + (copied->offset < INT64_MAX) : 0});
 }
 
 void mirror_marks_replay(struct groups *groups, const struct record *record, struct arena *arena)

@@ -20,6 +20,7 @@
  * source_offset: the last that the mirror delivered; -1: none since the partition was marked.
  * copied_offset, of a share group: the start offset that was stored for it; -1: that is under way. It is
  * lower while the records are not here, and is raised only if the group still has group_epoch.
+ * Of another group, while source_offset is -1: one more than the offset that it had before; 0: unknown.
  */
 typedef struct mirror_mark_value mirror_mark;
 

@@ -136,13 +136,14 @@ def acls(cluster):
             for one in response["resources"] for entry in one["acls"]}
 
 
-def deliver(target, broker_id, group, topic, offset):
+def deliver(target, broker_id, group, topic, offset, source_offset=None):
     """CommitMirrorOffsets for a group that has moved at the source, as a sync broker sends it. Yields the error code."""
     node = target.nodes[1]
     metadata = b"".join(path.read_bytes() for path in pathlib.Path(node.disks[0]).glob("__cluster_metadata-0/*.log"))
     mirror_id = base64.urlsafe_b64decode(re.search(rb"(?s)@id..([\w-]{22})", metadata)[1] + b"==")
     topic_id = call(node, "metadata", 12, topics=[{"name": topic}])["topics"][0]["topic_id"]
-    offsets = packed([topic_id + struct.pack(">iqi", 0, offset, -1) + packed("") + b"\2\0"])
+    tags = b"\0" if source_offset is None else b"\1\0\x08" + struct.pack(">q", source_offset)
+    offsets = packed([topic_id + struct.pack(">iqi", 0, offset, -1) + packed("") + b"\2" + tags])
     body = b"\0" + struct.pack(">i", broker_id) + packed("m") + mirror_id + packed([packed(group) + offsets + b"\0"]) + packed([]) * 2 + b"\0"
     return struct.unpack_from(">h", ask(node, 31003, 0, body), 5)[0]
 
@@ -352,6 +353,23 @@ def test_a_planned_promotion_denies_writes_and_syncs_once_more(source, clusters)
     assert deliver(target, 2, "late", "f.two", 0) == STALE_BROKER_EPOCH
     assert committed(target, "late", "f.two")[0] == 1
     assert committed(target, "late", "f.one")[0] == 6, "the offsets of a promoted topic are its own"
+
+
+def test_a_move_that_is_delivered_twice_does_not_undo_a_commit_here(source, clusters):
+    target = clusters(1, **SMALL)
+    source.create("twice")
+    mirror(target, source, "twice", **NEVER)
+    wait_for(lambda: partition_count(target, "twice") == 1, "the topic")
+    commit(target, "other", "twice", 0)
+
+    assert deliver(target, 1, "moved", "twice", 5, source_offset=5) == 0
+    assert committed(target, "moved", "twice")[0] == 5
+    commit(target, "moved", "twice", 8)
+    assert deliver(target, 1, "moved", "twice", 5, source_offset=5) == 0
+    assert committed(target, "moved", "twice")[0] == 8
+
+    assert deliver(target, 1, "moved", "twice", 6, source_offset=6) == 0
+    assert committed(target, "moved", "twice")[0] == 6
 
 
 def test_a_forced_promotion_needs_no_source_and_notes_what_is_missing(clusters):

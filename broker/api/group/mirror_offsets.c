@@ -146,7 +146,10 @@ static int16_t take_unless_own(const struct delivery *self, struct group *group,
 
     /* A sender of an older version does not tell the source's offset. */
     bool comparable = mark->source_offset >= 0 && sent.source_offset >= 0;
-    bool moved = comparable ? sent.source_offset != mark->source_offset : sent.change == OFFSET_MOVED;
+    /* A sender that has missed the response reports the same move again. */
+    bool repeated = mark->copied_offset > 0 && sent.source_offset == mark->copied_offset - 1;
+    bool moved =
+        comparable ? sent.source_offset != mark->source_offset : sent.change == OFFSET_MOVED && !repeated;
     if (!moved || !takes_offsets(group)) {
         mirror_mark_set(group->groups, key, (mirror_mark){.source_offset = sent.source_offset});
         renew(self, group, topic, sent.index);
