@@ -220,6 +220,18 @@ static void forget_deleted_rot(struct plog *log)
     log->rotten.count = kept;
 }
 
+/* A promoted log keeps its own epochs back to its first snapshot: plog_cross_promotion() goes by them. */
+static int64_t first_listed_offset(const struct plog *log)
+{
+    int32_t promoted = log->config.promoted_epoch;
+    if (!promoted || epochs_at(&log->epochs, log->start_offset) < promoted)
+        return log->start_offset;
+
+    int64_t own_start = epochs_end_of(&log->epochs, promoted - 1, log->end_offset).offset;
+    int64_t before_segments = log->segments.items[0]->base - 1;
+    return own_start > before_segments ? own_start : before_segments;
+}
+
 void plog_cut_start(struct plog *log, int64_t offset)
 {
     verify(offset <= log->end_offset);
@@ -235,7 +247,7 @@ void plog_cut_start(struct plog *log, int64_t offset)
         forget_deleted_rot(log);
     if (log->segments.count != before)
         plog_keep_snapshots(log, log->segments.items[0]->base, log->end_offset);
-    if (epochs_cut_start(&log->epochs, log->start_offset))
+    if (epochs_cut_start(&log->epochs, first_listed_offset(log)))
         plog_save_epochs(log);
 }
 

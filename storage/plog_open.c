@@ -506,7 +506,8 @@ static enum err load(struct plog *log, const struct plog_how *how)
         log->start_offset = how->start_offset;
     if (log->start_offset > log->end_offset)
         return plog_restart(log, log->start_offset);
-    epochs_cut_start(&log->epochs, log->start_offset);
+    /* It is not known yet whether the log was promoted; plog_cut_start() drops the rest. */
+    epochs_cut_start(&log->epochs, log->segments.items[0]->base - 1);
     err = sync_surroundings(log);
     if (err)
         return err;

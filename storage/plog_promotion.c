@@ -18,11 +18,16 @@ void plog_cross_promotion(const struct plog *log, struct producers *producers, i
         has_bug(BUG_SOURCE_PRODUCERS))
         return;
     struct producer *producer;
+    size_t count = producers->by_id.count;
     /* Where the records before `offset` are deleted, their epoch is unknown and may be a later one. */
     for (size_t at = 0; map_next(&producers->by_id, &at, &producer);)
         if (producer->txn_first_offset < 0)
             mem_free(map_remove_int(&producers->by_id, producer->id));
     producers->forgotten_end = 0;
+
+    /* Then these may have been this cluster's producers, which a tiered log gets back from the store. */
+    if (producers->by_id.count < count && epochs_at(&log->epochs, offset - 1) < 0)
+        producers->unknown_before = offset;
 }
 
 enum err plog_set_promotion(struct plog *log, int32_t epoch)

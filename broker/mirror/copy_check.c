@@ -26,15 +26,30 @@ static struct mirror_copy *copy_of(struct list *link)
 
 /* ---- the verdict ---- */
 
+/* The store also has the outcomes of the transactions in it, so their markers cannot be truncated either. */
+static bool store_depends_on(const struct partition *partition, int64_t offset)
+{
+    const struct remote_segment *head = partition->tier ? &partition->tier->state.head : NULL;
+    if (!head || offset < head->end || head->stable_end >= head->end)
+        return head && offset < head->end;
+
+    struct producers producers = {.ends_known = true};
+    bool depends = plog_replay_producers(partition->log, offset, INT64_MAX, &producers) ||
+                   producers.unknown_before > head->stable_end ||
+                   (producers.open.count && producers.open.items[0].first_offset < head->end);
+    producers_clear(&producers);
+    return depends;
+}
+
 static void on_diverged(struct mirror_copy *copy, int64_t offset)
 {
     const struct plog *log = copy->partition->log;
     /* Without a later epoch there was no election, so it is not known to be the same topic. */
     bool elected = copy->source_epoch > epochs_last(&log->epochs);
-    if (elected && copy->partition->tier && offset < copy->partition->tier->state.head.end)
+    if (elected && store_depends_on(copy->partition, offset))
         copy_fail(copy,
                   "the source was truncated at offset %lld, and the records after it are in the remote store "
-                  "here. Promote the topic with --force, or delete it here",
+                  "here, or end a transaction that is. Promote the topic with --force, or delete it here",
                   (long long)offset);
     else if (elected && copy->mirror->may_truncate)
         copy_want_cut(copy, CUT_TAIL, offset);
@@ -69,7 +84,8 @@ static void judge(struct mirror_copy *copy)
 {
     const struct plog *log = copy->partition->log;
     int32_t last_epoch = epochs_last(&log->epochs);
-    bool out_of_range = copy->out_of_range, is_empty = log->start_offset == log->end_offset;
+    bool out_of_range = copy->out_of_range,
+         is_empty = partition_start_offset(copy->partition) >= log->end_offset;
     int64_t common = has_bug(BUG_SOURCE_UNCHECKED) ? log->end_offset : common_end(copy);
     copy->out_of_range = false;
     if (copy->source_epoch >= 0 && copy->source_epoch < last_epoch) {

@@ -6,6 +6,7 @@
  */
 #include "broker/mirror/copy.h"
 
+#include "broker/replica/tiered.h"
 #include "common/bugs.h"
 #include "protocol/kafka_error.h"
 
@@ -38,25 +39,47 @@ static bool is_same_batch(const struct record_batch *ours, const struct record_b
            (!is_uncompacted(ours) || !is_uncompacted(theirs) || ours->crc == theirs->crc);
 }
 
+/* The last batch is only in the remote store, so it is compared with what the metadata says of it. */
+static bool ends_remote_segment(const struct remote_segment *head, const struct record_batch *theirs)
+{
+    return batch_next_offset(theirs) == head->end && theirs->max_timestamp <= head->max_timestamp &&
+           (theirs->leader_epoch < 0 || theirs->leader_epoch == head->last_epoch);
+}
+
+static enum err compare_last(const struct partition *partition, const struct record_batch *theirs, bool *same)
+{
+    struct plog *log = partition->log;
+    if (log->start_offset == log->end_offset) {
+        *same = ends_remote_segment(&partition->tier->state.head, theirs);
+        return OK;
+    }
+
+    struct plog_want last = {log->end_offset - 1, log->end_offset, BATCH_HEADER, true, false};
+    struct record_batch ours;
+    struct buf bytes = {0};
+    enum err err = plog_read_into(log, &last, &bytes);
+    if (!err)
+        err = batch_view(bytes.data, bytes.size, &ours);
+
+    *same = !err && (is_same_batch(&ours, theirs) || has_bug(BUG_SOURCE_UNCHECKED));
+    buf_free(&bytes);
+    return err;
+}
+
 /* false: the response is of no further use. */
 static bool compare(struct mirror_copy *copy, const struct records *records)
 {
     struct plog *log = copy->partition->log;
-    struct record_batch ours, theirs;
-    struct buf bytes = {0};
+    struct record_batch theirs;
+    bool same;
     if (batch_view(records->data, (size_t)records->size, &theirs) || !batch_crc_ok(&theirs) ||
         batch_next_offset(&theirs) < log->end_offset)
         return true; /* It stays in this step; what is wrong with the batch is told by the append. */
-    if (theirs.base_offset >= log->end_offset || log->start_offset == log->end_offset) {
+    if (theirs.base_offset >= log->end_offset || partition_start_offset(copy->partition) >= log->end_offset) {
         copy->step = STEP_FETCH; /* One side has removed that batch. */
         return true;
     }
-    struct plog_want last = {log->end_offset - 1, log->end_offset, BATCH_HEADER, true, false};
-    enum err err = plog_read_into(log, &last, &bytes);
-    if (!err)
-        err = batch_view(bytes.data, bytes.size, &ours);
-    bool same = !err && (is_same_batch(&ours, &theirs) || has_bug(BUG_SOURCE_UNCHECKED));
-    buf_free(&bytes);
+    enum err err = compare_last(copy->partition, &theirs, &same);
     if (err)
         copy_retry(copy, "cannot read the last batch of this replica: %s", err_text(err));
     else if (!same)

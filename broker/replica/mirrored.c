@@ -1,6 +1,7 @@
 /* mirrored.c - see mirrored.h. */
 #include "broker/replica/mirrored.h"
 
+#include "broker/metadata/tiers.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/tiered.h"
@@ -8,6 +9,29 @@
 
 /* Offsets in a segment's index are 32 bits wide, so a longer gap is bridged by empty batches: up to 1024. */
 static const int64_t SPAN_MAX = INT32_MAX, GAP_MAX = (int64_t)1 << 41;
+
+void mirrored_recall_epoch(struct partition *partition)
+{
+    const struct image *image = partition->replicas->settings->image;
+    struct plog *log = partition->log;
+    if (log->start_offset == 0 || epochs_at(&log->epochs, log->start_offset - 1) >= 0 ||
+        !image_mirrored_topic(image, str_of(partition->topic)).set)
+        return;
+
+    const struct tier_state state = image_tier_state(image, str_of(partition->topic), partition->index);
+    bool has_earlier_epoch =
+        log->epochs.list.count && log->epochs.list.items[0].epoch < state.head.last_epoch;
+    if (state.head.end != log->start_offset || !tier_covers(&state, state.head.end - 1) || has_earlier_epoch)
+        return;
+
+    struct epochs epochs = {0};
+    epochs_note(&epochs, state.head.last_epoch, state.head.end - 1);
+    for (size_t i = 0; i < log->epochs.list.count; i++)
+        epochs_note(&epochs, log->epochs.list.items[i].epoch, log->epochs.list.items[i].offset);
+    epochs_free(&log->epochs);
+    log->epochs = epochs;
+    log->epochs_stale = true;
+}
 
 void mirrored_take_phase(struct partition *partition)
 {
@@ -22,6 +46,7 @@ void mirrored_take_phase(struct partition *partition)
     partition->mirror.phase = phase;
     if (!partition->log)
         return;
+    mirrored_recall_epoch(partition);
     enum err err = plog_set_promotion(
         partition->log, partition->index < topic.promoted_partitions ? topic.promoted_epoch : 0);
     if (!err)

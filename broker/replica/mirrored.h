@@ -16,6 +16,12 @@
 /* Takes its phase from the metadata, after its state has changed or its log was opened. Control loop. */
 void mirrored_take_phase(struct partition *partition);
 
+/*
+ * A log that begins at the end of the remote segments takes their last epoch, which a crash makes it forget.
+ * That epoch shows whether the source was truncated, and whether the log's producers are the source's.
+ */
+void mirrored_recall_epoch(struct partition *partition);
+
 /* After log->config was set from the topic's configs: only the source's start offset deletes records. */
 void mirrored_configure(struct partition *partition);
 /* As of when the log cleaner may compact any partition: see mirror/cleanable.h. */

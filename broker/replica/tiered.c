@@ -2,6 +2,7 @@
 #include "broker/replica/tiered.h"
 
 #include "broker/metadata/tiers.h"
+#include "broker/replica/mirrored.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/replicas.h"
 #include "common/bugs.h"
@@ -153,6 +154,8 @@ void tiered_take_state(struct partition *partition)
         return;
     tier->state =
         image_tier_state(partition->replicas->settings->image, str_of(partition->topic), partition->index);
+    if (partition->log)
+        mirrored_recall_epoch(partition);
     tier->behind = partition->log && partition->role == PARTITION_LEADER &&
                    (!tiered_continues_remote(partition) || find_lost_marker(partition));
     if (partition->role != PARTITION_LEADER)
@@ -381,6 +384,7 @@ bool tiered_learn_producers(struct partition *partition, const struct remote_seg
         (segment->end > log->start_offset && partition->role != PARTITION_LEADER &&
          epochs_at(&log->epochs, segment->end - 1) != segment->last_epoch))
         return false;
+    mirrored_recall_epoch(partition);
     enum err err = plog_learn_producers(log, segment->end, snapshot);
     if (err == ERR_IO || err == ERR_MISSING)
         partition_fail_dir(partition, err);

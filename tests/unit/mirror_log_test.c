@@ -331,3 +331,18 @@ Test(mirror_log, deleting_the_sources_records_does_not_bring_them_back)
     cr_expect_eq(duplicate_at(1), -1);
     end();
 }
+
+/* As local retention does in a tiered log, whose records are still in the store. */
+Test(mirror_log, deleting_records_of_after_the_promotion_keeps_their_producers)
+{
+    begin(1, 1);
+    append(3, PRODUCER, 0);
+    cr_assert_eq(plog_set_promotion(partition.log, PROMOTED), OK);
+    append(PROMOTED, PRODUCER, 0);
+
+    plog_begin_epoch(partition.log, PROMOTED + 1);
+    plog_cut_start(partition.log, 2);
+    append(PROMOTED + 1, PRODUCER + 1, 0);
+    cr_expect_eq(duplicate_at(0), 1);
+    end();
+}
