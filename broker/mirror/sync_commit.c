@@ -2,6 +2,7 @@
 #include "broker/mirror/sync_offsets.h"
 
 #include "broker/coordinator/coordinator.h"
+#include "common/bugs.h"
 #include "common/crc32c.h"
 #include "protocol/kafka_error.h"
 
@@ -125,6 +126,8 @@ static bool put_offset(struct sync_task *task, const struct source_offset *offse
     }
     int64_t end = status->high_watermark < status->copied_end_offset ? status->high_watermark
                                                                      : status->copied_end_offset;
+    if (has_bug(BUG_OFFSET_UNCOPIED))
+        end = offset->offset;
     /* A Java consumer ignores metadata with a lower epoch than the one that its group has committed. */
     bool exact = offset->offset <= end && offset->leader_epoch <= status->leader_epoch;
     *out =

@@ -216,9 +216,10 @@ static void read_local(struct partition *partition, const struct read_want *want
                                                           .now_ms = now_ms});
         partition_touch(partition);
     }
-    int64_t limit = follower || has_bug(BUG_READ_TOO_FAR)              ? log->end_offset
-                    : want->committed_only && !has_bug(BUG_OPEN_SHOWN) ? result->stable_offset
-                                                                       : result->high_watermark;
+    int64_t limit = follower || has_bug(BUG_READ_TOO_FAR) ? log->end_offset
+                    : want->committed_only && !has_bug(BUG_OPEN_SHOWN) && !has_bug(BUG_MIRROR_UNSTABLE)
+                        ? result->stable_offset
+                        : result->high_watermark;
     result->more = want->offset < limit;
     if (result->more && is_put_off(partition, want, now_ms, &result->cold))
         return;

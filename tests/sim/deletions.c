@@ -5,6 +5,7 @@
 #include "tests/sim/brokers.h"
 #include "tests/sim/cleaned.h"
 #include "tests/sim/keys.h"
+#include "tests/sim/source.h"
 #include "tests/sim/tier.h"
 #include "tests/sim/unclean.h"
 
@@ -202,7 +203,11 @@ void deletions_watch(const struct machine *machine, const struct partition *part
         return;
 
     /* The share coordinator deletes the records that a later snapshot replaces. */
-    bool has_own_rule = history->mirrored || strcmp(history->topic, "__share_group_state") == 0;
+    bool has_own_rule =
+        (history->mirrored &&
+         start <=
+             source_topic(world, str_of(history->topic))->partitions[history->place.index].highest_start) ||
+        strcmp(history->topic, "__share_group_state") == 0;
     if (world->store && (history->mirrored || plan_has_topic(history->topic)))
         return;
 

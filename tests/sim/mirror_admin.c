@@ -9,6 +9,7 @@
 
 #include "broker/metadata/mirror_settings.h"
 #include "tests/sim/brokers.h"
+#include "tests/sim/tier.h"
 
 enum { CALL_MS = 8000 };
 #define MIRROR STR("link")
@@ -125,6 +126,26 @@ static void move(struct mirror_admin *admin, const struct source_topic *topic)
                   &(struct elect_leaders_request){.topic_partitions = {NULL, -1}});
 }
 
+static bool wants_tiers(const struct world *world, const struct source_topic *topic)
+{
+    const struct image *image = brokers_image(world);
+    return world->store && topic->policy != SOURCE_COMPACTS && image_topic(image, str_of(topic->name)) &&
+           !image_config(image, RESOURCE_TOPIC, str_of(topic->name), "remote.storage.enable");
+}
+
+static void enable_tiers(struct mirror_admin *admin, struct source_topic *topic)
+{
+    struct incremental_alter_configs_request_config config = {.name = STR("remote.storage.enable"),
+                                                              .value = STR("true")};
+    struct incremental_alter_configs_request_resource resource = {
+        .resource_type = RESOURCE_TOPIC, .resource_name = str_of(topic->name), .configs = {&config, 1}};
+
+    topic->tiered = true;
+    peer_call(client_peer(&admin->client, client_any_node(&admin->client)),
+              &(struct call){on_moved, admin, API_INCREMENTAL_ALTER_CONFIGS, 1, CALL_MS},
+              &(struct incremental_alter_configs_request){.resources = {&resource, 1}});
+}
+
 /* ---- what to do next. Each yields true if it has sent a request. ---- */
 
 static bool act_during_faults(struct mirror_admin *admin, const struct config_set *mirror)
@@ -137,6 +158,8 @@ static bool act_during_faults(struct mirror_admin *admin, const struct config_se
     if (mirrored.set && !mirrored.promoting && !mirrored.promoted_epoch &&
         world->now_us >= admin->promote_us[number])
         promote(admin, topic, admin->forces[number]);
+    else if (wants_tiers(world, topic))
+        enable_tiers(admin, topic);
     else if (what < (mirror_state(mirror) == MIRROR_PAUSED ? 5 : 2))
         alter(admin, (struct alter_mirror_request){.action = MIRROR_RESUME});
     else if (what == 5)
@@ -157,6 +180,22 @@ static bool has_cause_to_stop(const struct world *world, const struct source_par
            source_compacted_txns(source, mirror_extent(world, source).highest_end) != INT64_MAX;
 }
 
+/* A mirror does not truncate the remote store, nor the marker of a transaction in it. */
+static bool has_uploaded_lost_records(const struct world *world, const struct source_partition *source)
+{
+    struct place place = {mirror_partition(world, source)->topic_id, source->index};
+
+    for (size_t i = 0; source->topic->tiered && i < source->all.count; i++) {
+        const struct source_batch *batch = source->all.items[i];
+        const struct source_batch *marker =
+            batch->transactional && !batch->marker ? source_marker(source, batch, batch->histories) : NULL;
+        if (!((marker ? marker : batch)->histories & source->history) &&
+            batch->base < tier_remote_end(world, place))
+            return true;
+    }
+    return false;
+}
+
 static bool finish_topic(struct mirror_admin *admin, const struct config_set *mirror,
                          struct source_topic *topic)
 {
@@ -172,6 +211,7 @@ static bool finish_topic(struct mirror_admin *admin, const struct config_set *mi
         if (failure && !has_cause_to_stop(world, &topic->partitions[i]))
             world_fail(world, "L1", "%s-%d has stopped without cause: %s", topic->name, i, failure);
         stopped |= failure != NULL;
+        heals &= !failure || !has_uploaded_lost_records(world, &topic->partitions[i]);
     }
     for (int32_t i = 0; i < topic->partition_count && !mirrored.promoting && !(stopped && topic->recreated);
          i++)

@@ -8,6 +8,8 @@
 #include "tests/sim/loops.h"
 #include "tests/sim/replication.h"
 
+enum { RESPONSE_US_MAX = 3000000 }; /* A response from before a cut has arrived by then. */
+
 struct mirrored_partition {
     uint32_t histories[MACHINES_MAX + 1]; /* Those that fit each machine's log, as far as it was compared. */
     uint64_t changes[MACHINES_MAX + 1];   /* A sum that changes when its log is cut or replaced. */
@@ -15,6 +17,8 @@ struct mirrored_partition {
     bool cut_pending;
     int32_t promotion_checked_in; /* A leader epoch. */
     struct mirror_extent extent;
+    uint32_t left_histories; /* Earlier ones that the leader's log has ruled out since the last cut... */
+    int64_t cut_us;          /* ...which was at this time. */
 };
 
 struct mirror_truth {
@@ -337,8 +341,8 @@ static bool may_end_so(const struct replica *view, const struct source_batch *ba
 
 static const struct source_topic *topic_at(const struct world *world, struct place place)
 {
-    const char *name = truth_topic(world, place);
-    return name ? source_topic(world, str_of(name)) : NULL;
+    const struct topic *topic = image_topic_by_id(brokers_image(world), place.topic_id);
+    return topic ? source_topic(world, str_of(topic->name)) : NULL;
 }
 
 bool mirror_check_read(const struct world *world, struct place place, const struct mirror_read *read)
@@ -355,6 +359,12 @@ bool mirror_check_read(const struct world *world, struct place place, const stru
     }
 
     uint32_t histories = batch->count ? histories_with(&view, batch, read->from) : 0;
+    if (histories && world->now_us - view.known->cut_us > RESPONSE_US_MAX &&
+        batch->base_offset >= view.source->highest_start) {
+        histories &= ~view.known->left_histories;
+        if (!histories)
+            fail(&view, "L5", "gets a batch of another history than the leader's", batch->base_offset);
+    }
     if (!histories || (batch->attributes & (BATCH_TRANSACTIONAL | BATCH_CONTROL)) != BATCH_TRANSACTIONAL ||
         (view.topic.detached_epoch && truth_may_go_on(world, place)))
         return true;
@@ -436,6 +446,9 @@ static void watch_leader(const struct replica *replica, struct history *history,
     }
     if (!known->cut_pending && committed > history->end)
         history->end = committed;
+    if (!known->cut_pending && known->histories[replica->machine->number] != UINT32_MAX)
+        known->left_histories = ~known->histories[replica->machine->number] &
+                                (UINT32_MAX >> __builtin_clz(known->histories[replica->machine->number]));
     if (epoch > known->promotion_checked_in && replica->topic.promoted_epoch &&
         epoch >= replica->topic.promoted_epoch) {
         known->promotion_checked_in = epoch;
@@ -490,6 +503,8 @@ enum err __wrap_mirrored_cut(struct partition *partition, int64_t offset, bool r
     bool has_reason = replica.source->history > 1 ||
                       offset >= source_compacted_txns(replica.source, partition->log->end_offset);
     replica.known->extent.was_cut = true;
+    replica.known->left_histories = 0;
+    replica.known->cut_us = world->now_us;
     if (!restart && (!has_reason || !mirror_may_truncate(world)))
         fail(&replica, "L1", "truncates without a truncation at the source, or without permission", offset);
     if (restart && (offset > replica.source->highest_start || !forward))

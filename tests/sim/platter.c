@@ -222,9 +222,10 @@ static void check_replay(const struct world *world, const struct machine *machin
      * A log forgets the source's producers once its node has the promotion in its metadata. The source may
      * delete the beginning of a transaction.
      */
-    if (own_epoch == INT32_MAX || own_epoch == watched->log->config.promoted_epoch)
-        replay_check(world, machine, watched->log,
-                     watched->gaps || (own_epoch && watched->log->start_offset > 0));
+    if (own_epoch != INT32_MAX && own_epoch != watched->log->config.promoted_epoch)
+        return;
+    replay_check(world, machine, watched->log,
+                 watched->gaps || (own_epoch && watched->log->start_offset > 0));
     if (world->plan.copiers && complete)
         replay_check_txns(machine, watched->log, committed > watermark ? committed : watermark);
 }

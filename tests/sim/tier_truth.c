@@ -5,6 +5,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/brokers.h"
 #include "tests/sim/deletions.h"
+#include "tests/sim/mirror.h"
 #include "tests/sim/store.h"
 #include "tests/sim/tier.h"
 #include "tests/sim/tier_expiry.h"
@@ -197,6 +198,9 @@ static void check_contents(const struct world *world, struct place place, const 
     for (size_t at = 0; at < bytes->size; at += (size_t)batch.size, next = batch_next_offset(&batch)) {
         if (batch_view(bytes->data + at, bytes->size - at, &batch))
             world_fail(world, "O1", "%s: %s has no batch at byte %zu", name, key, at);
+        if (mirror_check_read(world, place,
+                              &(struct mirror_read){"the store", next, &batch, is_aborted(index, &batch)}))
+            continue;
         if ((problem = judge_batch(truth_batch(world, place, next), index, &batch)))
             world_fail(world, "O1", "%s: the remote batch at %lld %s", name, (long long)next, problem);
     }
@@ -236,7 +240,7 @@ static void note_state(const struct world *world, struct remote_log *remote,
     if (next.start < remote->state.start)
         world_fail(world, "O1", "%s: its start moves from %lld to %lld", name, (long long)remote->state.start,
                    (long long)next.start);
-    if (!truth_is_deleted(world, remote->place))
+    if (!truth_is_deleted(world, remote->place) && !mirror_check_start(world, remote->place, next.start))
         tier_expiry_check_start(remote->expiry, next.start);
     if (next.head.id != remote->state.head.id)
         add_segment(world, remote, state, &next);
@@ -318,9 +322,19 @@ static bool continues_remote(const struct remote_segment *head, const struct par
     return log->end_offset >= head->end && epochs_at(&log->epochs, head->end - 1) == head->last_epoch;
 }
 
+/* What the source of a mirror has deleted need not be uploaded. */
+static void check_mirrored_start(const struct world *world, struct remote_log *remote, int64_t start)
+{
+    if (start > greater(remote->state.head.end, remote->given_up) &&
+        mirror_check_start(world, remote->place, start))
+        remote->given_up = start;
+}
+
 bool tier_watch(struct world *world, const struct machine *machine, const struct partition *partition,
                 const struct history *history)
 {
+    if (world->store && history->mirrored)
+        check_mirrored_start(world, remote_of(world, history->place), partition->log->start_offset);
     if (!world->store || !plan_has_topic(partition->topic))
         return true;
     struct remote_log *remote = remote_of(world, history->place);
