@@ -11,6 +11,7 @@
  */
 #include "broker/controller/controller.h"
 
+#include "broker/metadata/mirrors.h"
 #include "common/bugs.h"
 
 enum { STUCK_MS = 5000 }; /* However short a session is, a fetch of metadata may fail and be tried again. */
@@ -145,6 +146,15 @@ static bool goes_beyond(const idle_log *a, const idle_log *b)
            (b->end_offset == 0 || a->last_epoch == b->last_epoch || a->high_watermark > b->end_offset);
 }
 
+/* A mirror truncates committed records, so a log from before a promotion proves nothing against a later one.
+ */
+static bool missed_promotion(const struct controller *controller, const idle_log *log, const idle_log *best)
+{
+    const struct topic *topic = image_topic_by_id(controller->image, log->topic_id);
+    int32_t detached = image_mirrored_topic(controller->image, str_of(topic->name)).detached_epoch;
+    return log->last_epoch >= 0 && log->last_epoch < detached && best->last_epoch >= detached;
+}
+
 /*
  * A replica that fell out of sync earlier may end in a later epoch and yet lack what was committed, since a
  * leader commits records of earlier epochs without writing any (figure 8 of the Raft paper). So it is a
@@ -161,7 +171,8 @@ int32_t controller_best_log(const struct controller *controller, const struct me
         return best;
     for (int32_t i = 0; i < partition->replicas.count; i++) {
         const idle_log *log = log_of(controller, partition, partition->replicas.ids[i]);
-        if (log && goes_beyond(log, log_of(controller, partition, best)))
+        const idle_log *best_log = log_of(controller, partition, best);
+        if (log && goes_beyond(log, best_log) && !missed_promotion(controller, log, best_log))
             best = partition->replicas.ids[i];
     }
     return best;

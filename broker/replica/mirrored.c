@@ -330,7 +330,6 @@ int16_t mirrored_abort_txn(struct partition *partition)
 
 void mirrored_check(const struct partition *partition)
 {
-    verify(implies(partition->log && partition->mirror.phase == PHASE_COPYING &&
-                       partition->role == PARTITION_LEADER,
-                   epochs_last(&partition->log->epochs) <= partition->state.leader_epoch));
+    if (partition->log && partition->mirror.phase == PHASE_COPYING && partition->role == PARTITION_LEADER)
+        verify(epochs_last(&partition->log->epochs) <= partition->state.leader_epoch);
 }

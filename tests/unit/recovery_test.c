@@ -1,6 +1,8 @@
 /* recovery_test.c - after a crash of all, the best log leads; and for whom that election waits. */
 #include "tests/unit/cluster.h"
 
+#include "broker/metadata/mirrors.h"
+
 #include <criterion/criterion.h>
 
 static const idle_log whole = {.last_epoch = 1, .end_offset = 200},
@@ -70,6 +72,21 @@ Test(recovery, gives_up_nothing_that_the_last_one_has)
     const idle_log astray = {.last_epoch = 2, .end_offset = 101, .high_watermark = 100};
     const idle_log far_astray = {.last_epoch = 2, .end_offset = 260, .high_watermark = 100};
     cr_expect_eq(winner("1", astray, far_astray, torn), 3);
+}
+
+/* The first was offline while the mirror truncated the partition, and until after its promotion. */
+Test(recovery, keeps_the_records_of_after_a_promotion)
+{
+    const idle_log uncut = {.last_epoch = 1, .end_offset = 200, .high_watermark = 200};
+    const idle_log promoted = {.last_epoch = 6, .end_offset = 150, .high_watermark = 150};
+
+    crash_all("1", uncut);
+    controller_set_config(cluster.controller, RESOURCE_MIRROR_TOPIC, STR("t"), STR(MIRRORED_KEY_DETACHED),
+                          STR("5"));
+    cluster_tell_log(3, promoted);
+    cluster_tell_log(2, promoted);
+    cr_expect_eq(leader(), 3);
+    cluster_end();
 }
 
 Test(recovery, waits_a_session_for_who_gets_no_metadata)
