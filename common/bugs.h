@@ -168,6 +168,19 @@ enum bug {
     BUG_ABORTED_DELIVERED,  /* Q5 with only,share-groups,transactions: aborted records are delivered. */
     BUG_SNAPSHOT_PRUNED,    /* Q6 with only,share-groups: an uncommitted snapshot replaces the last. */
 
+    /* Fetches, throttles and acknowledgements between nodes. */
+    BUG_FORGOTTEN_KEPT,   /* K1 with only,fetch-sessions: a forgotten partition stays in its session. */
+    BUG_CROWDED_OUT,      /* K2 with only,fetch-sessions: a partition that found no room is not read again. */
+    BUG_ANY_RACK,         /* K3 with only,follower-fetching: a follower in any rack is preferred. */
+    BUG_FOLLOWER_AHEAD,   /* P11 with only,follower-fetching: a follower serves uncommitted records. */
+    BUG_FOLLOWER_OPEN,    /* T2 with only,follower-fetching,transactions: it serves open transactions. */
+    BUG_FETCH_UNCOUNTED,  /* K4 with only,throttles: fetched bytes do not count against a quota. */
+    BUG_COPY_UNTHROTTLED, /* K5 with only,throttles: a leader ignores its throttled replicas. */
+    BUG_MARKER_ACKED,     /* K6 with only,transactions: a marker is acknowledged when it is appended. */
+    BUG_STATE_ACKED,      /* K7 with only,share-groups: so is the state of a share group. */
+    BUG_METADATA_ACKED,   /* K8: the controller answers a broker before the records are committed. */
+    BUG_UNFLUSHED_ACKED,  /* K9: a voter fetches before it has flushed what it has. */
+
     /* Searches. */
     BUG_ABORTED_FOUND,   /* N1: a search with read_committed does not skip aborted transactions. */
     BUG_DROPPED_SKIPPED, /* N2: a backward search goes on before the matches that it had no room for. */

@@ -423,7 +423,8 @@ void quorum_fetch_next(struct quorum *quorum)
 {
     /* The offset that is asked for says what is on disk here: so the flush comes first. */
     if (quorum->fetching || quorum->incoming || timer_is_set(&quorum->fetch_timer) ||
-        quorum->runtime->failed || quorum->log->recovery_point < quorum->log->end_offset)
+        quorum->runtime->failed ||
+        (quorum->log->recovery_point < quorum->log->end_offset && !has_bug(BUG_UNFLUSHED_ACKED)))
         return;
     struct quorum_peer *peer = whom_to_ask(quorum);
     if (!peer) {

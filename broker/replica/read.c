@@ -220,6 +220,10 @@ static void read_local(struct partition *partition, const struct read_want *want
                     : want->committed_only && !has_bug(BUG_OPEN_SHOWN) && !has_bug(BUG_MIRROR_UNSTABLE)
                         ? result->stable_offset
                         : result->high_watermark;
+    if (has_bug(BUG_FOLLOWER_AHEAD) && partition->role == PARTITION_FOLLOWER)
+        limit = log->end_offset;
+    if (has_bug(BUG_FOLLOWER_OPEN) && partition->role == PARTITION_FOLLOWER)
+        limit = result->high_watermark;
     result->more = want->offset < limit;
     if (result->more && is_put_off(partition, want, now_ms, &result->cold))
         return;

@@ -6,6 +6,7 @@
  * All throttled replicas of a broker share its rate.
  */
 #include "broker/replica/throttle.h"
+#include "common/bugs.h"
 
 #include <stdlib.h>
 
@@ -49,7 +50,8 @@ static bool is_listed(const struct partition *partition, const char *setting)
 
 void partition_set_throttles(struct partition *partition)
 {
-    partition->throttled[COPY_OUT] = is_listed(partition, "leader.replication.throttled.replicas");
+    partition->throttled[COPY_OUT] =
+        is_listed(partition, "leader.replication.throttled.replicas") && !has_bug(BUG_COPY_UNTHROTTLED);
     partition->throttled[COPY_IN] = is_listed(partition, "follower.replication.throttled.replicas");
     partition->throttled[COPY_ASIDE] = true;
 }

@@ -14,6 +14,7 @@
 #include "broker/controller/mirrors.h"
 #include "broker/controller/tiers.h"
 #include "broker/quorum/quorum.h"
+#include "common/bugs.h"
 
 enum { SPREAD_MS = 3000, PRODUCER_ID_BLOCK = 1000 };
 
@@ -71,7 +72,7 @@ void reply_when_committed(struct controller_api *api, struct request *request, c
 {
     int64_t end;
     /* Even without news: the answer may tell what others are about to hear. */
-    if (!quorum_append_decided(api->quorum, &end) && !spread) {
+    if ((!quorum_append_decided(api->quorum, &end) || has_bug(BUG_METADATA_ACKED)) && !spread) {
         request_reply(request, response);
         return;
     }

@@ -10,6 +10,7 @@
 #include "broker/metadata/mirrors.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/ownership.h"
+#include "common/bugs.h"
 
 #include <stdlib.h>
 
@@ -172,7 +173,7 @@ static void send(struct fetch_session *session, struct request *request, struct 
     }
     response->topics.count = topics;
     if (!session->follower) /* He has it by then: the next time he pauses. */
-        throttle(api->common, request, QUOTA_FETCH, (double)bytes);
+        throttle(api->common, request, QUOTA_FETCH, has_bug(BUG_FETCH_UNCOUNTED) ? 0 : (double)bytes);
     session->used_ms = env_now(api->runtime->env);
     if (proofs)
         fetch_proofs_begin(proofs, request, response);
@@ -195,6 +196,8 @@ static bool has_news(const struct part *part, bool full)
 static void pass_turn(const struct part *part)
 {
     const struct read_result *read = &part->read;
+    if (has_bug(BUG_CROWDED_OUT) && !part->slot->session->follower && !read->slice.size)
+        list_unlink(&part->slot->ready);
     if (read->error || read->diverged || (read->more && !read->slice.size))
         return;
     list_unlink(&part->slot->ready);

@@ -5,6 +5,7 @@
 #include "broker/api/common/quotas.h"
 #include "broker/replica/throttle.h"
 #include "broker/tier/tiers.h"
+#include "common/bugs.h"
 #include "storage/proof.h"
 
 #include <string.h>
@@ -78,7 +79,7 @@ static int32_t preferred_replica(const struct fetch_api *api, const struct parti
         const struct follower *follower = &partition->isr.followers[i];
         const struct meta_broker *broker = image_broker(api->view->image, follower->id);
         if (follower->member && follower->start_offset <= offset && follower->end_offset >= offset &&
-            broker && !broker->fenced && str_eq(broker->rack, query->rack))
+            broker && !broker->fenced && (str_eq(broker->rack, query->rack) || has_bug(BUG_ANY_RACK)))
             return follower->id;
     }
     return -1;

@@ -3,6 +3,7 @@
 
 #include "broker/api/data/fetch_posted.h"
 #include "broker/api/data/fetch_proofs.h"
+#include "common/bugs.h"
 
 enum { EVICT_AFTER_MS = 120000, ASK_EVERY_MS = 100 };
 enum { SHARED_MAX = 3 * DATA_LOOPS_MAX }; /* A follower's further sessions count one by one. */
@@ -175,7 +176,7 @@ void fetch_session_put(struct fetch_session *session, struct str name, struct uu
 
 void fetch_session_forget(struct fetch_session *session, const struct fetch_request *asked)
 {
-    for (int32_t t = 0; t < asked->forgotten.count; t++)
+    for (int32_t t = 0; t < asked->forgotten.count && !has_bug(BUG_FORGOTTEN_KEPT); t++)
         for (int32_t p = 0; p < asked->forgotten.items[t].partitions.count; p++) {
             struct slot_key key = key_of(asked->forgotten.items[t].topic_id, STR_NULL,
                                          asked->forgotten.items[t].partitions.items[p]);

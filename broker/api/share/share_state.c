@@ -8,6 +8,7 @@
 #include "broker/api/common/group_lookup.h"
 #include "broker/api/share/share_api.h"
 #include "broker/share/letter.h"
+#include "common/bugs.h"
 
 struct answer {
     struct shard **shards; /* That had a part in it. */
@@ -84,6 +85,8 @@ static void run(struct share_api *api, struct request *request, const struct err
                 result->error_code = errand->run(ledgers, id, asked, result);
         }
     }
+    while (has_bug(BUG_STATE_ACKED) && answer.shard_count > 0)
+        coordinator_write(answer.shards[--answer.shard_count]);
     coordinator_reply_all(answer.shards, answer.shard_count, request, response);
 }
 

@@ -5,6 +5,7 @@
 #include "broker/api/txn/txn_api.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/replica/ownership.h"
+#include "common/bugs.h"
 
 enum { MARKERS_MOST = 100000 }; /* That one request writes. The others have to come again. */
 
@@ -65,7 +66,7 @@ static int16_t write_marker(struct txn_api *api, struct partition *partition,
     buf_free(&batch);
     if (error)
         return error;
-    *end = result.wait_offset;
+    *end = has_bug(BUG_MARKER_ACKED) ? 0 : result.wait_offset;
     txn_guard_on_marker(api->common, partition, marker->producer_id);
     if (partition->loop == CONTROL_LOOP)
         coordinators_on_marker(api->coordinators, partition, marker->producer_id, marker->producer_epoch,
