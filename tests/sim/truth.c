@@ -405,6 +405,7 @@ void truth_watch(struct world *world, struct machine *machine)
     throttles_watch(machine);
     rot_watch(world, machine);
     note_topics(world, node->view.image);
+    note_topics(world, brokers_image(world)); /* A node with a blocked loop applies it late. */
     brokers_watch(world, machine);
     decisions_watch(world, node);
     for (size_t at = 0; map_next(&node->replicas.partitions, &at, &partition); i++) {
