@@ -255,6 +255,16 @@ static int count_copies(const struct machine *machine, const struct history *his
     return count;
 }
 
+/* A compacted replica that a reassignment adds may have missed tombstones, so it starts from nothing. */
+static bool is_copied_again(const struct machine *machine, const struct history *history)
+{
+    const struct image *image = brokers_image(machine->world);
+    const struct meta_partition *state =
+        topic_partition(image_topic_by_id(image, history->place.topic_id), history->place.index);
+    const char *policy = image_config(image, RESOURCE_TOPIC, str_of(history->topic), "cleanup.policy");
+    return state && ids_has(&state->adding, machine->number) && policy && strstr(policy, "compact");
+}
+
 static void check_removal(const struct machine *machine, const char *path)
 {
     const struct world *world = machine->world;
@@ -262,7 +272,8 @@ static void check_removal(const struct machine *machine, const char *path)
         find_owner(world, sim_disk_find(&machine->disk, path), str_of(strrchr(path, '/') + 1));
     if (!history || truth_is_deleted(world, history->place) || count_copies(machine, history) > 1)
         return;
-    if (!is_left_out(world, history->topic, history->place.index, machine->number))
+    if (!is_left_out(world, history->topic, history->place.index, machine->number) &&
+        !is_copied_again(machine, history))
         world_fail(world, "D2", "%s deletes its replica of %s, and no client has asked for that",
                    machine->host, history->name);
 
