@@ -13,7 +13,8 @@
 
 #include "broker/metadata/stale_note.h"
 
-enum { CONFIGS_MS = 60000 }; /* After a pause, the source's configs arrive later than its records. */
+enum { CONFIGS_MS = 60000 };  /* After a pause, the source's configs arrive later than its records. */
+enum { FILE_CLOCK_MS = 100 }; /* A file system's clock may be this far ahead of the broker's. */
 
 static const struct image *image_of(const struct mirror_copy *copy)
 {
@@ -38,6 +39,7 @@ static int64_t created_ms(const struct plog *log)
 /*
  * A new leader goes by when its log was last written. Recovery and catching up write too, so it also goes by
  * the time of the last records, except for those that were old already when the copy began.
+ * INT64_MAX: not known, as when the dates of its files show that the clock was set back.
  */
 static int64_t absence_ms(const struct mirror_copy *copy)
 {
@@ -46,11 +48,16 @@ static int64_t absence_ms(const struct mirror_copy *copy)
     struct file *file;
     if (segment_load_dates(last, log->config.index_interval_bytes) || segment_file(last, false, &file))
         return INT64_MAX;
+
     int64_t written_ms = file->ops->changed_ms(file), current_ms = created_ms(log);
+    int64_t wall_ms = env_wall(copy->copier->loop->env), latest_ms = wall_ms + FILE_CLOCK_MS;
+    if (written_ms > latest_ms || (current_ms != INT64_MAX && current_ms > latest_ms))
+        return INT64_MAX;
+
     current_ms = last->max_timestamp > current_ms ? last->max_timestamp : current_ms;
     if (last->max_timestamp < 0 || written_ms < current_ms)
         current_ms = written_ms;
-    return env_wall(copy->copier->loop->env) - current_ms;
+    return wall_ms - current_ms;
 }
 
 static int64_t delay_ms(const struct mirror_copy *copy)
