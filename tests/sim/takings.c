@@ -8,16 +8,24 @@
 
 #define STATE_TOPIC "__share_group_state"
 
-struct taking {          /* Of one offset. */
-    bool is_record;      /* A record is committed there, and it is no transaction marker. */
-    uint32_t crc;        /* The checksum of its key and value. */
-    int64_t accepted_us; /* 0: not that anybody was told. */
-    int received;        /* How often members got it. */
-    int deliveries;      /* The highest count that anybody saw. */
-    int lost;            /* The partition's lost responses at its last delivery. */
+struct taking {             /* Of one offset. */
+    bool is_record;         /* A record is committed there, and it is no transaction marker. */
+    uint32_t crc;           /* The checksum of its key and value. */
+    int64_t accepted_us;    /* 0: not that anybody was told. */
+    int32_t accepted_epoch; /* The partition's highest leader epoch at that time. */
+    int received;           /* How often members got it. */
+    int deliveries;         /* The highest count that anybody saw. */
+    int lost;               /* The partition's lost responses at its last delivery. */
     bool accept_sent, reject_sent;
     bool perhaps; /* Somebody accepted it and never heard whether that counted. */
     bool dead_lettered;
+};
+
+struct leadership { /* Of one node, as that node knows it. */
+    bool leads;
+    int32_t epoch;
+    int32_t former_epoch; /* The last epoch in which it has stopped leading. */
+    int64_t former_until_us;
 };
 
 struct takings {
@@ -31,6 +39,8 @@ struct takings {
     /* Where its last snapshot is committed in STATE_TOPIC. NULL: it has none. */
     const struct history *state;
     int64_t snapshot;
+
+    struct leadership nodes[MACHINES_MAX + 1];
 };
 
 static struct takings *takings_of(const struct world *world, struct place place)
@@ -170,6 +180,40 @@ static bool check_records(const struct world *world, const char *who, const stru
     return true;
 }
 
+static void note_leadership(const struct world *world, const struct history *history)
+{
+    struct takings *takings = takings_of(world, history->place);
+
+    for (int32_t n = 1; n <= world->plan.nodes; n++) {
+        struct leadership *node = &takings->nodes[n];
+        if (node->leads && node->epoch != history->leads[n]) {
+            node->former_epoch = node->epoch;
+            node->former_until_us = world->now_us;
+        }
+        node->epoch = history->leads[n];
+        node->leads = node->epoch >= 0;
+    }
+}
+
+/*
+ * A leader that was replaced and has not heard of it does not know what its successors have accepted. It may
+ * be the leader again by the time that its response arrives.
+ */
+static bool may_be_from_replaced_leader(const struct world *world, const struct history *history,
+                                        const struct taken *taken, const struct taking *record)
+{
+    const struct leadership *node = &takings_of(world, history->place)->nodes[taken->node];
+    if (truth_leader(world, history->place) != taken->node)
+        return true;
+    if (taken->asked_us >= node->former_until_us)
+        return false;
+
+    for (int32_t epoch = node->former_epoch + 1; epoch <= record->accepted_epoch; epoch++)
+        if (history->leaders.items[epoch] && history->leaders.items[epoch] != taken->node)
+            return true;
+    return false;
+}
+
 bool takings_given(struct world *world, const char *who, struct place place, const struct taken *taken)
 {
     const struct history *history = history_at(world, place);
@@ -178,11 +222,10 @@ bool takings_given(struct world *world, const char *who, struct place place, con
     if (!history)
         world_fail(world, "Q4", "%s gets records of a partition that has committed none", who);
 
-    /* One who has been replaced and has not heard of it knows nothing of what others accepted since. */
-    bool leads = truth_leader(world, place) == taken->node;
     for (int64_t offset = taken->first; offset <= taken->last; offset++) {
         struct taking *record = record_at(world, place, offset);
-        if (record->accepted_us && record->accepted_us < taken->asked_us && leads)
+        if (record->accepted_us && record->accepted_us < taken->asked_us &&
+            !may_be_from_replaced_leader(world, history, taken, record))
             world_fail(world, "Q1", "%s gets %lld of %s, which was accepted before he asked", who,
                        (long long)offset, truth_name(world, place));
         if (taken->deliveries > record->deliveries)
@@ -206,8 +249,10 @@ void takings_ended(struct world *world, struct place place, int64_t first, int64
         record->accept_sent |= end == TAKING_ACCEPT_SENT;
         record->reject_sent |= end == TAKING_REJECT_SENT;
         record->perhaps |= end == TAKING_UNKNOWN;
-        if (end == TAKING_ACCEPTED && !record->accepted_us)
+        if (end == TAKING_ACCEPTED && !record->accepted_us) {
             record->accepted_us = world->now_us;
+            record->accepted_epoch = (int32_t)history_at(world, place)->leaders.count - 1;
+        }
     }
 }
 
@@ -349,6 +394,9 @@ void takings_watch(const struct world *world, const struct partition *partition,
                    const struct history *history)
 {
     const struct takings *takings;
+    if (world->plan.takers && plan_has_topic(history->topic))
+        note_leadership(world, history);
+
     if (!world->plan.takers || partition->log->start_offset == 0 || strcmp(history->topic, STATE_TOPIC) != 0)
         return;
 
