@@ -43,6 +43,8 @@ static enum err cut_back(struct partition *partition, int32_t epoch, int64_t lea
               (long long)log->end_offset, (long long)end, (long long)partition->isr.high_watermark);
     if (end < log->end_offset)
         partition->replicas->records_cut += (uint64_t)log->end_offset - (uint64_t)end;
+    if (partition->mirror.phase != PHASE_LOCAL && partition->old_watermark > end)
+        partition->old_watermark = end; /* A mirror truncates committed records on purpose. */
     bool keeps_producers = log->config.tiered && end == log->start_offset;
     if (end < log->end_offset && end <= log->start_offset && !keeps_producers)
         return partition_begin_at(partition, end);
@@ -198,8 +200,8 @@ static void lower_checkpoints(struct fetcher *fetcher, const struct fetch_respon
 /* ---- all of an answer ---- */
 
 struct shift { /* What a restart would undo without a checkpoint. */
-    bool fell; /* A log begins earlier, or is less far compacted: what is copied next would be hidden, or be
-                  taken for compacted. */
+    bool fell; /* A log begins earlier, or is less far compacted or committed: what is copied next would be
+                  hidden, or be taken for compacted or committed. */
     bool rose; /* One begins later, within a segment: the leader is about to hear that the rest is deleted. */
 };
 
@@ -209,8 +211,12 @@ static void take_and_compare(struct fetched *fetched, const struct fetch_respons
     const struct partition *partition = fetched->partition;
     int64_t start = partition->log ? partition->log->start_offset : 0,
             clean = partition->log ? partition->log->clean_offset : 0;
+    int64_t watermark = partition->isr.high_watermark, old_watermark = partition->old_watermark;
     take(fetched, answer);
+
     const struct plog *log = partition->log;
+    shift->fell |= log && asks_for_cut(answer) &&
+                   (partition->isr.high_watermark < watermark || partition->old_watermark < old_watermark);
     shift->fell |= log && (log->start_offset < start || log->clean_offset < clean);
     shift->rose |= log && log->start_offset > start && log->start_offset > log->segments.items[0]->base;
 }

@@ -214,6 +214,28 @@ def test_source_truncated_stops_the_partition_and_cuts_it_on_request(source, tar
     source.wait_ready()
 
 
+def test_a_truncation_lowers_the_checkpointed_high_watermark(mock, clusters, topic):
+    """After a crash, the old one would pass the next records at these offsets for committed."""
+    def checkpointed(node):
+        with open(os.path.join(node.disks[0], "replication-offset-checkpoint")) as file:
+            return next(int(line.split()[2]) for line in file if line.startswith(topic + " "))
+
+    target = clusters(3, **SETTINGS, replica_high_watermark_checkpoint_interval_ms=3600000)
+    old = [batch([b"old"], offset, 0) for offset in range(5)]
+    mock.logs[topic] = Log(old, 0)
+    Mirror(target, "link", mock.bootstrap, mirror_unclean_leader_election_enable="true")
+    wait_for_copy(target, topic, old)
+    follower = next(node for node in target.nodes.values() if node is not leader(target, topic)[0])
+    assert follower.stop() == 0
+    follower.start()
+    target.wait_ready()
+
+    new = old[:2] + [batch([b"new"], 2, 1)]
+    mock.logs[topic] = Log(new, 1)
+    wait_for_copy(target, topic, new)
+    assert max(checkpointed(node) for node in (follower, leader(target, topic)[0])) <= 3
+
+
 def test_source_truncated_without_epochs_is_found_by_the_crc(mock, target, topic, mirror_of):
     first, second = batch([b"a"], 0, 0), batch([b"b"], 1, 0, timestamp=1000)
     mock.logs[topic] = Log([first, second], epoch=-1, configs={"retention.ms": "-1"})

@@ -338,7 +338,7 @@ bool replication_has_lost(const struct world *world, struct place place, int32_t
     const struct sighting *own = &history->watched[id].last, *others = &history->watched[other].last;
     /* A mirror's leader has moved on to the source's start offset, and this replica has not followed yet. */
     bool missed_cut = mirror_cut_is_pending(world, history) && own->end < others->start;
-    /* While the mirror copies, a high watermark from before a cut may win the election for a longer log. */
+    /* While the mirror copies, a replica that missed a cut reports its high watermark from before it. */
     missed_cut |=
         mirror_own_epoch(world, history->topic) == INT32_MAX &&
         mirror_extent(world, &source_topic(world, str_of(history->topic))->partitions[place.index]).was_cut;
