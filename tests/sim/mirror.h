@@ -46,7 +46,8 @@ struct mirror_read { /* A batch that a read_committed consumer gets, or that is 
     const char *who;
     int64_t from; /* It is the first one from this offset on. */
     const struct record_batch *batch;
-    bool hidden; /* Its transaction is listed as aborted. */
+    bool hidden;      /* Its transaction is listed as aborted. */
+    bool skips_empty; /* It begins a response, which leaves out empty batches before it: read_empty.c. */
 };
 /* false: the batch is not of the first two parts of a mirrored partition, and was not checked. */
 bool mirror_check_read(const struct world *world, struct place place, const struct mirror_read *read);

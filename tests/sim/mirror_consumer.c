@@ -57,7 +57,8 @@ static bool is_hidden(const struct fetch_response_partition *told, const struct 
     return false;
 }
 
-static void check_batch(struct consumer *consumer, const struct record_batch *batch, bool hidden)
+static void check_batch(struct consumer *consumer, const struct record_batch *batch, bool hidden,
+                        bool is_first)
 {
     struct world *world = world_of(consumer);
     const char *host = consumer->client.process.machine->host;
@@ -65,7 +66,8 @@ static void check_batch(struct consumer *consumer, const struct record_batch *ba
 
     if (!batch_crc_ok(batch))
         world_fail(world, "L5", "%s gets a corrupt batch of %s", host, truth_name(world, consumer->place));
-    if (mirror_check_read(world, consumer->place, &(struct mirror_read){host, from, batch, hidden})) {
+    if (mirror_check_read(world, consumer->place,
+                          &(struct mirror_read){host, from, batch, hidden, is_first})) {
         world_exercise(world, WITH_MIRROR);
         return;
     }
@@ -97,7 +99,7 @@ static void take_records(struct consumer *consumer, const struct fetch_response_
         if (batch_last_offset(&batch) < consumer->position->next)
             continue;
 
-        check_batch(consumer, &batch, is_hidden(told, &batch, &marker_ends));
+        check_batch(consumer, &batch, is_hidden(told, &batch, &marker_ends), at == 0);
         consumer->position->next = batch_next_offset(&batch);
     }
     map_free(&marker_ends);

@@ -37,6 +37,7 @@ struct replica { /* One that is being looked at. */
     const struct source_partition *source;
     struct mirrored_partition *known;
     struct mirrored_topic topic; /* By all committed metadata. */
+    bool skips_empty;            /* As in struct mirror_read. */
 };
 
 struct comparison {
@@ -191,7 +192,7 @@ static uint32_t histories_with(const struct replica *replica, const struct recor
         if (other->base == batch->base_offset && is_copy_of(replica, batch, other))
             with |= other->histories;
         else if (other->next > from && other->next <= gap_end && !other->removed && !compacted &&
-                 other->next > source->highest_start)
+                 other->next > source->highest_start && (other->kept || !replica->skips_empty))
             skipped |= other->histories;
     }
     if (!with)
@@ -352,7 +353,8 @@ bool mirror_check_read(const struct world *world, struct place place, const stru
     if (!topic || batch->leader_epoch >= mirror_own_epoch(world, topic->name))
         return false;
 
-    const struct replica view = view_of(world, topic, place, read->who);
+    struct replica view = view_of(world, topic, place, read->who);
+    view.skips_empty = read->skips_empty;
     if (!mirror_copies_in(world, topic->name, batch->leader_epoch)) {
         check_marker(&view, batch);
         return true;

@@ -198,8 +198,9 @@ static void check_contents(const struct world *world, struct place place, const 
     for (size_t at = 0; at < bytes->size; at += (size_t)batch.size, next = batch_next_offset(&batch)) {
         if (batch_view(bytes->data + at, bytes->size - at, &batch))
             world_fail(world, "O1", "%s: %s has no batch at byte %zu", name, key, at);
-        if (mirror_check_read(world, place,
-                              &(struct mirror_read){"the store", next, &batch, is_aborted(index, &batch)}))
+        if (mirror_check_read(
+                world, place,
+                &(struct mirror_read){"the store", next, &batch, is_aborted(index, &batch), false}))
             continue;
         if ((problem = judge_batch(truth_batch(world, place, next), index, &batch)))
             world_fail(world, "O1", "%s: the remote batch at %lld %s", name, (long long)next, problem);
