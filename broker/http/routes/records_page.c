@@ -246,7 +246,9 @@ static int64_t first_position(const struct records_page *page, const struct page
     switch (page->from.kind) {
     case FROM_EARLIEST: return page->backwards ? partition->end : partition->start;
     case FROM_OFFSET: return page->backwards ? least(value, partition->end - 1) + 1 : value;
-    case FROM_TIME: return partition->by_time->offset >= 0 ? partition->by_time->offset : partition->end;
+    case FROM_TIME:
+        verify(partition->by_time);
+        return partition->by_time->offset >= 0 ? partition->by_time->offset : partition->end;
     default: return partition->end;
     }
 }
