@@ -124,7 +124,7 @@ enum bug {
     BUG_LATEST_CLEANED,    /* C1: compaction takes the last record of a key, too. */
     BUG_KEPT_RENUMBERED,   /* C2: records that it keeps move up to the beginning of their batch. */
     BUG_FULL_UNTOLD,       /* S5: a disk is full, and the log does not say so. */
-    BUG_SWAP_ABANDONED,    /* C1: a compacted segment that a crash kept from its place is thrown away. */
+    BUG_SWAP_ABANDONED,    /* D1: a compacted segment that a crash kept from its place is thrown away. */
     BUG_CLEANED_UNSYNCED,  /* S1: a compacted segment takes its place before it is on the platter. */
     BUG_GAP_IS_CORRUPT,    /* S6: the scrubber takes a gap that compaction has left for corruption. */
     BUG_MENDED_BLINDLY,    /* S7: over damaged records goes whatever another replica has at their offset. */

@@ -46,7 +46,6 @@ static const struct {
     bool is_refused; /* By the product. Otherwise the simulator's clients or checkers cannot run the pair. */
 } left_out[] = {
     {BIT(TIERS), BIT(COMPACTION), true},
-
 };
 
 /* ---- drawing ---- */
