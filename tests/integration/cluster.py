@@ -117,6 +117,9 @@ class Node:
 
     def signal(self, number):
         self.process.send_signal(number)
+        if number == signal.SIGSTOP and self.process.returncode is None:
+            # The other threads go on until the one that takes the signal gets a processor.
+            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def kill(self):
         """As a crash of the process: the page cache survives."""
