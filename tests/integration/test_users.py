@@ -60,7 +60,7 @@ def cluster():
     cluster = Cluster(nodes=1)
     try:
         start_secured(cluster, users=("admin",), num_io_threads=4, connection_failed_authentication_delay_ms=1,
-                      connection_failed_authentication_max_rate=100000)
+                      connection_failed_authentication_max_rate=100000, audit_log_enable="true", audit_log_max_rate=100000)
         cluster.api = Api(cluster.nodes[1]).login("admin")
         yield cluster
     finally:
@@ -133,7 +133,7 @@ def test_an_empty_password_that_a_client_has_stored_does_not_log_in(cluster):
 
     for password in ["", "\0"] * 4:
         assert ways_in(cluster, "stored", password) == []
-    wait_for(lambda: "password is empty" in cluster.nodes[1].log(), "the reason in the log")
+    wait_for(lambda: "password is empty" in cluster.nodes[1].log(), "the reason in the audit log")
 
     SET["cairn"](cluster, "stored", "secret")
     assert ways_in(cluster, "stored", "secret") == [*BOTH, "HTTP"]

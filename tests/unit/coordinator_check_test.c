@@ -120,9 +120,10 @@ static void begin(void)
                       "share.coordinator.state.topic.num.partitions=1\ngroup.initial.rebalance.delay.ms=0\n"
                       "group.streams.initial.rebalance.delay.ms=0\n");
     lab_ask(1, API_CREATE_TOPICS, 7, &(struct create_topics_request){.topics = {&made, 1}}, NULL);
-    for (int8_t type = COORDINATOR_GROUP; type <= COORDINATOR_TXN; type++)
+    for (int type = COORDINATOR_GROUP; type <= COORDINATOR_TXN; type++)
         lab_ask(1, API_FIND_COORDINATOR, 6,
-                &(struct find_coordinator_request){.key_type = type, .coordinator_keys = {&topic, 1}}, NULL);
+                &(struct find_coordinator_request){.key_type = (int8_t)type, .coordinator_keys = {&topic, 1}},
+                NULL);
     lab_wait_ms(2000);
     join_groups();
 
