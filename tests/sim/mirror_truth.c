@@ -32,12 +32,12 @@ struct replica { /* One that is being looked at. */
     const struct world *world;
     const char *who;
     struct place place;
+    bool skips_empty;              /* As in struct mirror_read. */
     const struct machine *machine; /* NULL, like the next, for a struct mirror_read. */
     const struct partition *partition;
     const struct source_partition *source;
     struct mirrored_partition *known;
     struct mirrored_topic topic; /* By all committed metadata. */
-    bool skips_empty;            /* As in struct mirror_read. */
 };
 
 struct comparison {
