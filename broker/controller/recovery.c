@@ -146,13 +146,16 @@ static bool goes_beyond(const idle_log *a, const idle_log *b)
            (b->end_offset == 0 || a->last_epoch == b->last_epoch || a->high_watermark > b->end_offset);
 }
 
-/* A mirror truncates committed records, so a log from before a promotion proves nothing against a later one.
+/*
+ * A mirror truncates committed records, so the high watermark of a log with the source's epochs proves
+ * nothing against a log with a later epoch.
  */
-static bool missed_promotion(const struct controller *controller, const idle_log *log, const idle_log *best)
+static bool missed_truncation(const struct controller *controller, const idle_log *log, const idle_log *best)
 {
     const struct topic *topic = image_topic_by_id(controller->image, log->topic_id);
-    int32_t detached = image_mirrored_topic(controller->image, str_of(topic->name)).detached_epoch;
-    return log->last_epoch >= 0 && log->last_epoch < detached && best->last_epoch >= detached;
+    struct mirrored_topic mirrored = image_mirrored_topic(controller->image, str_of(topic->name));
+    bool is_copy = mirrored.set && (!mirrored.detached_epoch || log->last_epoch < mirrored.detached_epoch);
+    return is_copy && log->last_epoch >= 0 && log->last_epoch < best->last_epoch;
 }
 
 /*
@@ -172,7 +175,7 @@ int32_t controller_best_log(const struct controller *controller, const struct me
     for (int32_t i = 0; i < partition->replicas.count; i++) {
         const idle_log *log = log_of(controller, partition, partition->replicas.ids[i]);
         const idle_log *best_log = log_of(controller, partition, best);
-        if (log && goes_beyond(log, best_log) && !missed_promotion(controller, log, best_log))
+        if (log && goes_beyond(log, best_log) && !missed_truncation(controller, log, best_log))
             best = partition->replicas.ids[i];
     }
     return best;

@@ -89,6 +89,21 @@ Test(recovery, keeps_the_records_of_after_a_promotion)
     cluster_end();
 }
 
+/* The first was offline while the mirror truncated the partition and copied the source's next epoch. */
+Test(recovery, keeps_what_a_mirror_has_copied_after_a_truncation)
+{
+    const idle_log uncut = {.last_epoch = 1, .end_offset = 200, .high_watermark = 200};
+    const idle_log copied = {.last_epoch = 2, .end_offset = 150, .high_watermark = 150};
+
+    crash_all("1", uncut);
+    controller_set_config(cluster.controller, RESOURCE_MIRROR_TOPIC, STR("t"), STR(MIRRORED_KEY_MIRROR),
+                          STR("m"));
+    cluster_tell_log(3, copied);
+    cluster_tell_log(2, copied);
+    cr_expect_eq(leader(), 3);
+    cluster_end();
+}
+
 Test(recovery, waits_a_session_for_who_gets_no_metadata)
 {
     crash_all("2", whole);
