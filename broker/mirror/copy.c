@@ -6,6 +6,7 @@
 
 #include "broker/mirror/txn_search.h"
 #include "broker/replica/ownership.h"
+#include "broker/replica/tiered.h"
 #include "protocol/kafka_error.h"
 
 enum { LANES_PER_BROKER = 2, BACKOFF_FIRST_MS = 50, BACKOFF_MAX_MS = 2000 };
@@ -339,6 +340,7 @@ void copy_want_cut(struct mirror_copy *copy, enum copy_cut cut, int64_t offset)
     verify(offset >= 0);
     copy->cut = cut;
     copy->cut_offset = offset;
+    copy->cut_remote_end = copy->partition->tier ? copy->partition->tier->state.head.end : 0;
     copy->step = STEP_CHECK;
     mirrors_wake(copy->mirror->mirrors, copy->copier->loop);
 }

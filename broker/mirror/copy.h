@@ -95,7 +95,8 @@ struct mirror_copy {
     bool txn_hangs; /* A transaction is open here that has ended at the source, below this log's end. */
     enum copy_cut cut;
     int64_t cut_offset;
-    int64_t next_cut_ms; /* Each pauses all loops for two checkpoints, so a source cannot ask for many. */
+    int64_t cut_remote_end; /* Where the remote segments ended when the cut was decided. */
+    int64_t next_cut_ms;    /* Each pauses all loops for two checkpoints, so a source cannot ask for many. */
     bool cut_prepared;
     int32_t wanted_epoch;    /* It does not fetch before the partition has this leader epoch. */
     bool awaits_all;         /* Nor before all replicas have fetched in it. */

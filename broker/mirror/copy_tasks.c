@@ -9,6 +9,7 @@
 #include "broker/metadata/stale_note.h"
 #include "broker/quorum/channel.h"
 #include "broker/replica/ownership.h"
+#include "broker/replica/tiered.h"
 #include "common/bugs.h"
 #include "protocol/kafka_error.h"
 
@@ -29,16 +30,32 @@ static void each_copy(struct mirrors *mirrors, bool *flag, bool (*visit)(struct 
 
 /* ---- cuts ---- */
 
-/* A replica that missed a cut of open transactions would keep the old records, whose epochs are the same. */
+/*
+ * A replica that missed a cut of open transactions would keep the old records, whose epochs are the same. An
+ * upload that ends after the cut would put lost records, or the outcomes of lost markers, into the store.
+ */
 static bool may_cut(const struct mirror_copy *copy)
 {
     const struct meta_partition *state = &copy->partition->state;
     return copy->cut && copy_is_attached(copy) && !copy->mirror->paused &&
-           (copy->cut != CUT_OPEN_TXNS || state->isr.count == state->replicas.count);
+           (copy->cut != CUT_OPEN_TXNS || state->isr.count == state->replicas.count) &&
+           (copy->cut != CUT_TAIL || !tiered_is_uploading(copy->partition));
+}
+
+/* Whether the store depends on the lost records has to be decided again after each upload. */
+static bool is_overtaken_by_upload(const struct mirror_copy *copy)
+{
+    const struct tiered *tier = copy->partition->tier;
+    return copy->cut == CUT_TAIL && tier && tier->state.head.end > copy->cut_remote_end;
 }
 
 static bool prepare_cut(struct mirror_copy *copy)
 {
+    if (may_cut(copy) && is_overtaken_by_upload(copy)) {
+        copy->cut = CUT_NONE;
+        copy_restart(copy);
+    }
+
     copy->cut_prepared = may_cut(copy) && copier_now(copy->copier) >= copy->next_cut_ms;
     if (!copy->cut_prepared)
         return false;

@@ -101,6 +101,11 @@ void tiered_configure(struct partition *partition)
     tiered_take_state(partition);
 }
 
+bool tiered_is_uploading(const struct partition *partition)
+{
+    return partition->tier && hooks_of(partition)->is_uploading(partition);
+}
+
 bool tiered_continues_remote(const struct partition *partition)
 {
     const struct tier_state *state = &partition->tier->state;

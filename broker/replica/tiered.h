@@ -52,6 +52,8 @@ struct tier_hooks {
     bool (*search)(void *owner, struct partition *partition, int64_t timestamp, struct plog_time *found,
                    int16_t *error);
     void (*keep)(struct file *file); /* Its reader has not used all of a slice that was read. */
+    /* Control loop. An upload is under way, or its result is not committed yet. */
+    bool (*is_uploading)(const struct partition *partition);
 };
 
 int64_t partition_start_offset(const struct partition *partition);
@@ -72,6 +74,7 @@ void tiered_trim(struct partition *partition);
 bool tiered_resume(struct partition *partition, int64_t offset, const struct epochs *epochs,
                    const struct buf *producers);
 
+bool tiered_is_uploading(const struct partition *partition); /* false without tiered storage. */
 bool tiered_continues_remote(const struct partition *partition);
 /* Writes a leader's lost markers. `aborted` is of the last remote segment; NULL: it is gone. false: not yet.
  */

@@ -224,8 +224,9 @@ static void on_wish(void *owner, struct partition *partition)
 
 void tiers_init(struct tiers *tiers)
 {
-    tiers->hooks = (struct tier_hooks){tiers,      on_change,     on_leave,    on_wish,
-                                       cache_read, cache_aborted, search_time, tier_chunk_keep};
+    tiers->hooks =
+        (struct tier_hooks){tiers,         on_change,   on_leave,        on_wish,          cache_read,
+                            cache_aborted, search_time, tier_chunk_keep, work_is_uploading};
     tiers->replicas->tier_hooks = &tiers->hooks;
     tiers->store = tiers->runtime->env->store;
     tiers->pass.fire = on_pass;

@@ -59,6 +59,14 @@ bool work_has_report(const struct tier_work *work)
            (work->proposed.version > tier->state.version || tier->wanted_start > tier->state.start);
 }
 
+bool work_is_uploading(const struct partition *partition)
+{
+    const struct tier_work *work = partition->tier->work;
+    return (work->busy && work->last_task == TASK_UPLOAD) ||
+           (work->proposed.version > partition->tier->state.version &&
+            work->proposed.head.end > partition->tier->state.head.end);
+}
+
 void work_make_due(struct tier_work *work)
 {
     const struct partition *partition = work->partition;

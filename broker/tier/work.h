@@ -106,6 +106,7 @@ void work_note_if_idle(struct tier_work *work);            /* At the end of a pa
 void work_make_due(struct tier_work *work);
 void work_start_task(struct tier_work *work); /* If one is due. A slot is free, and its loop paused. */
 bool work_has_report(const struct tier_work *work);
+bool work_is_uploading(const struct partition *partition); /* See struct tier_hooks. */
 void work_share_quota(struct tiers *tiers); /* Starts the uploads that have waited for the copy quota. */
 
 /* ---- retention.c and failures.c, with the partition's loop paused ---- */

@@ -1,9 +1,17 @@
-"""A mirror between two tiered topics."""
+"""A mirror into a tiered topic."""
+import threading
+
 import pytest
 
-from mirror_tools import Mirror
+from cluster import GUARD_S, wait_for
+from mirror_tools import Mirror, offsets
+from mock_source import Log, batch, marker
+from s3_mock import isolated
 from test_mirror_sync import own_configs, problem
-from tiered_tools import EARLIEST, shared
+from test_mirror_traps import mock  # noqa: F401
+from tiered_tools import EARLIEST, PENDING, SMALL, shared
+
+TRANSACTIONAL = 0x10
 
 
 @pytest.fixture
@@ -50,3 +58,59 @@ def test_a_planned_promotion_waits_for_configs_that_a_tiered_topic_refuses(sourc
     target.configure("t", remote_storage_enable="false", remote_log_delete_on_disable="true")
     mirror.run("promote", "t")
     assert own_configs(target, "t")["cleanup.policy"] == "compact"
+
+
+def tiered_copy(target, source, log):
+    """Mirrors the log, and then turns tiered storage on for the copy."""
+    source.logs["t"] = log
+    mirror = Mirror(target, "m", source.bootstrap, mirror_unclean_leader_election_enable="true")
+    mirror.wait_for("t", "the records", lambda row: row["end"] == log.end)
+    target.cairn("config", "set", "remote.storage.enable=true", "local.retention.ms=1", "--topic", "t")
+    return mirror
+
+
+def test_a_log_that_is_only_in_the_store_is_compared_with_the_source(mock, target):  # noqa: F811
+    mirror = tiered_copy(target, mock, Log([batch([b"old 0", b"old 1"], 0, 0, timestamp=1000)]))
+    target.wait_offloaded("t", 2)
+    mirror.pause("t")
+
+    mock.logs["t"] = Log([batch([b"new 0", b"new 1", b"new 2"], 0, 0)])
+    mirror.run("resume")
+    mirror.wait_for_state("t", "FAILED")
+    assert target.records("t") == [(0, b"old 0"), (1, b"old 1")]
+
+
+def test_a_truncation_does_not_remove_the_marker_of_an_uploaded_transaction(mock, target):  # noqa: F811
+    uploaded = batch([b"uploaded"], 0, 0, producer=(7, 0, 0), attributes=TRANSACTIONAL)
+    undecided = batch([b"open"], 1, 0, producer=(8, 0, 0), attributes=TRANSACTIONAL)
+    mirror = tiered_copy(target, mock, Log([uploaded, undecided, marker(2, 7, True)]))
+    wait_for(lambda: target.offset("t", PENDING) == 1, "the upload of the committed transaction")
+
+    mock.logs["t"] = Log([uploaded, undecided, batch([b"new"], 2, 1)], epoch=1)
+    assert "end a transaction" in mirror.wait_for_state("t", "FAILED")["problem"]
+    assert offsets(target, "t") == (0, 3)
+
+
+def test_a_truncation_waits_for_an_upload_of_the_lost_records(mock, s3, clusters, tmp_path):  # noqa: F811
+    uploading, may_end = threading.Event(), threading.Event()
+
+    def hold(key):
+        if key.endswith(".log"):
+            uploading.set()
+            may_end.wait(GUARD_S)
+
+    s3.on_put = hold
+    target = clusters(1, environment=isolated(tmp_path), **{**SMALL, **s3.settings()})
+    kept = batch([b"kept"], 0, 0)
+    mirror = tiered_copy(target, mock, Log([kept, batch([b"lost"], 1, 0)]))
+    assert uploading.wait(GUARD_S)
+
+    # A second request for the source's offsets shows that the mirror has acted on the first responses.
+    checks, answer = [], mock.list_offsets
+    mock.logs["t"] = Log([kept, batch([b"new"], 1, 1)], epoch=1)
+    mock.list_offsets = lambda request: checks.append(request) or answer(request)
+    wait_for(lambda: len(checks) > 2, "the mirror to compare the logs")
+    may_end.set()
+
+    row = mirror.wait_for_state("t", "FAILED")
+    assert "in the remote store" in row["problem"] and "truncated" not in row["notes"]
