@@ -33,6 +33,8 @@ enum bug {
     BUG_STRANGER_ELECTED,  /* R13: nor of which cluster the candidate is. */
     BUG_GIVEN_ID_UNUSED,   /* R13: a node without metadata knows no strangers, though it has a cluster.id. */
     BUG_STRANGER_SOUGHT,   /* R13: an empty node notes the address of a leader who calls another disk. */
+    BUG_VOTERS_UNREAD,     /* R14: a node that starts does not look for voter sets in its log. */
+    BUG_REFUSAL_COUNTS,    /* R15: a rejected pre-vote counts as granted. */
 
     /* Metadata and brokers. */
     BUG_SNAPSHOT_UNTOLD,  /* M1: replicas do not hear of what has come with a snapshot of the metadata. */
@@ -52,6 +54,7 @@ enum bug {
     BUG_LEADER_CUTS,       /* P3: a new leader drops what he does not know to be committed. */
     BUG_LOGS_UNCOMPARED,   /* P3: after a crash of all the last one that is back leads, whatever it has. */
     BUG_PROPOSED_IGNORED,  /* P4: a replica that may be in sync any moment does not count yet. */
+    BUG_UNANSWERED_VOID,   /* P4: a proposal without a response counts as rejected. */
     BUG_TOO_FEW_COMMIT,    /* P4: the watermark moves while too few replicas are in sync. */
     BUG_END_GUESSED,       /* P5: a new leader says where a partition ends before he knows. */
     BUG_JOINS_BEHIND,      /* P6: a follower that keeps up is proposed before it has all that is committed. */
@@ -131,12 +134,13 @@ enum bug {
     BUG_SENT_UNPROVED,     /* S8: records go to readers as they stand in the file. */
 
     /* Deletions. */
-    BUG_SIZE_OVERSHOT,  /* D1 with only,retention: less than retention.bytes is left. */
-    BUG_AGE_OF_FIRST,   /* D1 with only,retention: a segment expires with its first record. */
-    BUG_ONE_MORE_GONE,  /* D1 with only,delete-records: the record at the offset is deleted too. */
-    BUG_REMOVED_EARLY,  /* D2 with only,reassignment: a replica is deleted when its move begins. */
-    BUG_HORIZON_UNREAD, /* D3 with only,tombstones: any delete horizon counts as passed. */
-    BUG_LAG_IGNORED,    /* D4 with only,tombstones: tombstones expire while a replica is out of sync. */
+    BUG_SIZE_OVERSHOT,    /* D1 with only,retention: less than retention.bytes is left. */
+    BUG_AGE_OF_FIRST,     /* D1 with only,retention: a segment expires with its first record. */
+    BUG_ONE_MORE_GONE,    /* D1 with only,delete-records: the record at the offset is deleted too. */
+    BUG_REMOVED_EARLY,    /* D2 with only,reassignment: a replica is deleted when its move begins. */
+    BUG_HORIZON_UNREAD,   /* D3 with only,tombstones: any delete horizon counts as passed. */
+    BUG_OLD_DISK_TRUSTED, /* D4 with only,tombstones: a replaced disk returns with its deleted keys. */
+    BUG_LAG_IGNORED,      /* D4 with only,tombstones: tombstones expire while a replica is out of sync. */
 
     /* Groups and transactions. */
     BUG_UNCOMMITTED_TOLD,   /* G1: coordinators answer before what they say is committed. */

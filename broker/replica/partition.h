@@ -129,6 +129,7 @@ struct partition {
     bool dropped;     /* Deleted or reassigned while this broker was down: see strays.h. */
     bool is_new;      /* Then it is to be begun, and not opened. */
     bool created;     /* This process has created its directory, and it replaces no other log. */
+    bool outdated;    /* Compaction on other replicas has not waited for its log: see renewal.c. */
     uint64_t number;  /* Unique: tells a job whether its partition is still the same. */
     char *topic;
     struct uuid topic_id;

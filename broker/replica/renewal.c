@@ -21,13 +21,30 @@ static bool is_given_up(const struct partition *partition, bool new_epoch)
                                   partition->state.isr.count >= partition->isr.min);
 }
 
-/* Was it moved away and back unseen? Then compaction elsewhere has not waited for it (clean_filter.h). */
-static bool may_lack_deletions(const struct partition *partition, const struct meta_partition *before)
+/* By the metadata, this broker has no records of the partition yet. */
+static bool is_taken_for_empty(const struct meta_partition *state, int32_t id)
 {
-    const struct replicas *replicas = partition->replicas;
-    return ids_has(&partition->state.adding, replicas->node_id) &&
-           !ids_has(&before->adding, replicas->node_id) && partition->log && partition->log->end_offset > 0 &&
-           topic_setting_has(replicas->settings, str_of(partition->topic), "cleanup.policy", "compact");
+    return ids_has(&state->adding, id) || (ids_has(&state->blank, id) && !has_bug(BUG_OLD_DISK_TRUSTED));
+}
+
+/*
+ * Records that the metadata does not expect here were moved away and back unseen, or are on a disk that
+ * returned after its replacement was in sync. Compaction elsewhere has not waited for them (clean_filter.h).
+ */
+static void note_outdated(struct partition *partition, const struct meta_partition *before, bool new_epoch)
+{
+    int32_t self = partition->replicas->node_id;
+    if (!is_taken_for_empty(&partition->state, self))
+        partition->outdated = false;
+    else if (new_epoch && !is_taken_for_empty(before, self))
+        partition->outdated = partition->log && partition->log->end_offset > 0;
+}
+
+static bool may_lack_deletions(const struct partition *partition)
+{
+    const struct settings *settings = partition->replicas->settings;
+    return partition->outdated && partition->log &&
+           topic_setting_has(settings, str_of(partition->topic), "cleanup.policy", "compact");
 }
 
 static void keep_former(struct partition *partition, const char *name, int64_t watermark)
@@ -42,7 +59,17 @@ static void keep_former(struct partition *partition, const char *name, int64_t w
         plog_listed_epoch(partition->dir->disk, partition->replicas->logger, path, watermark - 1);
 }
 
-static void start_over(struct partition *partition, bool damaged)
+enum renewal { RENEW_NOT, RENEW_CORRUPT, RENEW_REASSIGNED, RENEW_OLD_DISK };
+
+static const char *const renewal_messages[] = {
+    [RENEW_CORRUPT] = "fetching a corrupt replica again from the leader",
+    [RENEW_REASSIGNED] =
+        "fetching a compacted replica again from the start, because it is being reassigned to this broker",
+    [RENEW_OLD_DISK] = "fetching a compacted replica again from the start, because this broker's disk was "
+                       "replaced and its log may have missed tombstones",
+};
+
+static void start_over(struct partition *partition, enum renewal why)
 {
     char name[PARTITION_NAME];
     struct replicas *replicas = partition->replicas;
@@ -52,32 +79,46 @@ static void start_over(struct partition *partition, bool damaged)
     partition_close_log(partition);
     partition->number = ++replicas->next_number; /* As in partition_change_dir(). */
     partition->flushing = false;
-    if (damaged)
-        keep_former(partition, name, watermark);
-    else
+    partition->outdated = false;
+    if (why == RENEW_REASSIGNED)
         replicas_set_aside(replicas, partition->dir, name, false);
-    log_event(replicas->logger, LOG_WARN, "replica",
-              damaged ? "fetching a corrupt replica again from the leader"
-                      : "fetching a compacted replica again from the start, because it is being reassigned "
-                        "to this broker",
+    else
+        keep_former(partition, name, watermark);
+    log_event(replicas->logger, LOG_WARN, "replica", renewal_messages[why],
               "topic=%s partition=%d leader=%d kept_meanwhile=%s", partition->topic, partition->index,
               partition->state.leader, partition->former ? partition->former : "-");
     replicas_note_gone(replicas, name);
     partition_begin_log(partition, true);
 }
 
+static enum renewal find_renewal(const struct partition *partition, bool new_epoch)
+{
+    const struct meta_partition *state = &partition->state;
+    int32_t self = partition->replicas->node_id;
+    bool is_outdated = new_epoch && may_lack_deletions(partition);
+
+    /* The controller elects no blank replica, even if it is one of the last that were eligible. */
+    if (is_outdated && ids_has(&state->blank, self))
+        return RENEW_OLD_DISK;
+    if (meta_counts_on(state, self) && !has_bug(BUG_DAMAGED_COUNTS))
+        return RENEW_NOT;
+    if (is_given_up(partition, new_epoch))
+        return RENEW_CORRUPT;
+    return is_outdated ? RENEW_REASSIGNED : RENEW_NOT;
+}
+
 bool partition_renew(struct partition *partition, const struct meta_partition *before)
 {
     const struct meta_partition *state = &partition->state;
     bool new_epoch = before->leader != state->leader || before->leader_epoch != state->leader_epoch;
-    if (partition->role != PARTITION_FOLLOWER || ids_has(&state->offline, state->leader) ||
-        (meta_counts_on(state, partition->replicas->node_id) && !has_bug(BUG_DAMAGED_COUNTS)))
+    note_outdated(partition, before, new_epoch);
+    if (partition->role != PARTITION_FOLLOWER || ids_has(&state->offline, state->leader))
         return false;
-    bool damaged = is_given_up(partition, new_epoch);
-    if (!damaged && !(new_epoch && may_lack_deletions(partition, before)))
-        return false;
-    start_over(partition, damaged);
-    return true;
+
+    enum renewal why = find_renewal(partition, new_epoch);
+    if (why != RENEW_NOT)
+        start_over(partition, why);
+    return why != RENEW_NOT;
 }
 
 /* The last committed record of the former log is not in this one, or a later leader's stands in its place. */
@@ -97,10 +138,9 @@ void partition_judge_former(struct partition *partition)
         !(partition->dir->full && isr->count >= 2)) /* Without room for both, two others must do. */
         return;
     if (in_sync && has_lost_former(partition))
-        log_event(
-            partition->replicas->logger, LOG_ERROR, "replica",
-            "keeping the log of a corrupt replica: it has committed records that the partition has lost",
-            "dir=%s", partition->former);
+        log_event(partition->replicas->logger, LOG_ERROR, "replica",
+                  "keeping the former log of a replica: it has committed records that the partition has lost",
+                  "dir=%s", partition->former);
     else
         replicas_remove_later(partition->replicas, partition->former, 0);
     mem_free(partition->former);

@@ -141,6 +141,7 @@ static void take_state(struct partition *partition, const struct meta_partition 
             partition->role = PARTITION_IDLE; /* A new epoch starts from scratch. */
         if (partition->damaged && ids_has(&state->offline, replicas->node_id))
             partition_salvage(partition);
+        partition->outdated = false;
         partition_lead(partition);
     } else {
         partition->role = state->leader >= 0 ? PARTITION_FOLLOWER : PARTITION_IDLE;

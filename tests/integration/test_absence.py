@@ -1,4 +1,6 @@
 """Records are deleted and compacted while a replica, or a producer, is away."""
+import pathlib
+import shutil
 import signal
 import struct
 import time
@@ -95,6 +97,27 @@ def test_a_replica_that_was_moved_away_and_back_unseen_hears_what_was_deleted(cl
     back = packed([struct.pack(">ibiib", 0, 3, 1, 2, 0)])  # Kafka's command takes no broker that is down.
     ask(cluster.nodes[3], 45, 0, struct.pack(">bi", 0, 9000) + packed([packed("t") + back + b"\0"]) + b"\0")
     cluster.nodes[1].start()
+    let_lead(cluster, 1)
+    assert list(state_of(read_keyed(cluster, "t"))) == ["fill"]
+
+
+def test_a_replaced_disk_that_returns_brings_no_deleted_key_back(clusters):
+    cluster = begin(clusters, "1:2")
+    node = cluster.nodes[1]
+    disk = pathlib.Path(node.disks[0])
+    write(cluster, "deleted", "a")
+    assert node.stop() == 0
+    old = disk.rename(disk.with_name("old"))
+    node.start()
+    let_lead(cluster, 1)
+    write(cluster, "deleted", None)
+    compact(cluster, 1, 2)
+    assert [key for _, key, _ in read_keyed(cluster, "t") if key != "fill"] == []
+
+    assert node.stop() == 0
+    shutil.rmtree(disk)
+    old.rename(disk)
+    node.start()
     let_lead(cluster, 1)
     assert list(state_of(read_keyed(cluster, "t"))) == ["fill"]
 

@@ -123,10 +123,6 @@ void faults_swap_disk(struct world *world, struct machine *machine)
 /* When the others have all that it has. */
 static void change_disk(struct world *world, struct machine *machine)
 {
-    /* As in Kafka, a disk must not return after delete.retention.ms: see storage/README.md. */
-    if (world->plan.delete_retention_ms && machine->other_disk.root)
-        return;
-
     bool votes = machine->number <= world->plan.controllers;
     if ((!votes || world->plan.controllers >= 3) && rot_is_mended(world, true) && truth_is_redundant(world))
         faults_swap_disk(world, machine);
