@@ -3,8 +3,12 @@
 
 SEED picks the mutants, and ONLY="ID..." names some instead. Each runs SEEDS seeds, and then the unit tests. A failure
 counts only if the same seed or test passes without the mutation. The commands that build come from the Makefile.
+
+After its first seeds a mutant shares a program with up to GROUP others, and a failure is traced to one by halving the
+group. A mutant counts as noticed only if it fails alone. One can hide another, which GROUP=1 rules out.
 """
 import concurrent.futures
+import dataclasses
 import functools
 import os
 import pathlib
@@ -24,7 +28,22 @@ FOLDERS = {"raft": "", "storage": "", "broker/replica": "", "broker/txn": "trans
            "broker/mirror": "mirror"}
 FEATURES_BY_NAME = {"tier": "tiers", "mirror": "mirror", "clean": "tombstones", "compact": "tombstones"}
 BUILD = pathlib.Path(os.environ.get("BUILD", "build/release"))
-HANG_S, DATA_BYTES = 900, 6 << 30
+HANG_S, UNIT_TEST_S, DATA_BYTES = 1800, 120, 6 << 30
+SEEDS_ALONE = 2
+
+
+@dataclasses.dataclass
+class Mutant:
+    name: str
+    path: pathlib.Path
+    line: str
+    directory: pathlib.Path  # It has mutant.o.
+    verdict: str = ""
+
+    @property
+    def features(self):
+        by_name = (features for part, features in FEATURES_BY_NAME.items() if part in self.path.name)
+        return FOLDERS[str(self.path.parent)] or next(by_name, "")
 
 
 def number(name, default):
@@ -60,82 +79,142 @@ def compile_source(text, directory):
     return (directory / "mutant.o").read_bytes() if compiles else None
 
 
-def link(program, directory):
-    """The mutant's object comes before the library's of the same name."""
-    subprocess.run([*shlex.split(os.environ[f"LINK_{program.upper()}"]), "-s", "-o", directory / program,
-                    directory / "mutant.o", BUILD / "libcairn.a", *shlex.split(os.environ["LIBS"])], check=True)
-    return directory / program
+def link(program, mutants):
+    """Builds the program with all of these mutants. Their objects come before the library's of the same names."""
+    binary = mutants[0].directory / (program + "-group" * (len(mutants) > 1))
+    if len(mutants) > 1 or not binary.exists():
+        subprocess.run([*shlex.split(os.environ[f"LINK_{program.upper()}"]), "-s", "-o", binary,
+                        *(mutant.directory / "mutant.o" for mutant in mutants), BUILD / "libcairn.a",
+                        *shlex.split(os.environ["LIBS"])], check=True)
+    return binary
 
 
-def try_seeds(path, directory):
-    sim = link("sim", directory)
-    near = FOLDERS[str(path.parent)] or next((one for part, one in FEATURES_BY_NAME.items() if part in path.name), "")
+def report(mutant, verdict):
+    mutant.verdict = verdict
+    print(f"noticed   {mutant.name} by {verdict}" if verdict else f"UNNOTICED {mutant.name}\n{' ' * 14}{mutant.line}",
+          flush=True)
 
-    for seed in range(1, number("SEEDS", 150) + 1):
-        features = near if seed % 3 else ""
-        if run([sim, f"a{seed}"], FEATURES=features)[0]:
-            continue
-        if not run([BUILD / "sim", f"a{seed}"], FEATURES=features)[0]:
-            sys.exit(f"make sim SEED=a{seed} FEATURES={features} fails without a mutation; fix that first")
-        return f"seed a{seed}" + f" with {features}" * bool(features)
-    return None
+
+def halves(mutants):
+    return mutants[:len(mutants) // 2], mutants[len(mutants) // 2:]
 
 
 @functools.cache
-def unit_passes(test):
-    return run([BUILD / "unit", "--filter", test])[0]
+def seed_passes(seed, features):
+    return run([BUILD / "sim", seed], FEATURES=features)[0]
 
 
-def try_unit_tests(directory):
-    passes, output = run([link("unit", directory), "--color=never", "--fail-fast", "--jobs=1"])
-    if passes:
-        return None
+def find_by_seed(mutants, seed, features):
+    """The seed has failed with all of them together. Reports those with which it fails alone."""
+    if len(mutants) == 1:
+        if not seed_passes(seed, features):
+            sys.exit(f"make sim SEED={seed} FEATURES={features} fails without a mutation; fix that first")
+        report(mutants[0], f"seed {seed}" + f" with {features}" * bool(features))
+        return
 
-    failed = re.search(r"^\[FAIL\] (\w+)::(\w+)", output, re.M)
-    test = f"{failed[1]}/{failed[2]}" if failed else "*"
-    if not unit_passes(test):
-        sys.exit(f"the unit test {test} fails without a mutation; fix that first")
-    return f"unit test {test}"
+    for half in halves(mutants):
+        if not run([link("sim", half), seed], FEATURES=features)[0]:
+            find_by_seed(half, seed, features)
 
 
-def prepare(mutants, count, work):
-    """Yields so many mutants that compile, and to other code than the original, each with its directory."""
-    for name, path, source, mutation in mutants:
+def try_seeds(mutants, numbers):
+    """Returns the mutants that no seed has noticed."""
+    sim = link("sim", mutants)
+    for index in numbers:
+        seed, features = f"a{index}", mutants[0].features if index % 3 else ""
+        if run([sim, seed], FEATURES=features)[0]:
+            continue
+
+        find_by_seed(mutants, seed, features)
+        mutants = [mutant for mutant in mutants if not mutant.verdict]
+        if not mutants:
+            break
+        sim = link("sim", mutants)
+    return mutants
+
+
+def failed_unit_tests(unit, tests=()):
+    """Runs these tests, or all."""
+    only = {"ONLY": f" {' '.join(tests)} "} if tests else {}
+    passes, output = run([unit, "--color=never", "--jobs=1", f"--timeout={UNIT_TEST_S}"], **only)
+    failed = sorted({f"{suite}/{name}" for suite, name in re.findall(r"^\[FAIL\] (\w+)::(\w+)", output, re.M)})
+    if not passes and not failed:
+        sys.exit(f"{unit} has failed without naming a test:\n{output[-2000:]}")
+    return failed
+
+
+def try_unit_tests(mutants, tests=()):
+    failed = failed_unit_tests(link("unit", mutants), tests)
+    if failed and len(mutants) > 1:
+        for half in halves(mutants):
+            try_unit_tests(half, failed)
+    elif failed:
+        if failed_unit_tests(BUILD / "unit", failed[:1]):
+            sys.exit(f"the unit test {failed[0]} fails without a mutation; fix that first")
+        report(mutants[0], f"unit test {failed[0]}")
+
+
+def prepare(candidates, count, work):
+    """Yields so many mutants that compile, and to other code than the original."""
+    for name, path, source, mutation in candidates:
         directory = pathlib.Path(tempfile.mkdtemp(dir=work))
         original = compile_source(source, directory)
         if original is None:
             sys.exit(f"{path} does not compile without a mutation")
 
         if compile_source(mutation.apply(source), directory) not in (None, original):
-            yield name, path, source.splitlines()[mutation.place(source)[0] - 1].strip(), directory
+            yield Mutant(name, path, source.splitlines()[mutation.place(source)[0] - 1].strip(), directory)
             count -= 1
         if count == 0:
             return
 
 
-def judge(name, path, line, directory):
-    verdict = try_seeds(path, directory) or try_unit_tests(directory)
-    print(f"noticed   {name} by {verdict}" if verdict else f"UNNOTICED {name}\n              {line}", flush=True)
-    for file in directory.iterdir():
-        file.unlink()
-    return verdict or ""
+def try_alone(mutant):
+    try_seeds([mutant], range(1, min(SEEDS_ALONE, number("SEEDS", 150)) + 1))
+    (mutant.directory / "sim").unlink()
+    return mutant
+
+
+def unnoticed_groups(mutants, key):
+    """The mutants of a group have the same key, and are in different files."""
+    groups = []
+    for mutant in (mutant for mutant in mutants if not mutant.verdict):
+        group = next((group for group in groups if key(group[0]) == key(mutant) and len(group) < number("GROUP", 20)
+                      and all(other.path != mutant.path for other in group)), None)
+        if group:
+            group.append(mutant)
+        else:
+            groups.append([mutant])
+    return groups
+
+
+def judge(prepared):
+    later_seeds = range(SEEDS_ALONE + 1, number("SEEDS", 150) + 1)
+    with concurrent.futures.ThreadPoolExecutor(number("JOBS", os.cpu_count())) as pool:
+        mutants = list(pool.map(try_alone, prepared))
+        list(pool.map(lambda group: try_seeds(group, later_seeds), unnoticed_groups(mutants, lambda one: one.features)))
+        list(pool.map(try_unit_tests, unnoticed_groups(mutants, lambda one: None)))
+
+    for mutant in mutants:
+        if not mutant.verdict:
+            report(mutant, "")
+    return [mutant.verdict for mutant in mutants]
 
 
 def main():
     resource.setrlimit(resource.RLIMIT_DATA, (DATA_BYTES, DATA_BYTES))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    only = set(os.environ.get("ONLY", "").split())
-    mutants = [mutant for mutant in all_mutants() if not only or mutant[0] in only]
-    if unknown := only - {mutant[0] for mutant in mutants}:
+    only = set(os.environ.pop("ONLY", "").split())  # The unit tests have a variable of that name too.
+    candidates = [candidate for candidate in all_mutants() if not only or candidate[0] in only]
+    if unknown := only - {candidate[0] for candidate in candidates}:
         sys.exit(f"ONLY: the source has no mutant {min(unknown)}; its line may have moved")
-    random.Random(number("SEED", 1)).shuffle(mutants)
+    random.Random(number("SEED", 1)).shuffle(candidates)
 
     with tempfile.TemporaryDirectory(dir=BUILD) as work:
-        with concurrent.futures.ThreadPoolExecutor(number("JOBS", os.cpu_count())) as pool:
-            verdicts = list(pool.map(lambda one: judge(*one), prepare(mutants, len(only) or number("COUNT", 10), work)))
+        verdicts = judge(prepare(candidates, len(only) or number("COUNT", 10), work))
 
     by_seeds = sum(verdict.startswith("seed") for verdict in verdicts)
-    print(f"{len(verdicts)} of {len(mutants)} mutants: {by_seeds} noticed by seeds, "
+    print(f"{len(verdicts)} of {len(candidates)} mutants: {by_seeds} noticed by seeds, "
           f"{len(verdicts) - by_seeds - verdicts.count('')} only by unit tests, {verdicts.count('')} by neither")
 
 
