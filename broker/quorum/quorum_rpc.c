@@ -65,7 +65,7 @@ static void on_vote_reply(void *context, enum err err, void *response, struct ar
             raft_on_epoch(raft, now, partition->leader_epoch,
                           mistaken ? sent->message.to : partition->leader_id);
         raft_on_recalled(raft, sent->message.to);
-        granted = partition->vote_granted;
+        granted = partition->vote_granted || (has_bug(BUG_REFUSAL_COUNTS) && sent->message.pre_vote);
     }
     raft_on_vote_reply(raft, now, sent->message.to, sent->message.epoch, granted, sent->message.pre_vote);
     look_for_strangers(sent, err ? KE_NONE : vote->error_code);

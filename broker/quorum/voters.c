@@ -149,7 +149,7 @@ enum err voters_scan(struct quorum *quorum)
     struct buf bytes = {0};
     int64_t next = quorum->log->start_offset;
     enum err err = OK;
-    while (!err && next < quorum->log->end_offset) {
+    while (!err && next < quorum->log->end_offset && !has_bug(BUG_VOTERS_UNREAD)) {
         struct plog_want want = {next, quorum->log->end_offset, 1024 * 1024, .whole_batch = true};
         struct record_batch batch;
         int64_t before = next;

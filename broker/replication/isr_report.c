@@ -7,6 +7,7 @@
 #include "broker/quorum/channel.h"
 #include "broker/replica/ownership.h"
 #include "broker/replication/replication.h"
+#include "common/bugs.h"
 #include "messages.h"
 
 enum { CALL_TIMEOUT_MS = 5000, RETRY_MS = 100, PARTITIONS_MAX = 1000, TOLD_MAX = 10 };
@@ -39,7 +40,8 @@ static void settle(struct partition *partition, const struct reported *reported,
         partition->isr.proposals != reported->proposal)
         return;
     partition->retry_ms = env_now(partition->replicas->env) + RETRY_MS;
-    if (error == KE_INELIGIBLE_REPLICA || error == KE_INVALID_REQUEST)
+    if (error == KE_INELIGIBLE_REPLICA || error == KE_INVALID_REQUEST ||
+        (error == KE_NETWORK_EXCEPTION && has_bug(BUG_UNANSWERED_VOID)))
         isr_refused(&partition->isr);
     else if (error || partition_epoch == partition->state.partition_epoch)
         isr_uncertain(&partition->isr);

@@ -5,6 +5,7 @@
 #include "tests/sim/fetch_offsets.h"
 #include "tests/sim/loops.h"
 #include "tests/sim/node_acks.h"
+#include "tests/sim/proposals.h"
 #include "tests/sim/throttles.h"
 
 struct watched_call {
@@ -72,6 +73,8 @@ struct call calls_watch(struct peer *peer, const struct call *call, const void *
         call->key == API_FETCH && ((const struct fetch_request *)request)->replica_state.replica_id >= 0;
     if (of_node && of_replica)
         fetch_offsets_check(process->machine, request);
+    if (of_node && call->key == API_ALTER_PARTITION)
+        proposals_on_request(process->machine, request);
 
     bool is_ack = of_node && node_acks_cover(call->key);
     bool has_rate = of_node ? of_replica : call->key == API_FETCH || call->key == API_PRODUCE;

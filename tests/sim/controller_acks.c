@@ -3,6 +3,7 @@
 #include "tests/sim/brokers.h"
 #include "tests/sim/facts.h"
 #include "tests/sim/node_acks.h"
+#include "tests/sim/proposals.h"
 
 #define PARTITION_STATE "partition %s-%d: leader %d, leader epoch %d, partition epoch %d, ISR %llx"
 #define PARTITION "partition %.*s-%d"
@@ -95,6 +96,8 @@ static void check_isr(const struct seen_call *call, const void *body, struct are
 {
     const struct alter_partition_response *response = body;
     char id[UUID_TEXT];
+    proposals_on_response(call->world, call->request, response);
+
     for (int32_t t = 0; !response->error_code && t < response->topics.count; t++)
         for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
             const struct alter_partition_response_partition *state =

@@ -202,14 +202,13 @@ void deletions_watch(const struct machine *machine, const struct partition *part
     if (start <= history->allowed_start || truth_is_deleted(world, history->place))
         return;
 
-    /* The share coordinator deletes the records that a later snapshot replaces. */
-    bool has_own_rule =
-        (history->mirrored &&
-         start <=
-             source_topic(world, str_of(history->topic))->partitions[history->place.index].highest_start) ||
-        strcmp(history->topic, "__share_group_state") == 0;
-    if (world->store && (history->mirrored || plan_has_topic(history->topic)))
+    const struct source_topic *source = source_topic(world, str_of(history->topic));
+    if (source ? source->tiered : world->store && plan_has_topic(history->topic))
         return;
+
+    /* The share coordinator deletes the records that a later snapshot replaces. */
+    bool has_own_rule = (source && start <= source->partitions[history->place.index].highest_start) ||
+                        strcmp(history->topic, "__share_group_state") == 0;
 
     if (!has_own_rule && !is_requested(world, history, start))
         world_fail(world, "D1", "%s: the log of %s starts at %lld; retention and DeleteRecords allow %lld",

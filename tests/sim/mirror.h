@@ -51,7 +51,7 @@ struct mirror_read { /* A batch that a read_committed consumer gets, or that is 
 };
 /* false: the batch is not of the first two parts of a mirrored partition, and was not checked. */
 bool mirror_check_read(const struct world *world, struct place place, const struct mirror_read *read);
-/* Until the promotion only the source's start offset deletes records. false: the topic is not mirrored. */
+/* Until the promotion only the source's start offset deletes records. false: retention has to justify it. */
 bool mirror_check_start(const struct world *world, struct place place, int64_t start);
 
 /* ---- clients ---- */

@@ -391,7 +391,7 @@ bool mirror_check_start(const struct world *world, struct place place, int64_t s
     if (!committed_state(world, topic).promoted_epoch || !plan_has(&world->plan, WITH_RETENTION))
         world_fail(world, "L1", "%s starts at %lld, and the source has records before that",
                    truth_name(world, place), (long long)start);
-    return true;
+    return false;
 }
 
 /* ---- L2 ---- */

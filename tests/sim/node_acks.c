@@ -5,6 +5,7 @@
 #include "tests/sim/facts.h"
 #include "tests/sim/loops.h"
 #include "tests/sim/mirror.h"
+#include "tests/sim/quorum.h"
 #include "tests/sim/takings.h"
 
 #define TXN_TOPIC "__transaction_state"
@@ -292,6 +293,7 @@ static ack_check *find_check(int16_t key)
     case API_WRITE_SHARE_GROUP_STATE: return check_share_written;
     case API_DELETE_SHARE_GROUP_STATE: return check_share_deleted;
     case API_PRODUCE: return check_dead_letters;
+    case API_VOTE: return vote_calls_check;
     default: return controller_acks_find(key);
     }
 }

@@ -4,6 +4,7 @@
  * WHY. An acknowledgement that comes too early loses something only if its sender dies right afterwards. The
  * missing record is visible at once.
  *
+ *   R2  Vote
  *   K6  WriteTxnMarkers and AddPartitionsToTxn
  *   K7  Initialize-, Write- and DeleteShareGroupState, and Produce to a dead-letter topic
  *   K8  requests to the controller

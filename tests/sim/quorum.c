@@ -23,6 +23,7 @@ void quorum_truth_free(struct world *world)
     free_all(&truth->oaths);
     free_all(&truth->written);
     free_all(&truth->sums);
+    map_free(&truth->grants);
     vec_free(&truth->leaders);
     if (truth->replayed)
         image_free(truth->replayed);

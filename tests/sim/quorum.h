@@ -1,5 +1,5 @@
 /*
- * quorum.h - what the metadata quorum has promised: R1 to R13 of README.md.
+ * quorum.h - what the metadata quorum has promised: R1 to R15 of README.md.
  *
  * WHY. A broken rule of Raft does harm only if the right nodes die at the right moment afterwards, and few
  * seeds are so unlucky. These checkers do not wait for that: they ask what the platters would say if the
@@ -8,6 +8,8 @@
  *   quorum.c         the turn, the sets of voters, and the platters
  *   quorum_votes.c   epochs, votes and elections
  *   quorum_log.c     what stands in the logs, and when it counts as committed
+ *   quorum_voters.c  the voters that a log names
+ *   vote_calls.c     Vote requests and their responses
  *   quorum_image.c   snapshots, and what nodes keep in memory
  *
  * A turn in which a process dies is never seen, though others may have heard from it. So no checker here
@@ -25,6 +27,7 @@ struct written { /* A batch that stood in some log, committed or not. */
     int32_t epoch_before; /* Of the batch in front of it; -1: not seen. */
     uint32_t crc;
     int32_t size;
+    const struct written *voters; /* The last batch up to this one that has a voter set; NULL: not known. */
     uint8_t data[];
 };
 
@@ -81,6 +84,7 @@ struct quorum_truth {
     struct bookmark bookmarks[MACHINES_MAX + 1];
     struct map oaths;       /* Directory id -> struct oath */
     struct map written;     /* Epoch and offset -> struct written */
+    struct map grants;      /* See vote_calls.c. */
     VEC(int32_t) leaders;   /* By epoch, as any node has recorded them; 0: nobody yet. */
     struct image *replayed; /* From the first committed record on... */
     size_t replayed_count;  /* ...so many batches. */
@@ -93,6 +97,9 @@ void quorum_truth_restart(struct world *world, const struct machine *machine); /
 /* After each turn of a node: before what it has committed in it becomes history, and after that. */
 void quorum_watch_before(struct world *world, const struct machine *machine, const struct quorum *quorum);
 void quorum_watch_after(struct world *world, const struct machine *machine, const struct quorum *quorum);
+
+struct seen_call;
+void vote_calls_check(const struct seen_call *call, const void *body, struct arena *arena);
 
 /* ---- inside ---- */
 
@@ -110,6 +117,9 @@ struct oath *quorum_votes_oath(struct quorum_truth *truth, int machine, struct u
 void quorum_log_watch(const struct sight *sight);
 const struct written *quorum_log_find(const struct quorum_truth *truth, int32_t epoch, int64_t base);
 void quorum_image_watch(const struct sight *sight);
+bool quorum_voters_read(const struct written *written, struct seats *seats); /* false: it has no voter set. */
+void quorum_voters_check(const struct sight *sight);
+void vote_calls_check_majority(const struct sight *sight, int32_t epoch, bool is_pre_vote);
 
 void quorum_seats(const struct raft *raft, struct seats *seats);
 /* The directory of a voter's metadata as a power failure would leave it for certain; NULL: there is none. */

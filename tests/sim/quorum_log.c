@@ -34,10 +34,13 @@ static const struct written *match(const struct sight *sight, const struct recor
                                   .size = batch->size};
         memcpy(known->data, batch->data, (size_t)batch->size);
         map_put(&sight->truth->written, key, sizeof key, known);
+        known->voters = quorum_voters_read(known, &(struct seats){0}) ? known : NULL;
     }
     if (!is_same(known, batch))
         world_fail(sight->world, "R4", "%s has other records of epoch %d at %lld than another log had",
                    sight->machine->host, known->epoch, (long long)known->base);
+    if (before && !known->voters)
+        known->voters = before->voters;
     if (before && known->epoch_before < 0)
         known->epoch_before = before->epoch;
     if (before && (before->next != known->base || before->epoch != known->epoch_before))
@@ -75,6 +78,7 @@ static void read_on(const struct sight *sight)
                        sight->machine->host, sight->raft->durable.epoch, newest->epoch);
     }
     last->newest = newest;
+    quorum_voters_check(sight);
 }
 
 /* ---- R7 ---- */

@@ -73,6 +73,7 @@ static void check_election(const struct sight *sight)
     struct seats seats;
     size_t votes = 0;
     int32_t epoch = sight->raft->durable.epoch;
+    vote_calls_check_majority(sight, epoch, false);
     quorum_seats(sight->raft, &seats);
     if (seats.count == 1)
         return; /* It needs nobody, and may not have written its own vote yet. */
@@ -127,6 +128,7 @@ static void check_candidate(const struct sight *sight)
     int64_t now_us = sight->world->now_us;
     int64_t since_us = sight->last->asked_us ? sight->last->asked_us : now_us;
     size_t willing = 0;
+    vote_calls_check_majority(sight, raft->durable.epoch - 1, true);
     for (size_t i = 0; i < raft->voters.count; i++) {
         const struct last_turn *voter = &sight->truth->last[raft->voters.items[i].id];
         willing += voter == sight->last || now_us >= voter->led_until_us || voter->unled_us >= since_us;

@@ -6,6 +6,7 @@
 #include "tests/sim/decisions.h"
 #include "tests/sim/fetch_offsets.h"
 #include "tests/sim/mirror.h"
+#include "tests/sim/proposals.h"
 #include "tests/sim/tier.h"
 
 enum { EPOCHS_KEPT = 4 };
@@ -155,7 +156,8 @@ static void check_maximal_isr(const struct look *look)
         const struct follower *follower = &partition->isr.followers[i];
         const struct hearing *heard = &look->watched->heard[i];
         bool counts = follower->proposed || ids_has(&partition->state.isr, follower->id) ||
-                      ids_has(&decided->isr, follower->id) || ids_has(&decided->eligible, follower->id);
+                      ids_has(&decided->isr, follower->id) || ids_has(&decided->eligible, follower->id) ||
+                      proposals_include(look->world, &partition->state, follower->id);
         /* Its next life may have told of less since. */
         int64_t end = follower->broker_epoch != heard->broker_epoch && heard->end > follower->end_offset
                           ? heard->end
@@ -338,9 +340,12 @@ bool replication_has_lost(const struct world *world, struct place place, int32_t
     const struct sighting *own = &history->watched[id].last, *others = &history->watched[other].last;
     /* A mirror's leader has moved on to the source's start offset, and this replica has not followed yet. */
     bool missed_cut = mirror_cut_is_pending(world, history) && own->end < others->start;
-    /* While the mirror copies, a replica that missed a cut reports its high watermark from before it. */
+    /* A replica that missed a cut reports its high watermark from before it. Only a later epoch shows that.
+     */
+    bool has_later_epoch =
+        own->epoch_count && others->epoch_count && own->epochs[0].epoch > others->epochs[0].epoch;
     missed_cut |=
-        mirror_own_epoch(world, history->topic) == INT32_MAX &&
+        !has_later_epoch && mirror_own_epoch(world, history->topic) == INT32_MAX &&
         mirror_extent(world, &source_topic(world, str_of(history->topic))->partitions[place.index]).was_cut;
     return (own->end < history->end || history->unseen || missed_cut) &&
            (own->end < others->end || !others->number);

@@ -19,7 +19,7 @@ struct remote_log { /* Of one partition. */
     int64_t given_up; /* Below it records were deleted while they did not have to be uploaded. */
     struct tier_expiry *expiry;
     int64_t lost_end;      /* What was committed and uploaded when its replicas lost their logs. */
-    int32_t watched_epoch; /* The latest leader epoch that tier_watch_unclean() has seen. */
+    int32_t watched_epoch; /* The latest leader epoch that watch_latest_leader() has seen. */
     int64_t walked;        /* The version whose list was last walked. */
 };
 
@@ -323,19 +323,48 @@ static bool continues_remote(const struct remote_segment *head, const struct par
     return log->end_offset >= head->end && epochs_at(&log->epochs, head->end - 1) == head->last_epoch;
 }
 
-/* What the source of a mirror has deleted need not be uploaded. */
-static void check_mirrored_start(const struct world *world, struct remote_log *remote, int64_t start)
+/*
+ * For a partition that may lose committed records. Only the latest leader can move the start, and its batches
+ * after the remote segments may be new ones. false: it is not that leader.
+ */
+static bool watch_latest_leader(const struct machine *machine, struct remote_log *remote,
+                                const struct partition *partition)
 {
-    if (start > greater(remote->state.head.end, remote->given_up) &&
-        mirror_check_start(world, remote->place, start))
+    int32_t epoch = partition->state.leader_epoch;
+    if (partition->role != PARTITION_LEADER || epoch < remote->watched_epoch ||
+        !continues_remote(&remote->state.head, partition))
+        return false;
+
+    if (epoch > remote->watched_epoch)
+        tier_expiry_truncate(remote->expiry, remote->state.head.end);
+    remote->watched_epoch = epoch;
+    tier_expiry_watch(remote->expiry, machine, partition);
+    return true;
+}
+
+/* What the source of a mirror has deleted need not be uploaded, and need not have expired. */
+static void watch_mirrored(const struct machine *machine, struct remote_log *remote,
+                           const struct partition *partition)
+{
+    const struct world *world = machine->world;
+    const struct source_topic *source = source_topic(world, str_of(partition->topic));
+    int64_t start = partition->log->start_offset;
+
+    tier_expiry_permit(remote->expiry, source->partitions[partition->index].highest_start);
+    if (source->tiered && watch_latest_leader(machine, remote, partition))
+        tier_expiry_check_local(remote->expiry, machine);
+
+    if (start > greater(remote->state.head.end, remote->given_up)) {
+        mirror_check_start(world, remote->place, start);
         remote->given_up = start;
+    }
 }
 
 bool tier_watch(struct world *world, const struct machine *machine, const struct partition *partition,
                 const struct history *history)
 {
     if (world->store && history->mirrored)
-        check_mirrored_start(world, remote_of(world, history->place), partition->log->start_offset);
+        watch_mirrored(machine, remote_of(world, history->place), partition);
     if (!world->store || !plan_has_topic(partition->topic))
         return true;
     struct remote_log *remote = remote_of(world, history->place);
@@ -358,7 +387,6 @@ bool tier_watch(struct world *world, const struct machine *machine, const struct
     return serves;
 }
 
-/* Only the latest leader can move the start, and its batches after the remote segments may be new ones. */
 void tier_watch_unclean(const struct machine *machine, const struct partition *partition)
 {
     const struct world *world = machine->world;
@@ -366,15 +394,8 @@ void tier_watch_unclean(const struct machine *machine, const struct partition *p
         return;
 
     struct remote_log *remote = remote_of(world, (struct place){partition->topic_id, partition->index});
-    int32_t epoch = partition->state.leader_epoch;
-    if (epoch < remote->watched_epoch || !continues_remote(&remote->state.head, partition))
-        return;
-
-    if (epoch > remote->watched_epoch)
-        tier_expiry_truncate(remote->expiry, remote->state.head.end);
-    remote->watched_epoch = epoch;
     tier_expiry_permit(remote->expiry, deletions_requested(world, remote->place));
-    tier_expiry_watch(remote->expiry, machine, partition);
+    watch_latest_leader(machine, remote, partition);
 }
 
 /* ---- O3 ---- */

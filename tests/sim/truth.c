@@ -78,6 +78,7 @@ void truth_free(struct world *world)
     facts_free(world);
     throttles_free(world);
     map_free(&world->truth->fetch_offsets);
+    map_free(&world->truth->proposals);
     for (size_t at = 0; map_next(&world->truth->partitions, &at, &history);) {
         free_history(history);
         mem_free(history);

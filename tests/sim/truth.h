@@ -96,6 +96,7 @@ struct truth {
     struct facts *facts;                          /* See facts.h. */
     struct throttles *throttles;                  /* See throttles.h. */
     struct map fetch_offsets;                     /* See fetch_offsets.h. */
+    struct map proposals;                         /* See proposals.h. */
     struct quorum_truth *quorum;                  /* See quorum.h. */
     struct map partitions;                        /* struct place -> struct history */
     VEC(struct history *) seen[MACHINES_MAX + 1]; /* Of each node's partitions, as they came the last time. */
