@@ -200,10 +200,14 @@ static void check_leader(const struct look *look, const struct sighting *was, co
     if (is->start < was->start)
         world_fail(look->world, "P11", "%s: the start of %s fell from %lld to %lld", name, host,
                    (long long)was->start, (long long)is->start);
-    if (is->watermark > was->watermark && too_few)
+    /* A log that restarts at the start of a mirror's source commits no record by that. L1 checks the start.
+     */
+    bool skips = look->history->mirrored && is->start > was->end && is->watermark == is->start;
+    bool commits = is->watermark > was->watermark && !skips;
+    if (commits && too_few)
         world_fail(look->world, "P4", "%s: %s commits up to %lld, and only %d replicas are in sync", name,
                    host, (long long)is->watermark, look->partition->state.isr.count);
-    if (is->watermark > was->watermark)
+    if (commits)
         check_maximal_isr(look);
     if (mirror_copies_in(look->world, look->history->topic, is->leader_epoch))
         return; /* What it appends is the source's: see mirror.h. */
