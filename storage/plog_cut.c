@@ -238,6 +238,8 @@ void plog_cut_start(struct plog *log, int64_t offset)
     if (offset > log->start_offset)
         log->start_offset = offset;
     size_t before = log->segments.count;
+    if (log->epochs_unsaved && before > 1 && log->segments.items[1]->base <= log->start_offset)
+        plog_save_epochs(log); /* The first records of an epoch may be among those that go. */
     while (log->segments.count > 1 && log->segments.items[1]->base <= log->start_offset) {
         struct segment *segment = log->segments.items[0];
         vec_remove(&log->segments, 0);

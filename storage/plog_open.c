@@ -406,6 +406,18 @@ static bool tells_of_all(const struct epochs *epochs, const struct plog *log, in
     return epochs->list.count == 0 || epochs->list.items[0].offset <= first;
 }
 
+/*
+ * Unflushed records can be deleted before the list has their epoch. It then names an earlier one for them,
+ * and a tiered log would seem not to continue its remote segments. A list that has the epoch of the first
+ * remaining record has all earlier ones.
+ */
+static void drop_unconfirmed_epochs(struct plog *log, const struct epochs *listed, int64_t recovery_point)
+{
+    int64_t base = log->segments.items[0]->base;
+    if (recovery_point < base && epochs_at(listed, base) != epochs_at(&log->epochs, base))
+        epochs_cut_start(&log->epochs, base);
+}
+
 /* Where the log ends, and of which epochs its records are. */
 static enum err find_records(struct plog *log, const struct plog_how *how, int64_t recovery_point,
                              int64_t *index_from)
@@ -433,6 +445,8 @@ static enum err find_records(struct plog *log, const struct plog_how *how, int64
      * epoch for its end would have this log cut back, or those of its followers. */
     if (!err && !how->clean && log->end_offset == log->segments.items[0]->base)
         epochs_free(&log->epochs);
+    if (!err && !how->clean)
+        drop_unconfirmed_epochs(log, &listed, recovery_point);
     if (!err)
         settle_epochs(log, &listed, have_epochs);
     epochs_free(&listed);
