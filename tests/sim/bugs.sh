@@ -4,11 +4,12 @@
 # beside it. Only the files that know the mistake are compiled anew. CC, LINK and LIBS come from the Makefile.
 # A seed that fails without the mistake as well proves nothing: it is a bug of its own, and counts as a failure.
 # "T1 with retention,transactions:" beside a mistake looks for it in seeds that have those features.
+# A hunt runs up to SEEDS seeds. It begins at the number in tests/sim/bug_seeds, which KEEP=1 updates.
 # SLICE=N plants every Nth mistake (tests/slice.sh).
 set -u
 build=$1
 shift
-most=2000 passed=0 failed=0
+most=${SEEDS:-2000} starts=tests/sim/bug_seeds passed=0 failed=0
 [ $# -gt 0 ] || set -- $(grep -oE '^    BUG_[A-Z_]+' common/bugs.h | grep -v BUG_NONE | tests/slice.sh)
 
 # BUG DIRECTORY
@@ -22,18 +23,24 @@ plant() {
     $LINK -s -o "$2/sim" "$build"/tests/sim/*.o "${objects[@]}" "$build/libcairn.a" $LIBS
 }
 
+# BUG SEED
+keep() {
+    { grep -v "^$1 " $starts; echo "$1 ${2//[a-z]/}"; } | LC_ALL=C sort -o $starts
+}
+
 for bug; do
     dir=$build/bugs/$bug
     invariant=$(sed -nE "s|^    $bug, +/\* ([A-Z][0-9]+)[: ].*|\1|p" common/bugs.h)
     FEATURES=$(sed -nE "s|^    $bug, +/\* [A-Z][0-9]+ with ([a-z0-9,-]+): .*|\1|p" common/bugs.h)
     if [ -n "$FEATURES" ]; then export FEATURES; else unset FEATURES; fi
     mkdir -p "$dir" && plant "$bug" "$dir" || exit 2
-    if ! verdict=$("$dir/sim" --hunt $most "$invariant" 2>"$dir/log"); then
+    if ! verdict=$(FROM=$(sed -n "s/^$bug //p" $starts) "$dir/sim" --hunt "$most" "$invariant" 2>"$dir/log"); then
         failed=$((failed + 1))
     elif ! "$build/sim" "${verdict##* }" >>"$dir/log" 2>&1; then
         failed=$((failed + 1)) verdict="$verdict, which fails without it as well"
     else
         passed=$((passed + 1))
+        [ -z "${KEEP:-}" ] || [ "$invariant" = S5 ] || keep "$bug" "${verdict##* }"
     fi
     printf '%-26s %s\n' "$bug" "$verdict"
 done
