@@ -114,7 +114,8 @@ int64_t mirrored_common_end(const struct partition *partition, const struct read
     struct plog *log = partition->log;
     int64_t low = log->start_offset, high = want->offset - 1;
     bool is_sources = partition->mirror.phase != PHASE_LOCAL || want->last_epoch < log->config.promoted_epoch;
-    if (!is_sources || want->replica_id < 0 || high < low || high >= epoch_end ||
+    bool is_unlisted = log->epochs.list.count && want->last_epoch < log->epochs.list.items[0].epoch;
+    if (!(is_sources || is_unlisted) || want->replica_id < 0 || high < low || high >= epoch_end ||
         epoch_end == log->end_offset ||
         isr_counts_on(&partition->isr, want->replica_id, want->replica_epoch) ||
         !is_gap(log, high, epoch_end))

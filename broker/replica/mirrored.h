@@ -40,6 +40,7 @@ struct epoch_start mirrored_end_of_epoch(const struct partition *partition, int3
  * Up to where a follower's log can be the same as this one, if its last epoch ends at `epoch_end` here. The
  * source's compaction may have removed the first batches of the next epoch, which then began earlier than the
  * list says. So a follower whose log ends in the gap before that epoch truncates to the start of the gap.
+ * That holds for any log that begins with a gap: a replica that copied it does not know the epochs in there.
  */
 int64_t mirrored_common_end(const struct partition *partition, const struct read_want *want,
                             int64_t epoch_end);

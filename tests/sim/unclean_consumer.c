@@ -42,8 +42,9 @@ static void take_batch(struct unclean_client *self, const struct record_batch *b
         return;
     }
 
-    /* A leader knows no epochs before its log start offset. */
-    bool is_comparable = consumer->last && consumer->last->batch.next > start &&
+    /* As in Kafka, a leader knows no epochs before its log start offset, or before its first batch. */
+    bool may_be_first = world->plan.compact && unclean_may_skip(self->truth, branch, start);
+    bool is_comparable = !may_be_first && consumer->last && consumer->last->batch.next > start &&
                          branch_at(branch, consumer->last->batch.next - 1);
     if (is_comparable && !branch_has(branch, consumer->last))
         world_fail(world, "U4",

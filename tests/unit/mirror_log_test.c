@@ -240,6 +240,21 @@ Test(mirror_log, a_follower_that_ends_in_the_gap_before_an_epoch_truncates_to_it
     end();
 }
 
+/* This replica was copied after compaction had removed all records of the first epochs. */
+Test(mirror_log, a_follower_that_ends_in_a_gap_at_the_start_keeps_none_of_it)
+{
+    begin(1, 1 << 20);
+    cr_assert_eq(offer_one(20, 6, 2), SOURCE_TAKEN);
+    partition.mirror.phase = PHASE_LOCAL;
+
+    struct read_want want = {.offset = 12, .last_epoch = 5, .replica_id = 2};
+    cr_expect_eq(mirrored_common_end(&partition, &want, 20), 0);
+
+    want.replica_id = -1;
+    cr_expect_eq(mirrored_common_end(&partition, &want, 20), 20, "a consumer may stand anywhere");
+    end();
+}
+
 /* ---- plog_promotion.c ---- */
 
 enum { PROMOTED = 10 };
