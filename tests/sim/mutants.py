@@ -30,6 +30,7 @@ FEATURES_BY_NAME = {"tier": "tiers", "mirror": "mirror", "clean": "tombstones", 
 BUILD = pathlib.Path(os.environ.get("BUILD", "build/release"))
 HANG_S, UNIT_TEST_S, DATA_BYTES = 1800, 120, 6 << 30
 SEEDS_ALONE = 2
+BROKEN = []  # The commands that fail without a mutation.
 
 
 @dataclasses.dataclass
@@ -101,14 +102,15 @@ def halves(mutants):
 
 @functools.cache
 def seed_passes(seed, features):
-    return run([BUILD / "sim", seed], FEATURES=features)[0]
+    passes = run([BUILD / "sim", seed], FEATURES=features)[0]
+    if not passes:
+        BROKEN.append(f"make sim SEED={seed} FEATURES={features}")
+    return passes
 
 
 def find_by_seed(mutants, seed, features):
     """The seed has failed with all of them together. Reports those with which it fails alone."""
     if len(mutants) == 1:
-        if not seed_passes(seed, features):
-            sys.exit(f"make sim SEED={seed} FEATURES={features} fails without a mutation; fix that first")
         report(mutants[0], f"seed {seed}" + f" with {features}" * bool(features))
         return
 
@@ -122,7 +124,7 @@ def try_seeds(mutants, numbers):
     sim = link("sim", mutants)
     for index in numbers:
         seed, features = f"a{index}", mutants[0].features if index % 3 else ""
-        if run([sim, seed], FEATURES=features)[0]:
+        if run([sim, seed], FEATURES=features)[0] or not seed_passes(seed, features):
             continue
 
         find_by_seed(mutants, seed, features)
@@ -149,9 +151,10 @@ def try_unit_tests(mutants, tests=()):
         for half in halves(mutants):
             try_unit_tests(half, failed)
     elif failed:
-        if failed_unit_tests(BUILD / "unit", failed[:1]):
-            sys.exit(f"the unit test {failed[0]} fails without a mutation; fix that first")
-        report(mutants[0], f"unit test {failed[0]}")
+        broken = failed_unit_tests(BUILD / "unit", failed)
+        BROKEN.extend(f"make unit T={test}" for test in broken)
+        if noticing := [test for test in failed if test not in broken]:
+            report(mutants[0], f"unit test {noticing[0]}")
 
 
 def prepare(candidates, count, work):
@@ -216,6 +219,8 @@ def main():
     by_seeds = sum(verdict.startswith("seed") for verdict in verdicts)
     print(f"{len(verdicts)} of {len(candidates)} mutants: {by_seeds} noticed by seeds, "
           f"{len(verdicts) - by_seeds - verdicts.count('')} only by unit tests, {verdicts.count('')} by neither")
+    if BROKEN:
+        sys.exit("These fail without a mutation, and were not counted:\n" + "\n".join(sorted(set(BROKEN))))
 
 
 if __name__ == "__main__":
