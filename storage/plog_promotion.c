@@ -3,7 +3,9 @@
  *
  * WHY. Both clusters count producer ids from 0, so a new record could pass for a duplicate of a mirrored one.
  * The ids cannot be rewritten, because the CRC covers them. So all producers are forgotten before the first
- * batch of config.promoted_epoch or later, on append and in replay. No transaction is open there.
+ * batch of config.promoted_epoch or later, on append and in replay. The leader has aborted each transaction
+ * that it knew. Another replica may know one more, whose records the source deleted before the leader's log
+ * began. No marker would ever end that one, so it is forgotten too.
  *
  * That epoch is in the metadata, which a node reads after it has opened its logs. Until then the state of the
  * producers is provisional, and no snapshot is made of it.
@@ -20,13 +22,16 @@ void plog_cross_promotion(const struct plog *log, struct producers *producers, i
     struct producer *producer;
     size_t count = producers->by_id.count;
     /* Where the records before `offset` are deleted, their epoch is unknown and may be a later one. */
+    bool is_certain = epochs_at(&log->epochs, offset - 1) >= 0;
     for (size_t at = 0; map_next(&producers->by_id, &at, &producer);)
-        if (producer->txn_first_offset < 0)
+        if (is_certain || producer->txn_first_offset < 0)
             mem_free(map_remove_int(&producers->by_id, producer->id));
+    if (is_certain)
+        producers->open.count = 0;
     producers->forgotten_end = 0;
 
     /* Then these may have been this cluster's producers, which a tiered log gets back from the store. */
-    if (producers->by_id.count < count && epochs_at(&log->epochs, offset - 1) < 0)
+    if (producers->by_id.count < count && !is_certain)
         producers->unknown_before = offset;
 }
 
