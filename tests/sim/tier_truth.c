@@ -454,7 +454,13 @@ static bool has_caught_up(const struct world *world, const struct meta_partition
                    (long long)tier_remote_end(world, place), (long long)end);
     for (int32_t i = 0; i < state->replicas.count && most >= 0 && !why->size; i++) {
         const struct node *node = broker_node(&world->machines[state->replicas.ids[i]]);
-        const struct plog *log = replicas_find(&node->replicas, place.topic_id, place.index)->log;
+        const struct partition *replica = replicas_find(&node->replicas, place.topic_id, place.index);
+        if (!replica) {
+            buf_printf(why, "n%d has not created a replica of a tiered topic", node->runtime.id);
+            break;
+        }
+
+        const struct plog *log = replica->log;
         /* The end of what was given up is not in the store, which local retention goes by. */
         if (tier_remote_end(world, place) == end && plog_size(log) - log->segments.items[0]->size > most)
             buf_printf(why, "n%d keeps %lld bytes of %s", node->runtime.id, (long long)plog_size(log),
