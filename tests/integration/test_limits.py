@@ -277,7 +277,8 @@ def test_records_that_wait_for_followers_take_no_memory(clusters):
     cluster.create("t")
     leader = cluster.leader("t")
     followers = [node for node in cluster.nodes.values() if node is not leader]
-    writer = Writer(cluster, "t", enable_idempotence=False, acks="all")
+    # A Metadata request between them would hold up the later Produce requests until the earlier ones are answered.
+    writer = Writer(cluster, "t", enable_idempotence=False, acks="all", topic_metadata_refresh_interval_ms=3600000)
     writer.write("first")
     writer.finish()
     before = memory(leader)
