@@ -41,6 +41,15 @@ static bool store_depends_on(const struct partition *partition, int64_t offset)
     return depends;
 }
 
+/* Compaction has used records from `offset` on, or may be using them, to remove earlier ones of their keys.
+ */
+static bool compaction_depends_on(const struct partition *partition, int64_t offset)
+{
+    const struct plog *log = partition->log;
+    bool may_be_in_use = partition->compaction && plog_active(log)->base > offset;
+    return offset > log->start_offset && (log->clean_offset > offset || may_be_in_use);
+}
+
 static void on_diverged(struct mirror_copy *copy, int64_t offset)
 {
     const struct plog *log = copy->partition->log;
@@ -50,6 +59,11 @@ static void on_diverged(struct mirror_copy *copy, int64_t offset)
         copy_fail(copy,
                   "the source was truncated at offset %lld, and the records after it are in the remote store "
                   "here, or end a transaction that is. Promote the topic with --force, or delete it here",
+                  (long long)offset);
+    else if (elected && compaction_depends_on(copy->partition, offset))
+        copy_fail(copy,
+                  "the source was truncated at offset %lld, and compaction here has replaced earlier values "
+                  "with the lost records. Promote the topic with --force, or delete it here to copy it again",
                   (long long)offset);
     else if (elected && copy->mirror->may_truncate)
         copy_want_cut(copy, CUT_TAIL, offset);

@@ -113,6 +113,20 @@ def test_only_configs_that_the_source_confirms_compact(case, target):
     assert case.verify() == ("equal", "")
 
 
+def test_a_truncation_does_not_leave_a_compacted_key_without_its_value(case, target):
+    kept = plain(0, b"same", timestamp=1000)
+    case.copy([kept, plain(1, b"same", timestamp=2000)], {**EAGER, "min.compaction.lag.ms": str(10 ** 14)})
+    case.mirror.run("alter", "--config", "mirror.unclean.leader.election.enable=true")
+    case.log.append(b"next segment")
+    wait_for_copy(target, case.topic, case.log.batches)
+    case.log.configs["min.compaction.lag.ms"] = "0"
+    wait_for(lambda: offsets(target, case.topic) == (0, 3) and counts(target, case.topic) == [2, 2, 2], "compaction")
+
+    case.source.logs[case.topic] = Log([kept, batch([b"new"], 1, 1)], epoch=1, configs=EAGER)
+    assert "compaction here" in case.mirror.wait_for_state(case.topic, "FAILED")["problem"]
+    assert case.read() == [b"same", b"next segment"]
+
+
 # ---- missed tombstones ----
 
 def test_deleted_keys_go_from_all_replicas_before_a_planned_promotion(case, target):

@@ -196,6 +196,13 @@ static bool has_uploaded_lost_records(const struct world *world, const struct so
     return false;
 }
 
+/* Nor does it truncate records that the log cleaner may have used. */
+static bool may_have_compacted_lost_records(const struct source_partition *source, const char *failure)
+{
+    return source->topic->policy == SOURCE_COMPACTS && source->history > 1 &&
+           strstr(failure, "compaction here");
+}
+
 static bool finish_topic(struct mirror_admin *admin, const struct config_set *mirror,
                          struct source_topic *topic)
 {
@@ -211,7 +218,8 @@ static bool finish_topic(struct mirror_admin *admin, const struct config_set *mi
         if (failure && !has_cause_to_stop(world, &topic->partitions[i]))
             world_fail(world, "L1", "%s-%d has stopped without cause: %s", topic->name, i, failure);
         stopped |= failure != NULL;
-        heals &= !failure || !has_uploaded_lost_records(world, &topic->partitions[i]);
+        heals &= !failure || !(has_uploaded_lost_records(world, &topic->partitions[i]) ||
+                               may_have_compacted_lost_records(&topic->partitions[i], failure));
     }
     for (int32_t i = 0; i < topic->partition_count && !mirrored.promoting && !(stopped && topic->recreated);
          i++)
