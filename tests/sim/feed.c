@@ -90,18 +90,27 @@ static void pass_over(struct feed *feed, struct lane *lane)
     const struct world *world = feed->client->process.world;
     int64_t start = tier_start(world, lane->known->place, truth_start(world, lane->known->place));
     if (start > lane->next)
-        lane->next = start;
+        lane->next = lane->passed_to = start;
     lane->retry_ms = client_now(feed->client) + RETRY_MS;
 }
 
-static void take_partition(struct feed *feed, struct lane *lane,
+/* pass_over() can take a consumer to an offset that no broker has told it, and that a deposed leader lacks.
+ */
+static bool has_passed_leader(const struct world *world, const struct lane *lane, int32_t node)
+{
+    return lane->passed_to > 0 && lane->next == lane->passed_to &&
+           node != truth_leader(world, lane->known->place);
+}
+
+static void take_partition(struct feed *feed, struct lane *lane, int32_t node,
                            const struct fetch_response_partition *partition)
 {
     struct world *world = feed->client->process.world;
     bool may_be_deleted =
         partition->error_code && (lane->next <= deletions_start(world, lane->known->place) ||
                                   truth_is_deleted(world, lane->known->place));
-    tier_check_error(world, lane->known->place, lane->next, partition->error_code);
+    if (partition->error_code != KE_OFFSET_OUT_OF_RANGE || !has_passed_leader(world, lane, node))
+        tier_check_error(world, lane->known->place, lane->next, partition->error_code);
     if (partition->error_code == KE_OFFSET_OUT_OF_RANGE && world->plan.trim && may_be_deleted) {
         pass_over(feed, lane);
         return;
@@ -153,7 +162,7 @@ static void take_result(const struct asked *asked, size_t index, struct lane *la
         world_exercise(client->process.world, WITH_FOLLOWER_FETCHING);
     if (partition->preferred_read_replica >= 0)
         redirect(asked, lane, partition->preferred_read_replica);
-    take_partition(asked->feed, lane, partition);
+    take_partition(asked->feed, lane, asked->node, partition);
 }
 
 static int32_t source_of(const struct client *client, const struct lane *lane)

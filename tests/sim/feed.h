@@ -15,6 +15,7 @@ struct lane { /* Of a partition; stands first in what known->state points to. */
     int64_t retry_ms;
     int32_t follower;          /* That the leader has redirected it to; 0: none. */
     int64_t follower_until_ms; /* When it returns to the leader. */
+    int64_t passed_to;         /* The start offset that it last skipped to; 0: none. */
 };
 
 struct feed {
