@@ -108,10 +108,31 @@ static bool is_gap(struct plog *log, int64_t offset, int64_t end)
     return gap;
 }
 
+/*
+ * A follower keeps nothing that an earlier leader gave it beyond this one's first offset. This leader may
+ * copy the same batches again, and would then believe a request that the follower sent before it truncated
+ * them.
+ */
+static int64_t limit_first_fetch(const struct partition *partition, int32_t replica_id, int64_t epoch_end)
+{
+    const struct isr *isr = &partition->isr;
+    if (partition->mirror.phase != PHASE_COPYING || epoch_end <= isr->epoch_start)
+        return epoch_end;
+
+    for (int32_t i = 0; i < isr->count; i++)
+        if (isr->followers[i].id == replica_id && isr->followers[i].end_offset < 0)
+            return isr->epoch_start;
+    return epoch_end;
+}
+
 int64_t mirrored_common_end(const struct partition *partition, const struct read_want *want,
                             int64_t epoch_end)
 {
     struct plog *log = partition->log;
+    int64_t limit = limit_first_fetch(partition, want->replica_id, epoch_end);
+    if (limit < epoch_end && limit < want->offset)
+        return limit;
+
     int64_t low = log->start_offset, high = want->offset - 1;
     bool is_sources = partition->mirror.phase != PHASE_LOCAL || want->last_epoch < log->config.promoted_epoch;
     bool is_unlisted = log->epochs.list.count && want->last_epoch < log->epochs.list.items[0].epoch;
@@ -302,7 +323,7 @@ enum err mirrored_cut(struct partition *partition, int64_t offset, bool restart)
     enum err err = restart || offset <= log->start_offset ? partition_begin_at(partition, offset)
                                                           : plog_cut_end(log, offset);
     isr->high_watermark = isr->high_watermark < log->end_offset ? isr->high_watermark : log->end_offset;
-    isr->epoch_start = isr->epoch_start < log->end_offset ? isr->epoch_start : log->end_offset;
+    isr->epoch_start = log->end_offset; /* See limit_first_fetch(). */
     for (int32_t i = 0; i < isr->count; i++)
         isr->followers[i].end_offset = isr->followers[i].start_offset = -1;
     if (partition->flushed_end > log->recovery_point)
