@@ -28,7 +28,7 @@ FOLDERS = {"raft": "", "storage": "", "broker/replica": "", "broker/txn": "trans
            "broker/mirror": "mirror"}
 FEATURES_BY_NAME = {"tier": "tiers", "mirror": "mirror", "clean": "tombstones", "compact": "tombstones"}
 BUILD = pathlib.Path(os.environ.get("BUILD", "build/release"))
-HANG_S, UNIT_TEST_S, DATA_BYTES = 1800, 120, 6 << 30
+HANG_S, UNIT_TEST_S, DATA_BYTES = 1800, 60, 6 << 30
 SEEDS_ALONE = 2
 BROKEN = []  # The commands that fail without a mutation.
 
@@ -138,7 +138,8 @@ def try_seeds(mutants, numbers):
 def failed_unit_tests(unit, tests=()):
     """Runs these tests, or all."""
     only = {"ONLY": f" {' '.join(tests)} "} if tests else {}
-    passes, output = run([unit, "--color=never", "--jobs=1", f"--timeout={UNIT_TEST_S}"], **only)
+    # Criterion's own timeout does not end a test that loops. Each test is a process, and inherits this limit.
+    passes, output = run(["prlimit", f"--cpu={UNIT_TEST_S}", unit, "--color=never", "--jobs=1"], **only)
     failed = sorted({f"{suite}/{name}" for suite, name in re.findall(r"^\[FAIL\] (\w+)::(\w+)", output, re.M)})
     if not passes and not failed:
         sys.exit(f"{unit} has failed without naming a test:\n{output[-2000:]}")
