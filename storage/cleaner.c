@@ -85,6 +85,8 @@ enum err cleaner_begin(struct plog *log, const struct clean_need *need, const st
         cleaner->filter.delete_retention_ms = log->config.delete_retention_ms;
         cleaner->need = *need;
         cleaner->cuts = log->cuts;
+        cleaner->disk = log->disk;
+        cleaner->dir = mem_copy_text(log->dir, strlen(log->dir));
         cleaner->next = need->from;
         cleaner->write_bytes = how->write_bytes;
         cleaner->index_interval = log->config.index_interval_bytes;
@@ -211,7 +213,13 @@ static bool finish_group(struct cleaner *cleaner, struct plog *log)
     target->index_saved = true;
     cleaner->target = NULL;
     cleaner->err = plog_swap(log, first, end - first, target);
-    return !cleaner->err && begin_group(cleaner, log);
+
+    /*
+     * The swap has to be durable before a later one removes a tombstone, and before clean_offset passes it.
+     * Otherwise a power failure could bring back a value that no later compaction removes.
+     */
+    cleaner->phase = CLEAN_SYNC;
+    return !cleaner->err;
 }
 
 /* All of it is read. Records that are lost at its end would pass for compacted from now on. */
@@ -255,6 +263,7 @@ bool cleaner_next(struct cleaner *cleaner, struct plog *log)
         if (open_source(cleaner, log, cleaner->group_end))
             return true;
         return !cleaner->err && begin_seal(cleaner, log);
+    case CLEAN_SYNC: return begin_group(cleaner, log);
     case CLEAN_SEAL: break;
     }
     return finish_group(cleaner, log);
@@ -266,7 +275,8 @@ int64_t cleaner_needs(const struct cleaner *cleaner)
     enum { ENTRY = 40 }; /* More than one of any index. */
     int64_t left = cleaner->source_size - cleaner->source_pos, pending = (int64_t)cleaner->pending.size;
     switch (cleaner->phase) {
-    case CLEAN_NOTE: return 0;
+    case CLEAN_NOTE:
+    case CLEAN_SYNC: return 0;
     case CLEAN_COPY: return 2 * (pending + (left < WORK_BYTES ? left : WORK_BYTES));
     case CLEAN_SEAL: break;
     }
@@ -279,6 +289,7 @@ void cleaner_free(struct cleaner *cleaner, struct plog *log)
     drop_target(cleaner, log);
     clean_filter_free(&cleaner->filter);
     buf_free(&cleaner->pending);
+    mem_free(cleaner->dir);
     mem_free(cleaner);
 }
 
@@ -359,6 +370,11 @@ static enum err seal(struct cleaner *cleaner)
 void cleaner_work(struct cleaner *cleaner)
 {
     cleaner->moved = 0;
+    if (cleaner->phase == CLEAN_SYNC) {
+        cleaner->err = cleaner->disk->ops->sync_dir(cleaner->disk, cleaner->dir);
+        return;
+    }
+
     enum err err = cleaner->phase == CLEAN_SEAL ? seal(cleaner) : read_source(cleaner);
     cleaner->full = cleaner->phase == CLEAN_NOTE && err == ERR_LIMIT;
     cleaner->err = cleaner->full ? OK : err;

@@ -42,7 +42,9 @@ struct clean_how {
 struct cleaner {
     struct clean_filter filter;
     struct clean_need need;
-    enum { CLEAN_NOTE, CLEAN_COPY, CLEAN_SEAL } phase;
+    enum { CLEAN_NOTE, CLEAN_COPY, CLEAN_SEAL, CLEAN_SYNC } phase;
+    struct disk *disk;
+    char *dir;     /* A copy of the log's, which may close during cleaner_work(). */
     uint32_t cuts; /* Of the log, when it began. */
     int64_t next;  /* Where the next segment to be read begins. */
     bool full;     /* The map is. */
