@@ -10,6 +10,7 @@
 #include "tests/sim/ledger.h"
 #include "tests/sim/shares.h"
 #include "tests/sim/spoil.h"
+#include "tests/sim/takings.h"
 #include "tests/sim/tier.h"
 #include "tests/sim/truncation.h"
 #include "tests/sim/unclean.h"
@@ -44,7 +45,7 @@ static void get_well(struct world *world)
         /* Some plans are slow. Nothing is stuck while the logs grow, readers catch up, or scrubbing is on its
          * first way round. */
         int64_t stored = truth_stored(world), searched = rot_logs_searched(world, begun);
-        int64_t read = readers_offset_sum(world);
+        int64_t read = readers_offset_sum(world) + takings_accepted(world);
         if (stored > most || searched > searched_most || read > read_most)
             until = world->now_us + PATIENCE_US;
         most = stored > most ? stored : most;

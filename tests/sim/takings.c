@@ -422,6 +422,16 @@ static bool is_finished(const struct world *world, const struct history *history
            offset < takings_of(world, history->place)->stored;
 }
 
+int64_t takings_accepted(const struct world *world)
+{
+    const struct takings *takings;
+    int64_t count = 0;
+    for (size_t at = 0; map_next(&world->truth->takings, &at, &takings);)
+        for (size_t i = 0; i < takings->records.count; i++)
+            count += takings->records.items[i].accepted_us > 0;
+    return count;
+}
+
 bool takings_are_all(const struct world *world, struct buf *why)
 {
     const struct history *history;

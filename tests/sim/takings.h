@@ -39,6 +39,7 @@ enum taking_end {
     TAKING_ACCEPTED,
 };
 void takings_ended(struct world *world, struct place place, int64_t first, int64_t last, enum taking_end end);
+int64_t takings_accepted(const struct world *world); /* How many records; each counts once. */
 bool takings_are_all(const struct world *world, struct buf *why);
 void takings_free(struct world *world);
 
