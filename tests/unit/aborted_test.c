@@ -198,3 +198,34 @@ Test(aborted, a_log_without_any_has_no_file_for_them)
         memory_disk_count(&world.disk, "txn-checkpoint") + memory_disk_count(&world.disk, ".txnindex"), 0);
     end_world(&world);
 }
+
+static const struct disk_ops *real_ops;
+
+static enum err open_all_but_checkpoint(struct disk *disk, const char *path, int flags, struct file **file)
+{
+    return strcmp(path, checkpoint) == 0 ? ERR_SCARCE : real_ops->open(disk, path, flags, file);
+}
+
+Test(aborted, a_log_does_not_open_while_its_lists_cannot_be_checked)
+{
+    struct world world;
+    begin_world(&world, 1);
+    write_some(&world, 100);
+    settle(&world);
+    stop(&world, true);
+    cr_assert_gt(memory_disk_count(&world.disk, "txn-checkpoint"), 0);
+
+    struct plog *log;
+    struct plog_how how = {.disk = &world.disk.disk,
+                           .logger = world.log->logger,
+                           .dir = "log",
+                           .config = &world.config,
+                           .clean = true};
+    struct disk_ops ops = *(real_ops = world.disk.disk.ops);
+    ops.open = open_all_but_checkpoint;
+    world.disk.disk.ops = &ops;
+    cr_expect_eq(plog_open(&how, &log), ERR_SCARCE);
+
+    world.disk.disk.ops = real_ops;
+    end_world(&world);
+}

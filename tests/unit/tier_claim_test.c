@@ -1,6 +1,7 @@
 /* tier_claim_test.c - the chain of claims, with copies of the metadata, crashes, and writes that arrive late.
  */
 #include "broker/metadata/tier_claim.h"
+#include "broker/tier/claims.h"
 #include "common/prng.h"
 
 #include <criterion/criterion.h>
@@ -90,4 +91,36 @@ Test(tier_claim, an_outdated_copy_of_the_store_differs_from_a_slow_listing)
     cr_expect_eq(claims_match(&store, &(struct claim_span){late, late}, &found), CLAIM_ABSENT);
     cr_expect_eq(claims_match(&store, &(struct claim_span){early, late}, &found), CLAIM_PENDING);
     cr_expect_eq(claims_match(&store, &(struct claim_span){CLAIM_NONE, CLAIM_NONE}, &found), CLAIM_UNKNOWN);
+}
+
+/* ---- a restored cluster, and the claims of the one whose objects it has inherited ---- */
+
+static char stored_key[STORE_KEY_MAX];
+
+static enum err list_stored_key(struct store *store, const char *prefix, const char *after,
+                                bool (*each)(void *context, const struct store_object *object), void *context,
+                                struct buf *why)
+{
+    (void)store, (void)why;
+    if (strncmp(stored_key, prefix, strlen(prefix)) == 0 && strcmp(stored_key, after) > 0)
+        each(context, &(struct store_object){stored_key, 0});
+    return OK;
+}
+
+/* With a period of 0 it would take that cluster for stopped, and delete objects that are in use. */
+Test(tier_claim, the_period_of_an_inherited_generation_is_noted)
+{
+    static const struct store_ops ops = {.list = list_stored_key};
+    struct store store = {.ops = &ops};
+    struct claims_visit visit = {.store = &store,
+                                 .place.cluster = "cluster",
+                                 .generations = {.ids = {2, 1}, .count = 2},
+                                 .write = CLAIM_NONE,
+                                 .watches_inherited = true};
+    claims_key(&visit, 1, &(struct tier_claim){.number = 7, .period_ms = 250, .id = 5}, stored_key);
+    text_join(stored_key + strlen(stored_key), 18, STR(".0000000000000001"), "");
+
+    cr_assert_eq(claims_visit(&visit), OK);
+    cr_expect_eq(visit.inherited_period_ms, 250);
+    claims_visit_free(&visit);
 }
