@@ -111,17 +111,19 @@ static bool is_gap(struct plog *log, int64_t offset, int64_t end)
 /*
  * A follower keeps nothing that an earlier leader gave it beyond this one's first offset. This leader may
  * copy the same batches again, and would then believe a request that the follower sent before it truncated
- * them.
+ * them. The remote segments are exempt: a follower that restarts its log after them has to be able to go on.
  */
 static int64_t limit_first_fetch(const struct partition *partition, int32_t replica_id, int64_t epoch_end)
 {
     const struct isr *isr = &partition->isr;
-    if (partition->mirror.phase != PHASE_COPYING || epoch_end <= isr->epoch_start)
+    int64_t remote_end = partition->tier ? partition->tier->state.head.end : 0;
+    int64_t limit = remote_end > isr->epoch_start ? remote_end : isr->epoch_start;
+    if (partition->mirror.phase != PHASE_COPYING || epoch_end <= limit)
         return epoch_end;
 
     for (int32_t i = 0; i < isr->count; i++)
         if (isr->followers[i].id == replica_id && isr->followers[i].end_offset < 0)
-            return isr->epoch_start;
+            return limit;
     return epoch_end;
 }
 

@@ -114,3 +114,27 @@ def test_a_truncation_waits_for_an_upload_of_the_lost_records(mock, s3, clusters
 
     row = mirror.wait_for_state("t", "FAILED")
     assert "in the remote store" in row["problem"] and "truncated" not in row["notes"]
+
+
+@pytest.fixture
+def replicated(request):
+    yield from shared(request, 3, **{"default.replication.factor": 3})
+
+
+def test_a_follower_that_was_away_goes_on_after_the_remote_segments(source, replicated):
+    source.create("t")
+    source.fill("t")
+    mirror = Mirror(replicated, "m", source.bootstrap)
+    mirror.wait_for("t", "the records", lambda row: row["end"] == 300)
+    replicated.configure("t", remote_storage_enable="true", local_retention_ms=1)
+    replicated.wait_in_sync("t")
+
+    away = replicated.leader("t")
+    assert away.stop() == 0
+    source.fill("t")
+    replicated.wait_offloaded("t", 600)
+
+    away.start()
+    replicated.wait_in_sync("t")
+    assert len(replicated.partition("t")["isr"]) == 3
+    assert replicated.records("t") == source.records("t")
