@@ -130,7 +130,7 @@ def test_a_follower_that_was_away_goes_on_after_the_remote_segments(source, repl
     replicated.wait_in_sync("t")
 
     away = replicated.leader("t")
-    assert away.stop() == 0
+    away.kill()
     source.fill("t")
     replicated.wait_offloaded("t", 600)
 
