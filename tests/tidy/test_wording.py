@@ -1,4 +1,4 @@
-"""What users read is free of the words that docs/glossary.md translates."""
+"""What users read is free of the words that broker/GLOSSARY.md translates."""
 
 import pathlib
 import re
@@ -38,7 +38,7 @@ def test_strings():
 
 
 def test_docs_and_samples():
-    pages = [path for path in FILES if path.endswith(".md") and path != "docs/glossary.md"]
+    pages = [path for path in FILES if path.endswith(".md") and path != "broker/GLOSSARY.md"]
     pages += [path for path in FILES if path.startswith("deploy/") and path.endswith(
         (".properties", ".service", ".yml", ".yaml", ".json", ".txt", ".tpl"))]
     assert "README.md" in pages and "deploy/server.properties" in pages
