@@ -41,6 +41,19 @@ class Terminal:
             (directory / "build" / name).symlink_to(CAIRN)
         self.environment = {**os.environ, "PATH": "%s/build:%s" % (directory, os.environ["PATH"])}
 
+    def hide_kafka_commands(self):
+        """Leaves only `cairn` on the PATH, as the packages do, even if this machine has Kafka's commands."""
+        for link in (self.directory / "build").glob("kafka-*"):
+            link.unlink()
+
+        others = self.directory / "path"
+        others.mkdir()
+        for folder in filter(os.path.isdir, os.get_exec_path()):
+            for name in os.listdir(folder):
+                if not name.startswith("kafka-") and not (others / name).is_symlink():
+                    (others / name).symlink_to(os.path.abspath(os.path.join(folder, name)))
+        self.environment["PATH"] = "%s/build:%s" % (self.directory, others)
+
     def attempt(self, command):
         if command.startswith("export "):
             self.environment.update(word.split("=", 1) for word in command.split()[1:])
@@ -122,6 +135,7 @@ class Operator:
 
     def __init__(self, cluster, terminal):
         self.cluster, self.terminal = cluster, terminal
+        terminal.hide_kafka_commands()
         self.blocks = pages.blocks("docs/operations.md")
         self.nodes = {**cluster.nodes, 4: Node(cluster, 4)}
         cluster.create("orders", partitions=4)
@@ -190,7 +204,7 @@ class Operator:
             return
         # An operator types more slowly than a test. These are rejected until the previous step has taken effect.
         end = time.monotonic() + RETRY_S
-        while command.startswith(("cairn quorum", "kafka-leader-election")) and time.monotonic() < end:
+        while command.startswith(("cairn quorum", "cairn kafka-leader-election")) and time.monotonic() < end:
             if self.terminal.attempt(command).returncode == 0:
                 return
             time.sleep(0.1)
@@ -206,6 +220,13 @@ def test_every_section_of_operations_is_followed():
     with open(__file__) as file:
         followed = set(re.findall(r'\.follow\("(.*)"\)', file.read()))
     assert {block.heading for block in pages.blocks("docs/operations.md")} <= followed
+
+
+def test_operations_runs_without_the_links_to_cairn(terminal):
+    terminal.hide_kafka_commands()
+    assert terminal.attempt("kafka-topics --help").returncode == 127
+    terminal.run("cairn version")
+    assert re.findall(r"(?<!cairn )(?<![\w-])kafka-[a-z-]+", (pages.ROOT / "docs/operations.md").read_text()) == []
 
 
 def test_add_and_remove_a_node(operator):
