@@ -50,6 +50,7 @@ stage() {
     gzip -9n "$root/usr/share/man/man1/cairn.1"
     install -D -m 644 -t "$root/usr/share/doc/cairn" README.md
     install -D -m 644 -t "$root/usr/share/doc/cairn/docs" docs/*.*
+    install -D -m 644 -t "$root/usr/share/doc/cairn/docs/examples" docs/examples/*.*
 }
 
 pack_tarball() {
@@ -60,6 +61,7 @@ pack_tarball() {
     install -m 644 deploy/cairn.service deploy/server.properties LICENSE README.md "$root"
     install -m 644 "$libraries/NOTICES" "$root/THIRD-PARTY-NOTICES"
     install -D -m 644 -t "$root/docs" docs/*.*
+    install -D -m 644 -t "$root/docs/examples" docs/examples/*.*
     tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -c "$name" |
         gzip -n >"$out/$name.tar.gz"
 }
