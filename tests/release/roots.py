@@ -1,5 +1,6 @@
 """Root directories to install Cairn in. Commands run there in namespaces that end with them."""
 import os
+import shlex
 import shutil
 
 import pytest
@@ -17,10 +18,14 @@ for name in null zero random urandom; do touch "$0/dev/$name"; mount --bind /dev
 """
 
 
+def namespace_command(root, script, network=False):
+    """The command for a script outside the root, which is its $0. Without `network` it has a loopback interface of its own."""
+    return ["env", "OWN_NETWORK=" + ("" if network else "1"), "unshare", "--mount", "--pid", "--fork", "--kill-child",
+            *([] if network else ["--net"]), "/bin/bash", "-c", ENTER + script, str(root)]
+
+
 def in_namespaces(root, script, network=False):
-    """Runs a script outside the root, which is its $0. Without `network` it has a loopback interface of its own."""
-    return run("unshare", "--mount", "--pid", "--fork", "--kill-child", *([] if network else ["--net"]),
-               "/bin/bash", "-c", ENTER + script, root, env={**os.environ, "OWN_NETWORK": "" if network else "1"})
+    return run(*namespace_command(root, script, network))
 
 
 class Debian:
@@ -47,3 +52,11 @@ class Debian:
         return in_namespaces(self.path, """exec chroot "$0" /usr/bin/env -i -C /root HOME=/root LANG=C.UTF-8 \
             DEBIAN_FRONTEND=noninteractive PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
             bash -e -o pipefail script </dev/null""", network)
+
+    def login_command(self, user, before):
+        """The command for a user's shell, which reads its standard input. Root first runs `before` in the same namespaces."""
+        script = f"""({before}) </dev/null >/dev/null
+            exec setpriv --reuid {user} --regid {user} --init-groups \
+                env -i -C /home/{user} HOME=/home/{user} LANG=C.UTF-8 PATH=/usr/bin:/bin bash"""
+        return namespace_command(self.path, f"""exec chroot "$0" /usr/bin/env -i \
+            PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin bash -e -c {shlex.quote(script)}""")

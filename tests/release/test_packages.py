@@ -1,12 +1,18 @@
 """The commands of docs/install.md install, run and remove Cairn in a bare Debian 12 root."""
+import contextlib
 import re
 import shlex
 import shutil
+import sys
 
 import pytest
 
 from builds import OPT, ROOT, make, one, run
 from roots import Debian, in_namespaces, needs_root
+
+sys.path.insert(0, str(ROOT / "tests/docs"))
+
+import transcripts  # noqa: E402
 
 pytestmark = needs_root
 PAGE = (ROOT / "docs/install.md").read_text()
@@ -89,6 +95,24 @@ def test_the_deb_serves_and_a_purge_keeps_the_data(debian):
     check_data_kept(debian)
     assert cairn_files(debian) == [] and not (debian / "etc/cairn").exists()
     assert (debian / "usr/bin/kafka-topics").read_text() == "another Kafka"
+
+
+def test_a_user_follows_the_tutorial_beside_the_service(debian):
+    debian.shell("apt-get update", "apt-get install -y --download-only ./cairn_*.deb", network=True)
+    debian.shell(BLOCKS["Debian package"], "useradd --create-home --user-group reader")
+
+    with contextlib.closing(transcripts.Shell(debian.login_command("reader", before=START))) as shell:
+        assert shell.run("id -un && command -v cairn") == "reader\n/usr/bin/cairn\n"
+        transcripts.follow_tutorial(shell, in_checkout=False)
+
+        # The service on the default ports still runs, and has none of the tutorial's topics.
+        assert shell.run("cairn topic list") == "TOPIC\ngreetings\n"
+
+
+def test_the_deb_has_the_examples(tmp_path):
+    run("dpkg-deb", "--extract", one("*.deb"), tmp_path)
+    packed = {path.name for path in (tmp_path / "usr/share/doc/cairn/docs/examples").iterdir()}
+    assert packed == {path.name for path in (ROOT / "docs/examples").iterdir() if path.is_file()}
 
 
 def test_the_rpm_serves_and_removing_it_keeps_the_data(debian):
