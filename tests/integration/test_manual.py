@@ -4,6 +4,7 @@ Only addresses and directories are substituted. What is not run as written:
 - README, `apt-get install make` and `make test`: one needs root and the other is what runs this file. `make fresh`
   runs both on a bare Debian 12.
 - README, `make cluster` and `make stop`: the recipes' `build/cairn` commands run, without the installation and build.
+- README, `docker compose`: it needs a Docker engine. `make compose-test` runs the same file.
 - Operations, `systemctl`: the test starts and stops the node's process itself.
 A test fails if its page gets a block that it does not run.
 """
@@ -18,6 +19,7 @@ import time
 import urllib.request
 
 import pytest
+import yaml
 
 from cluster import CAIRN, GUARD_S, ROOT, Node, free_port, own_address, wait_for
 
@@ -25,6 +27,7 @@ sys.path.insert(0, os.path.join(ROOT, "tests/docs"))
 
 import generate  # noqa: E402
 import pages  # noqa: E402
+import transcripts  # noqa: E402
 
 RETRY_S = 60
 RECORDS = [str(number) for number in range(100)]
@@ -85,8 +88,22 @@ def recipe(target):
     return re.search(r"build/cairn dev .*", body)[0].replace("$(PORT)", "9092")
 
 
+def check_compose_command(block):
+    """It names the file that `make compose-test` runs, and that file publishes the README's ports."""
+    path = re.fullmatch(r"docker compose -f (\S+) up -d\n", block.text)[1]
+    assert "--file %s " % path in (pages.ROOT / "deploy/compose-test.sh").read_text()
+
+    first = yaml.safe_load((pages.ROOT / path).read_text())["services"]["cairn1"]
+    assert "build" in first, "the README does not run `make image`"
+
+    readme = (pages.ROOT / "README.md").read_text()
+    named = {re.search(r"`localhost:(\d+)`", readme)[1], re.search(r"http://127\.0\.0\.1:(\d+)", readme)[1]}
+    assert named == {mapping.split(":")[-2] for mapping in first["ports"]}
+
+
 def test_readme(terminal):
-    setup, *sessions = pages.blocks("README.md")
+    setup, session, compose = pages.blocks("README.md")
+    check_compose_command(compose)
     assert [line.split("#")[0].strip() for line in pages.lines(setup)] == ["apt-get install make", "make cluster", "make test"]
     host = own_address()
     terminal.run("export CAIRN_BOOTSTRAP=%s:9092" % host)
@@ -96,11 +113,9 @@ def test_readme(terminal):
         assert console in started
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(console, timeout=GUARD_S) as response:
             assert response.headers.get_content_type() == "text/html"
-        assert sessions
-        for block in sessions:
-            assert block.language == "console"
-            for command, output in re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", block.text, re.M):
-                assert terminal.run(command.replace("127.0.0.1", host)) == output, command
+        for command, shown in transcripts.steps(session):
+            output = terminal.run(command.replace("127.0.0.1", host))
+            assert transcripts.comparable(command, output) == transcripts.comparable(command, shown), command
     finally:
         terminal.run(recipe("stop"))
 

@@ -21,8 +21,9 @@ def test_readme_has_at_most_120_lines():
 
 
 def test_readme_table_lists_every_page():
-    listed = set(re.findall(r"^\| \[.*?\]\(docs/(.*?)\) \|", README, re.M))
-    assert listed == {page.name for page in (pages.ROOT / "docs").glob("*.md")}
+    listed = re.findall(r"\]\(docs/(.*?)\)", README.partition("\n## Documentation\n")[2])
+    docs = pages.ROOT / "docs"
+    assert sorted(listed) == sorted(str(page.relative_to(docs)) for page in docs.rglob("*.md"))
 
 
 def test_readme_figures_are_those_of_the_benchmarks_page():
