@@ -7,6 +7,7 @@
  * SPEC: KIP-279, KIP-320.
  */
 #include "broker/mirror/copy.h"
+#include "broker/replica/compacted_tail.h"
 
 #include <stdlib.h>
 
@@ -41,15 +42,6 @@ static bool store_depends_on(const struct partition *partition, int64_t offset)
     return depends;
 }
 
-/* Compaction has used records from `offset` on, or may be using them, to remove earlier ones of their keys.
- */
-static bool compaction_depends_on(const struct partition *partition, int64_t offset)
-{
-    const struct plog *log = partition->log;
-    bool may_be_in_use = partition->compaction && plog_active(log)->base > offset;
-    return offset > log->start_offset && (log->clean_offset > offset || may_be_in_use);
-}
-
 static void on_diverged(struct mirror_copy *copy, int64_t offset)
 {
     const struct plog *log = copy->partition->log;
@@ -60,7 +52,7 @@ static void on_diverged(struct mirror_copy *copy, int64_t offset)
                   "the source was truncated at offset %lld, and the records after it are in the remote store "
                   "here, or end a transaction that is. Promote the topic with --force, or delete it here",
                   (long long)offset);
-    else if (elected && compaction_depends_on(copy->partition, offset))
+    else if (elected && compacted_tail_is_used(copy->partition, offset))
         copy_fail(copy,
                   "the source was truncated at offset %lld, and compaction here has replaced earlier values "
                   "with the lost records. Promote the topic with --force, or delete it here to copy it again",

@@ -1,4 +1,5 @@
 /* fetcher_answer.c - what a follower does with the answer of a leader: it appends, cuts back, or waits. */
+#include "broker/replica/compacted_tail.h"
 #include "broker/replica/ownership.h"
 #include "broker/replica/tiered.h"
 #include "broker/replication/fetcher.h"
@@ -103,6 +104,13 @@ static bool awaits_tier(struct partition *partition, const struct fetch_response
     return partition->tier->resume_at || (restarts && tiered_follow(partition, answer->log_start_offset));
 }
 
+static bool needs_whole_log(struct partition *partition, const struct fetch_response_partition *answer)
+{
+    int32_t epoch = answer->diverging_epoch.epoch;
+    return epoch >= 0 && compacted_tail_gives_up(partition, common_end(partition->log, epoch,
+                                                                       answer->diverging_epoch.end_offset));
+}
+
 static void take(struct fetched *fetched, const struct fetch_response_partition *answer)
 {
     struct partition *partition = fetched->partition;
@@ -119,6 +127,10 @@ static void take(struct fetched *fetched, const struct fetch_response_partition 
         return;
     }
     if (asks_for_cut(answer) && partition->dir->points_unsaved) { /* See lower_checkpoints(). */
+        fetched_pause(fetched, STORAGE_RETRY_MS);
+        return;
+    }
+    if (needs_whole_log(partition, answer)) {
         fetched_pause(fetched, STORAGE_RETRY_MS);
         return;
     }

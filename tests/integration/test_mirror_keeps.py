@@ -127,6 +127,30 @@ def test_a_truncation_does_not_leave_a_compacted_key_without_its_value(case, tar
     assert case.read() == [b"same", b"next segment"]
 
 
+def test_a_follower_that_has_compacted_the_lost_records_fetches_the_log_again(clusters):
+    target = clusters(start=False, **SETTINGS, log_retention_check_interval_ms=50, log_cleaner_backoff_ms=50)
+    for node in target.nodes.values():
+        node.start(log_cleaner_enable=str(node.id != 1).lower())
+    target.wait_ready()
+
+    case, kept = Case(target, "t"), [plain(0, b"same", timestamp=1000), plain(1, b"other", timestamp=1000)]
+    case.copy([*kept, plain(2, b"same", timestamp=2000)], {**EAGER, "min.compaction.lag.ms": str(10 ** 14)})
+    while leader(target, "t")[0].id != 1:
+        change_leader(target, "t")
+    case.mirror.run("alter", "--config", "mirror.unclean.leader.election.enable=true")
+    case.log.append(b"next segment")
+    wait_for_copy(target, "t", case.log.batches)
+    case.log.configs["min.compaction.lag.ms"] = "0"
+    wait_for(lambda: counts(target, "t") == [4, 3, 3], "compaction on the followers")
+
+    case.source.logs["t"] = Log([*kept, batch([b"new"], 2, 1)], epoch=1, configs=EAGER)
+    wait_for_copy(target, "t", case.log.batches)
+    target.wait_in_sync("t")
+    change_leader(target, "t")
+    assert case.read() == [b"same", b"other", b"new"]
+    case.source.close()
+
+
 # ---- missed tombstones ----
 
 def test_deleted_keys_go_from_all_replicas_before_a_planned_promotion(case, target):
