@@ -6,35 +6,18 @@
  */
 #include "broker/http/admin.h"
 #include "broker/http/rest.h"
+#include "common/json_limit.h"
 
 #include <jansson.h>
 
-enum { SMALL_BODY = 16 * 1024, VALUES_MAX = 250000 };
+enum { SMALL_BODY = 16 * 1024 };
 
-/* Of the members and the items in JSON text, with one more for each empty object or array. */
-static int32_t count_values(struct str text)
-{
-    int32_t count = 0;
-    bool quoted = false;
-    for (int32_t i = 0; i < text.size; i++) {
-        char c = text.data[i];
-        if (c == '\\')
-            i++;
-        else if (c == '"')
-            quoted = !quoted;
-        else if (!quoted && (c == ',' || c == '[' || c == '{'))
-            count++;
-    }
-    return count;
-}
-
-/* A value of 3 bytes takes up to 230 when it is parsed, so the body's size alone is no useful limit. */
 static void parse(struct rest_call *call, struct str text)
 {
     json_error_t error;
-    if (count_values(text) > VALUES_MAX) {
+    if (json_limit_is_exceeded(text)) {
         rest_fail(call, 413, "MESSAGE_TOO_LARGE", "the body has more than %d JSON values; send less at once",
-                  VALUES_MAX);
+                  JSON_VALUES_MAX);
         return;
     }
     call->body = json_loadb(text.data, (size_t)text.size, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);

@@ -8,7 +8,7 @@
 #include "broker/http/admin.h"
 #include "broker/http/routes/records_offsets.h"
 #include "broker/http/routes/rest_routes.h"
-#include "common/crypto.h"
+#include "broker/operations/record_json.h"
 #include "common/murmur2.h"
 #include "messages.h"
 #include "protocol/list_offsets.h"
@@ -16,10 +16,9 @@
 
 #include <jansson.h>
 
-enum { RECORDS_MAX = 10000, HEADERS_MAX = 1000, LEADER_WAIT_MS = 5000, RETRY_PAUSE_MS = 50, ACKS_MS = 10000 };
+enum { RECORDS_MAX = 10000, LEADER_WAIT_MS = 5000, RETRY_PAUSE_MS = 50, ACKS_MS = 10000 };
 
 #define INVALID(call, ...) rest_fail(call, 400, "INVALID_REQUEST", __VA_ARGS__)
-#define NO_BYTES ((struct bytes){NULL, -1})
 
 struct outgoing { /* One partition's batch. */
     int32_t partition;
@@ -60,58 +59,6 @@ static void production_free(struct rest_call *call)
 
 /* ---- the body ---- */
 
-static struct bytes bytes_of(const json_t *string)
-{
-    return (struct bytes){(const uint8_t *)json_string_value(string), (int32_t)json_string_length(string)};
-}
-
-static struct bytes read_bytes(struct rest_call *call, const json_t *value, const char *name)
-{
-    if (!value || json_is_null(value))
-        return NO_BYTES;
-    if (json_is_string(value))
-        return bytes_of(value);
-    const json_t *encoded = json_object_get(value, "base64");
-    if (!json_is_string(encoded) || json_object_size(value) != 1) {
-        INVALID(call, "%s must be a string, {\"base64\": \"...\"} or null; put a JSON document into a string",
-                name);
-        return NO_BYTES;
-    }
-    size_t size, cap = json_string_length(encoded);
-    uint8_t *data = arena_alloc(&call->arena, cap + 1);
-    if (base64_read((struct str){json_string_value(encoded), (int32_t)cap}, data, cap, &size))
-        return (struct bytes){data, (int32_t)size};
-    INVALID(call, "%s is not valid base64 with padding", name);
-    return NO_BYTES;
-}
-
-static struct record_header read_header(struct rest_call *call, json_t *header)
-{
-    rest_allow_members(call, header, "name,value");
-    const json_t *name = json_object_get(header, "name");
-    if (!json_is_string(name))
-        INVALID(call, "a header needs a string \"name\"");
-    return (struct record_header){{json_string_value(name), (int32_t)json_string_length(name)},
-                                  read_bytes(call, json_object_get(header, "value"), "a header's value")};
-}
-
-static void read_headers(struct rest_call *call, json_t *given, struct record_data *record)
-{
-    size_t count = json_array_size(given) + json_object_size(given);
-    if ((!json_is_array(given) && !json_is_object(given)) || count > HEADERS_MAX) {
-        INVALID(call, "headers must be a list or an object, with at most %d entries", HEADERS_MAX);
-        return;
-    }
-    struct record_header *headers = arena_alloc(&call->arena, (count + 1) * sizeof *headers);
-    for (size_t i = 0; i < json_array_size(given); i++)
-        headers[record->header_count++] = read_header(call, json_array_get(given, i));
-    for (void *at = json_object_iter(given); at; at = json_object_iter_next(given, at))
-        headers[record->header_count++] =
-            (struct record_header){str_of(json_object_iter_key(at)),
-                                   read_bytes(call, json_object_iter_value(at), "a header's value")};
-    record->headers = headers;
-}
-
 static struct outgoing *batch_for(struct rest_call *call, int32_t partition)
 {
     struct production *production = call->state;
@@ -128,22 +75,15 @@ static struct outgoing *batch_for(struct rest_call *call, int32_t partition)
 
 static void add_record(struct rest_call *call, const struct topic *topic, json_t *given)
 {
-    const int64_t exact_in_json = ((int64_t)1 << 53) - 1;
     struct production *production = call->state;
-    rest_allow_members(call, given, "key,value,headers,partition,timestamp");
-    if (json_object_size(given) == 0)
-        INVALID(call, "a record needs a member, such as \"value\"");
-    struct record_data record = {
-        .timestamp =
-            rest_member_int(call, given, "timestamp",
-                            (struct rest_range){0, exact_in_json, env_wall(call->admin->runtime->env)})};
-    record.key = read_bytes(call, json_object_get(given, "key"), "key");
-    record.value = read_bytes(call, json_object_get(given, "value"), "value");
-    json_t *headers = rest_member(call, given, "headers", false);
-    if (headers)
-        read_headers(call, headers, &record);
-    int32_t partition = (int32_t)rest_member_int(
-        call, given, "partition", (struct rest_range){0, INT32_MAX, production->default_partition});
+    struct record_json reader = {.arena = &call->arena,
+                                 .record = {.timestamp = env_wall(call->admin->runtime->env)},
+                                 .partition = production->default_partition};
+    if (!record_json_read(&reader, given))
+        INVALID(call, "%.*s", STR_ARG(reader.error));
+
+    const struct record_data record = reader.record;
+    int32_t partition = reader.partition;
     if (partition >= topic->partition_count)
         rest_fail(call, 404, "UNKNOWN_TOPIC_OR_PARTITION", "topic %s has partitions 0 to %d", topic->name,
                   topic->partition_count - 1);
