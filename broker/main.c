@@ -33,9 +33,11 @@ const struct command commands[] = {
     {"produce", cli_produce,
      "TOPIC [--partition N] [--key-separator TEXT] [--header NAME=VALUE]... [--acks WHICH] [--compression "
      "CODEC] "
-     "[--timeout SECONDS] [--raw]",
+     "[--timeout SECONDS] [--raw] [--input FORMAT] [--repartition]",
      "Produce each line of standard input as a record; TEXT may have escapes, as in `consume --format`;\n"
-     "      --raw keeps the CR of a CRLF, a byte order mark and UTF-16 as they are"},
+     "      --raw keeps the CR of a CRLF, a byte order mark and UTF-16 as they are;\n"
+     "      --input json reads the lines of `consume -o json`, and keeps keys, headers, timestamps and\n"
+     "      partitions; with --repartition, the keys choose the partitions"},
     {"consume", cli_consume,
      "TOPIC... [--group GROUP] [--from WHERE] [--partition N]... [--count N] [--until-end] [--format TEXT] "
      "[--contains TEXT]",

@@ -3,13 +3,12 @@
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
 #include "broker/cli/escapes.h"
+#include "broker/cli/json_line.h"
 #include "broker/cli/sink.h"
 #include "broker/client/member.h"
 #include "broker/client/searcher.h"
 #include "broker/client/when.h"
-#include "common/crypto.h"
 #include "common/printable.h"
-#include "common/utf8.h"
 #include "protocol/list_offsets.h"
 
 #include <stdio.h>
@@ -113,47 +112,6 @@ static void check_format(const char *format)
         }
 }
 
-/* ---- -o json ---- */
-
-static bool is_utf8(struct bytes text)
-{
-    for (int32_t i = 0, size; i < text.size; i += size)
-        if (!(size = utf8_size((struct str){(const char *)text.data + i, text.size - i})))
-            return false;
-    return true;
-}
-
-/* "NAME":"text", or "NAME_base64":"..." for what is no text. */
-static void put_json_bytes(struct buf *out, char before, const char *name, struct bytes bytes)
-{
-    if (is_utf8(bytes)) {
-        buf_printf(out, "%c\"%s\":", before, name);
-        printable_put_json(out, (struct str){(const char *)bytes.data, bytes.size});
-        return;
-    }
-    buf_printf(out, "%c\"%s_base64\":\"", before, name);
-    buf_put_base64(out, bytes.data, (size_t)bytes.size);
-    buf_put_u8(out, '"');
-}
-
-static void put_json(struct buf *out, const struct reading *from, const struct record *record)
-{
-    struct record copy = *record;
-    struct record_header header;
-    buf_printf(out, "{\"topic\":\"%s\",\"partition\":%d,\"offset\":%lld,\"timestamp\":%lld",
-               from->topic->name, from->partition, (long long)record->offset, (long long)record->timestamp);
-    put_json_bytes(out, ',', "key", record->key);
-    put_json_bytes(out, ',', "value", record->value);
-    buf_printf(out, ",\"headers\":[");
-    for (const char *between = ""; record_next_header(&copy, &header); between = ",") {
-        buf_printf(out, "%s", between);
-        put_json_bytes(out, '{', "name", (struct bytes){(const uint8_t *)header.key.data, header.key.size});
-        put_json_bytes(out, ',', "value", header.value);
-        buf_put_u8(out, '}');
-    }
-    buf_printf(out, "]}\n");
-}
-
 /* ---- reading ---- */
 
 static void on_record(void *context, const struct reading *from, struct record *record)
@@ -162,7 +120,7 @@ static void on_record(void *context, const struct reading *from, struct record *
     if (output->searcher.filter.contains.size > 0 && !record_filter_passes(&output->searcher.filter, record))
         return;
     if (output->json)
-        put_json(&output->sink.data, from, record);
+        json_line_put(&output->sink.data, from->topic->name, from->partition, record);
     else
         put_formatted(&output->sink.data, output, from, record);
     sink_filled(&output->sink);

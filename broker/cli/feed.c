@@ -1,6 +1,8 @@
 /* feed.c - see feed.h. */
 #include "broker/cli/feed.h"
 
+#include "broker/client/terminal.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -8,7 +10,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { READ_SIZE = 256 * 1024, LINE_MAX_SIZE = 100 * 1024 * 1024, LAST_RESPONSES_MS = 5000 };
+enum {
+    READ_SIZE = 256 * 1024,
+    LINE_MAX_SIZE = 100 * 1024 * 1024,
+    LAST_RESPONSES_MS = 5000,
+    PROGRESS_MS = 200
+};
 
 static const int stop_signals[] = {SIGINT, SIGTERM, SIGHUP};
 
@@ -17,9 +24,9 @@ struct load {
     struct client *client;
     char *chunk; /* READ_SIZE bytes. */
     struct event readable, signals[countof(stop_signals)];
+    struct timer progress;
     int signal;
     bool ended;          /* No more lines are taken. */
-    struct buf error;    /* Why the next line cannot be read. */
     bool last_was_alone; /* The next record waits for the last one's response. */
     bool last_was_keyless;
     bool takes_keyless; /* The topic has accepted a record without a key, so it is not compacted. */
@@ -54,6 +61,24 @@ static void catch_signals(struct load *load)
     }
 }
 
+/* ---- progress ---- */
+
+/* The cursor returns to the start of the line, so that a warning of either end of a pipe replaces the count.
+ */
+static void show_progress(struct timer *timer)
+{
+    struct load *load = container_of(timer, struct load, progress);
+    terminal_erase_line();
+    dprintf(STDERR_FILENO, "Records written: %lld\r", (long long)load->feed->writer->acked_count);
+    timer_set(&load->client->timers, timer, client_now(load->client) + PROGRESS_MS);
+}
+
+static void end_progress(struct load *load)
+{
+    timer_cancel(&load->client->timers, &load->progress);
+    terminal_erase_line();
+}
+
 /* ---- reading ---- */
 
 static bool is_readable(void)
@@ -68,7 +93,7 @@ static void read_more(struct load *load)
     if (got >= 0) {
         lines_add(&load->feed->lines, (struct str){load->chunk, (int32_t)got});
     } else if (errno != EINTR && errno != EAGAIN) {
-        buf_printf(&load->error, "cannot read standard input: %s", strerror(errno));
+        buf_printf(&load->feed->error, "cannot read standard input: %s", strerror(errno));
         load->ended = true;
     }
 }
@@ -88,10 +113,10 @@ static bool peek_line(struct load *load, struct str *line)
     case LINES_NEED_INPUT: return false;
     case LINES_END: break;
     case LINES_TOO_LONG:
-        buf_printf(&load->error, "it is longer than the limit of %d bytes", LINE_MAX_SIZE);
+        buf_printf(&load->feed->error, "it is longer than the limit of %d bytes", LINE_MAX_SIZE);
         break;
     case LINES_INVALID:
-        buf_printf(&load->error,
+        buf_printf(&load->feed->error,
                    "the input begins as UTF-%d, but this line is not valid in that encoding; save all of it "
                    "as UTF-8, or use --raw for binary data",
                    8 * lines->encoding.unit_size);
@@ -99,6 +124,14 @@ static bool peek_line(struct load *load, struct str *line)
     }
     load->ended = true;
     return false;
+}
+
+static bool is_blank(struct str line)
+{
+    for (int32_t i = 0; i < line.size; i++)
+        if (line.data[i] != ' ' && line.data[i] != '\t' && line.data[i] != '\r')
+            return false;
+    return true;
 }
 
 /* ---- writing ---- */
@@ -127,13 +160,16 @@ static bool put_lines(struct load *load)
     struct feed *feed = load->feed;
     struct str line;
     int64_t now = env_wall(&load->client->shell.env);
-    while (peek_line(load, &line)) {
+    while (!load->ended && peek_line(load, &line)) {
         struct record_data record = {.timestamp = now};
-        load->ended = !feed->make(feed->context, line, &record);
-        if (load->ended)
+        if (feed->skips_blank_lines && is_blank(line)) {
+            writer_skip_number(feed->writer);
+        } else if (!feed->make(feed->context, line, &record)) {
+            load->ended = true;
             break;
-        if (!put_record(load, &record))
+        } else if (!put_record(load, &record)) {
             return false;
+        }
 
         lines_drop(&feed->lines);
         feed->count++;
@@ -194,9 +230,9 @@ static bool print_cause(const struct load *load)
         fprintf(stderr, "%s: %sline %lld: %.*s\n", load->feed->failure_prefix,
                 writer->failed_count > 1 ? "the batch that begins with " : "",
                 (long long)writer->failed_number, (int)writer->failure.size, (char *)writer->failure.data);
-    else if (load->error.size)
-        fprintf(stderr, "cairn: line %lld: %.*s\n", (long long)load->feed->count + 1, (int)load->error.size,
-                (char *)load->error.data);
+    else if (load->feed->error.size)
+        fprintf(stderr, "cairn: line %lld: %.*s\n", (long long)load->feed->count + 1,
+                (int)load->feed->error.size, (char *)load->feed->error.data);
     else if (load->signal && !ends_typing)
         fprintf(stderr, "cairn: stopped by a signal: %s\n", strsignal(load->signal));
     else
@@ -212,20 +248,27 @@ bool feed_run(struct feed *feed)
     running = feed;
     mem_require(atexit(report_at_exit) == 0);
     catch_signals(&load);
+    load.progress.fire = show_progress;
+    if (feed->shows_progress)
+        show_progress(&load.progress);
 
     take_input(&load);
     await_responses(&load);
     running = NULL;
+    if (feed->shows_progress)
+        end_progress(&load);
     verify(feed->writer->count == feed->count);
 
     bool failed = print_cause(&load);
     if (failed)
         feed_report(feed);
+    else if (feed->shows_progress)
+        fprintf(stderr, "Records written: %lld\n", (long long)feed->writer->acked_count);
 
     for (size_t i = 0; i < countof(load.signals); i++)
         evsignal_del(&load.signals[i]);
     lines_free(&feed->lines);
-    buf_free(&load.error);
+    buf_free(&feed->error);
     mem_free(load.chunk);
     if (load.signal)
         raise(load.signal); /* A shell stops its script only if the command dies of the signal. */

@@ -15,7 +15,7 @@
 
 struct feed {
     struct writer *writer; /* A new one, so that it numbers the records as the lines are numbered. */
-    int32_t partition;     /* Or ANY_PARTITION. */
+    int32_t partition;     /* Or ANY_PARTITION. make() may set it for each record. */
     /*
      * What a line becomes; the record points into it or into what the context keeps until the next call. A
      * line may come twice when there was no room. false: nothing is read from here on.
@@ -25,8 +25,11 @@ struct feed {
     const char *prompt;         /* Before each line that somebody types; NULL: none. */
     const char *failure_prefix; /* Begins the message about a failure of the writer. */
     bool one_by_one;            /* Each record waits until the one before is acknowledged. */
-    struct lines lines;         /* The caller may set `raw`. */
-    int64_t count;              /* Lines that became records. */
+    bool skips_blank_lines;
+    bool shows_progress; /* The standard error is a terminal, and shows how many records are written. */
+    struct buf error;    /* Why the next line cannot be read. make() may set it, and return false. */
+    struct lines lines;  /* The caller may set `raw`. */
+    int64_t count;       /* Lines that became records or were skipped. */
 };
 
 /*

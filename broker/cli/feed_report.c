@@ -16,17 +16,15 @@ struct outcome {
 
 static struct outcome outcome_of(const struct feed *feed)
 {
-    struct outcome outcome = {.rest = feed->count + 1, .written_count = feed->count};
+    struct outcome outcome = {.rest = feed->count + 1, .written_count = feed->writer->acked_count};
     struct writer_ranges *gaps = &outcome.gaps;
     writer_list_unacknowledged(feed->writer, gaps);
-    for (size_t i = 0; i < gaps->count; i++) {
-        outcome.written_count -= gaps->items[i].count;
+    for (size_t i = 0; i < gaps->count; i++)
         outcome.uncertain_count += gaps->items[i].is_uncertain ? gaps->items[i].count : 0;
-    }
 
-    const struct writer_range *last = gaps->count ? &vec_last(gaps) : NULL;
-    if (last && !last->is_uncertain && last->first + last->count == outcome.rest) {
-        outcome.rest = last->first;
+    /* Skipped lines may divide the unwritten end of the input into several ranges. */
+    while (gaps->count && !vec_last(gaps).is_uncertain && vec_last(gaps).first > feed->writer->acked_number) {
+        outcome.rest = vec_last(gaps).first;
         gaps->count--;
     }
     return outcome;
@@ -109,7 +107,7 @@ static void print_advice(const struct feed *feed, const struct outcome *outcome)
 void feed_report(const struct feed *feed)
 {
     struct outcome outcome = outcome_of(feed);
-    if (outcome.rest == 1) {
+    if (outcome.written_count == 0 && outcome.uncertain_count == 0) {
         fprintf(stderr, "cairn: no record was written\n");
         vec_free(&outcome.gaps);
         return;

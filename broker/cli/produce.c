@@ -4,6 +4,7 @@
 #include "broker/cli/connect.h"
 #include "broker/cli/escapes.h"
 #include "broker/cli/feed.h"
+#include "broker/cli/produce_json.h"
 #include "broker/cli/table.h"
 
 #include <stdio.h>
@@ -109,35 +110,75 @@ static bool make_record(void *context, struct str line, struct record_data *reco
     return true;
 }
 
+/* Returns false after it has printed which options do not go together. */
+static bool read_input_format(const struct args *args, bool *is_json)
+{
+    const char *format = arg_text(args, "--input", "text"), *conflict = NULL;
+    *is_json = strcmp(format, "json") == 0;
+    if (!*is_json && strcmp(format, "text") != 0) {
+        fprintf(stderr, "cairn: --input must be text or json, not %s\n", format);
+        return false;
+    }
+
+    if (*is_json && arg_text(args, "--key-separator", NULL))
+        conflict = "use either --input json or --key-separator, not both: a JSON line has its key in \"key\"";
+    else if (*is_json && arg_flag(args, "--raw"))
+        conflict =
+            "use either --input json or --raw, not both: a JSON line has binary data in \"value_base64\"";
+    else if (!*is_json && arg_flag(args, "--repartition"))
+        conflict = "--repartition needs --input json: lines of text name no partitions";
+    else if (arg_flag(args, "--repartition") && arg_text(args, "--partition", NULL))
+        conflict = "use either --partition or --repartition, not both";
+
+    if (conflict)
+        fprintf(stderr, "cairn: %s\n", conflict);
+    return !conflict;
+}
+
+static bool read_how(const struct args *args, struct writer_how *how)
+{
+    const char *acks = arg_text(args, "--acks", "all"), *codec = arg_text(args, "--compression", "none");
+    *how = (struct writer_how){.all = strcmp(acks, "all") == 0,
+                               .give_up_ms = arg_int(args, "--timeout", 120, 1, 1 << 30) * 1000};
+    if (!how->all && strcmp(acks, "1") != 0) {
+        fprintf(stderr, "cairn: --acks must be all or 1, not %s\n", acks);
+        return false;
+    }
+    if (!codec_parse(str_of(codec), &how->codec)) {
+        fprintf(stderr, "cairn: --compression must be none, gzip, snappy, lz4 or zstd, not %s\n", codec);
+        return false;
+    }
+    return true;
+}
+
 int cli_produce(const struct args *args)
 {
     struct shape shape;
-    struct writer_how how = {.give_up_ms = arg_int(args, "--timeout", 120, 1, 1 << 30) * 1000};
-    const char *acks = arg_text(args, "--acks", "all"), *codec = arg_text(args, "--compression", "none");
+    struct writer_how how;
+    bool is_json;
+    if (!read_how(args, &how) || !read_input_format(args, &is_json) || !read_shape(args, &shape))
+        return 2;
+
     int at = 0;
-    how.all = strcmp(acks, "all") == 0;
-    if (!how.all && strcmp(acks, "1") != 0) {
-        fprintf(stderr, "cairn: --acks must be all or 1, not %s\n", acks);
-        return 2;
-    }
-    if (!codec_parse(str_of(codec), &how.codec)) {
-        fprintf(stderr, "cairn: --compression must be none, gzip, snappy, lz4 or zstd, not %s\n", codec);
-        return 2;
-    }
-    if (!read_shape(args, &shape))
-        return 2;
+    const char *name = arg_operand(args, &at);
     struct table table = table_of(args, "topic records");
     struct client *client = client_open(args);
+    struct produce_json json = {.repartitions = arg_flag(args, "--repartition"),
+                                .is_new_topic = is_json && produce_json_topic_is_missing(client, name),
+                                .headers = shape.headers.items,
+                                .header_count = (int32_t)shape.headers.count};
+
     struct routes routes;
     routes_init(&routes, client);
     routes.writing = true;
     routes.find_ms = how.give_up_ms < CALL_MS ? how.give_up_ms : CALL_MS;
-    struct routed_topic *topic = routes_find(&routes, arg_operand(args, &at), true);
+    struct routed_topic *topic = routes_find(&routes, name, true);
     if (shape.partition >= topic->count) {
         fprintf(stderr, "cairn: invalid --partition: topic %s has partitions 0 to %d\n", topic->name,
                 topic->count - 1);
         return 1;
     }
+
     struct writer *writer = writer_new(&routes, topic, &how);
     struct feed feed = {.writer = writer,
                         .partition = shape.partition,
@@ -146,15 +187,17 @@ int cli_produce(const struct args *args)
                         .failure_prefix = "cairn: failed to produce some records",
                         .lines = {.raw = arg_flag(args, "--raw")}};
     shape.feed = &feed;
-    bool failed = !feed_run(&feed);
+    bool failed = is_json ? !produce_json_run(&feed, &json) : !feed_run(&feed);
+
     if (shape.keyless_count > 1 && !failed)
         fprintf(stderr, "cairn: warning: %lld of %lld records have no key\n", (long long)shape.keyless_count,
                 (long long)feed.count);
     if (table.json && !failed) {
         table_text(&table, str_of(topic->name));
-        table_int(&table, feed.count);
+        table_int(&table, writer->acked_count);
         table_print(&table);
     }
+
     writer_free(writer);
     routes_free(&routes);
     client_close(client);

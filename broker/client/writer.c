@@ -157,6 +157,11 @@ static void acknowledge(struct batch *batch, int64_t base_offset)
 {
     struct writer *writer = batch->lane->writer;
     struct writer_ack ack = {batch->lane->partition, batch->count, batch->first, base_offset};
+    const struct writer_range *last = &vec_last(&batch->numbers);
+    if (last->first + last->count > writer->acked_number)
+        writer->acked_number = last->first + last->count - 1;
+    writer->acked_count += batch->count;
+
     batch->lane->known = true;
     free_batch(batch);
     if (writer->how.acked)
@@ -423,10 +428,12 @@ struct writer *writer_new(struct routes *routes, struct routed_topic *topic, con
 
 static struct lane *choose(struct writer *writer, int32_t partition, struct bytes key)
 {
+    bool may_need_more = partition == ANY_PARTITION || (size_t)partition >= writer->lanes.count;
+    if (may_need_more && routes_grow(writer->topic))
+        add_lanes(writer);
     if (partition != ANY_PARTITION)
         return writer->lanes.items[partition];
-    if (routes_grow(writer->topic))
-        add_lanes(writer);
+
     size_t count = writer->lanes.count;
     if (key.size >= 0)
         return writer->lanes.items[murmur2_partition(key, (int32_t)count)];
@@ -487,6 +494,11 @@ bool writer_put(struct writer *writer, int32_t partition, const struct record_da
     add_range(&lane->open_numbers, (struct writer_range){.first = ++writer->count, .count = 1});
     writer->bytes += lane->open.records.size - before;
     return true;
+}
+
+void writer_skip_number(struct writer *writer)
+{
+    writer->count++;
 }
 
 void writer_flush(struct writer *writer)

@@ -84,7 +84,9 @@ struct writer {
     int64_t failed_number; /* The first record of the batch that it gave up on. */
     int32_t failed_count;  /* The records in that batch. */
     int32_t in_flight;     /* Requests, of all partitions. */
-    int64_t count;         /* Records that were put in. */
+    int64_t count;         /* Records that were put in, and numbers that were skipped. */
+    int64_t acked_count;   /* Records that were acknowledged. */
+    int64_t acked_number;  /* The highest number of a record that was acknowledged. */
     int64_t safe_size; /* The topic's max.message.bytes, or the size of a full batch if that is unknown. */
     struct writer_tallies tallies;
 };
@@ -97,7 +99,8 @@ enum { ANY_PARTITION = -1 }; /* By the key, as Kafka's Java clients do; without 
 
 /* false: there is no room now. Flush, let client_turn() run, and try again. */
 bool writer_put(struct writer *writer, int32_t partition, const struct record_data *record);
-void writer_flush(struct writer *writer); /* Nothing more is at hand. */
+void writer_flush(struct writer *writer);       /* Nothing more is at hand. */
+void writer_skip_number(struct writer *writer); /* No record gets the next number. */
 
 bool writer_may_be_too_large(const struct writer *writer, const struct record_data *record);
 /* Fills an empty list, in the order of the numbers. The caller frees it by vec_free(). */

@@ -34,6 +34,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"mirror", fuzz_mirror},   /* A mirror whose source cluster says anything. */
     {"date", fuzz_date},
     {"encoding", fuzz_encoding},
+    {"json_line", fuzz_json_line},
     {"mirror_settings", fuzz_mirror_settings},
     {"tier_index", fuzz_tier_index},   /* The index object of a remote segment, past its checksum. */
     {"tier_state", fuzz_tier_state},   /* A partition's remote segments in the metadata. */

@@ -1,0 +1,247 @@
+/* produce_json.c - see produce_json.h. */
+#include "broker/cli/produce_json.h"
+
+#include "broker/cli/json_line.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* A typing error in a partition's number must not create more partitions than this. */
+enum { CREATED_PARTITIONS_MAX = 1000 };
+enum { TOPIC_RESOURCE = 2, REFRESH_MS = 1000 };
+
+struct json_load {
+    const struct produce_json *options;
+    struct feed *feed;
+    struct routes *routes;
+    struct routed_topic *topic;
+    bool keeps_partitions;
+    bool may_grow; /* The topic is new, and no key has chosen a partition, which growing would change. */
+
+    struct json_line line;
+    int64_t line_number; /* The line that `line` holds. It comes again when the writer has no room. */
+
+    int64_t retention_ms;  /* It is -1 if the topic keeps old records, and after the warning. */
+    bool uses_append_time; /* It is false after the warning. */
+};
+
+/* ---- the topic ---- */
+
+static bool is_unknown(struct client *client, const char *topic, struct arena *arena)
+{
+    struct metadata_request *request = wire_new(arena, metadata_request);
+    request->allow_auto_topic_creation = false;
+    wire_array(arena, &request->topics, metadata_request_topic, 1);
+    request->topics.items[0].name = str_of(topic);
+
+    void *body;
+    if (client_ask(client, ANY_BROKER, API_METADATA, 12, request, arena, &body))
+        return false;
+    const struct metadata_response *response = body;
+    return client_first(response->topics)->error_code == KE_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+static bool could_be_created(struct client *client, const char *topic, struct arena *arena)
+{
+    struct create_topics_request *request = wire_new(arena, create_topics_request);
+    request->validate_only = true;
+    wire_array(arena, &request->topics, create_topics_request_topic, 1);
+    request->topics.items[0].name = str_of(topic);
+    request->topics.items[0].num_partitions = -1;
+    request->topics.items[0].replication_factor = -1;
+
+    void *body;
+    if (client_ask(client, ANY_BROKER, API_CREATE_TOPICS, 7, request, arena, &body))
+        return false;
+    const struct create_topics_response *response = body;
+    return client_first(response->topics)->error_code == KE_NONE;
+}
+
+/* A broker may not know yet of a topic that was just created, so the controller has to confirm it. */
+bool produce_json_topic_is_missing(struct client *client, const char *topic)
+{
+    struct arena arena = {0};
+    bool is_missing = is_unknown(client, topic, &arena) && could_be_created(client, topic, &arena);
+    arena_free(&arena);
+    return is_missing;
+}
+
+/* Without the permission to describe configs, there are only no warnings. */
+static void read_configs(struct json_load *load)
+{
+    struct arena arena = {0};
+    struct describe_configs_request *request = wire_new(&arena, describe_configs_request);
+    wire_array(&arena, &request->resources, describe_configs_request_resource, 1);
+    request->resources.items[0].resource_type = TOPIC_RESOURCE;
+    request->resources.items[0].resource_name = str_of(load->topic->name);
+    request->resources.items[0].configuration_keys.count = -1;
+
+    void *body = NULL;
+    enum err err =
+        client_ask(load->routes->client, ANY_BROKER, API_DESCRIBE_CONFIGS, 4, request, &arena, &body);
+    const struct describe_configs_response *response = body;
+    int32_t count = !err && response->results.count == 1 ? response->results.items[0].configs.count : 0;
+
+    bool deletes = false;
+    for (int32_t i = 0; i < count; i++) {
+        struct str name = response->results.items[0].configs.items[i].name;
+        struct str value = arena_str(&arena, response->results.items[0].configs.items[i].value);
+        if (value.size <= 0)
+            continue;
+        if (str_is(name, "retention.ms"))
+            load->retention_ms = strtoll(value.data, NULL, 10);
+        deletes |= str_is(name, "cleanup.policy") && strstr(value.data, "delete");
+        load->uses_append_time |= str_is(name, "message.timestamp.type") && str_is(value, "LogAppendTime");
+    }
+
+    if (!deletes || load->uses_append_time)
+        load->retention_ms = -1;
+    arena_free(&arena);
+}
+
+/* ---- partitions ---- */
+
+/* Returns Kafka's error. */
+static int16_t add_partitions(struct json_load *load, int32_t count)
+{
+    struct arena arena = {0};
+    struct create_partitions_request *request = wire_new(&arena, create_partitions_request);
+    request->timeout_ms = CALL_MS;
+    wire_array(&arena, &request->topics, create_partitions_request_topic, 1);
+    request->topics.items[0].name = str_of(load->topic->name);
+    request->topics.items[0].count = count;
+    request->topics.items[0].assignments.count = -1;
+
+    void *body;
+    int16_t error = KE_REQUEST_TIMED_OUT;
+    if (!client_ask(load->routes->client, ANY_BROKER, API_CREATE_PARTITIONS, 3, request, &arena, &body))
+        error = client_first(((const struct create_partitions_response *)body)->results)->error_code;
+    arena_free(&arena);
+    return error;
+}
+
+/* Returns false if the topic lacks the partition, and the feed's error says what to do. */
+static bool require_partition(struct json_load *load, int32_t partition)
+{
+    const struct routed_topic *topic = load->topic;
+    if (partition < topic->known)
+        return true;
+
+    bool grows = load->may_grow && partition < CREATED_PARTITIONS_MAX;
+    int16_t error = KE_NONE;
+    if (grows)
+        error = add_partitions(load, partition + 1);
+
+    /* Somebody else may have added partitions too, and brokers learn of them a moment later. */
+    struct client *client = load->routes->client;
+    int64_t until_ms = client_now(client) + (grows && !error ? CALL_MS : REFRESH_MS);
+    while (partition >= topic->known && client_now(client) < until_ms)
+        routes_await(load->routes, until_ms);
+    if (partition < topic->known)
+        return true;
+
+    struct buf *out = &load->feed->error;
+    buf_printf(out, "the record is for partition %d, but topic %s has partitions 0 to %d", partition,
+               topic->name, topic->known - 1);
+    if (error)
+        buf_printf(out, ", and adding more failed with %s", kafka_error_name(error));
+    buf_printf(
+        out,
+        "; add partitions with `cairn topic add-partitions`, or use --repartition to choose them by key");
+    return false;
+}
+
+static bool choose_partition(struct json_load *load)
+{
+    if (!load->keeps_partitions)
+        return true;
+    if (load->line.partition >= 0) {
+        load->feed->partition = load->line.partition;
+        return require_partition(load, load->line.partition);
+    }
+
+    load->feed->partition = ANY_PARTITION;
+    load->may_grow &= load->line.record.key.size < 0;
+    return true;
+}
+
+/* ---- records ---- */
+
+static void warn_of_timestamp(struct json_load *load, int64_t now_ms)
+{
+    int64_t timestamp = load->line.record.timestamp;
+    if (load->uses_append_time && timestamp != now_ms) {
+        fprintf(
+            stderr,
+            "cairn: warning: topic %s has message.timestamp.type=LogAppendTime, so the broker replaces the "
+            "timestamps of the input\n",
+            load->topic->name);
+        load->uses_append_time = false;
+    }
+
+    if (load->retention_ms >= 0 && timestamp >= 0 && timestamp < now_ms - load->retention_ms) {
+        fprintf(stderr,
+                "cairn: warning: line %lld has the timestamp %lld (in milliseconds), which is older than the "
+                "retention of topic %s, so the record may soon be deleted; to keep it, run: cairn config set "
+                "retention.ms=-1 --topic %s\n",
+                (long long)load->line_number, (long long)timestamp, load->topic->name, load->topic->name);
+        load->retention_ms = -1;
+    }
+}
+
+static void append_headers(struct json_line *line, const struct produce_json *options)
+{
+    struct record_data *record = &line->record;
+    int32_t count = record->header_count + options->header_count;
+    struct record_header *all = arena_alloc(&line->arena, (size_t)count * sizeof *all);
+    for (int32_t i = 0; i < count; i++)
+        all[i] = i < record->header_count ? record->headers[i] : options->headers[i - record->header_count];
+
+    record->headers = all;
+    record->header_count = count;
+}
+
+static bool make_record(void *context, struct str text, struct record_data *record)
+{
+    struct json_load *load = context;
+    if (load->line_number <= load->feed->count) {
+        load->line_number = load->feed->count + 1;
+        if (!json_line_read(&load->line, text, record->timestamp, &load->feed->error) ||
+            !choose_partition(load))
+            return false;
+
+        warn_of_timestamp(load, record->timestamp);
+        if (load->options->header_count)
+            append_headers(&load->line, load->options);
+    }
+
+    *record = load->line.record;
+    return true;
+}
+
+bool produce_json_run(struct feed *feed, const struct produce_json *options)
+{
+    struct json_load load = {.options = options,
+                             .feed = feed,
+                             .routes = feed->writer->routes,
+                             .topic = feed->writer->topic,
+                             .keeps_partitions = feed->partition == ANY_PARTITION && !options->repartitions,
+                             .may_grow = options->is_new_topic,
+                             .retention_ms = -1};
+    read_configs(&load);
+
+    feed->make = make_record;
+    feed->context = &load;
+    feed->skips_blank_lines = true;
+    feed->shows_progress = isatty(STDERR_FILENO) && !isatty(STDIN_FILENO);
+    bool is_complete = feed_run(feed);
+    feed->context = NULL;
+    json_line_free(&load.line);
+
+    const char *advice = is_complete ? "" : "; another run adds none, unless you delete the topic first";
+    if (options->is_new_topic)
+        fprintf(stderr, "cairn: created topic %s with %d partition%s%s\n", load.topic->name,
+                load.topic->known, load.topic->known == 1 ? "" : "s", advice);
+    return is_complete;
+}

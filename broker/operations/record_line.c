@@ -1,0 +1,57 @@
+/* record_line.c - see record_line.h. */
+#include "broker/operations/record_line.h"
+
+#include "common/check.h"
+#include "common/crypto.h"
+#include "common/printable.h"
+#include "common/utf8.h"
+
+static bool is_utf8(struct str text)
+{
+    for (int32_t at = 0, size; at < text.size; at += size) {
+        size = utf8_size((struct str){text.data + at, text.size - at});
+        if (size == 0)
+            return false;
+    }
+    return true;
+}
+
+static void put_bytes(struct buf *out, char before, const char *name, struct bytes bytes)
+{
+    const struct str text = {(const char *)bytes.data, bytes.size};
+    if (is_utf8(text)) {
+        buf_printf(out, "%c\"%s\":", before, name);
+        printable_put_json(out, text);
+        return;
+    }
+
+    buf_printf(out, "%c\"%s_base64\":\"", before, name);
+    buf_put_base64(out, bytes.data, (size_t)bytes.size);
+    buf_put_u8(out, '"');
+}
+
+void record_line_begin(struct buf *out, const struct record_line *record)
+{
+    buf_printf(out, "{\"topic\":\"%.*s\",\"partition\":%d,\"offset\":%lld,\"timestamp\":%lld",
+               STR_ARG(record->topic), record->partition, (long long)record->offset,
+               (long long)record->timestamp);
+    put_bytes(out, ',', "key", record->key);
+    put_bytes(out, ',', "value", record->value);
+    buf_printf(out, ",\"headers\":[");
+}
+
+void record_line_add_header(struct buf *out, struct record_line_header header)
+{
+    verify(out->size > 0);
+    if (out->data[out->size - 1] != '[')
+        buf_put_u8(out, ',');
+
+    put_bytes(out, '{', "name", header.name);
+    put_bytes(out, ',', "value", header.value);
+    buf_put_u8(out, '}');
+}
+
+void record_line_end(struct buf *out)
+{
+    buf_printf(out, "]}");
+}
