@@ -40,10 +40,12 @@ const struct command commands[] = {
      "      partitions; with --repartition, the keys choose the partitions"},
     {"consume", cli_consume,
      "TOPIC... [--group GROUP] [--from WHERE] [--partition N]... [--count N] [--until-end] [--format TEXT] "
-     "[--contains TEXT]",
+     "[--contains TEXT] [--isolation LEVEL]",
      "Print records from the beginning or from WHERE (latest, OFFSET, -100, -15m, 2026-01-31T12:30),\n"
      "      and wait for more; --group joins a consumer group and resumes at its committed offsets;\n"
-     "      --contains prints only records with TEXT in the key, the value or a header"},
+     "      --contains prints only records with TEXT in the key, the value or a header;\n"
+     "      LEVEL is read_uncommitted (the default) or read_committed, which hides aborted and open "
+     "transactions"},
     {"topic create", cli_topic_create,
      "NAME... [--partitions N] [--replication-factor N] [--config KEY=VALUE]...", "Create topics"},
     {"topic list", cli_topic_list, "", "List topics"},

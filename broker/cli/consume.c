@@ -138,6 +138,33 @@ static bool is_wanted(const struct args *args, int32_t partition)
     return any;
 }
 
+/* With read_committed, --until-end stops before an open transaction, and would seem to have read everything.
+ */
+static void warn_of_open_transactions(const struct args *args, struct routes *routes,
+                                      struct routed_topic *topic)
+{
+    if (!routes->committed || !arg_flag(args, "--until-end"))
+        return;
+
+    /* In this order, a record that arrives between the two requests causes no warning. */
+    int64_t *ends = mem_alloc((size_t)topic->count * sizeof *ends);
+    int64_t *stable = mem_alloc((size_t)topic->count * sizeof *stable);
+    routes->committed = false;
+    routes_offsets(routes, topic, OFFSET_LATEST, ends);
+    routes->committed = true;
+    routes_offsets(routes, topic, OFFSET_LATEST, stable);
+
+    for (int32_t i = 0; i < topic->count; i++)
+        if (is_wanted(args, i) && stable[i] >= 0 && stable[i] < ends[i])
+            fprintf(
+                stderr,
+                "cairn: warning: %s-%d: an open transaction holds back the records from offset %lld on; see "
+                "`cairn txn describe %s`\n",
+                topic->name, i, (long long)stable[i], topic->name);
+    mem_free(ends);
+    mem_free(stable);
+}
+
 /* `whole` becomes false when it lacks a partition that was wanted. */
 static void add_topic(const struct args *args, struct searcher *searcher, const char *name, struct when when,
                       bool *whole)
@@ -148,6 +175,7 @@ static void add_topic(const struct args *args, struct searcher *searcher, const 
     int64_t *starts = mem_alloc((size_t)count * sizeof *starts),
             *ends = mem_alloc((size_t)count * sizeof *ends);
     bool until_end = arg_flag(args, "--until-end");
+    warn_of_open_transactions(args, reader->routes, topic);
     routes_places(reader->routes, topic, when, starts);
     if (until_end)
         routes_offsets(reader->routes, topic, OFFSET_LATEST, ends);
@@ -205,9 +233,11 @@ static bool read_as_member(const struct args *args, struct output *output, struc
     const char *name;
     member_init(&member, output->sink.reader, arg_text(args, "--group", NULL), when);
     member.flush = sink_flush;
-    for (int at = 0; (name = arg_operand(args, &at));)
-        member_subscribe(&member, routes_find(member.reader->routes, name, false),
-                         arg_flag(args, "--until-end"));
+    for (int at = 0; (name = arg_operand(args, &at));) {
+        struct routed_topic *topic = routes_find(member.reader->routes, name, false);
+        warn_of_open_transactions(args, member.reader->routes, topic);
+        member_subscribe(&member, topic, arg_flag(args, "--until-end"));
+    }
     sink_catch_signals(&output->sink);
     while (!output->sink.reader->stopped && !output->sink.reader->failure.size && !member.finished) {
         member_turn(&member);
@@ -217,10 +247,20 @@ static bool read_as_member(const struct args *args, struct output *output, struc
     return member_leave(&member);
 }
 
+static bool wants_committed(const struct args *args)
+{
+    const char *level = arg_text(args, "--isolation", "read_uncommitted");
+    if (strcmp(level, "read_committed") != 0 && strcmp(level, "read_uncommitted") != 0) {
+        fprintf(stderr, "cairn: --isolation must be read_committed or read_uncommitted, not %s\n", level);
+        exit(2);
+    }
+    return strcmp(level, "read_committed") == 0;
+}
+
 int cli_consume(const struct args *args)
 {
     struct output output = {.format = arg_text(args, "--format", "%s\\n"), .json = arg_json(args)};
-    bool alone = !arg_text(args, "--group", NULL), failed = false;
+    bool alone = !arg_text(args, "--group", NULL), committed = wants_committed(args), failed = false;
     check_format(output.format);
     output.terminal = isatty(STDOUT_FILENO);
     output.sink.escaped = true;
@@ -242,6 +282,7 @@ int cli_consume(const struct args *args)
     struct reader reader;
     routes_init(&routes, client);
     reader_init(&reader, &routes);
+    reader.committed = routes.committed = committed;
     reader.on_record = on_record;
     reader.context = &output;
     output.sink.reader = &reader;

@@ -362,10 +362,11 @@ static bool ask_offsets(struct routes *routes, const struct routed_topic *topic,
     return left;
 }
 
-void routes_offsets(struct routes *routes, struct routed_topic *topic, int64_t timestamp, int64_t *offsets)
+/* `query` has the timestamp and the isolation level, and no items yet. */
+static void list_offsets(struct routes *routes, struct routed_topic *topic, struct offset_query query,
+                         int64_t *offsets)
 {
-    struct offset_query query = {.items = mem_alloc((size_t)topic->count * sizeof *query.items),
-                                 .timestamp = timestamp};
+    query.items = mem_alloc((size_t)topic->count * sizeof *query.items);
     int64_t until = client_now(routes->client) + CALL_MS;
     for (int32_t i = 0; i < topic->count; i++) {
         if (i < topic->known && (!routes->partial || topic->partitions[i].leader >= 0))
@@ -387,6 +388,12 @@ void routes_offsets(struct routes *routes, struct routed_topic *topic, int64_t t
     mem_free(query.items);
 }
 
+void routes_offsets(struct routes *routes, struct routed_topic *topic, int64_t timestamp, int64_t *offsets)
+{
+    list_offsets(routes, topic,
+                 (struct offset_query){.timestamp = timestamp, .read_committed = routes->committed}, offsets);
+}
+
 void routes_plan(struct routes *routes, struct routed_topic *topic, struct when when, struct reset *reset)
 {
     static const enum reset_target targets[] = {[WHEN_EARLIEST] = RESET_EARLIEST,
@@ -400,11 +407,14 @@ void routes_plan(struct routes *routes, struct routed_topic *topic, struct when 
     for (int32_t i = 0; i < topic->count; i++)
         reset_add(reset, (struct topic_partition_id){str_of(topic->name), i}, -1);
 
+    /* An offset or a time inside an open transaction must not be moved back to where that begins. */
+    bool committed = routes->committed && (when.kind == WHEN_LATEST || when.kind == WHEN_LAST);
     int64_t timestamp, *found = mem_alloc((size_t)topic->count * sizeof *found);
     for (enum reset_lookup kind = RESET_START; kind < RESET_LOOKUPS; kind++) {
         if (!reset_needs(reset, kind, &timestamp))
             continue;
-        routes_offsets(routes, topic, timestamp, found);
+        list_offsets(routes, topic,
+                     (struct offset_query){.timestamp = timestamp, .read_committed = committed}, found);
         for (size_t i = first; i < reset->partitions.count; i++)
             reset->partitions.items[i].found[kind] = found[i - first];
     }

@@ -50,6 +50,8 @@ struct routes {
     bool fickle;        /* The same with topics that are deleted. */
     struct pattern *include; /* Owned. Topics that come to match it are added; NULL: none. */
     bool internal;           /* The cluster's own too. */
+    /* Partitions end at their last stable offset, as they do for a read_committed consumer. */
+    bool committed;
     bool writing; /* One partition with a leader is enough to begin: the writer waits for the others. */
 };
 
