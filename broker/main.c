@@ -18,8 +18,9 @@
 const struct command commands[] = {
     {"server", NULL, "FILE [--override KEY=VALUE]...",
      "Run a broker, a controller or both, configured by the properties file FILE"},
-    {"dev", cli_dev, "[--nodes N] [--port P] [--host H] [--dir DIR] [--tiered] [--detach] [--stop]",
+    {"dev", cli_dev, "[--nodes N] [--port P] [--host H] [--dir DIR] [--tiered] [--demo] [--detach] [--stop]",
      "Run a local cluster for development; with --tiered, topics can use tiered storage in DIR/store;\n"
+     "      --demo adds sample topics, light traffic, a healthy consumer group and a lagging one;\n"
      "      a higher --nodes adds voters to the cluster in DIR, and restarts its node if it had only one"},
     {"drill watch", cli_drill_watch, "",
      "Produce and consume while you inject faults; Enter shows the longest gaps, Ctrl-D counts lost records"},

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "broker/cli/cli.h"
 #include "broker/cli/connect.h"
+#include "broker/cli/demo.h"
 #include "broker/cli/dev_voters.h"
 #include "broker/cli/local.h"
 #include "broker/cli/table.h"
@@ -223,6 +224,7 @@ static int stop_nodes(const struct dev *dev)
     struct table table = table_of(dev->args, "node pid stopped");
     pid_t pids[LOCAL_NODES_MAX + 1] = {0}, living[LOCAL_NODES_MAX + 1] = {0};
     int count = 0, left = 0;
+    demo_stop(dev->dir); /* Its consumers need the brokers to leave their groups. */
     for (int id = 1; id <= LOCAL_NODES_MAX; id++)
         living[id] = pids[id] = local_pid(dev->dir, id);
     end_processes(living, SIGTERM);
@@ -351,6 +353,16 @@ static bool add_voters(struct dev *dev, int old_count)
 
 /* ---- the command ---- */
 
+static void explain_demo(const struct dev *dev)
+{
+    printf("\nDemo: a shop writes to " DEMO_ORDERS ", " DEMO_PAYMENTS " and the compacted " DEMO_STOCK ".\n"
+           "The group " DEMO_HEALTHY_GROUP " keeps up, and " DEMO_LAGGING_GROUP " lags:\n");
+    printf("  %s consume " DEMO_ORDERS " --from latest --bootstrap-server %s:%d\n", program_invocation_name,
+           dev->host, dev->port);
+    printf("  %s group describe " DEMO_LAGGING_GROUP " --bootstrap-server %s:%d\n", program_invocation_name,
+           dev->host, dev->port);
+}
+
 static void explain(const struct dev *dev, bool was_there)
 {
     const char *host = dev->host;
@@ -371,6 +383,8 @@ static void explain(const struct dev *dev, bool was_there)
             "  %s topic create archive --config remote.storage.enable=true --config local.retention.ms=10000 "
             "--bootstrap-server %s:%d\n",
             dev->dir, program_invocation_name, host, dev->port);
+    if (arg_flag(dev->args, "--demo"))
+        explain_demo(dev);
 }
 
 static void print_nodes(const struct dev *dev)
@@ -418,6 +432,10 @@ static int stop_asked(const struct dev *dev)
         fprintf(stderr, "cairn: --stop stops all nodes in %s; leave out --tiered\n", dev->dir);
         return 2;
     }
+    if (arg_flag(dev->args, "--demo")) {
+        fprintf(stderr, "cairn: --stop stops all nodes in %s and their demo; leave out --demo\n", dev->dir);
+        return 2;
+    }
     if (arg_flag(dev->args, "--detach") || (counted && local_pid(dev->dir, dev->nodes + 1))) {
         fprintf(stderr,
                 "cairn: --stop stops all nodes in %s and waits for them to exit; leave out --nodes and "
@@ -462,7 +480,7 @@ int cli_dev(const struct args *args)
         return 1; /* The new nodes keep running, because the quorum may need their votes. */
     if (!arg_flag(args, "--detach"))
         sigprocmask(SIG_BLOCK, &held, NULL);
-    if (!wait_ready(&dev))
+    if (!wait_ready(&dev) || (arg_flag(args, "--demo") && !demo_start(dev.dir)))
         return give_up(&dev);
     if (arg_json(args))
         print_nodes(&dev);
