@@ -150,10 +150,10 @@ static bool is_free(const struct dev *dev, int port)
 {
     int fd = shell_bind(dev->host, port);
     if (fd < 0)
-        fprintf(
-            stderr,
-            "cairn: cannot listen on %s:%d: %s. Choose other ports with --port (or make cluster PORT=...).\n",
-            dev->host, port, strerror(errno));
+        fprintf(stderr,
+                "cairn: cannot listen on %s:%d: %s. Choose other ports with --port (in a checkout, make "
+                "cluster PORT=...).\n",
+                dev->host, port, strerror(errno));
     else
         close(fd);
     return fd >= 0;
@@ -374,9 +374,9 @@ static void explain(const struct dev *dev, bool was_there)
     if (local_console(dev->dir, 1, &console))
         printf("\nConsole: %.*s", (int)console.size, (char *)console.data);
     buf_free(&console);
-    printf("\n\nTry:\n  echo hello | kcat -b %s:%d -P -t greetings\n  kcat -b %s:%d -C -t greetings -e\n"
-           "  %s topic describe --bootstrap-server %s:%d\n\nData and logs: %s\n",
-           host, dev->port, host, dev->port, program_invocation_name, host, dev->port, dev->dir);
+    printf("\n\nTry:\n  export CAIRN_BOOTSTRAP=%s:%d\n  echo hello | %s produce greetings\n"
+           "  %s consume greetings --until-end\n\nData and logs: %s\n",
+           host, dev->port, program_invocation_name, program_invocation_name, dev->dir);
     if (dev->tiered)
         printf(
             "Remote store: %s/store\n\nA topic whose records move there after 10 seconds:\n"

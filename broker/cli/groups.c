@@ -113,8 +113,8 @@ int cli_group_describe(const struct args *args)
                 put_topic(&view, &routes, topic, &table);
 
         if (!failed && !table.json)
-            fprintf(stderr, "%s: %.*s, %zu members\n", terminal_name(name), STR_ARG(view.described.state),
-                    view.described.members.count);
+            fprintf(stderr, "%s: %.*s, %zu member%s\n", terminal_name(name), STR_ARG(view.described.state),
+                    view.described.members.count, view.described.members.count == 1 ? "" : "s");
         status |= failed;
         group_view_free(&view);
     }
