@@ -5,9 +5,9 @@
  *       v
  *     CHECK     ListOffsets, OffsetForLeaderEpoch: does the source continue this log?  copy_check.c
  *       v
- *     COMPARE   Fetch from the last batch here: is the source's the same?              copy_fetch.c
+ *     COMPARE   Fetch from the last batch here: is the source's the same?              copy_compare.c
  *       v
- *     FETCH     Fetch from the end, and append.
+ *     FETCH     Fetch from the end, and append.                                        copy_fetch.c
  *
  * Any error leads back to LOCATE, after a pause. From CHECK and FETCH a copy may leave a cut to the control
  * loop (copy_tasks.c), or fail: then it only follows the source's end offset, until an operator resumes it.
@@ -55,6 +55,11 @@ struct copy_delay { /* How long the source has had to remove tombstones that thi
     int64_t hole_delay_ms; /* The longest delay with which that was done lately. */
 };
 
+struct compare_search { /* For the source's last batch before this log's end: see copy_compare.c. */
+    int64_t low, high;  /* That batch was compared already, or is in this range. */
+    int64_t step;       /* How far below `high` the next request may begin; 0: there is no search. */
+};
+
 struct txn_search;
 
 struct published_lag { /* Of struct copy_status, for the control loop to read without a pause. */
@@ -79,6 +84,7 @@ struct mirror_copy {
     int64_t asked_end; /* The log's end at that time. */
     bool out_of_range; /* The source has said so of that offset. */
     struct copy_answers answers;
+    struct compare_search earlier;
     int64_t retry_ms, backoff_ms;
     int64_t window_end;   /* It fetches when the high watermark has reached this. */
     int64_t heard_ms;     /* When `source_end` was told. */
@@ -172,6 +178,12 @@ bool lane_fetch(struct lane *lane);
 
 /* Appends a batch of batch_is_filler(). false: the copy waits, retries or has failed. */
 bool copy_append_filler(struct mirror_copy *copy, const struct buf *batch);
+
+/* ---- copy_compare.c ---- */
+
+int64_t copy_compare_offset(const struct mirror_copy *copy); /* Where the next request of COMPARE begins. */
+/* Takes a response with records. false: it is of no further use. */
+bool copy_compare(struct mirror_copy *copy, const struct records *records);
 
 /* ---- copy_throttle.c ---- */
 

@@ -116,6 +116,7 @@ static void judge(struct mirror_copy *copy)
                   "created again there. Promote it with --force, or delete it here",
                   (long long)copy->source_end, (long long)log->end_offset);
     } else {
+        copy->earlier = (struct compare_search){0};
         copy->step = !is_empty && copy->source_start < log->end_offset ? STEP_COMPARE : STEP_FETCH;
     }
 }

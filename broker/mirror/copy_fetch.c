@@ -6,7 +6,6 @@
  */
 #include "broker/mirror/copy.h"
 
-#include "broker/replica/tiered.h"
 #include "common/bugs.h"
 #include "protocol/kafka_error.h"
 
@@ -20,80 +19,7 @@ static struct mirror_copy *copy_of(struct list *link)
     return container_of(link, struct mirror_copy, link);
 }
 
-/* ---- COMPARE ---- */
-
-static bool is_uncompacted(const struct record_batch *batch)
-{
-    return batch->count == batch->last_offset_delta + 1 && !(batch->attributes & BATCH_DELETE_HORIZON);
-}
-
-/* Compaction, on either side, changes the records of a batch but not its place or its producer. */
-static bool is_same_batch(const struct record_batch *ours, const struct record_batch *theirs)
-{
-    if (batch_is_filler(ours) ||
-        (ours->count == 0 && ours->producer_id < 0)) /* It may only mark the end of a gap. */
-        return batch_next_offset(ours) == batch_next_offset(theirs);
-    return ours->base_offset == theirs->base_offset && ours->last_offset_delta == theirs->last_offset_delta &&
-           (theirs->leader_epoch < 0 || ours->leader_epoch == theirs->leader_epoch) &&
-           ours->producer_id == theirs->producer_id &&
-           (!is_uncompacted(ours) || !is_uncompacted(theirs) || ours->crc == theirs->crc);
-}
-
-/* The last batch is only in the remote store, so it is compared with what the metadata says of it. */
-static bool ends_remote_segment(const struct remote_segment *head, const struct record_batch *theirs)
-{
-    return batch_next_offset(theirs) == head->end && theirs->max_timestamp <= head->max_timestamp &&
-           (theirs->leader_epoch < 0 || theirs->leader_epoch == head->last_epoch);
-}
-
-static enum err compare_last(const struct partition *partition, const struct record_batch *theirs, bool *same)
-{
-    struct plog *log = partition->log;
-    if (log->start_offset == log->end_offset) {
-        *same = ends_remote_segment(&partition->tier->state.head, theirs);
-        return OK;
-    }
-
-    struct plog_want last = {log->end_offset - 1, log->end_offset, BATCH_HEADER, true, false};
-    struct record_batch ours;
-    struct buf bytes = {0};
-    enum err err = plog_read_into(log, &last, &bytes);
-    if (!err)
-        err = batch_view(bytes.data, bytes.size, &ours);
-
-    *same = !err && (is_same_batch(&ours, theirs) || has_bug(BUG_SOURCE_UNCHECKED));
-    buf_free(&bytes);
-    return err;
-}
-
-/* false: the response is of no further use. */
-static bool compare(struct mirror_copy *copy, const struct records *records)
-{
-    struct plog *log = copy->partition->log;
-    struct record_batch theirs;
-    bool same;
-    if (batch_view(records->data, (size_t)records->size, &theirs) || !batch_crc_ok(&theirs) ||
-        batch_next_offset(&theirs) < log->end_offset)
-        return true; /* It stays in this step; what is wrong with the batch is told by the append. */
-    if (theirs.base_offset >= log->end_offset || partition_start_offset(copy->partition) >= log->end_offset) {
-        copy->step = STEP_FETCH; /* One side has removed that batch. */
-        return true;
-    }
-    enum err err = compare_last(copy->partition, &theirs, &same);
-    if (err)
-        copy_retry(copy, "cannot read the last batch of this replica: %s", err_text(err));
-    else if (!same)
-        copy_fail(
-            copy,
-            "the source has other records at offset %lld: it was truncated, or the topic was created again "
-            "there. Promote it with --force, or delete it here",
-            (long long)log->end_offset - 1);
-    else
-        copy->step = STEP_FETCH;
-    return same;
-}
-
-/* ---- FETCH ---- */
+/* ---- responses ---- */
 
 /* false: it does not go on fetching. */
 static bool take_stop(struct mirror_copy *copy, const struct source_batches *batches)
@@ -145,7 +71,7 @@ static void take_records(struct mirror_copy *copy, const struct fetch_response_p
     /* The frame is ours to change. */
     struct source_batches batches = {.data = (uint8_t *)(uintptr_t)answer->records.data,
                                      .size = answer->records.size > 0 ? (size_t)answer->records.size : 0};
-    if (batches.size && copy->step == STEP_COMPARE && !compare(copy, &answer->records))
+    if (batches.size && copy->step == STEP_COMPARE && !copy_compare(copy, &answer->records))
         return;
     copy_measure_delay(copy, answer->high_watermark);
     if (batches.size)
@@ -297,7 +223,7 @@ static void put_partition(struct mirror_copy *copy, struct fetch_request_partiti
     copy->asked_end = log->end_offset;
     out->partition = copy->partition->index;
     out->current_leader_epoch = copy->source_epoch;
-    out->fetch_offset = log->end_offset - compares;
+    out->fetch_offset = compares ? copy_compare_offset(copy) : log->end_offset;
     out->last_fetched_epoch =
         compares || copy->source_epoch < 0 || has_bug(BUG_SOURCE_UNCHECKED) ? -1 : epochs_last(&log->epochs);
     out->partition_max_bytes = max_bytes;

@@ -151,6 +151,30 @@ def test_a_follower_that_has_compacted_the_lost_records_fetches_the_log_again(cl
     case.source.close()
 
 
+def restored(count, gap):
+    """A log of `count` batches, and one with the same epoch that differs in the last of them, before a gap."""
+    common = [plain(offset, b"key %d" % offset) for offset in range(count - 1)]
+    copied = [*common, plain(count - 1, b"lost"), plain(count + gap, b"also lost")]
+    return copied, [*common, plain(count - 1, b"other"), plain(count + gap + 1, b"later")]
+
+
+@pytest.mark.parametrize("count, gap", [(1, 0), (3, 2), (40, 15), (300, 10 ** 6)])
+def test_a_restored_source_is_noticed_although_it_has_compacted_the_last_batch(case, target, count, gap):
+    copied, other = restored(count, gap)
+    case.copy(copied, COMPACTED)
+    case.becomes(other)
+    assert f"other records at offset {count - 1}:" in case.mirror.wait_for_state(case.topic, "FAILED")["problem"]
+    assert stored(leader(target, case.topic)[0], case.topic) == copied
+
+
+@pytest.mark.parametrize("count, gap", [(1, 0), (300, 10 ** 6)])
+def test_a_source_that_has_only_compacted_the_last_batch_is_followed(case, target, count, gap):
+    copied, other = restored(count, gap)
+    case.copy(copied, COMPACTED)
+    case.becomes([*copied[:-1], other[-1]])
+    wait_for_copy(target, case.topic, [*copied, other[-1]])
+
+
 # ---- missed tombstones ----
 
 def test_deleted_keys_go_from_all_replicas_before_a_planned_promotion(case, target):
