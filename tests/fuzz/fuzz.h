@@ -78,6 +78,9 @@ void fuzz_import(const uint8_t *data, size_t size);
 void fuzz_records_cursor(const uint8_t *data, size_t size);
 void fuzz_search(const uint8_t *data, size_t size);
 
+/* group_record.c */
+void fuzz_group_record(const uint8_t *data, size_t size);
+
 /* dlq.c */
 void fuzz_dlq(const uint8_t *data, size_t size);
 /* keystore.c */

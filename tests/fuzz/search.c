@@ -64,7 +64,7 @@ static void check_json(const struct match *match)
                                                           .value = match->value.bytes,
                                                           .value_size = match->value.size};
     struct buf text = {0};
-    records_json_put(&text, 0, &record);
+    records_json_put(&text, 0, &record, false);
     json_t *parsed = json_loadb((const char *)text.data, text.size, 0, NULL);
     verify(json_is_object(parsed));
     json_decref(parsed);

@@ -2,6 +2,7 @@
 #include "broker/http/routes/records_json.h"
 
 #include "broker/http/json_out.h"
+#include "broker/http/routes/records_decoded.h"
 #include "common/crypto.h"
 #include "common/utf8.h"
 
@@ -43,7 +44,8 @@ static void put_full_size(struct json_out *out, const char *key, int32_t shown, 
         json_out_int(out, key, full);
 }
 
-void records_json_put(struct buf *out, int32_t partition, const struct search_records_response_record *record)
+void records_json_put(struct buf *out, int32_t partition, const struct search_records_response_record *record,
+                      bool decodes)
 {
     struct json_out json = {.text = *out};
     json_out_object(&json, NULL);
@@ -66,6 +68,8 @@ void records_json_put(struct buf *out, int32_t partition, const struct search_re
     }
     json_out_end(&json);
     put_full_size(&json, "headerCount", record->headers.count, record->header_count);
+    if (decodes)
+        records_decoded_put(&json, record);
     json_out_end(&json);
     *out = json.text;
 }

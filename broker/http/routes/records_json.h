@@ -9,8 +9,8 @@
 #include "common/buf.h"
 #include "messages.h"
 
-/* Appends one JSON object. */
-void records_json_put(struct buf *out, int32_t partition,
-                      const struct search_records_response_record *record);
+/* Appends one JSON object. `decodes` is for a record of __consumer_offsets: see records_decoded.h. */
+void records_json_put(struct buf *out, int32_t partition, const struct search_records_response_record *record,
+                      bool decodes);
 
 #endif

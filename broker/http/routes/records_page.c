@@ -2,6 +2,7 @@
 #include "broker/http/routes/records_page.h"
 
 #include "broker/http/admin.h"
+#include "broker/http/routes/records_export.h"
 #include "broker/http/routes/records_json.h"
 #include "protocol/list_offsets.h"
 #include "protocol/search_records.h"
@@ -173,7 +174,11 @@ static void take_response(struct rest_call *call, struct page_partition *partiti
     for (int32_t i = 0; i < response->records.count; i++) {
         const struct search_records_response_record *record = &response->records.items[i];
         size_t pos = partition->json.size;
-        records_json_put(&partition->json, index_of(page, partition), record);
+        if (page->form == RECORDS_EXPORTED)
+            records_export_put(&partition->json, call->params[0], index_of(page, partition), record);
+        else
+            records_json_put(&partition->json, index_of(page, partition), record,
+                             page->form == RECORDS_DECODED);
         vec_push(&partition->waiting,
                  ((struct page_record){record->offset, record->timestamp, pos, partition->json.size - pos}));
     }

@@ -21,6 +21,8 @@
 #include "common/vec.h"
 #include "protocol/record_filter.h"
 
+enum records_form { RECORDS_PLAIN, RECORDS_DECODED, RECORDS_EXPORTED };
+
 struct page_record {
     int64_t offset, timestamp;
     size_t pos, size; /* In `json`. */
@@ -44,6 +46,7 @@ struct records_page {
     struct record_filter filter;
     struct records_from from;
     bool backwards, whole_topic, read_committed;
+    enum records_form form;
     int32_t max_field_bytes;
     int32_t first; /* The partition of partitions.items[0]. */
     VEC(struct page_partition) partitions;

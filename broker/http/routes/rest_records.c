@@ -1,5 +1,5 @@
 /*
- * rest_records.c - reading, searching and tailing a topic's records; see openapi/records.json.
+ * rest_records.c - reading, searching, exporting and tailing a topic's records; see openapi/records.json.
  *
  * A page covers as many partitions as a cursor holds, and `next` then leads to the following ones. A tail is
  * a series of pages over all partitions. It begins no page while the client has not taken the last ones.
@@ -82,6 +82,17 @@ static void read_start(struct rest_call *call, bool is_tail, struct records_curs
         INVALID(call, "a tail cannot continue a cursor whose order is newest first");
 }
 
+static void read_form(struct rest_call *call, struct records_page *page)
+{
+    bool is_export = page->form == RECORDS_EXPORTED;
+    struct rest_range field_bytes = {1, SEARCH_BYTES_MAX, is_export ? SEARCH_BYTES_MAX : 64 * 1024};
+    page->max_field_bytes = (int32_t)rest_query_int(call, "maxFieldBytes", field_bytes);
+
+    bool decodes = !is_export && read_choice(call, "decode", (const char *[]){"false", "true"}, false);
+    if (decodes && str_is(call->params[0], "__consumer_offsets"))
+        page->form = RECORDS_DECODED;
+}
+
 /* NULL: the call has ended. */
 static const struct topic *prepare(struct rest_call *call, struct records_page *page, bool is_tail)
 {
@@ -92,8 +103,7 @@ static const struct topic *prepare(struct rest_call *call, struct records_page *
     read_filters(call, &page->filter);
     page->read_committed =
         read_choice(call, "isolation", (const char *[]){"read_uncommitted", "read_committed"}, true);
-    page->max_field_bytes =
-        (int32_t)rest_query_int(call, "maxFieldBytes", (struct rest_range){1, SEARCH_BYTES_MAX, 64 * 1024});
+    read_form(call, page);
     page->topic_id = start.topic_id;
     const struct topic *topic = records_page_topic(call);
     if (topic && (int64_t)start.first + (start.count ? start.count : 1) > topic->partition_count)
@@ -136,15 +146,26 @@ static void on_page(struct rest_call *call)
     rest_reply(call, 200);
 }
 
-static void get_records(struct rest_call *call)
+static void begin_page(struct rest_call *call, enum records_form form)
 {
     struct records_page *page = arena_zalloc(&call->arena, sizeof *page);
     page->limit = rest_query_int(call, "limit", (struct rest_range){1, 10000, 100});
     page->deadline_ms =
         now_ms(call) + rest_query_int(call, "timeoutMs", (struct rest_range){1, 60000, 10000});
+    page->form = form;
     page->on_page = on_page;
     if (prepare(call, page, false))
         records_page_begin(call);
+}
+
+static void get_records(struct rest_call *call)
+{
+    begin_page(call, RECORDS_PLAIN);
+}
+
+static void export_records(struct rest_call *call)
+{
+    begin_page(call, RECORDS_EXPORTED);
 }
 
 /* ---- the tail ---- */
@@ -212,6 +233,7 @@ static void tail_records(struct rest_call *call)
 
 const struct rest_route rest_records_routes[] = {
     {"GET", "/v1/topics/{topic}/records", get_records},
+    {"GET", "/v1/topics/{topic}/records/export", export_records},
     {"GET", REST_TAIL_PATH, tail_records},
     {NULL, NULL, NULL},
 };

@@ -1,0 +1,12 @@
+/* records_export.h - a record as the route records/export shows it; see openapi/records.json. PURE. */
+#ifndef BROKER_HTTP_ROUTES_RECORDS_EXPORT_H
+#define BROKER_HTTP_ROUTES_RECORDS_EXPORT_H
+
+#include "common/buf.h"
+#include "messages.h"
+
+/* Appends one JSON object. Its `line` is null if the search has truncated any part of the record. */
+void records_export_put(struct buf *out, struct str topic, int32_t partition,
+                        const struct search_records_response_record *record);
+
+#endif
