@@ -4,17 +4,18 @@ import { h } from "../lib/dom.js";
 import { redraw } from "../lib/redraw.js";
 import { refreshAll } from "../lib/watch.js";
 import { field, input, readForm } from "./form.js";
-import { button, errorNotice, toast } from "./widgets.js";
+import { button, errorNotice, notice, toast } from "./widgets.js";
 
 /** @import { View } from "../lib/dom.js" */
 /** @typedef {Record<string, string>} Values */
+/** @typedef {{tone: import("./widgets.js").Tone, summary: string, detail: View}} Report It replaces the form until it is closed. */
 /**
  * @typedef {object} Dialog
  * @property {string} title
  * @property {string} action The label of the button that submits it.
  * @property {(values: Values) => View} body
- * @property {(values: Values) => Promise<string>} submit Makes the change, and returns a confirmation.
- * @property {(values: Values) => Promise<View>} [preview] Must have been seen for these values before they are submitted.
+ * @property {(values: Values, closed: AbortSignal) => Promise<string | Report>} submit Makes the change, and returns a confirmation.
+ * @property {(values: Values, closed: AbortSignal) => Promise<View>} [preview] Must have been seen for these values before they are submitted.
  * @property {boolean} [danger]
  * @property {string} [confirmName] Must be typed first.
  */
@@ -26,6 +27,8 @@ import { button, errorNotice, toast } from "./widgets.js";
  * @property {View} preview
  * @property {import("../lib/api.js").ApiError | null} error
  * @property {boolean} busy
+ * @property {Report | null} report
+ * @property {AbortController} closed
  */
 
 /** @type {OpenDialog | null} */
@@ -34,14 +37,32 @@ let opened = 0;
 
 /** @param {Dialog} spec */
 export function openDialog(spec) {
-    current = { spec, id: ++opened, values: {}, preview: null, error: null, busy: false };
+    current?.closed.abort();
+    current = { spec, id: ++opened, values: {}, preview: null, error: null, busy: false, report: null, closed: new AbortController() };
     redraw();
 }
 
 export function closeDialog() {
     document.querySelector("dialog")?.close(); // Returns the focus to where it was.
+    current?.closed.abort();
     current = null;
     redraw();
+}
+
+/**
+ * @param {OpenDialog} dialog
+ * @param {string | Report} result
+ */
+function confirm(dialog, result) {
+    if (typeof result !== "string" && current === dialog) {
+        dialog.report = result;
+        return;
+    }
+
+    toast(typeof result === "string" ? result : result.summary);
+    if (current === dialog) {
+        closeDialog();
+    }
 }
 
 /**
@@ -58,13 +79,10 @@ async function submit(dialog, form) {
             throw new Error(`Type ${spec.confirmName} to confirm.`);
         }
         if (spec.preview && !dialog.preview) {
-            const preview = await spec.preview(values);
+            const preview = await spec.preview(values, dialog.closed.signal);
             dialog.preview = dialog.values === values ? preview : null;
         } else {
-            toast(await spec.submit(values));
-            if (current === dialog) {
-                closeDialog();
-            }
+            confirm(dialog, await spec.submit(values, dialog.closed.signal));
             refreshAll();
         }
     } catch (error) {
@@ -102,6 +120,18 @@ function formView(dialog) {
                 previewing ? "Preview" : spec.action)));
 }
 
+/**
+ * @param {string} title
+ * @param {Report} report
+ */
+function reportView(title, { tone, summary, detail }) {
+    return h("div.report", null,
+        h("h2", { id: "dialog-title" }, title),
+        h("div.dialog-body", null, notice(tone, summary), detail),
+        h("div.dialog-foot", null,
+            h("button.primary", { type: "button", onclick: closeDialog, mounted: (/** @type {HTMLElement} */ element) => element.focus() }, "Close")));
+}
+
 export function dialogView() {
     const dialog = current;
     return dialog && h("dialog", {
@@ -109,5 +139,5 @@ export function dialogView() {
         "aria-labelledby": "dialog-title",
         mounted: (/** @type {HTMLDialogElement} */ element) => element.showModal(),
         onclose: () => current === dialog && closeDialog(),
-    }, formView(dialog));
+    }, dialog.report ? reportView(dialog.spec.title, dialog.report) : formView(dialog));
 }
