@@ -1,4 +1,7 @@
 // The tab Messages: the search form, its progress, and the records that it found.
+import { downloadRecords } from "../actions/download.js";
+import { sendBack } from "../dead_letters/dialog.js";
+import { isDeadLetter } from "../dead_letters/plan.js";
 import { h } from "../lib/dom.js";
 import { bytes, exactTime, plural, whole } from "../lib/format.js";
 import { param, setParams } from "../lib/router.js";
@@ -9,6 +12,7 @@ import { icon } from "../ui/icons.js";
 import { cairnCommand } from "../ui/kafka.js";
 import { table } from "../ui/table.js";
 import { button, empty, errorNotice, meter, muted, notice, status } from "../ui/widgets.js";
+import { keySummary, typeLabel } from "./decoded.js";
 import { payloadPreview } from "./payload.js";
 import { recordDetail } from "./record.js";
 import { Search, TAIL_RECORDS, recordId } from "./search.js";
@@ -81,20 +85,28 @@ function isFiltered() {
 }
 
 /** @param {Search} search */
+function sendBackButton({ params, records }) {
+    return records.some(isDeadLetter) && button(`Send ${whole(records.length)} back`, () => sendBack(params.topic, records), "small");
+}
+
+/** @param {Search} search */
 function progress(search) {
     const { running, records, scannedRecords, remainingRecords, cursor } = search;
     const toggle = () => running ? search.stop() : search.run();
     if (search.live) {
         return h("div.toolbar.progress", null,
             running ? status("Live", "good") : status("Paused", ""), muted(`Shows the latest ${TAIL_RECORDS} messages as they arrive`),
-            h("div.actions", null, button(running ? "Pause" : "Resume", toggle, "small")));
+            h("div.actions", null, sendBackButton(search), button(running ? "Pause" : "Resume", toggle, "small")));
     }
     const total = scannedRecords + remainingRecords;
     const scanned = `Searched ${whole(scannedRecords)} of ${plural(total, "record")} (${bytes(search.scannedBytes)})`;
     return h("div.toolbar.progress", null,
         h("strong", { role: "status" }, running ? "Searching…" : plural(records.length, "message")),
         isFiltered() && cursor !== undefined && [meter(total ? scannedRecords / total : 1), muted(scanned)],
-        h("div.actions", null, cursor !== null && (isFiltered() || !records.length) && button(running ? "Cancel" : "Continue", toggle, "small")));
+        h("div.actions", null,
+            sendBackButton(search),
+            records.length > 0 && button("Download", () => downloadRecords(searchParams(search.params.topic)), "small"),
+            cursor !== null && (isFiltered() || !records.length) && button(running ? "Cancel" : "Continue", toggle, "small")));
 }
 
 /**
@@ -113,12 +125,19 @@ function noRecords(topic, search) {
         : empty("The topic has no messages", "Produce one with the button above, or from a shell:", `echo hello | ${cairnCommand("produce", topic)}`);
 }
 
+/** @param {Api.Record} record */
+function valuePreview({ decoded, value, valueSize }) {
+    return decoded?.value === null ? muted("tombstone") : payloadPreview(decoded?.value ?? value, valueSize);
+}
+
 /**
  * @param {string} topic
  * @param {Search} search
  */
 function recordTable(topic, search) {
     const open = search.kept = param("open");
+    const decodes = search.records.some(record => record.decoded ?? record.decodeError);
+    const onProduced = () => search.live || searchAgain();
     /** @type {(record: Api.Record) => import("../lib/dom.js").View} */
     const expander = record => h("button.quiet.expand", {
         type: "button",
@@ -131,13 +150,18 @@ function recordTable(topic, search) {
         rows: search.records,
         key: recordId,
         none: noRecords(topic, search),
-        detail: record => recordId(record) === open && recordDetail(topic, record),
+        detail: record => recordId(record) === open && recordDetail(topic, record, onProduced),
         columns: [
             { title: "Offset", cell: expander },
             { title: "Partition", kind: "number wide", cell: record => record.partition },
             { title: "Timestamp", kind: "wide", cell: record => h("time.muted", null, exactTime(record.timestamp)) },
-            { title: "Key", kind: "clipped key", cell: record => payloadPreview(record.key) },
-            { title: "Value", kind: "clipped value", cell: record => payloadPreview(record.value) },
+            decodes && { title: "Type", kind: "type wide", cell: typeLabel },
+            {
+                title: "Key",
+                kind: decodes ? "clipped key decoded" : "clipped key",
+                cell: ({ decoded, key, keySize }) => payloadPreview(decoded ? keySummary(decoded.key) : key, keySize),
+            },
+            { title: "Value", kind: "clipped value", cell: valuePreview },
         ],
     });
 }

@@ -1,6 +1,7 @@
 // JSON as a tree that folds. It shows the text's own tokens, so large numbers and repeated keys stay as they are.
 import { h } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
+import { decodeEscapes } from "./escapes.js";
 
 /** @import { View } from "../lib/dom.js" */
 /** @typedef {{name: string, token: string, members: JsonNode[] | null}} JsonNode */
@@ -56,10 +57,10 @@ export function parseJson(text) {
  * @returns {View}
  */
 export function jsonTree({ name, token, members }, marked, depth = 0) {
-    const label = name && [marked(name), ": "];
+    const label = name && [marked(decodeEscapes(name)), ": "];
     const closing = token === "{" ? "}" : "]";
     if (!members) {
-        return h("div", null, label, h(token.startsWith('"') ? "span.json-string" : "span.json-literal", null, marked(token)));
+        return h("div", null, label, h(token.startsWith('"') ? "span.json-string" : "span.json-literal", null, marked(decodeEscapes(token))));
     }
     if (!members.length) {
         return h("div", null, label, token + closing);

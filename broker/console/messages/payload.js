@@ -5,12 +5,15 @@ import { redraw } from "../lib/redraw.js";
 import { param } from "../lib/router.js";
 import { viewState } from "../lib/watch.js";
 import { card, copyButton, muted } from "../ui/widgets.js";
+import { decodeEscapes, isJsonWithEscapes } from "./escapes.js";
 import { jsonTree, parseJson } from "./json.js";
 
 const PREVIEW_LENGTH = 200;
 const PREVIEW_LEAD = 24;
 const HEX_BYTES_MAX = 65536;
 const MARKS_MAX = 100;
+const ISOLATED_MAX = 5000;
+const RIGHT_TO_LEFT = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u;
 
 /** @param {NonNullable<Api.RecordBytes>} data */
 function bytesOf(data) {
@@ -33,31 +36,56 @@ function hexDump(data) {
     return lines.join("\n") + (data.length > HEX_BYTES_MAX ? `\nOnly the first ${bytes(HEX_BYTES_MAX)} are shown.` : "");
 }
 
+/** @param {string} text What was searched for is decoded as this text is. */
+function wantedIn(text) {
+    const wanted = param("contains");
+    return text.includes(wanted) ? wanted : decodeEscapes(wanted);
+}
+
 /**
  * Highlights what was searched for.
  * @param {string} text
  */
 function marked(text) {
-    const wanted = param("contains");
+    const wanted = wantedIn(text);
     const parts = wanted ? text.split(wanted) : [text];
     const shown = parts.length > MARKS_MAX ? [...parts.slice(0, MARKS_MAX), parts.slice(MARKS_MAX).join(wanted)] : parts;
     return shown.map((part, index) => [index > 0 && h("mark", null, wanted), part]);
 }
 
 /**
+ * Right-to-left letters would swap places with those of the next string, so the text between quotes is isolated.
+ * @param {string} json
+ */
+function markedJson(json) {
+    if (!RIGHT_TO_LEFT.test(json)) {
+        return marked(json);
+    }
+
+    const parts = json.split('"');
+    if (parts.length > ISOLATED_MAX) {
+        return h("bdo", { dir: "ltr" }, marked(json));
+    }
+    return parts.map((part, index) => [index > 0 && '"', h("bdi", { dir: "ltr" }, marked(part))]);
+}
+
+/**
  * One line, which begins near the match if there is one.
  * @param {Api.RecordBytes} data
+ * @param {number} [fullSize] Given if the data is truncated.
  */
-export function payloadPreview(data) {
+export function payloadPreview(data, fullSize) {
     if (data === null || data === "") {
         return muted(data === null ? "null" : "empty");
     }
     if (typeof data !== "string") {
         return [muted("hex "), hex(bytesOf({ base64: data.base64.slice(0, 64) })), data.base64.length > 64 && " …"];
     }
-    const match = data.indexOf(param("contains"));
+
+    const text = isJsonWithEscapes(data, Boolean(fullSize)) ? decodeEscapes(data) : data;
+    const match = text.indexOf(wantedIn(text));
     const start = match > 2 * PREVIEW_LEAD ? match - PREVIEW_LEAD : 0;
-    return [start > 0 && "…", marked(data.slice(start, start + PREVIEW_LENGTH)), data.length > start + PREVIEW_LENGTH && "…"];
+    return [start > 0 && "…", markedJson(text.slice(start, start + PREVIEW_LENGTH)), text.length > start + PREVIEW_LENGTH && "…"];
 }
 
 /**
@@ -69,33 +97,52 @@ export function payloadText(data) {
 }
 
 /**
+ * The formats that the data can be shown in, the most readable first.
+ * @param {NonNullable<Api.RecordBytes>} data
+ * @param {boolean} isTruncated
+ * @param {string | null | undefined} decoded
+ */
+function formatsOf(data, isTruncated, decoded) {
+    /** @type {Map<string, () => import("../lib/dom.js").View>} */
+    const formats = new Map();
+    const text = decoded ?? (typeof data === "string" ? data : "");
+    const tree = parseJson(text);
+    if (tree || decoded || isJsonWithEscapes(text, isTruncated)) {
+        formats.set(decoded ? "Decoded" : "JSON", () => tree ? jsonTree(tree, markedJson) : markedJson(decodeEscapes(text)));
+    }
+
+    if (typeof data === "string") {
+        formats.set("Text", () => payloadText(data));
+    }
+    const raw = bytesOf(data);
+    formats.set("Hex", () => hexDump(raw));
+    return { formats, format: [...formats.keys()][0], size: raw.length };
+}
+
+/**
  * @param {string} title
  * @param {string} id Of the record.
  * @param {Api.RecordBytes} data
- * @param {number | undefined} fullSize Given if the data is truncated.
+ * @param {{fullSize?: number, decoded?: string | null, nullMeans?: string}} more The size is given if the data is truncated.
  */
-export function payloadCard(title, id, data, fullSize) {
+export function payloadCard(title, id, data, { fullSize, decoded, nullMeans }) {
     if (data === null) {
-        return card({ title }, h("div.payload.mono.muted", null, title === "Value" ? "null (a tombstone)" : "null"));
+        return card({ title }, h("div.payload.mono.muted", null, nullMeans ? `null (${nullMeans})` : "null"));
     }
-    const state = viewState(`${title} of ${id} ${fullSize}`, () => {
-        const json = typeof data === "string" ? parseJson(data) : null;
-        const formats = [...(json ? ["JSON"] : []), ...(typeof data === "string" ? ["Text"] : []), "Hex"];
-        return { json, formats, format: formats[0], raw: bytesOf(data) };
-    });
+    const state = viewState(`${title} of ${id} ${fullSize} ${Boolean(decoded)}`, () => formatsOf(data, Boolean(fullSize), decoded));
     const choose = (/** @type {string} */ format) => () => {
         state.format = format;
         redraw();
     };
-    const content = state.format === "Hex" ? hexDump(state.raw)
-        : state.format === "JSON" && state.json ? jsonTree(state.json, marked) : payloadText(data);
+    const copied = state.format === "Decoded" && decoded ? decoded : data;
+    const kind = state.format === "Decoded" ? "json" : state.format.toLowerCase();
     return card({
         title,
-        note: fullSize ? `first ${bytes(state.raw.length)} of ${bytes(fullSize)}` : bytes(state.raw.length),
+        note: fullSize ? `first ${bytes(state.size)} of ${bytes(fullSize)}` : bytes(state.size),
         actions: [
-            h("div.segments", { role: "group", "aria-label": `${title} format` }, state.formats.map(format =>
+            h("div.segments", { role: "group", "aria-label": `${title} format` }, [...state.formats.keys()].map(format =>
                 h("button.small.quiet", { type: "button", "aria-pressed": format === state.format, onclick: choose(format) }, format))),
-            typeof data === "string" ? copyButton(data, title.toLowerCase()) : copyButton(data.base64, `${title.toLowerCase()} as base64`),
+            typeof copied === "string" ? copyButton(copied, title.toLowerCase()) : copyButton(copied.base64, `${title.toLowerCase()} as base64`),
         ],
-    }, h("div.payload.mono", { class: state.format.toLowerCase(), tabindex: 0, role: "group", "aria-label": title }, content));
+    }, h("div.payload.mono", { class: kind, tabindex: 0, role: "group", "aria-label": title }, state.formats.get(state.format)?.()));
 }

@@ -1,4 +1,7 @@
 // One record in full, below its row.
+import { republish } from "../actions/republish.js";
+import { sendBack } from "../dead_letters/dialog.js";
+import { isDeadLetter } from "../dead_letters/plan.js";
 import { asApiError, call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { exactTime, whole } from "../lib/format.js";
@@ -6,6 +9,7 @@ import { redraw } from "../lib/redraw.js";
 import { href } from "../lib/router.js";
 import { viewState } from "../lib/watch.js";
 import { button, card, copyButton, errorNotice, facts, notice } from "../ui/widgets.js";
+import { decodeNotice, typeLabel } from "./decoded.js";
 import { payloadCard, payloadText } from "./payload.js";
 import { recordId } from "./search.js";
 
@@ -19,8 +23,9 @@ function isTruncated(record) {
 /**
  * @param {string} topic
  * @param {Api.Record} listed
+ * @param {() => void} onProduced It is called when the topic has got a new record.
  */
-export function recordDetail(topic, listed) {
+export function recordDetail(topic, listed, onProduced) {
     const id = recordId(listed);
     const { partition, offset } = listed;
     const state = viewState(`record ${topic} ${id}`, () => ({ record: listed, error: /** @type {import("../lib/api.js").ApiError | null} */ (null) }));
@@ -28,7 +33,7 @@ export function recordDetail(topic, listed) {
     const loadMore = async () => {
         try {
             const { records } = await call("GET /v1/topics/{topic}/records", {
-                params: { topic, partition, from: String(offset), limit: 1, maxFieldBytes: FULL_FIELD_BYTES, isolation: "read_uncommitted" },
+                params: { topic, partition, from: String(offset), limit: 1, maxFieldBytes: FULL_FIELD_BYTES, isolation: "read_uncommitted", decode: true },
             });
             if (records[0]?.offset !== offset) {
                 throw new Error("The record has been deleted.");
@@ -40,16 +45,23 @@ export function recordDetail(topic, listed) {
         redraw();
     };
     const address = location.origin + location.pathname + href(["topics", topic, "messages"], { partition, start: "offset", offset, open: id });
+    const nullMeans = isDeadLetter(record) && record.key === null ? "the dead letter holds no copy" : "a tombstone";
+    const actions = [
+        isDeadLetter(listed) && button("Send back", () => sendBack(topic, [listed]), "small"),
+        button("Republish", () => republish(topic, listed, onProduced), "small"),
+        copyButton(address, "link", "Copy link"),
+    ];
     return h("div.record", null,
         h("div.stack", null,
             errorNotice(state.error),
             isTruncated(record) && notice("info", "This record is shown in part. ", record === listed && button("Load up to 1 MiB", loadMore, "small")),
-            payloadCard("Value", id, record.value, record.valueSize)),
+            decodeNotice(record),
+            payloadCard("Value", id, record.value, { fullSize: record.valueSize, decoded: record.decoded?.value, nullMeans })),
         h("div.stack", null,
-            record.key !== null && payloadCard("Key", id, record.key, record.keySize),
+            record.key !== null && payloadCard("Key", id, record.key, { fullSize: record.keySize, decoded: record.decoded?.key }),
             record.headers.length > 0 && card({ title: "Headers", note: whole(record.headerCount ?? record.headers.length) },
                 h("div.mono", null, facts(record.headers.map(header => [header.name, payloadText(header.value)])))),
-            card({ title: "Record", actions: copyButton(address, "link", "Copy link") }, facts([
+            card({ title: "Record", note: typeLabel(record), actions }, facts([
                 ["Partition", partition], ["Offset", whole(offset)], ["Timestamp", exactTime(record.timestamp)],
             ]))));
 }
