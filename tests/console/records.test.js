@@ -45,8 +45,13 @@ function valuesOf(file) {
 test("downloads what cairn consume prints, oldest first", async (page, cluster) => {
     await produce(cluster, "exact", AWKWARD);
     await show(page, "topics/exact");
-    assert.deepEqual(await download(page), { name: "exact.jsonl", text: await consume(cluster, "exact") });
+    const file = await download(page);
+    assert.deepEqual(file, { name: "exact.jsonl", text: await consume(cluster, "exact") });
     await see(page, "Saved 3 records");
+
+    await cluster.cairn(["topic", "create", "restored"]);
+    await cluster.cairn(["produce", "restored", "--input", "json"], file.text);
+    assert.deepEqual(await contents(cluster, "restored"), await contents(cluster, "exact"));
 });
 
 test("downloads more than it shows, and says when that is not all", async (page, cluster) => {
