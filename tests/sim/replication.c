@@ -5,6 +5,7 @@
 #include "tests/sim/broker.h"
 #include "tests/sim/decisions.h"
 #include "tests/sim/fetch_offsets.h"
+#include "tests/sim/keys.h"
 #include "tests/sim/mirror.h"
 #include "tests/sim/proposals.h"
 #include "tests/sim/tier.h"
@@ -230,6 +231,15 @@ static void check_cut(const struct look *look, const struct sighting *was, const
     const struct meta_partition *decided = decisions_partition(look->world, place);
     int64_t start = truth_start(look->world, place), first = is->end > was->start ? is->end : was->start;
     first = first > start ? first : start;
+
+    /* A leader knows no epochs in a gap that begins its log, so a replica that cannot be elected drops its
+     * own. */
+    bool may_drop_gap = look->history->compacted && first == start && decided &&
+                        !meta_counts_on(decided, look->partition->replicas->node_id);
+    while (may_drop_gap && first < was->end && truth_batch(look->world, place, first) &&
+           keys_may_miss(look->history, first))
+        first++;
+
     const struct committed *known = truth_batch(look->world, place, first);
     if (!decided || decided->leader_epoch != is->leader_epoch || first >= was->end || !known ||
         known->base > first)
