@@ -168,6 +168,13 @@ int cli_produce(const struct args *args)
                                 .headers = shape.headers.items,
                                 .header_count = (int32_t)shape.headers.count};
 
+    /* The command before the pipe may have failed, and its next run should find no topic with one partition.
+     */
+    if (json.is_new_topic && produce_json_pipe_is_empty()) {
+        fprintf(stderr, "cairn: the input is empty, so the topic was not created\n");
+        return 1;
+    }
+
     struct routes routes;
     routes_init(&routes, client);
     routes.writing = true;

@@ -3,6 +3,8 @@
 
 #include "broker/cli/json_line.h"
 
+#include <jansson.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -19,6 +21,9 @@ struct json_load {
     bool keeps_partitions;
     bool may_grow; /* The topic is new, and no key has chosen a partition, which growing would change. */
 
+    bool knows_source;     /* The topic that the input names has been looked up. */
+    bool count_is_guessed; /* That has not shown how many partitions the source has. */
+
     struct json_line line;
     int64_t line_number; /* The line that `line` holds. It comes again when the writer has no room. */
 
@@ -28,7 +33,9 @@ struct json_load {
 
 /* ---- the topic ---- */
 
-static bool is_unknown(struct client *client, const char *topic, struct arena *arena)
+/* Returns NULL if the cluster does not respond. */
+static const struct metadata_response_topic *describe(struct client *client, const char *topic,
+                                                      struct arena *arena)
 {
     struct metadata_request *request = wire_new(arena, metadata_request);
     request->allow_auto_topic_creation = false;
@@ -37,9 +44,9 @@ static bool is_unknown(struct client *client, const char *topic, struct arena *a
 
     void *body;
     if (client_ask(client, ANY_BROKER, API_METADATA, 12, request, arena, &body))
-        return false;
+        return NULL;
     const struct metadata_response *response = body;
-    return client_first(response->topics)->error_code == KE_UNKNOWN_TOPIC_OR_PARTITION;
+    return client_first(response->topics);
 }
 
 static bool could_be_created(struct client *client, const char *topic, struct arena *arena)
@@ -62,9 +69,17 @@ static bool could_be_created(struct client *client, const char *topic, struct ar
 bool produce_json_topic_is_missing(struct client *client, const char *topic)
 {
     struct arena arena = {0};
-    bool is_missing = is_unknown(client, topic, &arena) && could_be_created(client, topic, &arena);
+    const struct metadata_response_topic *found = describe(client, topic, &arena);
+    bool is_missing = found && found->error_code == KE_UNKNOWN_TOPIC_OR_PARTITION &&
+                      could_be_created(client, topic, &arena);
     arena_free(&arena);
     return is_missing;
+}
+
+bool produce_json_pipe_is_empty(void)
+{
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+    return poll(&input, 1, -1) == 1 && input.revents == POLLHUP;
 }
 
 /* Without the permission to describe configs, there are only no warnings. */
@@ -152,13 +167,34 @@ static bool require_partition(struct json_load *load, int32_t partition)
     return false;
 }
 
+/*
+ * The last partitions of the source may be empty, and with fewer of them keys would hash to other partitions.
+ * So a new topic gets as many as the topic that the first line names, if this cluster has that.
+ */
+static bool match_source(struct json_load *load)
+{
+    const char *name = json_string_value(json_object_get(load->line.tree, "topic"));
+    if (!name || load->knows_source || !load->may_grow)
+        return true;
+
+    struct arena arena = {0};
+    const struct metadata_response_topic *source = describe(load->routes->client, name, &arena);
+    int32_t count = source && !source->error_code ? source->partitions.count : 0;
+    arena_free(&arena);
+
+    load->knows_source = true;
+    load->count_is_guessed =
+        count == 0 || count > CREATED_PARTITIONS_MAX || strcmp(name, load->topic->name) == 0;
+    return load->count_is_guessed || require_partition(load, count - 1);
+}
+
 static bool choose_partition(struct json_load *load)
 {
     if (!load->keeps_partitions)
         return true;
     if (load->line.partition >= 0) {
         load->feed->partition = load->line.partition;
-        return require_partition(load, load->line.partition);
+        return match_source(load) && require_partition(load, load->line.partition);
     }
 
     load->feed->partition = ANY_PARTITION;
@@ -243,5 +279,8 @@ bool produce_json_run(struct feed *feed, const struct produce_json *options)
     if (options->is_new_topic)
         fprintf(stderr, "cairn: created topic %s with %d partition%s%s\n", load.topic->name,
                 load.topic->known, load.topic->known == 1 ? "" : "s", advice);
+    if (load.count_is_guessed)
+        fprintf(stderr, "cairn: warning: if the source has more partitions, producers will hash its keys "
+                        "differently here; add the others with `cairn topic add-partitions`\n");
     return is_complete;
 }

@@ -168,6 +168,26 @@ def test_a_new_topic_gets_the_partitions_that_the_input_names(shared):
     assert records(shared, topic, "partition", "value") == [(0, "0"), (1, "1"), (2, "2"), (5, "5")]
 
 
+def test_a_new_topic_gets_the_empty_partitions_of_its_source_too(shared):
+    topic, source = uuid.uuid4().hex, new_topic(shared, 6)
+    said = load(shared, topic, lines({"topic": source, "partition": 1, "value": "v"}))
+    assert said == "cairn: created topic %s with 6 partitions\n" % topic
+
+
+@pytest.mark.parametrize("same_name", [False, True])
+def test_a_source_in_another_cluster_causes_a_warning(shared, same_name):
+    topic = uuid.uuid4().hex
+    said = load(shared, topic, lines({"topic": topic if same_name else "elsewhere", "partition": 1, "value": "v"}))
+    assert "with 2 partitions" in said and "if the source has more partitions" in said
+
+
+def test_an_empty_pipe_creates_no_topic(shared):
+    topic = uuid.uuid4().hex
+    assert "the input is empty" in load(shared, topic, b"", status=1)
+    assert topic not in shared.cairn("topic", "list")
+    assert load(shared, new_topic(shared), b"") == ""
+
+
 @pytest.mark.parametrize("given", [[{"partition": 1000}], [{"key": "k"}, {"partition": 1}]], ids=["many", "keyed"])
 def test_a_new_topic_does_not_grow_without_limit_or_under_its_keys(shared, given):
     topic = uuid.uuid4().hex
