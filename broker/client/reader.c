@@ -112,6 +112,7 @@ struct slice {
 };
 
 enum { MARKER_ABORT = 0 };
+enum { STORAGE_WARNING_MS = 5000 };
 
 /* A transaction was taken back: its records stand between its first offset and its marker. */
 static bool is_taken_back(struct slice *slice, const struct record_batch *batch)
@@ -214,6 +215,23 @@ static int compare_aborted(const void *a, const void *b)
     return (first > second) - (first < second);
 }
 
+/* The error passes when another replica leads, but not if the partition's only copy of a record is lost. */
+static void watch_storage(const struct reader *reader, struct reading *reading, int16_t error)
+{
+    int64_t now = client_now(reader->routes->client);
+    if (error != KE_KAFKA_STORAGE_ERROR) {
+        reading->warn_ms = 0;
+    } else if (reading->warn_ms == 0) {
+        reading->warn_ms = now + STORAGE_WARNING_MS;
+    } else if (now >= reading->warn_ms) {
+        fprintf(stderr,
+                "cairn: warning: %s-%d: the broker cannot read offset %lld (KAFKA_STORAGE_ERROR); retrying. "
+                "`cairn doctor` shows the cause\n",
+                reading->topic->name, reading->partition, (long long)reading->asked_from);
+        reading->warn_ms = INT64_MAX;
+    }
+}
+
 static void take_partition(struct reader *reader, struct reading *reading,
                            const struct fetch_response_partition *from, struct slice *slice)
 {
@@ -226,6 +244,7 @@ static void take_partition(struct reader *reader, struct reading *reading,
     if (from->aborted_transactions.count > 1) /* They come in the order in which they ended. */
         qsort(from->aborted_transactions.items, (size_t)from->aborted_transactions.count,
               sizeof *from->aborted_transactions.items, compare_aborted);
+    watch_storage(reader, reading, from->error_code);
     if (!from->error_code) {
         reading->end = from->high_watermark;
         move_on(reader, reading, &from->records);

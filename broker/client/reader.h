@@ -25,6 +25,7 @@ struct reading { /* One partition. */
     bool append_time;   /* The record that is handed out bears the time of its arrival, not the producer's. */
     int16_t deliveries; /* How often the record that is handed out was given to somebody; 0: not counted. */
     bool again;         /* It failed, and waits for the next answer about routes. */
+    int64_t warn_ms;    /* When to report that storage errors persist; 0: the last response had none. */
 };
 
 struct reader_tallies {          /* Of polls that were answered. */

@@ -3,11 +3,12 @@ import json
 import pathlib
 import re
 import shutil
+import subprocess
 import time
 
 import pytest
 from clients import Writer, delete_records
-from cluster import GUARD_S, wait_for
+from cluster import CAIRN, GUARD_S, wait_for
 from mirror_tools import ask_leader, header, offsets, stored
 from tiered_tools import (
     EARLIEST,
@@ -97,6 +98,16 @@ def test_the_cure_that_doctor_gives_for_a_lost_segment_works(cluster):
     cluster.cairn("kafka-delete-records", "--offset-json-file", plan)
     assert "remote" not in cluster.run("doctor").stdout and gauge(cluster, "lost_segment") == 0
     assert [offset for offset, _ in cluster.records("t")] == list(range(base_of(following), 600))
+
+
+def test_consume_says_why_it_waits_for_a_lost_segment(cluster):
+    offloaded(cluster, "t")
+    cluster.objects("t")[0].unlink()
+    command = ["timeout", str(GUARD_S), CAIRN, "consume", "t", "--until-end", "--bootstrap-server", cluster.bootstrap]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as consumer:
+        said = consumer.stderr.readline()
+        consumer.terminate()
+    assert "t-0: the broker cannot read offset 0" in said
 
 
 def test_an_index_that_cannot_be_read_is_stuck_and_not_lost(cluster):
