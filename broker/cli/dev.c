@@ -25,7 +25,7 @@
 
 /* What is added to a broker's port: the first one of 9092 has its console at 9644. */
 enum { CONTROLLER_PORT = 100, ADMIN_PORT = 552 };
-enum { START_MS = 30000, STOP_MS = 15000, LAST_LINES = 5, UPLOAD_MS = 2000 };
+enum { DEFAULT_NODES = 3, START_MS = 30000, STOP_MS = 15000, LAST_LINES = 5, UPLOAD_MS = 2000 };
 
 struct dev {
     const struct args *args;
@@ -85,6 +85,15 @@ static bool is_new(const struct dev *dev, int id)
     char path[LOCAL_PATH];
     local_path(dev->dir, id, "server.properties", path);
     return access(path, F_OK) != 0;
+}
+
+/* Without --nodes, a directory keeps the nodes that it has. */
+static int default_nodes(const struct dev *dev)
+{
+    int count = 0;
+    while (count < LOCAL_NODES_MAX && !is_new(dev, count + 1))
+        count++;
+    return count ? count : DEFAULT_NODES;
 }
 
 static bool has_no_nodes(const struct dev *dev)
@@ -449,12 +458,14 @@ static int stop_asked(const struct dev *dev)
 int cli_dev(const struct args *args)
 {
     struct dev dev = {.args = args,
-                      .nodes = (int)arg_int(args, "--nodes", 3, 1, LOCAL_NODES_MAX),
                       .port = (int)arg_int(args, "--port", 9092, 1, 64900),
                       .host = arg_text(args, "--host", "127.0.0.1"),
                       .dir = arg_text(args, "--dir", "cairn-dev")};
+    dev.nodes = (int)arg_int(args, "--nodes", default_nodes(&dev), 1, LOCAL_NODES_MAX);
     if (arg_flag(args, "--stop"))
         return stop_asked(&dev);
+    if (is_new(&dev, 1) || local_is_plaintext(dev.dir, 1))
+        unsetenv("CAIRN_CONFIG"); /* It is meant for another cluster. */
     dev.tiered = arg_flag(args, "--tiered") || local_is_tiered(dev.dir, 1);
     dev.is_first_start = has_no_nodes(&dev);
     char host[HOST_MAX];

@@ -48,6 +48,24 @@ bool local_is_tiered(const char *dir, int id)
     return tiered;
 }
 
+bool local_is_plaintext(const char *dir, int id)
+{
+    char path[LOCAL_PATH];
+    struct config config = {0};
+    struct listeners listeners;
+    struct buf why = {0};
+    local_path(dir, id, "server.properties", path);
+
+    bool is_read = !shell_read_config(&config, path, &why) &&
+                   !listeners_parse(&config, roles_parse(&config), &listeners, &why) &&
+                   listeners.inter_broker >= 0;
+    bool is_plaintext = is_read && listeners.list[listeners.inter_broker].security == SECURITY_PLAINTEXT;
+
+    buf_free(&why);
+    config_free(&config);
+    return is_plaintext;
+}
+
 pid_t local_pid(const char *dir, int id)
 {
     char path[LOCAL_PATH];

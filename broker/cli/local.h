@@ -21,7 +21,8 @@ void local_path(const char *dir, int id, const char *name, char path[LOCAL_PATH]
 void local_full_path(const char *dir, int id, const char *name, char path[LOCAL_PATH]);
 void local_store_url(const char *dir, char url[LOCAL_PATH]); /* Of DIR/store, for `cairn dev --tiered`. */
 bool local_is_tiered(const char *dir, int id);
-pid_t local_pid(const char *dir, int id); /* 0: it does not run. */
+bool local_is_plaintext(const char *dir, int id); /* The listener of local_address() has no TLS or SASL. */
+pid_t local_pid(const char *dir, int id);         /* 0: it does not run. */
 /* By its server.properties; what it says goes to its log. 0: there is no process for it; stderr says why. */
 pid_t local_start(const char *dir, int id);
 /* The same where all nodes are new, so that it need not listen for an existing cluster. */

@@ -140,3 +140,18 @@ def test_added_nodes_become_voters(tmp_path, host, before, stopped):
 
     os.kill(nodes[0]["pid"], 9)
     wait_for(lambda: run("config", "set", "retention.ms=5000", "--topic", "old", *second).returncode == 0, "a controller without node 1")
+
+
+def test_a_restart_keeps_the_number_of_nodes(tmp_path, host):
+    dev = ["dev", "--dir", tmp_path, "--host", host]
+    assert run(*dev, "--detach", "--nodes", 1).returncode == 0
+    assert run(*dev, "--stop").returncode == 0
+    assert [node["node"] for node in json.loads(run(*dev, "--detach", "-o", "json").stdout)] == [1]
+
+
+def test_the_client_config_of_another_cluster_is_not_used(tmp_path, host, monkeypatch):
+    (tmp_path / "client.properties").write_text("security.protocol=SSL\n")
+    monkeypatch.setenv("CAIRN_CONFIG", str(tmp_path / "client.properties"))
+    for expected in "Ready", "Already running":
+        done = run("dev", "--dir", tmp_path / "dev", "--host", host, "--detach", "--nodes", 1)
+        assert done.stdout.startswith(expected), done.stderr
