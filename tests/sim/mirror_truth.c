@@ -208,7 +208,8 @@ static void check_marker(const struct replica *replica, const struct record_batc
     if (!(batch->attributes & BATCH_CONTROL) || (txn_marker_read(batch, &marker) && marker.commit))
         fail(replica, "L2", "has something other than an abort marker from the promotion",
              batch->base_offset);
-    if (!replica->source->topic->forced)
+    if (!replica->source->topic->forced &&
+        !source_has_deleted_open_txn(replica->world->source, replica->source, batch))
         fail(replica, "L2", "has aborted a transaction in a planned promotion", batch->base_offset);
 }
 
@@ -419,7 +420,7 @@ static void check_promotion(const struct replica *replica)
     /* The cleaner or retention here may have removed the last ones since. */
     int64_t end =
         replica->known->extent.copied_end == INT64_MAX ? state.copied_end : replica->known->extent.copied_end;
-    if (!source->topic->stopped || end != source->end || !(state.histories & source->history))
+    if (!source->topic->stopped || !source_ends_at(source, end) || !(state.histories & source->history))
         fail(replica, "L2", "leads after a planned promotion without the source's log", source->end);
 }
 

@@ -113,6 +113,11 @@ const struct source_batch *source_marker(const struct source_partition *partitio
 int64_t source_compacted_txns(const struct source_partition *partition, int64_t end);
 struct source_partition *source_any_partition(struct world *world);
 bool source_is_open(const struct source_partition *partition, int producer);
+/* Was the transaction that a mirror's marker ends open there, with all of its records deleted? */
+bool source_has_deleted_open_txn(const struct source_cluster *source,
+                                 const struct source_partition *partition, const struct record_batch *marker);
+/* Only markers of such transactions may follow: the last stable offset has not shown that they were open. */
+bool source_ends_at(const struct source_partition *partition, int64_t offset);
 int64_t source_stable_offset(const struct source_partition *partition);
 struct epoch_start source_end_of_epoch(const struct source_partition *partition, int32_t epoch);
 

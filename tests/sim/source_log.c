@@ -98,6 +98,30 @@ bool source_is_open(const struct source_partition *partition, int producer)
     return last && last->transactional && !last->marker;
 }
 
+bool source_has_deleted_open_txn(const struct source_cluster *source,
+                                 const struct source_partition *partition, const struct record_batch *marker)
+{
+    const struct source_batch *last = NULL;
+    for (size_t i = 0; i < partition->log.count; i++) {
+        const struct source_batch *batch = partition->log.items[i];
+        if (batch->transactional && batch->next <= marker->base_offset &&
+            source->producer_ids[batch->producer] == marker->producer_id)
+            last = batch;
+    }
+    return last && !last->marker && last->next <= partition->start;
+}
+
+bool source_ends_at(const struct source_partition *partition, int64_t offset)
+{
+    if (offset >= partition->end || offset > partition->start)
+        return offset == partition->end;
+
+    for (size_t i = 0; i < partition->log.count; i++)
+        if (partition->log.items[i]->next > offset && !partition->log.items[i]->marker)
+            return false;
+    return true;
+}
+
 int64_t source_stable_offset(const struct source_partition *partition)
 {
     int64_t stable = partition->end;
