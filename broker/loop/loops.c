@@ -84,7 +84,7 @@ const struct loop *loops_most_stalled(const struct loops *loops)
 void loop_post(struct loop *from, int to, struct job *job)
 {
     struct loops *loops = from->loops;
-    verify(to >= CONTROL_LOOP && to <= loops->started);
+    verify(loops->started > 0 && to >= CONTROL_LOOP && to <= loops->started);
     verify(loops_may_use(loops, from->number));
     __atomic_store_n(&from->messages, from->messages + 1, __ATOMIC_RELAXED);
     if (!loops->closing) {

@@ -47,6 +47,24 @@ static void on_give_up(struct job *job)
     mem_free(self);
 }
 
+static void do_nothing(struct job *job)
+{
+    (void)job;
+}
+
+/* The caller still uses the partition. A node without data loops has no messages, so a job stands in. */
+static void run_later_on_control_loop(struct replicas *replicas, struct job *job)
+{
+    if (loops_exist(replicas->loops)) {
+        loop_post(replicas->loops->at[env_current_loop(replicas->env)], CONTROL_LOOP, job);
+        return;
+    }
+
+    job->work = do_nothing;
+    job->lane = replicas;
+    replicas->env->ops->submit(replicas->env, job);
+}
+
 bool compacted_tail_gives_up(struct partition *partition, int64_t offset)
 {
     struct replicas *replicas = partition->replicas;
@@ -60,6 +78,6 @@ bool compacted_tail_gives_up(struct partition *partition, int64_t offset)
                              .number = partition->number,
                              .leader_epoch = partition->state.leader_epoch,
                              .offset = offset};
-    loop_post(replicas->loops->at[env_current_loop(replicas->env)], CONTROL_LOOP, &self->job);
+    run_later_on_control_loop(replicas, &self->job);
     return true;
 }

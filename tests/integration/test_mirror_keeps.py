@@ -127,8 +127,10 @@ def test_a_truncation_does_not_leave_a_compacted_key_without_its_value(case, tar
     assert case.read() == [b"same", b"next segment"]
 
 
-def test_a_follower_that_has_compacted_the_lost_records_fetches_the_log_again(clusters):
-    target = clusters(start=False, **SETTINGS, log_retention_check_interval_ms=50, log_cleaner_backoff_ms=50)
+@pytest.mark.parametrize("loops", [1, 4])
+def test_a_follower_that_has_compacted_the_lost_records_fetches_the_log_again(clusters, loops):
+    target = clusters(start=False, **SETTINGS, num_io_threads=loops,
+                      log_retention_check_interval_ms=50, log_cleaner_backoff_ms=50)
     for node in target.nodes.values():
         node.start(log_cleaner_enable=str(node.id != 1).lower())
     target.wait_ready()
