@@ -14,6 +14,9 @@
 /* The level that has the fence of the remote store, and what mirrors store to keep records and positions. */
 enum { CAIRN_SAFEGUARDS = 4 };
 
+/* The level that has the SchemaRegistry request, and the topic configs of the registry and of validation. */
+enum { CAIRN_SCHEMAS = 5 };
+
 bool broker_supports_level(const struct meta_broker *broker, int32_t level);
 
 /* Whether all registered brokers do. Controllers that are not brokers are not examined. */

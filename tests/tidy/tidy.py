@@ -20,7 +20,7 @@ TOP = {"LICENSE", "Makefile", "README.md", "broker", "common", "deploy", "docs",
 
 # A folder sees itself and what stands here; "" is the generated messages.h.
 CORE = {"common", "protocol", ""}
-DATA = CORE | {"storage", "broker/metadata", "broker/acl"}
+DATA = CORE | {"storage", "broker/metadata", "broker/acl", "broker/schema"}
 
 
 def broker(*names):
@@ -30,8 +30,8 @@ def broker(*names):
 # Each of these sees the one before it. broker/README.md draws the levels.
 CLUSTER = DATA | broker("cluster", "loop", "net", "replica", "sasl")
 QUORUM = CLUSTER | {"raft"} | broker("controller", "quorum")
-PARTS = QUORUM | broker("config", "coordinator", "group", "lifecycle", "mirror", "quota", "replication", "share",
-                        "telemetry", "tier", "txn")
+PARTS = QUORUM | broker("config", "coordinator", "group", "lifecycle", "mirror", "quota", "registry", "replication",
+                        "share", "telemetry", "tier", "txn")
 HTTP = PARTS | broker("diagnosis", "http", "operations")
 FAMILIES = broker("api/admin", "api/data", "api/group", "api/security", "api/share", "api/txn")
 # The commands see the formats and the pure algorithms of the broker, and no component of a node.
@@ -44,6 +44,7 @@ MAY_SEE = {
     "storage": {"common", "protocol"},
     "broker/acl": {"common"},
     "broker/sasl": {"common"},
+    "broker/schema": {"common"},
     "broker/metadata": {"common", "broker/acl", "broker/sasl"},
     "broker/controller": CORE | {"broker/metadata", "broker/acl", "broker/config", "broker/quota", "broker/sasl",
                                  "broker/telemetry"},
@@ -63,21 +64,23 @@ MAY_SEE = {
     "broker/quorum": QUORUM,
     "broker/replication": QUORUM,
     "broker/lifecycle": QUORUM,
-    "broker/tier": QUORUM | broker("coordinator", "group"),
+    "broker/tier": QUORUM | broker("coordinator", "group", "registry"),
+    "broker/registry": QUORUM,
     "broker/mirror": QUORUM | broker("coordinator"),
     "broker/operations": DATA | broker("group", "sasl"),
     "broker/http": HTTP,
     "broker/http/metrics": HTTP,
+    "broker/http/registry": HTTP,
     "broker/http/routes": HTTP,
     "broker/api/common": PARTS,
     **{family: PARTS | broker("api/common") for family in FAMILIES},
     "broker/api": PARTS | broker("api/common") | FAMILIES,
-    "broker/node": PARTS | broker("api", "api/common", "http", "http/metrics", "http/routes"),
+    "broker/node": PARTS | broker("api", "api/common", "http", "http/metrics", "http/registry", "http/routes"),
     "broker/server": CLUSTER | broker("config", "http", "node", "shell"),
     "broker/client": CLIENT,
     "broker/cli": CLI,
     "broker/cli/kafka": CLI,
-    "broker/cli/migrate": CLI | broker("quorum", "quota", "share", "tier"),
+    "broker/cli/migrate": CLI | broker("quorum", "quota", "registry", "share", "tier"),
     "broker": {"common"} | broker("cli", "cli/kafka", "client", "server"),
 }
 FREE = ("tests/", "protocol/gen/")           # Tests see everything; the schema compiler runs at build time.
