@@ -35,10 +35,13 @@ void record_iter_free(struct record_iter *iter);
 
 /* ---- what a leader checks before it takes a batch in ---- */
 
+struct record_judge;
+
 struct record_rules {
     bool keys_required;                   /* The topic is compacted. */
     int64_t min_timestamp, max_timestamp; /* Of CreateTime records. */
     struct codec_spare *spare;            /* Of the thread that checks; may be NULL. */
+    struct record_judge *judge;           /* See record_judge.h; NULL: the topic does not validate. */
 };
 
 /* Those that are refused for the same reason, as far as they are near the first one (KIP-467). */

@@ -141,6 +141,7 @@ struct partition {
     bool configured;             /* The settings in force are here, and the log has its own: */
     int32_t max_message_bytes;
     bool keys_required, append_time, durable;
+    uint8_t validation;                     /* See metadata/validation.h; 0: schema ids are not validated. */
     bool proves_old, proves_fresh;          /* log.scrub.on.read */
     int64_t flush_messages, flush_after_ms; /* Of one that is not `durable`. */
     int64_t before_max_ms, after_max_ms;
@@ -239,6 +240,7 @@ struct review {
     struct record_rules rules;
     int codec; /* Of the topic; -1: the producer's. */
     int32_t codec_level, size_max;
+    uint8_t validation; /* The partition's, if the caller has seen to that. */
     struct record_report report;
     struct buf repacked; /* Empty: the batch stays as it is. */
 };

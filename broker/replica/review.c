@@ -12,8 +12,9 @@ void review_begin(struct review *review, const struct partition *partition, cons
     review->codec = partition->codec;
     review->codec_level = partition->codec_level;
     review->size_max = partition->max_message_bytes;
+    review->validation = 0;
     review->repacked = (struct buf){0};
-    *rules = (struct record_rules){partition->keys_required, INT64_MIN, INT64_MAX, NULL};
+    *rules = (struct record_rules){partition->keys_required, INT64_MIN, INT64_MAX, NULL, NULL};
     if (partition->append_time)
         return;
     if (partition->before_max_ms < wall_ms)

@@ -22,6 +22,7 @@
 #include "common/env.h"
 #include "common/timers.h"
 
+struct schema_backup;
 struct tiers;
 struct tier_work;
 
@@ -56,6 +57,7 @@ struct checkpoints {
     enum final_checkpoint final;
     struct buf problem; /* Why the last round failed. Ends with a NUL, or is empty. */
     int64_t complain_ms;
+    struct schema_backup *schemas; /* NULL: no round has needed one. */
     /* The job's, while it is OPENING or WRITING: */
     struct job job;
     struct checkpoint_writer writer;

@@ -71,6 +71,7 @@ struct tier_probe {
 struct coordinators;
 struct describe_log_dirs_response;
 struct quorum;
+struct registry;
 struct tier_cache;
 
 struct tiers {
@@ -80,6 +81,7 @@ struct tiers {
     struct replicas *replicas;
     struct quorum *quorum;
     struct coordinators *coordinators;
+    struct registry *registry;
 
     struct tier_hooks hooks;
     struct store *store; /* NULL: this node has none. */
@@ -121,7 +123,7 @@ struct tiers {
     struct tier_memory *memory; /* Outlives this while a response holds a chunk. */
 };
 
-void tiers_init(struct tiers *tiers);      /* The six pointers are set. Before there are partitions. */
+void tiers_init(struct tiers *tiers);      /* Its pointers are set. Before there are partitions. */
 void tiers_configure(struct tiers *tiers); /* Broker configs may have changed. All loops are paused. */
 void tiers_on_record(struct tiers *tiers, const struct meta_record *record);
 void tiers_refresh(struct tiers *tiers); /* Any of the metadata may have changed. */

@@ -8,6 +8,7 @@
 
 struct produced;
 struct producing;
+struct validator;
 
 enum { REVIEWERS_MAX = 2 }; /* Batches that a loop gives to the background threads at a time. */
 
@@ -25,6 +26,7 @@ struct produce_api {
     size_t review_most;             /* Batches that unfold to more bytes need one. */
     struct codec_spare codec_spare; /* For the others. */
     struct refusals refusals;
+    struct validator *validator; /* See produce_validation.h; NULL: this loop has not needed one. */
 };
 
 static inline struct produce_api *produce_api_of(const struct request *request)
