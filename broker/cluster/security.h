@@ -21,9 +21,9 @@ struct listener_auth {
     struct peers *peers;
     struct sasl_door *doors[LISTENERS_MAX]; /* NULL: everybody may come by this listener. */
     struct image *login_image; /* See scram_fallback_read_log(). NULL: `image` has the credentials. */
-    struct certificate certificates[LISTENERS_MAX + 1]; /* Those that it shows. */
+    struct certificate certificates[LISTENERS_MAX + 2]; /* Those that it shows, also over HTTPS. */
     int certificate_count;
-    struct store_failure store_failures[LISTENERS_MAX + REMOTE_KINDS + 1];
+    struct store_failure store_failures[LISTENERS_MAX + REMOTE_KINDS + 2];
     int store_failure_count;
     /* Their keys, and those of others, are the shell's: see server/keys.h. Could it go on with these settings
      * of this broker (name -> text)? Otherwise `why` says why not. NULL: there are no keys. */

@@ -51,6 +51,7 @@ struct admin {
     void (*answer_metrics)(struct admin *admin, struct http_conn *conn);
 
     bool full;                         /* admin.access */
+    bool has_registry_listener;        /* It uses the same logins, whatever admin.access says. */
     bool awaits_listeners;             /* The OS layer has not yet applied the listeners' dynamic configs. */
     struct configured_auth configured; /* See access_refresh(). */
     int64_t configured_offset;         /* The end of the metadata that it was read from. */

@@ -10,7 +10,8 @@
 #include "common/buf.h"
 #include "common/env.h"
 
-enum { ADMIN_LISTENER = -1 }; /* In the place of an index in view.listeners. */
+/* The HTTP listeners. They also stand in the place of an index in view.listeners. */
+enum http_listener { REGISTRY_LISTENER = -2, ADMIN_LISTENER = -1 };
 
 enum client_auth { CLIENT_AUTH_NONE, CLIENT_AUTH_REQUESTED, CLIENT_AUTH_REQUIRED };
 

@@ -9,7 +9,8 @@
  * one that was idle for the longest time, or else a slow reader.
  *
  * LIFE. on_request() responds by http_reply() or http_stream(), at once or later; then it sets on_gone() to
- * hear of a connection that ends first. SPEC: RFC 9110, RFC 9112. OWNER: struct admin.
+ * hear of a connection that ends first. SPEC: RFC 9110, RFC 9112. OWNER: struct admin, and the
+ * schema registry's listener.
  */
 #ifndef BROKER_NET_HTTP_H
 #define BROKER_NET_HTTP_H
@@ -25,6 +26,7 @@ enum {
     HTTP_CONNS_FULL_MAX = 96, /* With admin.access=full, beside those that have a call... */
     HTTP_LOGINS_MAX = 64,     /* ...of which so many may wait for a login. */
     HTTP_PARTS_MAX = 32,
+    HTTP_LONG_HEADS_MAX = 256,          /* Connections that hold a head of more than HTTP_HEAD_MAX. */
     HTTP_HEAD_MS = 10000,               /* From a head's first byte to its last one. */
     HTTP_BODY_MS = 30000,               /* The same for a body. */
     HTTP_IDLE_MS = 75000,               /* Between two requests. */
@@ -49,6 +51,9 @@ struct http_conn {
     struct http_parser *parser;
     char peer[64];               /* The client's address. */
     struct buf certificate_user; /* The principal that its certificate logs in as. Empty: none. */
+    uint64_t credential_id;      /* Stands for the header Authorization of its last request. */
+    bool is_credential_verified; /* That header has logged in on this connection. */
+    bool has_long_head;          /* It counts in http->long_heads. */
     struct buf in;
     size_t in_size;                 /* What the parser has taken of this request. */
     bool busy;                      /* A request is being answered... */
@@ -76,8 +81,10 @@ struct http {
     void *owner;
     /* The request is valid until the response is sent. */
     void (*on_request)(struct http_conn *conn, const struct http_request *request);
+    /* Responds with an error of this layer in the owner's format. NULL: it is plain text. */
+    void (*reject)(struct http_conn *conn, int status, const char *reason);
     struct list conns, dead; /* The latter are freed at the end of the iteration. */
-    int count, conns_max;
+    int count, conns_max, long_heads;
     size_t in_bytes, out_bytes;
 };
 
@@ -96,7 +103,7 @@ void http_add_header(struct http_conn *conn, const char *name, struct str value)
 void http_reply(struct http_conn *conn, int status, const char *type, struct buf *body);
 /* The same with a large one that stands in pieces, to spare the time to join them. */
 void http_reply_parts(struct http_conn *conn, int status, const char *type, struct buf *parts, int count);
-void http_reject(struct http_conn *conn, int status); /* In plain text; then the connection is closed. */
+void http_reject(struct http_conn *conn, int status); /* Then the connection is closed. */
 /* Is HTTP_OUT_MAX exceeded? Streams do not count, or slow tails would hold up all other responses. */
 bool http_has_backlog(const struct http *http);
 /* To be asked before a large response is made. true: too much waits to be read, and 503 was sent. */

@@ -306,18 +306,23 @@ enum err listeners_parse(const struct config *config, struct roles roles, struct
 enum err admin_listeners_parse(const struct config *config, struct admin_listeners *listeners,
                                struct buf *why)
 {
+    return http_listeners_parse(config, "admin.listeners", listeners, why);
+}
+
+enum err http_listeners_parse(const struct config *config, const char *name,
+                              struct admin_listeners *listeners, struct buf *why)
+{
     struct str item;
     char scheme[64];
     *listeners = (struct admin_listeners){0};
-    for (const char *at = config_text(config, "admin.listeners"); list_next(&at, &item); listeners->count++) {
+    for (const char *at = config_text(config, name); list_next(&at, &item); listeners->count++) {
         int i = listeners->count;
         if (i == ADMIN_LISTENERS_MAX ||
             !parse_listener(item, scheme, listeners->list[i].host, &listeners->list[i].port) ||
             (strcasecmp(scheme, "http") != 0 && strcasecmp(scheme, "https") != 0)) {
-            buf_printf(why,
-                       "admin.listeners: '%.*s' is not http://host:port or https://host:port, or there are "
-                       "too many entries",
-                       STR_ARG(item));
+            buf_printf(
+                why, "%s: '%.*s' is not http://host:port or https://host:port, or there are too many entries",
+                name, STR_ARG(item));
             return ERR_INVALID;
         }
         listeners->list[i].tls = strcasecmp(scheme, "https") == 0;

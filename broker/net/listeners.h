@@ -73,6 +73,9 @@ bool listeners_next(const struct config *config, const char *protocols_map, cons
                     struct listener *listener);
 NODISCARD enum err admin_listeners_parse(const struct config *config, struct admin_listeners *listeners,
                                          struct buf *why);
+/* The same for any config with such a list. */
+NODISCARD enum err http_listeners_parse(const struct config *config, const char *name,
+                                        struct admin_listeners *listeners, struct buf *why);
 /* controller.quorum.voters, or the bootstrap servers when there are none. */
 NODISCARD enum err quorum_servers_parse(const struct config *config, struct quorum_server *servers,
                                         int *count, struct buf *why);
