@@ -188,6 +188,12 @@ enum bug {
     /* Searches. */
     BUG_ABORTED_FOUND,   /* N1: a search with read_committed does not skip aborted transactions. */
     BUG_DROPPED_SKIPPED, /* N2: a backward search goes on before the matches that it had no room for. */
+
+    /* The schema registry. */
+    BUG_LEADER_UNASKED,   /* Y1 with only,schemas: a broker takes its own state for current. */
+    BUG_DECIDED_UNREAD,   /* Y2 with only,schemas: the leader decides before it has read all of its log. */
+    BUG_CATCH_UP_SHORT,   /* Y3 with only,schemas: a catch-up ends before the leader's records are read. */
+    BUG_OLD_LEADER_ASKED, /* Y4 with only,schemas: a broker keeps asking the first leader that it knew. */
 };
 
 #ifndef BUG

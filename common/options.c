@@ -36,6 +36,8 @@ const struct option broker_options[] = {
      .doc = "Security protocol between brokers. Used when inter.broker.listener.name is not set."},
     {.name = "admin.listeners", .type = OPTION_LIST, .scope = OPTION_STATIC, .value = "",
      .doc = "Addresses that serve Prometheus metrics, health checks and the web console, as http://host:port or https://host:port. Empty disables them. HTTPS uses listener.name.admin.ssl.*. By default there is no login: any client that can connect sees the names of topics, groups and clients. See admin.access."},
+    {.name = "schema.registry.listeners", .type = OPTION_LIST, .scope = OPTION_STATIC, .value = "",
+     .doc = "Addresses at which this broker serves the schema registry's REST API, as http://host:port or https://host:port. Empty disables them."},
     {.name = "metrics.partition.level", .type = OPTION_STRING, .scope = OPTION_DYNAMIC, .value = "true", .choices = "true|false|top:N",
      .doc = "Which partitions get per-partition metrics: all (true), none (false) or the N largest (top:N)."},
     {.name = "config.providers", .type = OPTION_LIST, .scope = OPTION_STATIC, .value = "",

@@ -30,6 +30,7 @@ struct api_parts {
     struct telemetry *telemetry;
     struct tiers *tiers;
     struct mirrors *mirrors;
+    struct registry *registry;
     struct node_describer describer;
 };
 

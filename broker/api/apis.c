@@ -29,6 +29,7 @@ static void wire_families(struct apis *all, const struct api_parts *parts)
                                       .replication = parts->replication,
                                       .coordinators = parts->coordinators,
                                       .mirrors = parts->mirrors,
+                                      .registry = parts->registry,
                                       .join_configs = local_configs_join};
     all->common.families =
         (struct api_families){&all->produce, &all->fetch,      &all->metadata, &all->txn,     &all->share,

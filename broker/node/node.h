@@ -23,6 +23,7 @@
 
 struct admin;
 struct apis;
+struct registry;
 
 struct node {
     struct runtime runtime;
@@ -40,6 +41,7 @@ struct node {
     struct telemetry telemetry;
     struct mirrors mirrors;
     struct tiers tiers;
+    struct registry *registry;
     struct apis *apis;
     struct admin *admin; /* Answers over HTTP. */
     bool settings_due;   /* See node_take_settings(). */

@@ -142,6 +142,7 @@ struct partition {
     int32_t max_message_bytes;
     bool keys_required, append_time, durable;
     uint8_t validation;                     /* See metadata/validation.h; 0: schema ids are not validated. */
+    bool registry_managed;                  /* schema.registry.managed: clients may not write. */
     bool proves_old, proves_fresh;          /* log.scrub.on.read */
     int64_t flush_messages, flush_after_ms; /* Of one that is not `durable`. */
     int64_t before_max_ms, after_max_ms;

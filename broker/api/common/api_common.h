@@ -40,6 +40,7 @@ struct api_common {
     struct replication *replication;
     struct coordinators *coordinators;
     struct mirrors *mirrors;
+    struct registry *registry; /* NULL on a data loop. */
     struct api_families families;
     const void *(*join_configs)(struct request *request, const void *others); /* local_configs_join() */
 

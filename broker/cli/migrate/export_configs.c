@@ -41,6 +41,7 @@ static const char *const not_in_kafka[] = {
     "metrics.partition.level",
     "reserved.broker.max.id",
     "sasl.oauthbearer.header.urlencode",
+    "schema.registry.listeners",
 };
 
 struct minimum {
