@@ -55,9 +55,19 @@ $(B)/echo: $(B)/tests/interop/echo.o $(B)/libcairn.a
 
 $(B)/tests/interop/echo.o: $(B)/gen/data_messages.inc
 
+# The schema formats as a filter. The archive lets the linker take only what they need of common/.
+$(B)/libschema.a: $(filter $(B)/broker/schema/% $(B)/common/% %.pb-c.o,$(CORE_O))
+	@rm -f $@
+	@$(AR) rcs $@ $^
+
+$(B)/schema_probe: $(B)/tests/interop/schema_probe.o $(B)/libschema.a
+	$(CC) $(LDFLAGS) -o $@ $^ $(LIBS)
+
+-include $(B)/tests/interop/schema_probe.d
+
 .PHONY: interop interop-fetched interop-built
 interop-fetched: $(I)/jars/done $(I)/kafka44/done $(I)/kafka37/done $(I)/kafka21/done $(I)/python/done $(I)/node/done $(I)/oauth/done $(I)/go/done
-interop-built: $(B)/cairn $(B)/echo $(I)/classes/done $(I)/franz/done
+interop-built: $(B)/cairn $(B)/echo $(B)/schema_probe $(I)/classes/done $(I)/franz/done
 interop: ## Run official clients and Kafka's own tools against three brokers
 	@deploy/deps.sh interop
 	@if $(S)/fetch.sh; then \

@@ -14,7 +14,7 @@ import sys
 
 PURE = re.compile(
     r"""(
-    mem(chr|cmp|cpy|mem|move|set) | str(n?cmp|n?casecmp|r?chr|len|n?len|c?spn|pbrk|str|tod|toll?|toull?) | qsort | bsearch |
+    mem(chr|cmp|cpy|mem|move|set) | str(n?cmp|n?casecmp|r?chr|len|n?len|c?spn|pbrk|str|to[df]|toll?|toull?) | qsort | bsearch |
     __ctype_(b|tolower|toupper)_loc | (__isoc99_)?sscanf | v?snprintf | gmtime_r | ldexp | log | pow |
     malloc | calloc | realloc | free |                         # common/mem.c
     abort | _Exit | fprintf | stderr | __assert_fail |         # common/err.c, mem.c: the end after a bug, or without memory
