@@ -13,7 +13,7 @@
 
 #include "broker/schema/schema.h"
 
-/* A cache that holds more than this forgets everything before its next record. */
+/* A cache that holds more than this forgets everything when a record names a schema that it lacks. */
 enum { SCHEMA_CACHE_ENTRIES_MAX = 4096, SCHEMA_CACHE_BYTES_MAX = 16 * 1024 * 1024 };
 
 struct schema_cache;
