@@ -5,6 +5,9 @@
  * owner what it needs next, and the owner takes another step once that is done. The state may have changed
  * or been replaced between two steps, so a call keeps no pointer into it and checks again what it has seen.
  *
+ * A long list is written in several steps, with REGISTRY_WORK between them. A step with `may_decide` may
+ * return REGISTRY_WORK, and needs `may_decide` again afterwards.
+ *
  * PURE. THREAD: the control loop, except for registry_call_work().
  */
 #ifndef BROKER_REGISTRY_CALL_H
@@ -14,6 +17,13 @@
 #include "broker/registry/state.h"
 
 #define REGISTRY_CONTENT_TYPE "application/vnd.schemaregistry.v1+json"
+
+enum {
+    REGISTRY_BODY_MAX = 4 * 1024 * 1024,      /* Bytes of a request's body. */
+    REGISTRY_RESPONSE_MAX = 32 * 1024 * 1024, /* Bytes of a response's body. */
+    REGISTRY_BATCH_RECORDS_MAX = 1000,
+    REGISTRY_BATCH_SIZE_MAX = 1000000, /* Of keys and values, so that the default max.message.bytes fits. */
+};
 
 struct registry_right {
     enum acl_operation operation;
@@ -45,8 +55,7 @@ void registry_response_fail(struct registry_response *response, int error_code, 
 struct registry_moment {
     const struct registry_state *state;
     bool is_current; /* The state has all that was acknowledged before the call began. */
-    bool
-        may_decide; /* This node leads _schemas, all of the log is in the state, and no other call decides. */
+    bool may_decide; /* This node leads _schemas, the state has all of the log, and no other call decides. */
     const char *why_read_only; /* Not NULL: changes are refused with this reason. */
     int64_t wall_ms;
 };
@@ -57,6 +66,9 @@ enum registry_step {
     REGISTRY_WORK,     /* Run registry_call_work() in a job, and step again. */
     REGISTRY_DECIDE,   /* It is an authorized change: step again with `may_decide`, or forward it. */
     REGISTRY_APPEND,   /* Append its records as one batch. The response is valid once they are committed. */
+
+    /* The same for one part of a large change. Step again with `may_decide` once it is in the state. */
+    REGISTRY_APPEND_PART,
 };
 
 struct registry_call;
