@@ -194,7 +194,7 @@ UNIT_C := $(or $(filter %_test.c,$(FILES)),$(wildcard tests/unit/*_test.c)) \
 	$(filter-out %_test.c,$(wildcard tests/unit/*.c))
 # Of the commands, this one can be tested alone.
 UNIT_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(STATIC_ONLY),$(UNIT_C) $(wildcard broker/shell/*.c broker/server/*.c)) \
-	tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c tests/bench/lab_http.c broker/cli/kafka/json.c broker/cli/kafka/text_file.c \
+	tests/sim/disk.c tests/bench/lab.c tests/bench/lab_loops.c tests/bench/lab_http.c broker/cli/kafka/json.c broker/cli/text_file.c \
 	broker/cli/lines.c)
 
 # The code of a test runs once, so optimising it takes longer than it saves.
@@ -220,7 +220,7 @@ FUZZ_O := $(patsubst %.c,$(B)/%.o,$(FUZZ_C) tests/unit/disk.c tests/sim/disk.c t
 	broker/cli/lines.c broker/cli/json_line.c broker/cli/migrate/restore_format.c \
 	$(addprefix broker/cli/migrate/export_,configs.c snapshot.c state.c) \
 	$(addprefix broker/cli/migrate/import_,batches.c findings.c log.c plan.c records.c review.c) \
-	broker/shell/tls_name.c $(addprefix broker/cli/kafka/,json.c text_file.c dump.c dump_index.c system_records.c))
+	broker/shell/tls_name.c broker/cli/text_file.c $(addprefix broker/cli/kafka/,json.c dump.c dump_index.c system_records.c))
 
 # To note each comparison in their loops would take much of a target's time, and lead nowhere.
 $(patsubst %,build/fuzz/%.o,common/guess common/map common/timers common/arena common/buf common/mem \

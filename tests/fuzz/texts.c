@@ -1,7 +1,7 @@
 /* texts.c - names, rules and files that people write, and the names in their certificates; see fuzz.h. */
 #include "broker/acl/acl.h"
 #include "broker/cli/kafka/json.h"
-#include "broker/cli/kafka/text_file.h"
+#include "broker/cli/text_file.h"
 #include "broker/net/principal.h"
 #include "broker/shell/tls_parts.h"
 #include "tests/fuzz/fuzz.h"

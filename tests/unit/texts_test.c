@@ -1,6 +1,6 @@
 /* texts_test.c - what people and certificates write: JSON, times, and names. */
 #include "broker/cli/kafka/json.h"
-#include "broker/cli/kafka/text_file.h"
+#include "broker/cli/text_file.h"
 #include "broker/shell/tls_parts.h"
 #include "common/duration.h"
 

@@ -1,7 +1,7 @@
 /* places.c - see places.h. */
 #include "broker/cli/kafka/places.h"
 
-#include "broker/cli/kafka/text_file.h"
+#include "broker/cli/text_file.h"
 #include "broker/client/routes.h"
 #include "broker/operations/offsets.h"
 

@@ -1,8 +1,8 @@
 /*
  * text_file.h - a text file that an operator hands to a command, as editors and shells save it.
  */
-#ifndef BROKER_CLI_KAFKA_TEXT_FILE_H
-#define BROKER_CLI_KAFKA_TEXT_FILE_H
+#ifndef BROKER_CLI_TEXT_FILE_H
+#define BROKER_CLI_TEXT_FILE_H
 
 #include "common/arena.h"
 #include "common/buf.h"

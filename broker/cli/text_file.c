@@ -1,5 +1,5 @@
 /* text_file.c - see text_file.h. */
-#include "broker/cli/kafka/text_file.h"
+#include "broker/cli/text_file.h"
 
 #include "common/encoding.h"
 #include "common/utf8.h"
