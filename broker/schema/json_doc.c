@@ -289,7 +289,18 @@ void doc_print_string(struct str text, struct buf *out)
     buf_put_u8(out, '"');
 }
 
+static void print_as_written(struct str text, struct buf *out)
+{
+    buf_put(out, text.data, (size_t)text.size);
+}
+
 void doc_print(const struct doc *value, enum doc_order order, struct buf *out)
+{
+    doc_print_with(value, order, print_as_written, out);
+}
+
+void doc_print_with(const struct doc *value, enum doc_order order, doc_number_printer print_number,
+                    struct buf *out)
 {
     static const char *const WORDS[] = {[DOC_NULL] = "null", [DOC_FALSE] = "false", [DOC_TRUE] = "true"};
 
@@ -297,9 +308,12 @@ void doc_print(const struct doc *value, enum doc_order order, struct buf *out)
         doc_print_string(value->text, out);
         return;
     }
+    if (value->kind == DOC_NUMBER) {
+        print_number(value->text, out);
+        return;
+    }
     if (value->kind != DOC_ARRAY && value->kind != DOC_OBJECT) {
-        struct str text = value->kind == DOC_NUMBER ? value->text : str_of(WORDS[value->kind]);
-        buf_put(out, text.data, (size_t)text.size);
+        print_as_written(str_of(WORDS[value->kind]), out);
         return;
     }
 
@@ -313,7 +327,7 @@ void doc_print(const struct doc *value, enum doc_order order, struct buf *out)
             doc_print_string(item->name, out);
             buf_put_u8(out, ':');
         }
-        doc_print(item, order, out);
+        doc_print_with(item, order, print_number, out);
     }
     buf_put_u8(out, is_object ? '}' : ']');
 }

@@ -4,7 +4,8 @@
  * WHY. jansson refuses comments and integers beyond 64 bits, and prints 0.1 as 0.10000000000000001. A pass
  * before it removes the comments and takes the numbers out.
  *
- * Members keep their order. Of two with one name the last value counts. A byte order mark is skipped. PURE.
+ * Members keep their order. Of two with one name the last value counts. A byte order mark is skipped.
+ * jansson refuses \u0000 in a member's name, and half of a surrogate pair anywhere. PURE.
  */
 #ifndef BROKER_SCHEMA_JSON_DOC_H
 #define BROKER_SCHEMA_JSON_DOC_H
@@ -60,5 +61,10 @@ enum doc_order { DOC_AS_WRITTEN, DOC_SORTED };
 /* Without white space, and with the escapes that Jackson writes, so that stored texts equal Confluent's. */
 void doc_print(const struct doc *value, enum doc_order order, struct buf *out);
 void doc_print_string(struct str text, struct buf *out); /* `text` must be UTF-8. */
+
+/* The same as doc_print(), but each number is printed by `print_number`. */
+typedef void (*doc_number_printer)(struct str number, struct buf *out);
+void doc_print_with(const struct doc *value, enum doc_order order, doc_number_printer print_number,
+                    struct buf *out);
 
 #endif

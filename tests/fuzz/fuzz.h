@@ -44,6 +44,8 @@ void fuzz_date(const uint8_t *data, size_t size);
 void fuzz_encoding(const uint8_t *data, size_t size);
 /* json_line.c */
 void fuzz_json_line(const uint8_t *data, size_t size);
+/* json_doc.c */
+void fuzz_json_doc(const uint8_t *data, size_t size);
 /* net.c */
 void fuzz_frames(const uint8_t *data, size_t size);
 void fuzz_follow(const uint8_t *data, size_t size);

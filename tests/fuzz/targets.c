@@ -35,6 +35,7 @@ const struct fuzz_target fuzz_targets[] = {
     {"date", fuzz_date},
     {"encoding", fuzz_encoding},
     {"json_line", fuzz_json_line},
+    {"json_doc", fuzz_json_doc},
     {"mirror_settings", fuzz_mirror_settings},
     {"tier_index", fuzz_tier_index},   /* The index object of a remote segment, past its checksum. */
     {"tier_state", fuzz_tier_state},   /* A partition's remote segments in the metadata. */
